@@ -45,7 +45,7 @@ wycheproof:
 
 # The hybrid key exchange between gateways (feature `pq`) against aws-lc's (needs a C compiler).
 interop:
-    cargo test --manifest-path kms-client/interop/Cargo.toml
+    cargo test --manifest-path common/interop/Cargo.toml
 
 # Sealing and opening speed against ring's own.
 bench-envelope:
@@ -84,10 +84,16 @@ bench-kms *args:
 planted *args:
     cluster-tests/planted/run {{ args }}
 
-# A scenario of the whole stack at any size: hl7, dicom, clients, wire, canaries, keys, tls, kills,
-# unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover.
-show scenario *args:
+alias show := scenario
+
+# A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
+# tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover.
+scenario name *args:
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins
     cargo build --release -p ward
-    target/release/show {{ scenario }} {{ args }}
+    target/release/scenario {{ name }} {{ args }}
+
+# A .deb and an .rpm for hosts (needs cargo-deb, cargo-generate-rpm, cargo-about).
+package:
+    deploy/package/build

@@ -1,10 +1,11 @@
 //! Compiles the .proto files with protox, so that building needs no protoc.
 
+use std::collections::HashSet;
 use std::error::Error;
 use std::path::PathBuf;
 
 use protox::prost_reflect::prost::Message;
-use protox::prost_reflect::prost_types::FileDescriptorSet;
+use protox::prost_reflect::prost_types::{FileDescriptorSet, MethodDescriptorProto};
 
 const FILES: &[&str] = &[
     "ward/v1/types.proto",
@@ -39,10 +40,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=proto");
     let root = PathBuf::from("proto");
     let descriptors = protox::compile(FILES, [&root])?;
-    let listed = PathBuf::from(std::env::var("OUT_DIR")?).join("rpcs.rs");
-    std::fs::write(listed, rpcs(&descriptors))?;
-    let described = PathBuf::from(std::env::var("OUT_DIR")?).join("descriptors.bin");
-    std::fs::write(described, descriptors.encode_to_vec())?;
+    let out = PathBuf::from(std::env::var("OUT_DIR")?);
+    std::fs::write(out.join("rpcs.rs"), rpc_paths(&descriptors))?;
+    std::fs::write(out.join("rpc_impls.rs"), rpc_impls(&descriptors))?;
+    std::fs::write(out.join("descriptors.bin"), descriptors.encode_to_vec())?;
     // `bytes` fields become `Bytes`: no copy on the way in.
     tonic_prost_build::configure()
         .bytes(".")
@@ -53,7 +54,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// The paths of all RPCs, as a Rust expression.
-fn rpcs(descriptors: &FileDescriptorSet) -> String {
+fn rpc_paths(descriptors: &FileDescriptorSet) -> String {
     let mut paths = String::from("&[\n");
     for file in &descriptors.file {
         for service in &file.service {
@@ -64,4 +65,60 @@ fn rpcs(descriptors: &FileDescriptorSet) -> String {
         }
     }
     paths + "]\n"
+}
+
+/// Implements `Rpc` for the request of each unary RPC that clients call.
+fn rpc_impls(descriptors: &FileDescriptorSet) -> String {
+    let mut fields = HashSet::new();
+    for file in &descriptors.file {
+        for message in &file.message_type {
+            let name = format!(".{}.{}", file.package(), message.name());
+            let names = message.field.iter().map(|field| field.name());
+            fields.extend(names.map(|field| format!("{name}.{field}")));
+        }
+    }
+    // Raft's messages serve several RPCs.
+    let files = descriptors.file.iter();
+    let files = files.filter(|file| file.package() != "ward.peer.v1");
+    let services = files.flat_map(|file| file.service.iter().map(|it| (file.package(), it)));
+    let mut impls = String::new();
+    for (package, service) in services {
+        for method in &service.method {
+            if !method.client_streaming() && !method.server_streaming() {
+                let path = format!("/{package}.{}/{}", service.name(), method.name());
+                impls += &rpc_impl(&path, method, &fields);
+            }
+        }
+    }
+    impls
+}
+
+/// `fields` has the full names of all fields.
+fn rpc_impl(path: &str, method: &MethodDescriptorProto, fields: &HashSet<String>) -> String {
+    let has = |message: &str, field: &str| fields.contains(&format!("{message}.{field}"));
+    let (request, response) = (method.input_type(), method.output_type());
+    let mut text = format!(
+        "impl Rpc for {} {{\nconst PATH: &'static str = {path:?};\ntype Response = {};\n",
+        rust_path(request),
+        rust_path(response),
+    );
+    for (field, options) in [("write", "WriteOptions"), ("read", "ReadOptions")] {
+        if has(request, field) {
+            text += &format!(
+                "fn {field}_options(&mut self) -> Option<&mut Option<{options}>> {{\n\
+                 Some(&mut self.{field})\n}}\n"
+            );
+        }
+    }
+    if has(response, "applied") {
+        text += "fn applied(response: &Self::Response) -> Option<Applied> {\n\
+                 response.applied\n}\n";
+    }
+    text + "}\n"
+}
+
+/// `.ward.admin.v1.RotateKeyRequest` as the crate names it: `crate::admin::v1::RotateKeyRequest`.
+fn rust_path(message: &str) -> String {
+    let path = message.trim_start_matches(".ward.").replace('.', "::");
+    format!("crate::{path}")
 }

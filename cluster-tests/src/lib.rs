@@ -1,32 +1,21 @@
-//! Real processes, real faults: the whole stack under test.
+//! Real processes and real faults: fixtures, scenarios, attacks and benchmarks for the whole stack.
 //!
-//! [`stack`] starts and kills `ward up`; [`cluster`] enrols and starts each node by itself and does
-//! it harm, [`site`] gateways beside them; [`attack`] sends it what broke others; [`peer`] and
-//! [`flows`] hold the devices and servers around them; [`history`] checks what clients were told;
-//! [`scenario`] tells the stories, at any size, that the tests run small and `show` runs large.
+//! [`process`] starts programs and waits for them, [`network`] relays and captures their traffic.
+//! [`stack`] is a whole `ward up`, [`cluster`] single KMS nodes with injected faults, [`site`] such
+//! a cluster with gateways, [`hosts`] the hosts of the documentation; [`peers`] are the devices and
+//! servers around them. [`scenario`] uses all of these at any size: the tests run them small, `just
+//! scenario` large. [`history`] checks the answers that clients got, [`attack`] sends what broke
+//! other systems, [`mod@bench`] compares with other products.
 
 pub mod attack;
 pub mod bench;
-pub mod canary;
 pub mod cluster;
-pub mod dicom;
-pub mod echo;
-pub mod files;
-pub mod flows;
-pub mod follow;
 pub mod history;
 pub mod hosts;
-pub mod link;
-pub mod peer;
-pub mod raw;
-pub mod ready;
-pub mod recorder;
-pub mod relay;
+pub mod network;
+pub mod peers;
+pub mod process;
 pub mod scenario;
-pub mod service;
 pub mod site;
-pub mod sniff;
-pub mod sockets;
 pub mod stack;
-pub mod tool;
-pub mod wait;
+pub mod statistics;

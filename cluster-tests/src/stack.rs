@@ -1,4 +1,4 @@
-//! Starts, kills and stops a whole `ward up`, and speaks to it through the tool.
+//! Starts, kills and stops a whole `ward up`, and runs the tool against it.
 
 use std::fs;
 use std::io::Write;
@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-use kms_client::reason::Reason;
 use rustix::process::{Pid, Signal};
-use sys::port::KeptPort;
 
-use crate::{files, wait};
+use crate::process::ports::free_address;
+use crate::process::service::{is_alive, signal};
+use crate::process::{files, wait};
 
 /// What to start.
 #[derive(Clone)]
@@ -28,10 +28,10 @@ pub struct Plan {
     pub reverse_routes: Vec<String>,
     /// Whether objects are archived.
     pub archive: bool,
-    /// What the processes log, as `WARD_LOG` says it; the default where there is none.
+    /// The log filter, as `WARD_LOG`; the default where there is none.
     pub log: Option<String>,
-    /// How long a start may take.
-    pub patience: Duration,
+    /// The longest time for a start.
+    pub start_timeout: Duration,
 }
 
 impl Plan {
@@ -45,7 +45,7 @@ impl Plan {
             reverse_routes: Vec::new(),
             archive: true,
             log: None,
-            patience: wait::DEADLINE,
+            start_timeout: wait::DEADLINE,
         }
     }
 
@@ -63,15 +63,15 @@ impl Plan {
         self
     }
 
-    /// Sets how long a start may take.
+    /// Sets the longest time for a start.
     #[must_use]
-    pub fn patience(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    pub fn start_timeout(mut self, timeout: Duration) -> Self {
+        self.start_timeout = timeout;
         self
     }
 
-    /// The file with what `ward up` itself says.
-    pub fn talk(&self) -> PathBuf {
+    /// The log of `ward up` itself.
+    pub fn log_file(&self) -> PathBuf {
         self.dir.with_extension("stderr")
     }
 
@@ -103,8 +103,8 @@ impl Plan {
     pub fn start(&self) -> Stack {
         let ready = self.dir.with_extension("ready");
         files::remove(&ready);
-        let talk = self.talk();
-        let errors = fs::File::create(&talk).expect("the parent directory is writable");
+        let log_file = self.log_file();
+        let errors = fs::File::create(&log_file).expect("the parent directory is writable");
         let mut command = Command::new(&self.ward);
         command.arg("up").arg("--data-dir").arg(&self.dir);
         command.args(["--nodes", &self.nodes.to_string()]);
@@ -128,15 +128,15 @@ impl Plan {
             plan: self.clone(),
             up,
         };
-        let ready = wait::within(self.patience, || {
+        let ready = wait::within(self.start_timeout, || {
             if let Some(status) = stack.up.try_wait().expect("our own child") {
-                let said = fs::read_to_string(&talk).unwrap_or_default();
-                panic!("ward up ended with {status}: {said}");
+                let log_text = fs::read_to_string(&log_file).unwrap_or_default();
+                panic!("ward up ended with {status}: {log_text}");
             }
             ready.exists().then_some(())
         });
-        let seconds = self.patience.as_secs();
-        ready.unwrap_or_else(|| panic!("waited {seconds} s in vain: ward up is ready"));
+        let seconds = self.start_timeout.as_secs();
+        ready.unwrap_or_else(|| panic!("timed out after {seconds} s: ward up is ready"));
         stack
     }
 }
@@ -178,7 +178,7 @@ impl Stack {
         let mut stdin = child.stdin.take().expect("asked for a pipe");
         let input = input.to_vec();
         let feeder = std::thread::spawn(move || {
-            // A tool that refuses early closes its end; its exit code tells.
+            // A tool that refuses early closes its end; its exit code is checked.
             match stdin.write_all(&input) {
                 Ok(()) | Err(_) => drop(stdin),
             }
@@ -188,10 +188,10 @@ impl Stack {
         output
     }
 
-    /// Runs the tool with `--output json` and parses what it says.
+    /// Runs the tool with `--output json` and parses its output.
     ///
     /// # Panics
-    /// When it fails or says something else.
+    /// When it fails or prints something else.
     pub fn json(&self, args: &[&str]) -> serde_json::Value {
         let args: Vec<&str> = args.iter().copied().chain(["--output", "json"]).collect();
         let output = self.ward(&args);
@@ -291,44 +291,4 @@ impl Drop for Stack {
             self.up.wait().expect("our own child");
         }
     }
-}
-
-/// Sends a signal; a process that is gone already is fine.
-pub fn signal(pid: Pid, signal: Signal) {
-    match rustix::process::kill_process(pid, signal) {
-        Ok(()) | Err(rustix::io::Errno::SRCH) => {}
-        Err(error) => panic!("cannot signal {pid:?}: {error}"),
-    }
-}
-
-/// An address of loopback on a port that nobody else is given while this process lives.
-///
-/// # Panics
-/// When loopback has no port left.
-pub fn free_address() -> SocketAddr {
-    KeptPort::take_for_good().expect("a free port")
-}
-
-/// Whether a process is there, and not only waiting to be counted by its parent.
-fn is_alive(pid: Pid) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero()));
-    stat.is_ok_and(|stat| !stat.contains(") Z "))
-}
-
-/// As many of them.
-pub fn free_addresses<const N: usize>() -> [SocketAddr; N] {
-    std::array::from_fn(|_| free_address())
-}
-
-/// Why the tool refused, when the client library knows that reason.
-pub fn reason(output: &Output) -> Option<Reason> {
-    refusal(output)?.parse().ok()
-}
-
-/// The REASON in the `error[REASON]` that the tool ended with.
-pub fn refusal(output: &Output) -> Option<String> {
-    let said = String::from_utf8_lossy(&output.stderr);
-    let (_, rest) = said.rsplit_once("error[")?;
-    let (reason, _) = rest.split_once(']')?;
-    Some(reason.to_owned())
 }

@@ -1,4 +1,5 @@
-//! Abuse of a gateway's ports. It is a test program of its own: what runs beside it would suffer.
+//! Abuse of a gateway's ports. A test program of its own: it would disturb tests that run beside
+//! it.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,12 +1,12 @@
-//! The documentation on five hosts, from nothing to the first message and back after a stop of the
-//! whole KMS: every block that names a host is run there as it stands.
+//! The documentation on five hosts, from installation to the first message, and again after a stop
+//! of the whole KMS: every block that names a host is run there unchanged.
 
 use std::path::Path;
 
 use cluster_tests::hosts::document::{Block, blocks};
-use cluster_tests::hosts::network::Network;
 use cluster_tests::hosts::services::Hosts;
-use cluster_tests::wait;
+use cluster_tests::network::namespaces::Network;
+use cluster_tests::process::wait;
 use sys::skip::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
@@ -19,8 +19,8 @@ const HOSTS: [(&str, &str); 5] = [
     ("core-1", "10.20.0.5"),
 ];
 
-/// The pages whose blocks name hosts, in the order in which they are read: each goes on from what
-/// those before it have made.
+/// The pages whose blocks name hosts, in reading order: each continues from the state after the
+/// former ones.
 const PAGES: [&str; 5] = [
     "install.md",
     "policies.md",
@@ -30,7 +30,7 @@ const PAGES: [&str; 5] = [
 ];
 
 #[test]
-fn the_documentation_works_as_it_stands() {
+fn the_commands_of_the_documentation_work_unchanged() {
     if !Network::is_possible() {
         skip("five hosts in network namespaces (needs root and iproute2)");
         return;
@@ -48,7 +48,7 @@ fn the_documentation_works_as_it_stands() {
     let mut hosts = Hosts::new(&HOSTS, Path::new(WARD), &units, dir.path());
     let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/lab.py");
     let lab = lab.display().to_string();
-    hosts.give("core-1", "lab", Path::new("python3"), &[&lab, "6661"]);
+    hosts.start_program("core-1", "lab", Path::new("python3"), &[&lab, "6661"]);
 
     let begun = sys::clock::monotonic();
     let (mut answers, mut statuses) = (0, 0);
@@ -56,16 +56,20 @@ fn the_documentation_works_as_it_stands() {
         if block.script.contains(" nc -q") {
             answers += 1;
         }
-        let said = hosts.run(block);
+        let output = hosts.run(block);
         if block.script.contains(" nc -q") {
             let acknowledged = format!("MSA|AA|{answers}");
-            assert!(said.contains(&acknowledged), "{}: {said}", block.place);
+            assert!(
+                output.contains(&acknowledged),
+                "{}: {output}",
+                block.location
+            );
             let after = begun.elapsed().as_millis();
-            sys::talk::say(format_args!("message {answers} answered after {after} ms"));
+            sys::talk::print(format_args!("message {answers} answered after {after} ms"));
         }
         if block.script.contains("cluster status") {
             statuses += 1;
-            assert!(said.contains("node-1"), "{}: {said}", block.place);
+            assert!(output.contains("node-1"), "{}: {output}", block.location);
         }
     }
     assert_eq!((answers, statuses), (2, 3), "positive control");
@@ -93,9 +97,9 @@ fn no_other_page_names_a_host(docs: &Path) {
 /// In the end three nodes vote, none is sealed, and both gateways are known.
 fn all_vote(hosts: &Hosts) {
     wait::until("three unsealed voters", || {
-        let asked = "ward --data-dir /home/alice/.ward --output json cluster status";
+        let command = "ward --data-dir /home/alice/.ward --output json cluster status";
         let status: serde_json::Value =
-            serde_json::from_str(&hosts.ask("core-1", "alice", asked)?).ok()?;
+            serde_json::from_str(&hosts.try_run("core-1", "alice", command)?).ok()?;
         let nodes = status["nodes"].as_array()?;
         let serves = |node: &&serde_json::Value| {
             let votes = ["leader", "follower"].contains(&node["role"].as_str().unwrap_or(""));
@@ -106,15 +110,15 @@ fn all_vote(hosts: &Hosts) {
     });
 }
 
-/// The first message and its answer lie in the archive, and open for alice, on another host than
-/// any key.
+/// The first message and its answer are in the archive, and alice can decrypt them on a host
+/// without keys.
 fn archived(hosts: &Hosts) {
     let at = "--data-dir /home/alice/.ward --archive-dir /home/alice/archive";
     let copy = "cp -RT /var/lib/ward/gateway/archive /home/alice/archive
                 chown -R alice: /home/alice/archive";
     let first = wait::until("the first message in the archive", || {
-        hosts.ask("core-1", "root", copy)?;
-        let listed = hosts.ask("core-1", "alice", &format!("ward {at} archive list"))?;
+        hosts.try_run("core-1", "root", copy)?;
+        let listed = hosts.try_run("core-1", "alice", &format!("ward {at} archive list"))?;
         let objects = listed.lines().filter_map(|line| {
             let object: serde_json::Value = serde_json::from_str(line).ok()?;
             object["object_id"].as_str().map(str::to_owned)
@@ -124,7 +128,7 @@ fn archived(hosts: &Hosts) {
     for identity in [".ward", "portal"] {
         let at = format!("--data-dir /home/alice/{identity} --archive-dir /home/alice/archive");
         let get = format!("ward {at} archive get {first}");
-        let opened = hosts.ask("core-1", "alice", &get);
+        let opened = hosts.try_run("core-1", "alice", &get);
         let opened = opened.unwrap_or_else(|| panic!("{identity} may open it"));
         assert!(opened.contains("ORU^R01|1|"), "{opened}");
     }

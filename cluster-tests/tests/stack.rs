@@ -1,4 +1,4 @@
-//! The whole stack as a user has it: real processes on loopback, one scenario a test.
+//! The whole stack as a user runs it: real processes on loopback, one scenario a test.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,9 +19,8 @@ fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
     match scenario::hl7::run(Path::new(WARD), dir.path(), 200) {
         Some(report) => {
             assert_eq!(report.messages, (200, 200));
-            assert_eq!(
-                report.objects,
-                (200, 200),
+            assert!(
+                report.objects.values().eq(&[200, 200]),
                 "one object a message and direction"
             );
         }
@@ -33,7 +32,7 @@ fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
 fn dicom_files_arrive_and_come_back_and_are_archived_as_messages() {
     let dir = folder();
     let Some(report) = scenario::dicom::run(Path::new(WARD), dir.path(), 5) else {
-        skip(cluster_tests::dicom::TOOLS);
+        skip(cluster_tests::peers::dicom::TOOLS);
         return;
     };
     assert!(report.stored >= 3 && report.retrieved >= 2, "{report:?}");
@@ -90,7 +89,7 @@ fn curl_requests_are_answered_and_archived_without_a_path_in_clear() {
 }
 
 #[test]
-fn planted_names_are_seen_on_the_legs_and_nowhere_else() {
+fn planted_names_are_encrypted_in_the_tunnel_and_on_disk() {
     let dir = folder();
     let report = match scenario::wire::run(Path::new(WARD), dir.path(), 20) {
         Ok(report) => report,
@@ -100,7 +99,7 @@ fn planted_names_are_seen_on_the_legs_and_nowhere_else() {
         }
         Err(error) => panic!("{error}"),
     };
-    let (near, far) = report.on_the_legs;
+    let (near, far) = report.plaintext;
     assert!(
         near >= 20 && far >= 20,
         "positive control: both legs are clear, each message was captured: {near}, {far}"
@@ -129,10 +128,10 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     assert!(report.planted.0 > 100, "{report:?}");
     assert_eq!(controls.logs, 5);
     assert_eq!(
-        controls.untraced, [""; 0],
+        controls.without_trace, [""; 0],
         "each log is traced from its beginning to its end"
     );
-    assert_eq!(controls.lines_left_out, 0, "the logs are whole");
+    assert_eq!(controls.dropped_lines, 0, "the logs are whole");
     assert_eq!(
         controls.audited,
         (true, true, true),
@@ -140,11 +139,15 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     );
     assert!(controls.listed, "a key's name is found");
     // Three nodes, each with 18 calls to its API and 5 to its join listener.
-    assert_eq!(controls.asked, (69, 69), "every call was answered");
+    assert_eq!(
+        controls.malformed_calls,
+        (69, 69),
+        "every call was answered"
+    );
     // Four of each node, two of the core, the edge's page; three texts each.
     assert_eq!(controls.listeners, 15);
     assert_eq!(controls.plain, 45);
-    assert_eq!(controls.silent, [""; 0], "every listener answered");
+    assert_eq!(controls.unanswered, [""; 0], "every listener answered");
     assert_eq!(controls.received, (5, 5), "the servers got the payloads");
     assert_eq!(controls.archived, 5, "the archive gives them back");
     assert_eq!(controls.decrypted, (true, true));
@@ -152,7 +155,7 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     // Nodes, gateways, devices, the operator and the reader have keys.
     let homes = [("audit-key.der", 3), ("key.pem", 12), ("root", 1)];
     let homes = homes.map(|(name, count)| (name, (count, count)));
-    assert_eq!(controls.at_home, homes.into(), "secrets are found");
+    assert_eq!(controls.secret_files, homes.into(), "secrets are found");
     for kind in ["logs", "verbs", "answers", "audit", "metrics", "files"] {
         let searched = report
             .searched
@@ -168,7 +171,7 @@ fn every_key_is_there_after_stops_and_losses() {
     let dir = folder();
     let size = scenario::keys::Size {
         keys: 300,
-        patience: cluster_tests::wait::DEADLINE,
+        timeout: cluster_tests::process::wait::DEADLINE,
     };
     let report = scenario::keys::run(Path::new(WARD), dir.path(), size, &mut |_| {});
     assert_eq!(report.stages.len(), 5);
@@ -183,10 +186,10 @@ fn every_key_is_there_after_stops_and_losses() {
     assert_eq!(report.snapshot_bytes, None, "so few keys are in Raft's log");
 }
 
-/// Mutations: a tunnel listener that verifies no client, an API that asks no policy, a segment
+/// Mutations: a tunnel listener that verifies no client, an API that evaluates no policy, a segment
 /// without `client_ca`.
 #[test]
-fn nobody_with_wrong_papers_is_served_and_scanners_find_nothing() {
+fn invalid_credentials_are_refused_and_scanners_find_nothing() {
     let dir = folder();
     for tool in tls::TOOLS.iter().filter(|tool| !tls::is_installed(tool)) {
         skip(&format!("a look at every TLS port (install {tool})"));
@@ -207,7 +210,7 @@ fn kills_lose_nothing_acknowledged() {
     assert_eq!(report.missing, 0, "acknowledged keys are missing");
 }
 
-/// Mutation: an archive that starts after a kill records no gap for flows that no entry tells of.
+/// Mutation: an archive that starts after a kill records no gap for flows without an entry.
 #[test]
 fn every_message_around_kills_of_the_core_is_accounted_for() {
     let dir = folder();
@@ -251,7 +254,7 @@ fn endings_are_the_same_as_on_one_wire() {
     let rows = scenario::endings::run(Path::new(WARD), dir.path(), 1);
     for row in &rows {
         assert!(
-            row.same(),
+            row.is_same(),
             "{}: direct: {}; pair: {}",
             row.name,
             row.direct,
@@ -305,10 +308,10 @@ fn a_contained_device_is_silent_once_its_order_is_complete() {
 }
 
 #[test]
-fn each_device_s_fail_mode_holds_for_what_is_gone() {
+fn devices_follow_their_fail_modes_during_outages() {
     let dir = folder();
     // `show failmodes` has all causes.
-    let causes = [Cause::KmsSilent, Cause::CoreGone, Cause::DiskSlow];
+    let causes = [Cause::KmsPaused, Cause::CoreKilled, Cause::DiskSlow];
     if let Some(rows) = fail_modes::run(Path::new(WARD), dir.path(), &causes) {
         assert_eq!(rows.len(), 14);
     }
@@ -320,10 +323,13 @@ fn cut_off_from_the_kms(orders: &[contain::Offline]) {
     };
     assert_eq!(names(&first.pending), ["edge-1"]);
     assert_eq!(names(&second.pending), ["core-2", "edge-1", "edge-2"]);
-    assert!(!first.went_on, "the core of the pair heard the order");
     assert!(
-        second.went_on,
-        "positive control: nobody of the pair heard the order"
+        !first.received_after_order,
+        "the core of the pair received the order"
+    );
+    assert!(
+        second.received_after_order,
+        "positive control: neither gateway received the order"
     );
     for seen in orders {
         assert!(seen.deadline.is_some(), "positive control: it was pending");

@@ -1,19 +1,19 @@
-//! An archive in a real S3 server that fails in every way, and is read there by the tool and by the
-//! library while the gateway's own folder is gone.
+//! An archive in a real S3 server with injected failures. The tool and the library read it there
+//! while the gateway's own folder is missing.
 
 use std::fs;
-use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::io::{Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::Arc;
-use std::thread;
 
+use archive::reader::{Archive, Filter, S3Store, Store};
+use archive::testing::{Answers, S3Server};
+use cluster_tests::peers::sink::sink_server;
+use cluster_tests::process::wait;
 use cluster_tests::stack::{Plan, Stack};
-use cluster_tests::wait;
 use envelope::segment::segment_name;
-use kms_client::archive::{Archive, Filter, S3Store, Store};
-use kms_client::testing::s3::{Answers, S3Server};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
@@ -31,8 +31,9 @@ fn an_archive_is_read_from_a_store_that_failed_in_every_way() {
     let Some(server) = S3Server::start(&dir.path().join("s3")) else {
         return;
     };
+    let (sink, _) = sink_server().expect("a free port");
     let mut plan = Plan::new(WARD, dir.path().join("data")).nodes(1);
-    let device = plan.route("ct-1", "tcp", swallow());
+    let device = plan.route("ct-1", "tcp", sink);
     let stack = plan.start();
     send(&stack, device, LARGE, LARGE);
     // Started again, the core begins another segment: this one is closed.
@@ -61,27 +62,14 @@ fn an_archive_is_read_from_a_store_that_failed_in_every_way() {
     fs::rename(&here, &away).expect("the archive's folder");
     reader.read_all(LARGE + 2 * SMALL);
     reader.is_refused();
-    reader.tells_damage(&store);
+    reader.detects_damage(&store);
     read_by_library(&stack, store);
     fs::rename(&away, &here).expect("the archive's folder");
     stack.stop();
 }
 
-/// A server that reads everything and says nothing.
-fn swallow() -> SocketAddr {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
-    let address = listener.local_addr().expect("it is bound");
-    thread::spawn(move || {
-        for mut stream in listener.incoming().flatten() {
-            // A flow that is cut ends its thread; the sender notices.
-            thread::spawn(move || drop(io::copy(&mut stream, &mut io::sink())));
-        }
-    });
-    address
-}
-
-/// Sends so many bytes over a flow of their own, once the gateways carry it, and waits until `all`
-/// bytes are archived.
+/// Sends so many bytes over a new flow, once the gateways accept it, and waits until `all` bytes
+/// are archived.
 fn send(stack: &Stack, device: SocketAddr, bytes: usize, all: usize) {
     wait::until("a flow that is carried", || {
         let mut stream = TcpStream::connect(device).ok()?;
@@ -100,7 +88,7 @@ fn send(stack: &Stack, device: SocketAddr, bytes: usize, all: usize) {
 fn use_store(plan: &Plan, server: &S3Server) {
     let path = plan.dir.join("core/gateway.toml");
     let settings = fs::read_to_string(&path).expect("the core's settings");
-    let place = toml::to_string(&server.place(PREFIX)).expect("settings");
+    let place = toml::to_string(&server.settings(PREFIX)).expect("settings");
     let settings = format!("{settings}\n[archive.store]\n{place}");
     fs::write(path, settings).expect("the core's settings");
 }
@@ -121,7 +109,7 @@ fn check_of_settings(stack: &Stack) {
     assert!(text.contains("s3://ward/core can be written"), "{text}");
 }
 
-/// Somebody who has the store, and may use the keys.
+/// A user who can read the store and use the keys.
 struct Reader {
     data_dir: PathBuf,
     url: String,
@@ -131,7 +119,7 @@ struct Reader {
 
 impl Reader {
     fn new(stack: &Stack, server: &S3Server) -> Self {
-        let place = server.place(PREFIX);
+        let place = server.settings(PREFIX);
         Self {
             data_dir: stack.dir().to_owned(),
             url: place.url,
@@ -157,8 +145,8 @@ impl Reader {
     /// Runs a verb that must not fail.
     fn done(&self, arguments: &[&str]) -> Vec<u8> {
         let output = self.ward(arguments);
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{arguments:?}: {said}");
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{arguments:?}: {errors}");
         output.stdout
     }
 
@@ -192,13 +180,13 @@ impl Reader {
         command.env("AWS_ACCESS_KEY_ID", id);
         command.env("AWS_SECRET_ACCESS_KEY", secret);
         let output = command.output().expect("the tool can be started");
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(said.contains("check the access key"), "{said}");
-        assert!(!said.contains(id) && !said.contains(secret), "{said}");
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(errors.contains("check the access key"), "{errors}");
+        assert!(!errors.contains(id) && !errors.contains(secret), "{errors}");
     }
 
-    /// Alters a byte of a segment, and lets it be as it was.
-    fn tells_damage(&self, store: &S3Store) {
+    /// Alters a byte of a segment, and restores it.
+    fn detects_damage(&self, store: &S3Store) {
         let name = segment_name(1);
         let mut bytes = store.read(&name, 0..1 << 40).expect("the segment").bytes;
         for sound in [false, true] {

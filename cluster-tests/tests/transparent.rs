@@ -1,5 +1,6 @@
-//! Devices and servers that do not notice: connections taken on their way, and made in the devices'
-//! names. Real gateways and the rules that the tool prints, on hosts of their own; no KMS.
+//! Transparent gateways: the edge intercepts connections to the server's own address, and the core
+//! connects from the devices' addresses. Real gateways and the rules that the tool prints, in
+//! network namespaces; no KMS.
 //!
 //! ```text
 //!  mon-1 ┐ devices          backbone           servers
@@ -7,20 +8,21 @@
 //!  mon-2 ┘
 //! ```
 //!
-//! Both gateways' hosts forward, and only the core's knows the way to the server: what arrives came
-//! through the tunnel.
+//! Both gateways' hosts forward packets, and only the core's has a route to the server: what
+//! arrives came through the tunnel.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Output, Stdio};
 use std::time::Duration;
 
-use cluster_tests::hosts::network::Network;
-use cluster_tests::ready::Ready;
-use cluster_tests::wait;
-use gateway_proxy::contain::{Kept, Standing, Store};
-use kms_client::identity::{Endpoint, IdentityDir, NodeId, Role, SpiffeId};
-use kms_client::testing::Authority;
+use cluster_tests::network::namespaces::Network;
+use cluster_tests::process::programs::script;
+use cluster_tests::process::readiness::Ready;
+use cluster_tests::process::wait;
+use common::identity::{Endpoint, IdentityDir, NodeId, Role, SpiffeId};
+use common::testing::Authority;
+use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use sys::skip::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
@@ -67,11 +69,11 @@ impl Drop for Lab {
 }
 
 impl Lab {
-    /// `None`, and said so, where there can be none.
+    /// `None` where it is not possible; the skip is reported.
     fn new(family: Family) -> Option<Self> {
         let has = |tool: &str| {
-            let asked = std::process::Command::new(tool).arg("--version").output();
-            asked.is_ok_and(|output| output.status.success())
+            let version = std::process::Command::new(tool).arg("--version").output();
+            version.is_ok_and(|output| output.status.success())
         };
         if !Network::is_possible() || !has("nft") || !has("python3") {
             skip("transparent gateways (needs root, iproute2, nftables and python3)");
@@ -130,14 +132,13 @@ impl Lab {
         input.write_all(script.as_bytes()).expect("it listens");
         drop(input);
         let output = shell.wait_with_output().expect("our own child");
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let complaint = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "on {host}:\n{script}\n{complaint}");
-        said
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "on {host}:\n{script}\n{errors}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
     /// Everything that both gateways find on disk.
-    fn settle(&self) {
+    fn configure(&self) {
         let family = self.family;
         let authority = Authority::new("ward.test");
         let (server, tunnel) = (family.with_port(3, 7, 2575), family.with_port(2, 2, 7200));
@@ -177,7 +178,7 @@ impl Lab {
                 state.display()
             );
             std::fs::write(self.config(id), text).expect("a file");
-            keep_lease(&state);
+            write_lease(&state);
         }
     }
 
@@ -205,10 +206,10 @@ impl Lab {
         ready.wait(id, gateway, &log_file);
     }
 
-    /// Starts the server that tells whom it sees.
+    /// Starts the server, which answers with the client's address.
     fn serve(&mut self) {
         let mut server = self.network.on("server", "python3");
-        server.arg(peer("who.py"));
+        server.arg(script("who.py"));
         server.args([self.family.ip(3, 7).as_str(), "2575"]);
         server.stdin(Stdio::null()).stdout(Stdio::null());
         self.running
@@ -229,38 +230,38 @@ impl Lab {
         String::from_utf8(output.stdout).expect("text")
     }
 
-    /// A device says something to the server, at the server's own address.
-    fn ask(&self, device: &str, words: &str, patience: Duration) -> Output {
-        let mut ask = self.network.on(device, "python3");
-        ask.arg(peer("ask.py"));
-        let patience = patience.as_secs().to_string();
-        ask.args([self.family.ip(3, 7).as_str(), "2575", &patience, words]);
-        ask.output().expect("it can be started")
+    /// Sends a text from a device to the server's own address.
+    fn send(&self, device: &str, text: &str, timeout: Duration) -> Output {
+        let mut client = self.network.on(device, "python3");
+        client.arg(script("ask.py"));
+        let timeout = timeout.as_secs().to_string();
+        client.args([self.family.ip(3, 7).as_str(), "2575", &timeout, text]);
+        client.output().expect("it can be started")
     }
 
     #[track_caller]
-    fn is_answered(&self, device: &str, number: u8) {
-        self.hears(device, number, device);
+    fn assert_answered(&self, device: &str, number: u8) {
+        self.assert_answered_with(device, number, device);
     }
 
     #[track_caller]
-    fn hears(&self, device: &str, number: u8, words: &str) {
-        let output = self.ask(device, words, PATIENCE);
-        let said = String::from_utf8_lossy(&output.stdout);
+    fn assert_answered_with(&self, device: &str, number: u8, text: &str) {
+        let output = self.send(device, text, ANSWER_TIMEOUT);
+        let printed = String::from_utf8_lossy(&output.stdout);
         let (server, source) = (self.family.ip(3, 7), self.family.ip(1, number));
-        let expected = format!("{server}: {source} said {words}\n");
+        let expected = format!("{server}: {source} said {text}\n");
         assert_eq!(
-            said,
+            printed,
             expected,
             "{}",
             String::from_utf8_lossy(&output.stderr)
         );
     }
 
-    /// What kept a device from the server.
+    /// The error of a device that must not reach the server.
     #[track_caller]
-    fn complaint(&self, device: &str) -> String {
-        let output = self.ask(device, device, Duration::from_secs(3));
+    fn refusal(&self, device: &str) -> String {
+        let output = self.send(device, device, Duration::from_secs(3));
         assert!(
             !output.status.success(),
             "{device} has got through: {output:?}"
@@ -269,10 +270,10 @@ impl Lab {
     }
 }
 
-/// Mutation: no mark for ICMP, which then goes on to the server's own host.
+/// Mutation: no mark for ICMP, which is then forwarded to the server's own host.
 ///
-/// The edge's answers to mon-1 pass a router with a narrower network behind it. It tells the
-/// server, whose address they have.
+/// The edge's answers to mon-1 pass a router whose next network has a smaller MTU. The router
+/// reports that to their source, the server's address.
 fn long_answers_pass_a_narrow_network(lab: &Lab) {
     let [device, router] = [2, 3].map(|number| lab.family.ip(1, number));
     lab.sh(
@@ -286,47 +287,41 @@ fn long_answers_pass_a_narrow_network(lab: &Lab) {
         ),
     );
     lab.sh("edge", &format!("ip route add {device} via {router}"));
-    lab.hears("mon-1", 2, &"long".repeat(5000));
+    lab.assert_answered_with("mon-1", 2, &"long".repeat(5000));
     lab.sh("edge", &format!("ip route del {device} via {router}"));
 }
 
 /// Mutation: no chain `kept`.
 ///
-/// There is a way past the gateway, and something takes the routing rule away.
+/// There is a route past the gateway, and the routing rule is missing.
 fn nothing_is_served_in_clear(lab: &Lab, rules: &str) {
     let family = lab.family;
     let [server, core, edge] = [(3, 7), (2, 2), (2, 1)].map(|(net, host)| family.ip(net, host));
-    let ways = [
+    let routes = [
         ("edge", format!("{server} via {core}")),
         ("core", format!("{} via {edge}", family.ip(1, 2))),
         ("core", format!("{} via {edge}", family.ip(1, 3))),
     ];
-    for (host, way) in &ways {
-        lab.sh(host, &format!("ip route add {way}"));
+    for (host, route) in &routes {
+        lab.sh(host, &format!("ip route add {route}"));
     }
-    // It has no route through the gateway, so it goes on as before.
-    lab.is_answered("mon-2", 3);
+    // It has no route through the gateway, so it is forwarded as before.
+    lab.assert_answered("mon-2", 3);
     let version = match family {
         Family::V4 => "-4",
         Family::V6 => "-6",
     };
     lab.sh("edge", &format!("ip {version} rule del fwmark 0x57"));
-    lab.complaint("mon-1");
+    lab.refusal("mon-1");
     lab.sh("edge", rules);
-    lab.is_answered("mon-1", 2);
-    for (host, way) in &ways {
-        lab.sh(host, &format!("ip route del {way}"));
+    lab.assert_answered("mon-1", 2);
+    for (host, route) in &routes {
+        lab.sh(host, &format!("ip route del {route}"));
     }
 }
 
 /// Nobody waits so long where all is well.
-const PATIENCE: Duration = Duration::from_secs(20);
-
-fn peer(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("peers")
-        .join(name)
-}
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn enrol(authority: &Authority, dir: &Path, role: Role, id: &str) {
     std::fs::create_dir_all(dir).expect("a folder");
@@ -344,24 +339,24 @@ fn enrol(authority: &Authority, dir: &Path, role: Role, id: &str) {
     dir.store_endpoints(&[nobody]).expect("a disk");
 }
 
-/// What a gateway has kept of a time when the KMS was there: the devices may go on for an hour.
-fn keep_lease(state: &Path) {
+/// Writes the saved state of a gateway whose devices have an offline allowance of an hour.
+fn write_lease(state: &Path) {
     std::fs::create_dir_all(state).expect("a folder");
-    let standing = Standing {
+    let standing = ContainmentState {
         allowance: Duration::from_secs(3600),
-        ..Standing::default()
+        ..ContainmentState::default()
     };
     let devices = ["mon-1", "mon-2"].map(|device| device.parse().expect("a name"));
-    let kept = Kept {
+    let saved = SavedState {
         until: Some(sys::clock::boottime()),
-        standings: devices.map(|device| (device, standing.clone())).into(),
+        containments: devices.map(|device| (device, standing.clone())).into(),
         policies: None,
         former: Vec::new(),
     };
-    Store::new(state).keep(&kept).expect("a disk");
+    SavedStateFile::new(state).save(&saved).expect("a disk");
 }
 
-/// The way back that a script tells of in its comments.
+/// The commands in a script's comments that undo it.
 fn undo(script: &str) -> String {
     let lines = script.lines().filter_map(|line| line.strip_prefix("#   "));
     lines.map(|line| format!("{line}\n")).collect()
@@ -372,12 +367,12 @@ fn nobody_notices(family: Family) {
     let Some(mut lab) = Lab::new(family) else {
         return;
     };
-    lab.settle();
+    lab.configure();
     lab.serve();
     lab.start("core");
     lab.start("edge");
-    // Before the kernel knows: there is no way.
-    lab.complaint("mon-1");
+    // Without the rules there is no route.
+    lab.refusal("mon-1");
     let (edge, core) = (lab.rules("edge", &[]), lab.rules("core", &[]));
     for _ in 0..2 {
         // Again, as at the next start of the host.
@@ -385,23 +380,23 @@ fn nobody_notices(family: Family) {
         lab.sh("core", &core);
     }
     for _ in 0..3 {
-        lab.is_answered("mon-1", 2);
+        lab.assert_answered("mon-1", 2);
     }
     long_answers_pass_a_narrow_network(&lab);
     nothing_is_served_in_clear(&lab, &edge);
-    // A sibling is not taken for mon-1, and has no way of its own to that server.
-    lab.complaint("mon-2");
+    // mon-2 is not taken for mon-1, and has no route to that server.
+    lab.refusal("mon-2");
     lab.sh("edge", &lab.rules("edge", &["--closed"]));
-    let refused = lab.complaint("mon-2");
+    let refused = lab.refusal("mon-2");
     assert!(refused.contains("ConnectionResetError"), "{refused}");
-    let told = wait::until("the edge tells of it", || {
+    let line = wait::until("the edge tells of it", || {
         let log = std::fs::read_to_string(lab.home("edge").join("log")).expect("a log");
         let line = log.lines().find(|line| line.contains("SOURCE_DENIED"))?;
         Some(line.to_owned())
     });
-    assert!(told.contains(&family.ip(1, 3)), "{told}");
-    lab.is_answered("mon-1", 2);
-    // Undone, nothing is left.
+    assert!(line.contains(&family.ip(1, 3)), "{line}");
+    lab.assert_answered("mon-1", 2);
+    // After the undo commands nothing is left.
     lab.sh("edge", &undo(&edge));
     lab.sh("core", &undo(&core));
     for host in ["edge", "core"] {
@@ -412,7 +407,7 @@ fn nobody_notices(family: Family) {
             assert!(!left.contains(ours), "{left}");
         }
     }
-    lab.complaint("mon-1");
+    lab.refusal("mon-1");
 }
 
 #[test]

@@ -10,15 +10,14 @@
     reason = "it measures this machine, and nothing replays it"
 )]
 
-use std::{hint::black_box, time::Instant};
+use std::hint::black_box;
+use std::time::Instant;
 
-use envelope::{
-    context::{EncryptionContext, reserved},
-    id::{DataKeyId, ObjectId},
-    limits::CHUNK_BYTES,
-    object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES, Sealer},
-    secret::{SecretKey, SecretVec},
-};
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::{DataKeyId, ObjectId};
+use envelope::limits::CHUNK_BYTES;
+use envelope::object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES, Sealer};
+use envelope::secret::{SecretKey, SecretVec};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
 const ROUNDS: usize = 101;

@@ -21,12 +21,12 @@ impl MessageKey {
     /// Expands a key.
     pub(crate) fn new(key: &[u8; 32], base_nonce: [u8; 12]) -> Self {
         let slot = expand(key);
-        wipe::stack();
+        wipe::wipe_stack();
         Self { slot, base_nonce }
     }
 
     /// Encrypts chunk `number` where it lies and returns its tag.
-    pub(crate) fn seal_in_place(
+    pub(crate) fn seal_chunk(
         &self,
         number: u64,
         aad: &[u8],
@@ -42,7 +42,7 @@ impl MessageKey {
     /// Decrypts `ciphertext ‖ tag` of chunk `number` where it lies; the plaintext is at its front.
     ///
     /// When it fails, `sealed` holds nothing of the plaintext: ring overwrites it.
-    pub(crate) fn open_in_place<'a>(
+    pub(crate) fn open_chunk<'a>(
         &self,
         number: u64,
         aad: &[u8],

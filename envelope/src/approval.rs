@@ -9,12 +9,12 @@ pub const APPROVAL_ID_BYTES: usize = 16;
 
 /// What is approved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Statement<'a> {
+pub struct ApprovalStatement<'a> {
     /// The cluster that shall carry it out.
     pub cluster_id: &'a ClusterId,
     /// The id under which it waits.
     pub approval_id: &'a [u8; APPROVAL_ID_BYTES],
-    /// The operator who asks.
+    /// The operator who makes the request.
     pub proposer: &'a str,
     /// Of [`request_sha256`].
     pub request_sha256: &'a [u8; 32],
@@ -24,7 +24,7 @@ pub struct Statement<'a> {
     pub expires_ms: u64,
 }
 
-impl Statement<'_> {
+impl ApprovalStatement<'_> {
     /// The bytes that are signed.
     ///
     /// ```text
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn a_statement_differs_in_each_of_its_parts() {
         let clusters = [1, 2].map(|byte| ClusterId::from_bytes([byte; 16]));
-        let base = Statement {
+        let base = ApprovalStatement {
             cluster_id: &clusters[0],
             approval_id: &[3; 16],
             proposer: "alice",
@@ -102,32 +102,32 @@ mod tests {
         };
         let all = [
             base,
-            Statement {
+            ApprovalStatement {
                 cluster_id: &clusters[1],
                 ..base
             },
-            Statement {
+            ApprovalStatement {
                 approval_id: &[9; 16],
                 ..base
             },
-            Statement {
+            ApprovalStatement {
                 proposer: "bob",
                 ..base
             },
-            Statement {
+            ApprovalStatement {
                 request_sha256: &[9; 32],
                 ..base
             },
-            Statement {
+            ApprovalStatement {
                 target_revision: 9,
                 ..base
             },
-            Statement {
+            ApprovalStatement {
                 expires_ms: 9,
                 ..base
             },
         ];
-        let different: BTreeSet<_> = all.iter().map(Statement::encode).collect();
+        let different: BTreeSet<_> = all.iter().map(ApprovalStatement::encode).collect();
         assert_eq!(different.len(), all.len());
         let expected = [
             &b"ward/approval/v1\0"[..],
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_named_by_its_message_its_bytes_and_who_asks() {
+    fn the_id_of_a_request_depends_on_message_bytes_and_caller() {
         let hashes = [
             request_sha256("A", b"x"),
             request_sha256("A", b"y"),

@@ -5,19 +5,16 @@
 //! commitment 32 ‖ ciphertext ‖ tag 16
 //! ```
 //!
-//! The encryption context is part of the derivation and not of the blob: who opens must know it.
+//! The encryption context is part of the derivation and not of the blob: it must be known to open
+//! it.
 
-use crate::{
-    FormatError, OpenFailed,
-    aead::TAG_BYTES,
-    context::EncryptionContext,
-    derive,
-    id::{KeyId, KeyVersion},
-    limits::{BLOB_BYTES_MAX, BLOB_PLAINTEXT_BYTES_MAX},
-    random,
-    secret::{SecretBytes, SecretKey, SecretVec},
-    wire::{self, Reader},
-};
+use crate::aead::TAG_BYTES;
+use crate::context::EncryptionContext;
+use crate::id::{KeyId, KeyVersion};
+use crate::limits::{BLOB_BYTES_MAX, BLOB_PLAINTEXT_BYTES_MAX};
+use crate::secret::{SecretBytes, SecretKey, SecretVec};
+use crate::wire::{self, Reader};
+use crate::{FormatError, OpenFailed, derive, random};
 
 /// Most bytes of plaintext; larger data is an object under a data key.
 pub const PLAINTEXT_MAX: usize = BLOB_PLAINTEXT_BYTES_MAX;
@@ -37,7 +34,7 @@ pub enum Purpose {
     Data = 2,
 }
 
-/// What a blob says about itself in clear.
+/// The clear header of a blob.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BlobHeader {
     /// What the blob may be opened by.
@@ -53,7 +50,7 @@ impl BlobHeader {
     ///
     /// # Errors
     ///
-    /// Says what is malformed.
+    /// Returns what is malformed.
     pub fn parse(blob: &[u8]) -> Result<Self, FormatError> {
         Parts::parse(blob).map(|parts| parts.header)
     }
@@ -109,7 +106,7 @@ pub fn open(
     let mut out = SecretVec::with_capacity(parts.sealed.len());
     out.extend_from_slice(parts.sealed);
     let opened = key
-        .open_in_place(0, parts.header_bytes, out.tail_mut(0))?
+        .open_chunk(0, parts.header_bytes, out.tail_mut(0))?
         .len();
     out.truncate(opened);
     Ok(out.into_bytes())
@@ -136,7 +133,7 @@ pub(crate) fn seal_with_salt(
     out.extend_from_slice(&header);
     out.extend_from_slice(&commitment);
     out.extend_from_slice(plaintext);
-    let tag = key.seal_in_place(0, &header, &mut out[start..]);
+    let tag = key.seal_chunk(0, &header, &mut out[start..]);
     out.extend_from_slice(&tag);
     Ok(out)
 }

@@ -3,13 +3,12 @@
 //! Callers give their pairs; Ward adds its own under names that begin with `ward:`. The encoded
 //! form is canonical: the same pairs are always the same bytes.
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
+use std::fmt;
 
-use crate::{
-    FormatError,
-    limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX},
-    wire::{self, Reader},
-};
+use crate::FormatError;
+use crate::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
+use crate::wire::{self, Reader};
 
 /// The names of Ward's own pairs.
 pub mod reserved {
@@ -23,7 +22,7 @@ pub mod reserved {
     pub const DEVICE: &str = "ward:device";
     /// Which way the bytes went: `to-service` or `to-device`.
     pub const DIRECTION: &str = "ward:direction";
-    /// The protocol the bytes speak.
+    /// The protocol of the bytes.
     pub const PROTOCOL: &str = "ward:protocol";
     /// The flow the bytes belong to, in hexadecimal.
     pub const FLOW: &str = "ward:flow";
@@ -34,7 +33,7 @@ pub mod reserved {
     /// Which of those that had their ids one after the other the device and its gateways were,
     /// where one was not the first: `gateway/edge#2`, with blanks between several.
     pub const INCARNATIONS: &str = "ward:incarnations";
-    /// What kind of message it is, in the protocol's own words, as its sender wrote it.
+    /// The kind of message, as the protocol names it and its sender wrote it.
     pub const MESSAGE: &str = "ward:message";
     /// How an answer judges what it answers, a code of the protocol.
     pub const STATUS: &str = "ward:status";
@@ -46,7 +45,7 @@ pub mod reserved {
     pub const CALLED_AE: &str = "ward:called-ae";
     /// The SOP class of a DIMSE message, a UID.
     pub const SOP_CLASS: &str = "ward:sop-class";
-    /// The abstract syntaxes an association was asked for, UIDs with blanks between them.
+    /// The abstract syntaxes in the request for an association, UIDs with blanks between them.
     pub const ABSTRACT_SYNTAXES: &str = "ward:abstract-syntaxes";
 }
 
@@ -57,7 +56,7 @@ const WHAT: &str = "an encryption context";
 pub struct EncryptionContext {
     /// Sorted by the keys' bytes, which is the order of the encoded form.
     pairs: BTreeMap<String, String>,
-    /// Bytes of the encoded form without its count, kept so that inserting need not encode.
+    /// Bytes of the encoded form without its count, stored so that inserting need not encode.
     pair_bytes: usize,
 }
 
@@ -120,12 +119,12 @@ impl EncryptionContext {
         self.pairs.len()
     }
 
-    /// Says whether there are no pairs.
+    /// Whether there are no pairs.
     pub fn is_empty(&self) -> bool {
         self.pairs.is_empty()
     }
 
-    /// Says whether every pair of `other` is here too.
+    /// Whether every pair of `other` is here too.
     pub fn includes(&self, other: &Self) -> bool {
         other
             .iter()

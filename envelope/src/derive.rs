@@ -2,8 +2,8 @@
 //!
 //! All are HKDF-Expand with SHA-512 (RFC 5869, section 2.3) from a uniformly random 256-bit key;
 //! the extract step would add nothing. Each info string begins with a name of its own that ends in
-//! a zero byte, followed by a salt of 192 bits or more at a fixed place, so no two messages share a
-//! key:
+//! a zero byte, followed by a salt of 192 bits or more at a fixed position, so no two messages
+//! share a key:
 //!
 //! ```text
 //! key(32) ‖ base nonce(12) ‖ commitment(32) = HKDF-Expand-SHA-512(PRK, info)
@@ -14,11 +14,14 @@
 //! record  term key      "ward/record/v1" 00 ‖ header (all before the commitment, ends in salt 32)
 //! ```
 
-use ring::{error::Unspecified, hkdf};
+use ring::error::Unspecified;
+use ring::hkdf;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
-use crate::{OpenFailed, aead::MessageKey, secret::SecretKey, wipe};
+use crate::aead::MessageKey;
+use crate::secret::SecretKey;
+use crate::{OpenFailed, wipe};
 
 /// Derives what an object is sealed with; the construction of c2sp.org/chunked-encryption.
 pub(crate) fn object(data_key: &SecretKey, salt: &[u8; 24], context: &[u8]) -> Derived {
@@ -46,7 +49,7 @@ impl Derived {
         let mut derived = Self(Box::new(Zeroizing::new([0; Self::BYTES])));
         expand(prk.expose(), info, derived.0.as_mut_slice())
             .expect("76 bytes are far below HKDF's limit of 255 hashes");
-        wipe::stack();
+        wipe::wipe_stack();
         derived
     }
 

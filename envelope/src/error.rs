@@ -1,8 +1,8 @@
 //! The crate's errors: one for everything that cannot be opened, one for what does not verify, one
 //! for malformed input.
 //!
-//! They are apart on purpose. Whether secret data opens must say nothing about why it did not;
-//! what is wrong with a public structure may be said, without ever repeating its bytes.
+//! There are two kinds on purpose. An error of opening secret data must not reveal its cause; an
+//! error of a public structure may, without ever repeating its bytes.
 
 use thiserror::Error;
 
@@ -18,7 +18,7 @@ pub struct OpenFailed;
 #[error("does not verify: another key, version or message, or it was changed")]
 pub struct VerifyFailed;
 
-/// Says what is malformed in a structure of ours, and what to do about it.
+/// What is malformed in a structure of Ward, and what to do about it.
 ///
 /// `what` names the structure; the bytes themselves never appear.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
@@ -65,7 +65,7 @@ pub enum FormatError {
         /// The field in question.
         field: &'static str,
     },
-    /// The structure says the right thing in a form that is not the only allowed one.
+    /// The structure is valid, but not in the only form that is allowed.
     #[error("{what} is not in canonical form; its writer is faulty or it was changed")]
     NotCanonical {
         /// The structure being read.

@@ -1,10 +1,10 @@
 //! Hybrid public-key encryption (RFC 9180), base mode, one message a key pair:
 //! DHKEM(X25519, HKDF-SHA256), HKDF-SHA256, AES-256-GCM, no additional data.
 //!
-//! It carries key material that is brought from elsewhere: the cluster makes a key pair for one
-//! import, whoever has the material seals it to the public half. What the material is for is the
-//! `info`, so that it opens for nothing else. Other implementations of the RFC seal the same; the
-//! sealed form is `enc ‖ ciphertext`.
+//! It is for key material from outside: the cluster makes a key pair for one import, and the owner
+//! of the material seals it to the public half. Its purpose is the `info`, so that it opens for
+//! nothing else. Other implementations of the RFC seal the same; the sealed form is `enc ‖
+//! ciphertext`.
 //!
 //! ring has X25519 only with private keys that live within one process. Here the private half waits
 //! in the replicated state, so the curve is x25519-dalek's, and everything else is ring's.
@@ -31,7 +31,7 @@ pub fn public_key(private: &SecretKey) -> [u8; PUBLIC_KEY_BYTES] {
     *public
 }
 
-/// Seals `plaintext` to a public key, for what `info` says.
+/// Seals `plaintext` to a public key, for the purpose `info`.
 ///
 /// # Errors
 ///
@@ -50,7 +50,7 @@ pub fn seal(
     sealed
 }
 
-/// Opens what was sealed to the public half of `private`, for what `info` says.
+/// Opens what was sealed to the public half of `private`, for the purpose `info`.
 ///
 /// # Errors
 ///
@@ -77,7 +77,7 @@ fn seal_with(
     sealed.extend_from_slice(&*enc);
     // It fits already, so no copy is left behind, and it is encrypted where it lies.
     sealed.extend_from_slice(plaintext);
-    let tag = key.seal_in_place(0, &[], &mut sealed[PUBLIC_KEY_BYTES..]);
+    let tag = key.seal_chunk(0, &[], &mut sealed[PUBLIC_KEY_BYTES..]);
     sealed.extend_from_slice(&tag);
     Ok(sealed)
 }
@@ -91,7 +91,7 @@ fn open_with(private: &SecretKey, info: &[u8], sealed: &[u8]) -> Result<SecretBy
     let public = multiply(private.expose(), &X25519_BASEPOINT_BYTES);
     let key = message_key(&dh, enc, &public, info);
     let mut buffer = Zeroizing::new(ciphertext.to_vec());
-    let plaintext = key.open_in_place(0, &[], &mut buffer)?;
+    let plaintext = key.open_chunk(0, &[], &mut buffer)?;
     Ok(SecretBytes::new(plaintext.to_vec()))
 }
 
@@ -170,7 +170,7 @@ mod tests {
     /// test-vectors.json). Its messages have additional data, so its keys are compared, and its
     /// first message under the key.
     #[test]
-    fn the_vector_of_the_rfc_holds() {
+    fn the_test_vector_of_rfc_9180_is_reproduced() {
         let private = key("497b4502664cfea5d5af0b39934dac72242a74f8480451e1aee7d6a53320333d");
         let ephemeral = key("179d4b53b6365c45b600c4163b61d95cbc2f4d9e36f1695558dce265ab8bab11");
         let public = public_key(&private);
@@ -188,7 +188,7 @@ mod tests {
         assert_eq!(own, other);
         let mut message = bytes("4265617574792069732074727574682c20747275746820626561757479");
         let message_key = message_key(&own.unwrap(), &enc, &public, &info);
-        let tag = message_key.seal_in_place(0, b"Count-0", &mut message);
+        let tag = message_key.seal_chunk(0, b"Count-0", &mut message);
         message.extend_from_slice(&tag);
         assert_eq!(
             hex::encode(&message),
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sealed_opens_for_one_key_and_one_info_only() {
+    fn sealed_bytes_open_with_their_key_and_info_only() {
         let (private, other) = (SecretKey::generate(), SecretKey::generate());
         let public = public_key(&private);
         for plaintext in [&b""[..], b"x", &[7; 32], &[9; 4_096]] {
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn points_that_give_everybody_the_same_secret_are_refused() {
+    fn points_of_small_order_are_refused() {
         let private = SecretKey::generate();
         let mut one = [0; 32];
         one[0] = 1;

@@ -2,7 +2,9 @@
 //!
 //! Written as lower-case hexadecimal in text, in logs and in encryption contexts.
 
-use std::{fmt, marker::PhantomData, str::FromStr};
+use std::fmt;
+use std::marker::PhantomData;
+use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -23,7 +25,7 @@ pub type ArchiveId = Id<kind::Archive>;
 /// Names one device connection end to end.
 pub type FlowId = Id<kind::Flow>;
 
-/// What an [`Id`] can name. The types have no values; they only keep the kinds of id apart.
+/// The kinds of an [`Id`]. The types have no values; they only distinguish the kinds.
 pub mod kind {
     /// Marks the id of a cluster.
     #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

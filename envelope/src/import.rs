@@ -1,11 +1,10 @@
-//! Key material from elsewhere, on its way into the cluster: sealed ([`crate::hpke`]) where it is,
-//! opened by the leader, and told apart from what was brought before.
+//! Key material from outside, on its way into the cluster: sealed ([`crate::hpke`]) by its owner,
+//! opened by the leader, and compared with earlier imports.
 
-use crate::derive;
 use crate::id::ClusterId;
 use crate::record::KeyType;
 use crate::secret::SecretKey;
-use crate::wipe;
+use crate::{derive, wipe};
 
 /// Bytes of the id of one import.
 pub const IMPORT_ID_BYTES: usize = 16;
@@ -32,8 +31,8 @@ pub fn info(
     .concat()
 }
 
-/// Names material without telling it: only who has the term key can say whose fingerprint it is, so
-/// nobody tries guesses against it.
+/// Identifies material without revealing it: computing a fingerprint needs the term key, so guesses
+/// cannot be tested against it.
 ///
 /// # Panics
 ///
@@ -44,7 +43,7 @@ pub fn fingerprint(term_key: &SecretKey, key_type: KeyType, material: &[u8]) -> 
     let info = [b"ward/imported/v1\0", &key_type[..], material];
     derive::expand(term_key.expose(), &info, &mut fingerprint)
         .expect("32 bytes are far below HKDF's limit of 255 hashes");
-    wipe::stack();
+    wipe::wipe_stack();
     fingerprint
 }
 

@@ -1,8 +1,8 @@
 //! Ward's formats and secret types: sans-IO, without clock and runtime.
 //!
-//! This is the only crate that touches an AEAD or HKDF. Every format is written down byte by byte
-//! in `docs/format.md`; every key derivation is in one file, `derive.rs`, but that of HPKE, which
-//! is RFC 9180's and stands with it.
+//! This is the only crate that uses an AEAD or HKDF. Every format is defined byte by byte in
+//! `docs/format.md`; every key derivation is in one file, `derive.rs`, but that of HPKE, which is
+//! RFC 9180's and in `hpke.rs`.
 //!
 //! ```text
 //!  key version ──blob──▶ wrapped data key ──▶ data key ──object──▶ prologue ‖ Cobblestone-256 body

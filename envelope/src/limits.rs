@@ -29,7 +29,7 @@ pub const TOKEN_TEXT_BYTES_MAX: usize = 512;
 const _: () = assert!(BLOB_BYTES_MAX <= u16::MAX as usize);
 // A context's keys and values carry 16-bit lengths.
 const _: () = assert!(CONTEXT_BYTES_MAX <= u16::MAX as usize);
-// The state store keeps values below 64 KiB in its pages; a whole record must stay below that.
+// The state store has values below 64 KiB in its pages; a whole record must stay below that.
 const _: () = assert!(
     RECORD_PLAINTEXT_BYTES_MAX + RECORD_ATTRIBUTES_BYTES_MAX + 2 * RECORD_NAME_BYTES_MAX + 256
         < 64 * 1024

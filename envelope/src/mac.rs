@@ -5,7 +5,8 @@
 
 use ring::hmac::{HMAC_SHA256, Key};
 
-use crate::{VerifyFailed, secret::SecretKey, wipe};
+use crate::secret::SecretKey;
+use crate::{VerifyFailed, wipe};
 
 /// Bytes of a tag.
 pub const MAC_BYTES: usize = 32;
@@ -13,7 +14,7 @@ pub const MAC_BYTES: usize = 32;
 /// Computes the tag of `message`.
 pub fn generate(key: &SecretKey, message: &[u8]) -> [u8; MAC_BYTES] {
     let mac = tag(key.expose(), message);
-    wipe::stack();
+    wipe::wipe_stack();
     mac
 }
 
@@ -24,7 +25,7 @@ pub fn generate(key: &SecretKey, message: &[u8]) -> [u8; MAC_BYTES] {
 /// Returns [`VerifyFailed`], whatever is wrong; also for a tag that is cut.
 pub fn verify(key: &SecretKey, message: &[u8], mac: &[u8]) -> Result<(), VerifyFailed> {
     let verified = compare(key.expose(), message, mac);
-    wipe::stack();
+    wipe::wipe_stack();
     verified
 }
 

@@ -1,4 +1,4 @@
-//! The sealed record: what the KMS keeps in its replicated state, sealed under a term key.
+//! The sealed record: what the KMS has in its replicated state, sealed under a term key.
 //!
 //! ```text
 //! "WKR1" ‖ version 1 ‖ suite 1 ‖ purpose 1 ‖ key type 1 ‖ cluster id 16 ‖ key id 16 ‖
@@ -10,16 +10,14 @@
 //! Everything before the commitment is in clear, authenticated, and part of the derivation. Apply
 //! reads it without any key; only an unsealed node opens the rest.
 
-use crate::{
-    FormatError, OpenFailed,
-    aead::TAG_BYTES,
-    derive,
-    id::{ClusterId, KeyId, KeyVersion},
-    limits::{RECORD_ATTRIBUTES_BYTES_MAX, RECORD_NAME_BYTES_MAX, RECORD_PLAINTEXT_BYTES_MAX},
-    random,
-    secret::{SecretBytes, SecretKey, SecretVec},
-    wire::{self, Reader},
+use crate::aead::TAG_BYTES;
+use crate::id::{ClusterId, KeyId, KeyVersion};
+use crate::limits::{
+    RECORD_ATTRIBUTES_BYTES_MAX, RECORD_NAME_BYTES_MAX, RECORD_PLAINTEXT_BYTES_MAX,
 };
+use crate::secret::{SecretBytes, SecretKey, SecretVec};
+use crate::wire::{self, Reader};
+use crate::{FormatError, OpenFailed, derive, random};
 
 const MAGIC: &[u8; 4] = b"WKR1";
 const VERSION: u8 = 1;
@@ -86,7 +84,7 @@ impl KeyType {
     ];
 }
 
-/// What a record says about itself in clear.
+/// The clear header of a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordHeader {
     /// What the record holds.
@@ -107,11 +105,11 @@ pub struct RecordHeader {
     pub revision: u64,
     /// When it was made, in milliseconds since 1970 UTC.
     pub created_ms: u64,
-    /// The tree of the state it is kept in.
+    /// The tree of the state that it is in.
     pub tree: String,
     /// Its id in that tree.
     pub record_id: String,
-    /// What is fixed for the record's life, in clear and authenticated; each purpose has a layout.
+    /// What never changes for this record, in clear and authenticated; each purpose has a layout.
     pub attributes: Vec<u8>,
 }
 
@@ -120,7 +118,7 @@ impl RecordHeader {
     ///
     /// # Errors
     ///
-    /// Says what is malformed.
+    /// Returns what is malformed.
     pub fn parse(record: &[u8]) -> Result<Self, FormatError> {
         Parts::parse(record).map(|parts| parts.header)
     }
@@ -210,7 +208,7 @@ pub fn seal(
     seal_with_salt(term_key, header, random::array(), plaintext)
 }
 
-/// Opens a record. The caller compares the header with what it looked for.
+/// Opens a record. The caller compares the header with what it expects.
 ///
 /// # Errors
 ///
@@ -224,7 +222,7 @@ pub fn open(
     let mut out = SecretVec::with_capacity(parts.sealed.len());
     out.extend_from_slice(parts.sealed);
     let opened = key
-        .open_in_place(0, parts.header_bytes, out.tail_mut(0))?
+        .open_chunk(0, parts.header_bytes, out.tail_mut(0))?
         .len();
     out.truncate(opened);
     Ok((parts.header, out.into_bytes()))
@@ -250,7 +248,7 @@ pub(crate) fn seal_with_salt(
     out.extend_from_slice(&header);
     out.extend_from_slice(&commitment);
     out.extend_from_slice(plaintext);
-    let tag = key.seal_in_place(0, &header, &mut out[start..]);
+    let tag = key.seal_chunk(0, &header, &mut out[start..]);
     out.extend_from_slice(&tag);
     Ok(out)
 }

@@ -1,7 +1,7 @@
 //! The secret types: born on the heap, wiped on drop, with one way out.
 //!
-//! None of them has `Debug`, `Clone` or `Serialize`; a search for `.expose()` finds every place
-//! where a secret is looked at.
+//! None of them has `Debug`, `Clone` or `Serialize`; a search for `.expose()` finds every use of a
+//! secret's bytes.
 //!
 //! ```compile_fail
 //! fn shown<T: std::fmt::Debug>() {}
@@ -104,7 +104,7 @@ impl SecretBytes {
         self.0.len()
     }
 
-    /// Says whether there are no bytes.
+    /// Whether there are no bytes.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -143,12 +143,12 @@ impl SecretVec {
         self.0.len()
     }
 
-    /// Says whether there are no bytes.
+    /// Whether there are no bytes.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Wipes the bytes and keeps the allocation for the next ones.
+    /// Wipes the bytes and reuses the allocation for the next ones.
     pub fn clear(&mut self) {
         self.truncate(0);
     }
@@ -177,7 +177,7 @@ impl SecretVec {
         &mut self.0[start..]
     }
 
-    /// Makes room for `more` bytes without leaving a copy behind, as `Vec::reserve` would.
+    /// Adds capacity for `more` bytes without leaving a copy behind, as `Vec::reserve` would.
     fn reserve(&mut self, more: usize) {
         if self.0.capacity() - self.0.len() >= more {
             return;

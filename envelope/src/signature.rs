@@ -1,7 +1,7 @@
 //! Signatures: Ed25519 (RFC 8032) and ECDSA with P-256 and SHA-256 (FIPS 186-5), over the message
 //! as it is, so that any other program verifies them with the public key.
 //!
-//! A private key is kept as PKCS#8 (RFC 5958) in a wiped buffer, and is parsed, used and dropped
+//! A private key is stored as PKCS#8 (RFC 5958) in a wiped buffer, and is parsed, used and dropped
 //! within one call: ring does not wipe its parsed keys, so the stack below is wiped after each.
 
 use ring::rand::SystemRandom;
@@ -23,7 +23,7 @@ pub enum Algorithm {
 }
 
 impl Algorithm {
-    /// What stands before a public key in its SubjectPublicKeyInfo (RFC 8410, RFC 5480).
+    /// What precedes a public key in its SubjectPublicKeyInfo (RFC 8410, RFC 5480).
     const fn spki_prefix(self) -> &'static [u8] {
         match self {
             Self::Ed25519 => &[
@@ -51,11 +51,11 @@ impl Algorithm {
 /// Panics when the operating system has no randomness to give.
 pub fn generate(algorithm: Algorithm) -> SecretBytes {
     let pkcs8 = generate_pkcs8(algorithm);
-    wipe::stack();
+    wipe::wipe_stack();
     pkcs8
 }
 
-/// Takes a private key that was made elsewhere, in the form in which Ward keeps one.
+/// Reads a private key from outside, in the form in which Ward stores one.
 ///
 /// An Ed25519 key of the first version of PKCS#8, as most programs write them, has no public key:
 /// it is computed. A P-256 key must have one.
@@ -66,7 +66,7 @@ pub fn generate(algorithm: Algorithm) -> SecretBytes {
 /// key is another one's.
 pub fn import(algorithm: Algorithm, pkcs8: &[u8]) -> Result<SecretBytes, FormatError> {
     let imported = import_pkcs8(algorithm, pkcs8);
-    wipe::stack();
+    wipe::wipe_stack();
     imported
 }
 
@@ -77,7 +77,7 @@ pub fn import(algorithm: Algorithm, pkcs8: &[u8]) -> Result<SecretBytes, FormatE
 /// Returns [`FormatError::SigningKey`] for what is no key of this algorithm.
 pub fn public_key(algorithm: Algorithm, pkcs8: &SecretBytes) -> Result<Vec<u8>, FormatError> {
     let point = public_point(algorithm, pkcs8.expose());
-    wipe::stack();
+    wipe::wipe_stack();
     Ok([algorithm.spki_prefix(), &point?].concat())
 }
 
@@ -96,7 +96,7 @@ pub fn sign(
     message: &[u8],
 ) -> Result<Vec<u8>, FormatError> {
     let signature = sign_with(algorithm, pkcs8.expose(), message);
-    wipe::stack();
+    wipe::wipe_stack();
     signature
 }
 
@@ -175,8 +175,8 @@ fn import_pkcs8(algorithm: Algorithm, pkcs8: &[u8]) -> Result<SecretBytes, Forma
     }
 }
 
-/// What stands before the seed in PKCS#8 (RFC 8410, section 7): without a public key, with one, and
-/// what stands before the public key, [1] IMPLICIT BIT STRING.
+/// What precedes the seed in PKCS#8 (RFC 8410, section 7): without a public key, with one, and what
+/// precedes the public key, [1] IMPLICIT BIT STRING.
 const ED25519_V1: &[u8] = &[
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_one_algorithm_is_none_of_the_other() {
+    fn a_key_of_one_algorithm_is_refused_by_the_other() {
         let [first, second] = ALGORITHMS;
         for (made, used) in [(first, second), (second, first)] {
             let key = generate(made);
@@ -246,17 +246,17 @@ mod tests {
         let seed = "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60";
         let public = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
         let v1 = [ED25519_V1, &hex::decode(seed).unwrap()].concat();
-        let kept = import(Algorithm::Ed25519, &v1).unwrap();
-        assert_eq!(kept.len(), ED25519_V2_BYTES);
-        let spki = public_key(Algorithm::Ed25519, &kept).unwrap();
+        let imported = import(Algorithm::Ed25519, &v1).unwrap();
+        assert_eq!(imported.len(), ED25519_V2_BYTES);
+        let spki = public_key(Algorithm::Ed25519, &imported).unwrap();
         assert_eq!(hex::encode(&spki[12..]), public);
-        let signature = sign(Algorithm::Ed25519, &kept, b"").unwrap();
+        let signature = sign(Algorithm::Ed25519, &imported, b"").unwrap();
         assert_eq!(verify(Algorithm::Ed25519, &spki, b"", &signature), Ok(()));
 
         for algorithm in ALGORITHMS {
             let made = generate(algorithm);
-            let kept = import(algorithm, made.expose()).unwrap();
-            assert_eq!(kept.expose(), made.expose());
+            let imported = import(algorithm, made.expose()).unwrap();
+            assert_eq!(imported.expose(), made.expose());
             let mut cut = made.expose().to_vec();
             cut.pop();
             let refused = Some(FormatError::SigningKey);
@@ -268,7 +268,7 @@ mod tests {
         assert!(import(p256, generate(ed25519).expose()).is_err());
         assert!(import(ed25519, generate(p256).expose()).is_err());
         assert!(import(ed25519, &v1[..47]).is_err());
-        let mut foreign = kept.expose().to_vec();
+        let mut foreign = imported.expose().to_vec();
         *foreign.last_mut().unwrap() ^= 1;
         assert!(import(ed25519, &foreign).is_err());
     }

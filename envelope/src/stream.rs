@@ -4,14 +4,11 @@
 //! "WSTR" ‖ version 1 ‖ u16 length ‖ wrapped data key (a ciphertext blob) ‖ object
 //! ```
 //!
-//! The wrapped key stands outside the object, so that wrapping it anew touches no payload.
+//! The wrapped key is outside the object, so that wrapping it again touches no payload.
 
-use crate::{
-    FormatError,
-    blob::{BlobHeader, Purpose},
-    limits::BLOB_BYTES_MAX,
-    wire,
-};
+use crate::blob::{BlobHeader, Purpose};
+use crate::limits::BLOB_BYTES_MAX;
+use crate::{FormatError, wire};
 
 /// Most bytes of a stream's header.
 pub const HEADER_BYTES_MAX: usize = FIXED_BYTES + BLOB_BYTES_MAX;
@@ -21,7 +18,7 @@ const MAGIC: &[u8; 4] = b"WSTR";
 const VERSION: u8 = 1;
 const WHAT: &str = "a ward stream";
 
-/// What stands before the object of a stand-alone stream.
+/// What precedes the object of a stand-alone stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamHeader {
     /// The object's data key, wrapped: a ciphertext blob for [`Purpose::WrappedDataKey`].
@@ -48,12 +45,12 @@ impl StreamHeader {
         Ok(out)
     }
 
-    /// Reads a header from the front of `bytes` and says how many bytes it took; `None` when more
-    /// bytes are needed to tell.
+    /// Reads a header from the front of `bytes` and returns how many bytes it took; `None` when
+    /// more bytes are needed.
     ///
     /// # Errors
     ///
-    /// Says what is malformed, as soon as it can be seen.
+    /// Returns what is malformed, as soon as that is certain.
     pub fn parse(bytes: &[u8]) -> Result<Option<(Self, usize)>, FormatError> {
         if !MAGIC.starts_with(&bytes[..bytes.len().min(MAGIC.len())]) {
             return Err(FormatError::Magic { what: WHAT });

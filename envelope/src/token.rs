@@ -1,4 +1,4 @@
-//! The join token: what a new node, gateway or operator needs to be let in once.
+//! The join token: what a new node, gateway or operator needs to join once.
 //!
 //! ```text
 //! "wardj1." ‖ base64url without padding of:
@@ -8,16 +8,15 @@
 //!
 //! The text holds the secret: it is shown once, and has no `Debug`.
 
-use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use zeroize::Zeroizing;
 
-use crate::{
-    FormatError,
-    id::ClusterId,
-    limits::{TOKEN_ID_BYTES_MAX, TOKEN_TEXT_BYTES_MAX},
-    secret::SecretKey,
-    wire::{self, Reader},
-};
+use crate::FormatError;
+use crate::id::ClusterId;
+use crate::limits::{TOKEN_ID_BYTES_MAX, TOKEN_TEXT_BYTES_MAX};
+use crate::secret::SecretKey;
+use crate::wire::{self, Reader};
 
 /// What every token begins with.
 pub const PREFIX: &str = "wardj1.";
@@ -25,8 +24,8 @@ pub const PREFIX: &str = "wardj1.";
 const VERSION: u8 = 1;
 const WHAT: &str = "a join token";
 
-/// The numbers of what a token's holder becomes (docs/format.md). Devices have none: their
-/// gateways ask for their certificates.
+/// The numbers of the roles in a token (docs/format.md). Devices have none: their gateways request
+/// their certificates.
 pub mod role {
     /// A node of the cluster.
     pub const NODE: u8 = 1;
@@ -46,7 +45,7 @@ pub struct JoinToken {
     pub role: u8,
     /// The name the holder is to have; empty where the cluster gives one.
     pub id: String,
-    /// What proves the right to join; the cluster keeps only its hash.
+    /// What proves the right to join; the cluster has only its hash.
     pub secret: SecretKey,
     /// SHA-256 of the CA's public key (SubjectPublicKeyInfo), so that the holder knows the cluster.
     pub ca_spki_sha256: [u8; 32],
@@ -70,7 +69,7 @@ impl JoinToken {
         bytes.extend_from_slice(self.secret.expose());
         let id = self.id.as_bytes();
         wire::put_prefixed(&mut bytes, "a join token's name", id, TOKEN_ID_BYTES_MAX)?;
-        // Room for all of it, so that growing leaves no copy of the secret behind.
+        // Capacity for all of it, so that growing leaves no copy of the secret behind.
         let mut text = Zeroizing::new(String::with_capacity(TOKEN_TEXT_BYTES_MAX));
         text.push_str(PREFIX);
         URL_SAFE_NO_PAD.encode_string(bytes.as_slice(), &mut text);
@@ -81,7 +80,7 @@ impl JoinToken {
     ///
     /// # Errors
     ///
-    /// Says that it is no token, or of a newer kind.
+    /// Returns that it is no token, or of a newer kind.
     pub fn decode(text: &str) -> Result<Self, FormatError> {
         let text = text.trim();
         if text.len() > TOKEN_TEXT_BYTES_MAX {

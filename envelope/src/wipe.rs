@@ -11,9 +11,9 @@ const DEEP_STACK_BYTES: usize = 48 * 1024;
 
 /// Overwrites the stack below the caller, where finished calls left key schedules and hash states.
 ///
-/// ring does not wipe its temporaries. A frame of zeros in the same place does, without unsafe
+/// ring does not wipe its temporaries. A frame of zeros in the same memory does, without unsafe
 /// code; it costs a fraction of a microsecond, twice a message.
-pub(crate) fn stack() {
+pub(crate) fn wipe_stack() {
     overwrite::<STACK_BYTES>();
 }
 
@@ -25,39 +25,34 @@ pub(crate) fn deep_stack() {
 #[inline(never)]
 fn overwrite<const BYTES: usize>() {
     let frame = [0u8; BYTES];
-    // The compiler must believe that somebody reads the zeros, or it would not write them.
+    // Without this barrier the compiler would not write the zeros, since nothing reads them.
     zeroize::optimization_barrier(&frame);
 }
 
 #[cfg(test)]
 mod tests {
-    //! Looks for keys in the memory of this very process, before and after their use.
+    //! Searches the memory of this very process for keys, before and after their use.
 
-    use std::{
-        fs::{self, File},
-        ops::Range,
-        os::unix::fs::FileExt,
-        sync::{Barrier, Mutex, PoisonError},
-        thread,
-    };
+    use std::fs::{self, File};
+    use std::ops::Range;
+    use std::os::unix::fs::FileExt;
+    use std::sync::{Barrier, Mutex, PoisonError};
+    use std::thread;
 
     use zeroize::Zeroize;
 
-    use crate::{
-        aead::MessageKey,
-        blob::{self, Purpose},
-        context::EncryptionContext,
-        derive, hpke,
-        id::{KeyId, KeyVersion},
-        mac,
-        secret::{SecretKey, SecretVec},
-        signature::{self, Algorithm},
-    };
+    use crate::aead::MessageKey;
+    use crate::blob::{self, Purpose};
+    use crate::context::EncryptionContext;
+    use crate::id::{KeyId, KeyVersion};
+    use crate::secret::{SecretKey, SecretVec};
+    use crate::signature::{self, Algorithm};
+    use crate::{derive, hpke, mac};
 
-    /// Looking copies memory, other tests' keys included, so only one test at a time may look.
+    /// A search copies memory, other tests' keys included, so only one test at a time may search.
     static LOOKING: Mutex<()> = Mutex::new(());
 
-    /// Keys are kept under a mask, so that looking for one does not put it into memory.
+    /// Keys are stored under a mask, so that searching for one does not put it into memory.
     struct Masked([u8; 32]);
 
     impl Masked {
@@ -146,8 +141,8 @@ mod tests {
         let key = MessageKey::new(derived.first_chunk().unwrap(), [0; 12]);
         derived.zeroize();
         let mut text = *b"text";
-        key.seal_in_place(0, &[], &mut text);
-        super::stack();
+        key.seal_chunk(0, &[], &mut text);
+        super::wipe_stack();
         assert_ne!(
             masked.occurrences(),
             0,
@@ -168,7 +163,7 @@ mod tests {
         drop(key);
         assert_eq!(masked.occurrences(), 0);
 
-        // Where the private key stands in what ring writes as PKCS#8.
+        // The position of the private key in ring's PKCS#8.
         for (algorithm, at) in [(Algorithm::Ed25519, 16), (Algorithm::EcdsaP256, 36)] {
             let key = signature::generate(algorithm);
             let masked = Masked::new(key.expose()[at..].first_chunk().unwrap());
@@ -225,8 +220,8 @@ mod tests {
         derive::expand(&[9; 32], &[b"ward/blob/v1\0", &[0; 56], &[0, 0]], &mut okm).unwrap();
         let masked = Masked::new(okm.first_chunk().unwrap());
         okm.zeroize();
-        super::stack();
-        // A thread that stops right after the call keeps its stack as the call left it.
+        super::wipe_stack();
+        // A thread that blocks right after the call leaves its stack as it is.
         let barrier = Barrier::new(2);
         thread::scope(|scope| {
             scope.spawn(|| {
@@ -246,7 +241,7 @@ mod tests {
         });
     }
 
-    /// Below the caller's frame, to paint before a call and to look at after it.
+    /// Below the caller's frame, to paint before a call and to check after it.
     const PAINTED_BYTES: usize = 256 * 1024;
     const PAINT: u8 = 0xA7;
     /// Of what lies between the caller and the call that is wiped for.
@@ -278,7 +273,7 @@ mod tests {
     // Mutation: a wipe of 4 KiB, which signing goes beyond.
     #[test]
     fn signing_writes_on_no_stack_that_is_not_wiped() {
-        let wiped = depth_of(super::stack) + FRAMES_BYTES;
+        let wiped = depth_of(super::wipe_stack) + FRAMES_BYTES;
         for algorithm in [Algorithm::Ed25519, Algorithm::EcdsaP256] {
             let key = signature::generate(algorithm);
             let generate = depth_of(|| drop(signature::generate(algorithm)));

@@ -140,7 +140,7 @@ pub(crate) fn put_prefixed(
     Ok(())
 }
 
-/// Says that `what` is longer than `max` bytes.
+/// The error for `what` that is longer than `max` bytes.
 pub(crate) fn too_long(what: &'static str, max: usize) -> FormatError {
     FormatError::TooLong {
         what,

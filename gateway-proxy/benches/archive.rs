@@ -9,13 +9,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive::tap::{FlowInfo, FlowTaps, NullTap, TapFactory};
+use archive::writer::{ArchiveWriter, DataKeyProvider, Lease, ObjectKey, WriterConfig};
+use common::ids::DeviceId;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, FlowId};
 use envelope::secret::SecretKey;
 use envelope::segment::SideCarKey;
-use gateway_proxy::archive::{Archive, DataKeys, Lease, Leased, Settings};
-use gateway_proxy::capture::{CaptureSink, FlowInfo, FlowTaps, NoCapture};
-use gateway_proxy::ids::{DeviceId, Protocol};
+use protocols::protocol::Protocol;
 
 const PAIRS: usize = 20_000;
 const BULK_PIECE_BYTES: usize = 256 << 10;
@@ -23,7 +24,7 @@ const BULK_BYTES: usize = 1 << 30;
 const SMALL_BYTES: usize = 64 << 20;
 
 fn main() {
-    let nothing = record_pairs(&NoCapture, &mut || {});
+    let nothing = record_pairs(&NullTap, &mut || {});
     let (archive, _dir) = start();
     let sink = archive.sink();
     let pairs = record_pairs(sink.as_ref(), &mut || flush(&archive));
@@ -62,7 +63,7 @@ fn main() {
 }
 
 /// Median and 99th percentile of recording a message and its answer, in microseconds.
-fn record_pairs(sink: &dyn CaptureSink, pause: &mut dyn FnMut()) -> (f64, f64) {
+fn record_pairs(sink: &dyn TapFactory, pause: &mut dyn FnMut()) -> (f64, f64) {
     let (info, mut taps) = open(sink, Protocol::Hl7);
     let (message, answer) = (message(), b"\x0bMSH|^~\\&|EHR\rMSA|AA|1\r\x1c\r");
     let mut times = Vec::with_capacity(PAIRS);
@@ -82,7 +83,7 @@ fn record_pairs(sink: &dyn CaptureSink, pause: &mut dyn FnMut()) -> (f64, f64) {
 }
 
 /// Megabytes a second from the first record to the last commit.
-fn durable_speed(archive: &Archive, protocol: Protocol, piece: &[u8], bytes: usize) -> f64 {
+fn durable_speed(archive: &ArchiveWriter, protocol: Protocol, piece: &[u8], bytes: usize) -> f64 {
     let sink = archive.sink();
     let (info, mut taps) = open(sink.as_ref(), protocol);
     let begun = sys::clock::monotonic();
@@ -117,7 +118,7 @@ fn plain_speed(dir: &tempfile::TempDir, bytes: usize) -> f64 {
     bytes as f64 / begun.elapsed().as_secs_f64() / 1e6
 }
 
-fn open(sink: &dyn CaptureSink, protocol: Protocol) -> (FlowInfo, FlowTaps) {
+fn open(sink: &dyn TapFactory, protocol: Protocol) -> (FlowInfo, FlowTaps) {
     let info = FlowInfo {
         flow: FlowId::random(),
         device: "mon-1".parse().unwrap(),
@@ -129,23 +130,23 @@ fn open(sink: &dyn CaptureSink, protocol: Protocol) -> (FlowInfo, FlowTaps) {
     (info, taps)
 }
 
-fn close(sink: &dyn CaptureSink, info: &FlowInfo, mut taps: FlowTaps) {
+fn close(sink: &dyn TapFactory, info: &FlowInfo, mut taps: FlowTaps) {
     taps.to_service.finished();
     taps.to_device.finished();
     drop(taps);
     sink.flow_closed(info.flow, true);
 }
 
-fn flush(archive: &Archive) {
+fn flush(archive: &ArchiveWriter) {
     archive.flush().blocking_recv().unwrap();
 }
 
-fn start() -> (Archive, tempfile::TempDir) {
+fn start() -> (ArchiveWriter, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
-    let mut settings = Settings::new(dir.path().join("archive"));
-    settings.stop_patience = Duration::from_secs(1);
+    let mut settings = WriterConfig::new(dir.path().join("archive"));
+    settings.stop_timeout = Duration::from_secs(1);
     (
-        Archive::start(settings, Arc::new(OneKey::new())).unwrap(),
+        ArchiveWriter::start(settings, Arc::new(OneKey::new())).unwrap(),
         dir,
     )
 }
@@ -158,7 +159,7 @@ fn message() -> Vec<u8> {
 }
 
 /// One data key for everything.
-struct OneKey(Leased);
+struct OneKey(ObjectKey);
 
 struct Plain(SecretKey);
 
@@ -167,7 +168,7 @@ impl Lease for Plain {
         &self.0
     }
 
-    fn give_back(&self, _bytes: u64) {}
+    fn refund(&self, _bytes: u64) {}
 }
 
 impl OneKey {
@@ -187,17 +188,17 @@ impl OneKey {
             context,
         };
         let lease = Arc::new(Plain(SecretKey::generate()));
-        Self(Leased {
+        Self(ObjectKey {
             lease,
             wrapped: Arc::new(wrapped),
         })
     }
 }
 
-impl DataKeys for OneKey {
-    fn wanted(&self, _device: &DeviceId) {}
+impl DataKeyProvider for OneKey {
+    fn prefetch(&self, _device: &DeviceId) {}
 
-    fn lease(&self, _device: &DeviceId, _bytes_max: u64) -> Option<Leased> {
+    fn lease(&self, _device: &DeviceId, _bytes_max: u64) -> Option<ObjectKey> {
         Some(self.0.clone())
     }
 }

@@ -43,10 +43,10 @@ fn bulk(time: Duration) {
     let pair = Pair::new();
     let (mut device, mut server) = pair.connect();
     let reader = std::thread::spawn(move || {
-        let mut place = vec![0; 256 * 1024];
+        let mut buffer = vec![0; 256 * 1024];
         let mut total: u64 = 0;
         loop {
-            match server.read(&mut place).unwrap() {
+            match server.read(&mut buffer).unwrap() {
                 0 => return total,
                 count => total += count as u64,
             }

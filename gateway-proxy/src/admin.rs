@@ -1,7 +1,6 @@
-//! What a gateway that runs can be asked and told, on a Unix socket in its `state_dir`: a request
-//! is one line of JSON, its answer another. `ward gateway status` and its siblings ask here, and so
-//! does the next version of a gateway during an upgrade: what stands here is added to, never
-//! changed.
+//! Requests to a running gateway, on a Unix socket in its `state_dir`: a request is one line of
+//! JSON, its response another. `ward gateway status` and its siblings use it, and so does the next
+//! version of a gateway during an upgrade: formats are extended here, never changed.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -11,6 +10,8 @@ use std::path::{Path, PathBuf};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+use crate::edge::core_health::CoreState;
 
 /// The socket's name, in the `state_dir` of the gateway.
 pub const SOCKET: &str = "admin.sock";
@@ -24,31 +25,32 @@ const PREDECESSOR: &str = "predecessor-";
 pub enum Request {
     /// How it is: [`Status`].
     Status,
-    /// What it carries: a list of [`FlowState`](crate::FlowState).
+    /// The flows that it forwards: a list of [`FlowState`](crate::flow::FlowState).
     Flows,
     /// By what it runs, as TOML in a text.
     Settings,
-    /// To take up its settings file again: [`Changes`](crate::config::Changes).
+    /// To reload its settings file: [`ConfigDiff`](crate::config::ConfigDiff).
     Reload {
         /// The file that is meant; the gateway reads its own.
         file: PathBuf,
     },
-    /// To accept nothing more. Answers how many flows are left, once there are none or after this
+    /// To accept nothing more. Returns how many flows are left, once there are none or after this
     /// time.
     Drain {
         /// In seconds.
         within_s: u64,
     },
-    /// To start its program anew, and let that take over. Answers the new process's id once it has,
-    /// or, of a core with an archive, once it is about to: it begins when this one has ended.
+    /// To start its program again as a successor. Returns the process id of the successor once it
+    /// has taken over, or, at a core with an archive, once it is about to: it starts when this
+    /// process has ended.
     Upgrade {
-        /// How long flows may go on afterwards, in seconds; at a core with an archive the settings
-        /// say that.
+        /// How long flows may continue afterwards, in seconds; a core with an archive uses its
+        /// settings instead.
         within_s: u64,
     },
     /// For the new process: to hand over the listeners.
     TakeOver,
-    /// For the new process: whether an order is carried out here, which is waited for a moment.
+    /// For the new process: whether an order is executed here, which is waited for a moment.
     Obeys {
         /// Whom it is against.
         device: String,
@@ -60,7 +62,7 @@ pub enum Request {
 /// What comes of a request.
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer<T> {
+pub enum AdminResponse<T> {
     /// It is done.
     Done(T),
     /// It is not, and nothing has changed.
@@ -83,7 +85,7 @@ pub struct Status {
     pub version: String,
     /// The process's id.
     pub process: u32,
-    /// `starting`, `ready`, `not_ready` or `stopping`, as `/ready` tells.
+    /// `starting`, `ready`, `not_ready` or `stopping`, as in `/ready`.
     pub state: String,
     /// Its settings file.
     pub file: PathBuf,
@@ -113,7 +115,7 @@ pub struct Status {
 /// Something that a gateway does not do for some of its devices.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Fault {
-    /// Why, in one word such as `NO_LEASE` or `ARCHIVE_STALLED`.
+    /// The reason, such as `NO_LEASE` or `ARCHIVE_STALLED`.
     pub reason: String,
     /// What that means for the devices: `not_served`, `partly_served` or `not_archived`.
     pub effect: String,
@@ -157,27 +159,15 @@ pub struct MemoryState {
     pub device_bytes: usize,
 }
 
-/// A core gateway, as an edge has heard of it.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct CoreState {
-    /// Its id.
-    pub id: String,
-    /// Its tunnel listener.
-    pub address: String,
-    /// For how long it has not answered; `None` when it does, or was not asked yet.
-    pub away_s: Option<u64>,
-    /// How long ago it last answered; `None` when it never has.
-    pub heard_s: Option<u64>,
-    /// The flows of this edge that it carries now.
-    pub flows: usize,
-}
-
 /// Asks the gateway that has this socket, and waits for its answer.
 ///
 /// # Errors
 /// `NotFound` and `ConnectionRefused` when no gateway runs there.
-pub fn ask<T: DeserializeOwned>(socket: &Path, request: &Request) -> io::Result<Answer<T>> {
-    let mut stream = UnixStream::connect(Address::of(socket)?.path())?;
+pub fn send_request<T: DeserializeOwned>(
+    socket: &Path,
+    request: &Request,
+) -> io::Result<AdminResponse<T>> {
+    let mut stream = UnixStream::connect(SocketPath::of(socket)?.path())?;
     stream.write_all(&line(request)?)?;
     let mut answer = Vec::new();
     stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer)?;
@@ -205,7 +195,7 @@ pub fn predecessors(state_dir: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// The name that this process's socket gets when another has taken over.
-pub(crate) fn as_predecessor(state_dir: &Path) -> PathBuf {
+pub(crate) fn draining_socket(state_dir: &Path) -> PathBuf {
     state_dir.join(format!("{PREDECESSOR}{}.sock", std::process::id()))
 }
 
@@ -227,12 +217,12 @@ pub(crate) fn read<T: DeserializeOwned>(line: &[u8]) -> io::Result<T> {
 
 /// A socket's path, however long it is: an address has room for 107 bytes, and the folder can be
 /// named by a descriptor.
-pub(crate) struct Address {
+pub(crate) struct SocketPath {
     short: PathBuf,
     _folder: Option<File>,
 }
 
-impl Address {
+impl SocketPath {
     /// Of the socket at this path.
     pub(crate) fn of(path: &Path) -> io::Result<Self> {
         let (short, folder) = match (path.parent(), path.file_name()) {
@@ -273,20 +263,20 @@ mod tests {
         let deep = dir.path().join("x".repeat(120));
         std::fs::create_dir(&deep).unwrap();
         let path = deep.join(SOCKET);
-        let listener = UnixListener::bind(Address::of(&path).unwrap().path()).unwrap();
+        let listener = UnixListener::bind(SocketPath::of(&path).unwrap().path()).unwrap();
         let answer = std::thread::spawn(move || {
             let mut stream = listener.accept().unwrap().0;
             let mut request = [0; 11];
             stream.read_exact(&mut request).unwrap();
             assert_eq!(request, *b"\"settings\"\n");
-            let answer = line(&Answer::Done("id = \"edge\"")).unwrap();
+            let answer = line(&AdminResponse::Done("id = \"edge\"")).unwrap();
             stream.write_all(&answer).unwrap();
         });
-        let told: Answer<String> = ask(&path, &Request::Settings).unwrap();
-        assert!(matches!(told, Answer::Done(text) if text == "id = \"edge\""));
+        let told: AdminResponse<String> = send_request(&path, &Request::Settings).unwrap();
+        assert!(matches!(told, AdminResponse::Done(text) if text == "id = \"edge\""));
         answer.join().unwrap();
-        // The process has gone, and its socket's file has not.
-        let gone = ask::<String>(&path, &Request::Settings).unwrap_err();
+        // The process has ended, and the file of its socket still exists.
+        let gone = send_request::<String>(&path, &Request::Settings).unwrap_err();
         assert_eq!(gone.kind(), io::ErrorKind::ConnectionRefused);
     }
 }

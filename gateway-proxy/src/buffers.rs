@@ -1,5 +1,5 @@
-//! Memory for bytes in motion. Each data thread has its own and lends it: a flow owns a buffer
-//! only while something is left in it, so an idle flow owns none. Used by the pumps and tunnels.
+//! Memory for bytes in transit. Each data thread has its own and lends it: a flow owns a buffer
+//! only while it contains something, so an idle flow owns none. Used by flows and tunnels.
 
 use std::cell::RefCell;
 
@@ -16,10 +16,10 @@ thread_local! {
     static SPARE: RefCell<Vec<Buffer>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Bytes in, bytes out: filled behind, emptied in front.
+/// A queue of bytes: filled at the end, consumed at the beginning.
 #[derive(Debug, Default)]
 pub struct Buffer {
-    /// All of it is initialised, so that growing is the only time it is written for nothing.
+    /// All of it is initialised, so that only growing writes it an extra time.
     bytes: Vec<u8>,
     start: usize,
     end: usize,
@@ -32,7 +32,7 @@ impl Buffer {
     }
 
     /// Gives the buffer's memory back to the thread, if it is empty.
-    pub fn give_back_if_empty(&mut self) {
+    pub fn release_if_empty(&mut self) {
         if self.is_empty() && !self.bytes.is_empty() {
             let mut buffer = std::mem::take(self);
             (buffer.start, buffer.end) = (0, 0);
@@ -49,7 +49,7 @@ impl Buffer {
         &self.bytes[self.start..self.end]
     }
 
-    /// Whether nothing is in it.
+    /// Whether it is empty.
     pub fn is_empty(&self) -> bool {
         self.start == self.end
     }
@@ -59,9 +59,9 @@ impl Buffer {
         self.end - self.start
     }
 
-    /// At least `room` bytes behind what is in it, to be written and then counted by
+    /// At least `room` bytes after its content, to be written and then counted by
     /// [`advance`](Self::advance).
-    pub fn room(&mut self, room: usize) -> &mut [u8] {
+    pub fn spare_capacity(&mut self, room: usize) -> &mut [u8] {
         if self.bytes.is_empty() {
             *self = Self::take();
         }
@@ -80,18 +80,18 @@ impl Buffer {
         &mut self.bytes[self.end..]
     }
 
-    /// Counts bytes that were written into [`room`](Self::room).
+    /// Counts bytes that were written into [`spare_capacity`](Self::spare_capacity).
     pub fn advance(&mut self, count: usize) {
         assert!(
             count <= self.bytes.len() - self.end,
-            "more than there was room for"
+            "more bytes than were free"
         );
         self.end += count;
     }
 
     /// Appends bytes.
     pub fn push(&mut self, bytes: &[u8]) {
-        self.room(bytes.len())[..bytes.len()].copy_from_slice(bytes);
+        self.spare_capacity(bytes.len())[..bytes.len()].copy_from_slice(bytes);
         self.advance(bytes.len());
     }
 
@@ -104,13 +104,13 @@ impl Buffer {
 
 /// Lends the thread's place for plaintext that is read and sealed in one go.
 pub fn with_plain<R>(work: impl FnOnce(&mut [u8]) -> R) -> R {
-    PLAIN.with_borrow_mut(|place| work(place))
+    PLAIN.with_borrow_mut(|buffer| work(buffer))
 }
 
 /// Lends the thread's place for a tunnel's ciphertext: one read, and the part of a record left by
 /// the last one in front of it.
 pub fn with_sealed<R>(work: impl FnOnce(&mut [u8]) -> R) -> R {
-    SEALED.with_borrow_mut(|place| work(place))
+    SEALED.with_borrow_mut(|buffer| work(buffer))
 }
 
 #[cfg(test)]
@@ -146,10 +146,10 @@ mod tests {
     fn an_emptied_buffer_goes_back_and_a_filled_one_stays() {
         let mut buffer = Buffer::default();
         buffer.push(b"x");
-        buffer.give_back_if_empty();
+        buffer.release_if_empty();
         assert_eq!(buffer.filled(), b"x");
         buffer.consume(1);
-        buffer.give_back_if_empty();
+        buffer.release_if_empty();
         assert_eq!(buffer.bytes.capacity(), 0);
         assert_eq!(SPARE.with_borrow(Vec::len), 1);
         buffer.push(b"y");

@@ -3,9 +3,6 @@
 
 use std::time::Duration;
 
-/// Longest device, service or gateway name.
-pub const NAME_BYTES_MAX: usize = 128;
-
 /// Largest configuration file that is read.
 pub const CONFIG_BYTES_MAX: u64 = 1 << 20;
 
@@ -28,13 +25,13 @@ pub const CONTROL_BODY_BYTES_MAX: usize = 1024;
 pub const TUNNEL_READ_BYTES: usize = 64 * 1024;
 
 /// The sizes a pump's reads grow through while its peer keeps filling them.
-pub const QUANTUM_BYTES: [usize; 4] = [4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024];
+pub const READ_SIZES: [usize; 4] = [4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024];
 
 /// An ACK of a stream that is not over, whole.
 pub const RECEIPT_BYTES: usize = FRAME_HEADER_BYTES + 8;
 
 /// Plaintext that is sealed at once: the largest read, and an ACK behind it.
-pub const PLAIN_BYTES: usize = QUANTUM_BYTES[QUANTUM_BYTES.len() - 1] + RECEIPT_BYTES;
+pub const PLAIN_BYTES: usize = READ_SIZES[READ_SIZES.len() - 1] + RECEIPT_BYTES;
 
 /// What either side of an `hl7` or `dicom` flow keeps of what it sends, until that is delivered.
 pub const REPLAY_KIB_DEFAULT: u16 = 1024;
@@ -52,30 +49,31 @@ pub const MEMORY_DEFAULT_BYTES: usize = 256 << 20;
 /// The least that the settings may give them.
 pub const MEMORY_MIN_BYTES: usize = 64 << 20;
 
-/// How soon a flow that finds no memory looks again.
-pub const MEMORY_LOOK_INTERVAL: Duration = Duration::from_millis(250);
+/// How soon a flow that finds no memory tries again.
+pub const MEMORY_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long a peer is not told what it may forget, when there is no message to tell it with.
+/// How long the report of delivered bytes may wait for a message that it can go with.
 pub const ACK_DELAY: Duration = Duration::from_secs(1);
 
-/// How long a core keeps its leg of a flow whose tunnel was lost. An edge that hears nothing of
-/// that finds out in up to four [`FLOW_PING_INTERVAL`]s, and then has time for a try.
+/// How long a core holds the local connection of a flow whose tunnel was lost. An edge that is not
+/// informed of the loss notices it within four [`FLOW_PING_INTERVAL`]s, and then has time for an
+/// attempt.
 pub const RESUME_HOLD: Duration = Duration::from_secs(15);
 
-/// How long an edge that was short of memory passes on what a lost tunnel still holds, before it
-/// asks the core to go on.
+/// How long an edge that was short of memory forwards what a lost tunnel still holds, before it
+/// requests the core to resume.
 pub const RESUME_READ_MAX: Duration = Duration::from_secs(5);
 
-/// How long an edge tries to go on with a flow whose tunnel was lost. A core that has noticed
-/// nothing has the flow for [`TUNNEL_USER_TIMEOUT`].
-pub const RESUME_PATIENCE: Duration = Duration::from_secs(300);
+/// How long an edge tries to resume a flow whose tunnel was lost. A core that has noticed nothing
+/// has the flow for [`TUNNEL_USER_TIMEOUT`].
+pub const RESUME_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How long it tries where another core has answered meanwhile: a device that is reset is served
 /// there at once.
-pub const RESUME_PATIENCE_BESIDE: Duration = Duration::from_secs(6);
+pub const RESUME_TIMEOUT_WITH_ALTERNATIVE: Duration = Duration::from_secs(6);
 
-/// Time that each try may take while the core keeps its leg, so that one lost packet does not cost
-/// all of that; [`HANDSHAKE_TIMEOUT`] later.
+/// Time that each try may take while the core keeps its local connection, so that one lost packet
+/// does not cost all of that; [`HANDSHAKE_TIMEOUT`] later.
 pub const RESUME_TRY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The least time between two tries; it doubles up to [`RESUME_RETRY_MAX`].
@@ -85,37 +83,39 @@ pub const RESUME_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 pub const RESUME_RETRY_MAX: Duration = Duration::from_secs(2);
 
 /// Calls that wait for one flow, of edges that have lost its tunnel.
-pub const CALLS_MAX: usize = 4;
+pub const RESUME_COMMANDS_MAX: usize = 4;
 
-/// How often an edge looks whether the core of a flow is silent, and the time it has to answer.
+/// How often an edge checks whether the core of a flow has sent anything, and the time it has to
+/// answer.
 pub const FLOW_PING_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Most of a device's stream that is held until its route's rules have decided. Messages are told
-/// by their beginnings, and those that are read as a whole are smaller: requests for associations.
+/// Most of a device's stream that is held until its route's rules have decided. Messages are
+/// recognised by their beginnings, and those that are read as a whole are smaller: requests for
+/// associations.
 pub const UNDECIDED_BYTES_MAX: usize = 64 * 1024;
 
 /// Emptied buffers a data thread keeps for its next flow.
 pub const SPARE_BUFFERS_MAX: usize = 8;
 
-/// Largest buffer that is kept; larger ones are freed.
+/// Largest buffer that is reused; larger ones are freed.
 pub const SPARE_BUFFER_BYTES_MAX: usize = 512 * 1024;
 
 /// Reads and writes a flow may do before the others of its thread have their turn.
-pub const TURN_STEPS_MAX: usize = 8;
+pub const POLL_STEPS_MAX: usize = 8;
 
-/// Idle tunnels kept for one device.
+/// Idle tunnels of one device.
 pub const IDLE_TUNNELS_PER_DEVICE_MAX: usize = 64;
 
 /// For so long after the process was out of file descriptors, a device keeps no more than one idle
 /// tunnel on each data thread.
-pub const SHORTAGE_TIME: Duration = Duration::from_secs(30);
-/// How often what waits for later looks whether descriptors are short.
-pub const SHORTAGE_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+pub const FD_PRESSURE_TIME: Duration = Duration::from_secs(30);
+/// How often a held flow checks whether descriptors are short.
+pub const FD_PRESSURE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long an idle tunnel is kept. Only the edge closes idle tunnels.
+/// How long a tunnel may be idle. Only the edge closes idle tunnels.
 pub const IDLE_TUNNEL_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// How often idle tunnels are looked through.
+/// How often pools are swept.
 pub const POOL_SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shortest time between two PINGs to one core, and between two on one tunnel that is on offer.
@@ -127,12 +127,12 @@ pub const PING_TIMEOUT: Duration = Duration::from_secs(15);
 /// Core gateways of one edge.
 pub const CORES_MAX: usize = 16;
 
-/// How long a core may be silent before a flow asks the next one, too, where there is one. One lost
-/// packet does not take so long.
-pub const CORE_PATIENCE: Duration = Duration::from_secs(3);
+/// How long a core may take to answer before a flow tries the next one, too, where there is one.
+/// One lost packet does not take so long.
+pub const CORE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A core that nothing was heard of for so long is asked whether it is there.
-pub const CORE_ASK_INTERVAL: Duration = Duration::from_secs(30);
+/// A core that has sent nothing for so long is probed.
+pub const CORE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// How long one that did not answer is left alone, within a quarter more or less; it doubles up to
 /// [`CORE_RETRY_MAX`].
@@ -147,8 +147,8 @@ pub const CORE_RETURN_TIME: Duration = Duration::from_secs(30);
 /// How long a core that has refused a device's flow, and may take it later, comes after the others.
 pub const CORE_REFUSAL_TIME: Duration = Duration::from_secs(30);
 
-/// How often it is looked which cores are to be asked.
-pub const CORE_LOOK_INTERVAL: Duration = Duration::from_millis(500);
+/// How often an edge checks which cores are to be probed.
+pub const CORE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A device that opened a flow within this time keeps one tunnel warm.
 pub const WARM_SPARE_AGE_MAX: Duration = Duration::from_secs(600);
@@ -156,26 +156,25 @@ pub const WARM_SPARE_AGE_MAX: Duration = Duration::from_secs(600);
 /// Devices that a gateway keeps the orders of; those beyond are not served.
 pub const DEVICES_MAX: usize = 100_000;
 
-/// Flows whose right is remembered: each device with each of its services, some 200 bytes each. As
-/// many as there can be live ones, or to ask for all of them would remember none.
-pub const RULINGS_MAX: usize = FLOWS_MAX;
+/// Decisions about flows that are cached: each device with each of its services, some 200 bytes
+/// each. As many as there can be live ones, or a check of all of them would cache none.
+pub const DECISIONS_MAX: usize = FLOWS_MAX;
 
-/// Largest file of kept orders that is read.
+/// Largest file of saved orders that is read.
 pub const CONTAINMENT_FILE_BYTES_MAX: u64 = 64 << 20;
 
-/// How often a lease is asked for. Before one of 10 s ends there is time to wait for a node that
-/// does not answer and to ask the next.
+/// How often a lease is requested. Before one of 10 s ends there is time to wait for a node that
+/// does not answer and to try the next.
 pub const LEASE_INTERVAL: Duration = Duration::from_secs(3);
 
-/// How often flows are looked for whose device's time has run out. Nothing is forwarded of them
-/// meanwhile.
+/// How often flows are cut whose device's lease has ended. Nothing is forwarded of them meanwhile.
 pub const LEASE_SWEEP_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How often the lease is kept for a restart. What it is shorter by is taken off the offline
-/// allowance of a gateway that starts while the KMS is away.
-pub const LEASE_KEEP_INTERVAL: Duration = Duration::from_secs(30);
+/// How often the lease is saved for a restart. The time since the last save is subtracted from the
+/// offline allowance of a gateway that starts while the KMS is unreachable.
+pub const LEASE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How often a gateway looks at what it does not do for its devices.
+/// How often a gateway checks which of its devices are not served.
 pub const HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Acknowledgements on their way at a time.
@@ -205,24 +204,24 @@ pub const DIALS_PER_DEVICE_MAX: usize = 64;
 /// Time a tunnel handshake may take, connecting included.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Longest first message of a device's TLS that is looked at. Real ones have 2 KiB at most.
+/// Longest first message of a device's TLS that is read. Real ones have 2 KiB at most.
 pub const HELLO_BYTES_MAX: usize = 16 * 1024;
 
 /// A device that has not begun to speak TLS by then speaks in clear, where it may do either. Its
 /// first packet may be lost twice meanwhile.
-pub const PLAIN_SILENCE_TIME: Duration = Duration::from_secs(3);
+pub const PLAINTEXT_DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Most bytes of a flow that are sealed at once for a leg in TLS.
+/// Most bytes of a flow that are sealed at once for a local connection in TLS.
 pub const SEAL_BYTES_MAX: usize = 64 * 1024;
 
-/// How often certificate files for legs are looked at, while they are used.
+/// How often certificate files for local connections are checked, while they are used.
 pub const TLS_FILES_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Time a core may take to connect to a service.
 pub const UPSTREAM_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long what a device has sent waits for its server, where the device has closed the connection
-/// and a refusal would tell nobody. Interface engines take minutes to restart.
+/// and a rejection would reach nobody. Interface engines take minutes to restart.
 pub const HOLD_TIME: Duration = Duration::from_secs(300);
 
 /// The least time between two tries; it doubles up to [`HOLD_RETRY_MAX`]. Whoever is there again
@@ -233,7 +232,7 @@ pub const HOLD_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub const HOLD_RETRY_MAX: Duration = Duration::from_secs(8);
 
 /// How long a refusal waits for a device that is about to write and close.
-pub const HOLD_LOOK_TIME: Duration = Duration::from_millis(250);
+pub const HOLD_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Most of a flow that is read ahead for a server that is down; the rest waits where it is.
 pub const HOLD_BYTES_MAX: usize = 1 << 20;
@@ -244,37 +243,37 @@ pub const DEVICE_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time an edge waits for the answer to OPEN.
 pub const OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// When an edge that has other cores looks whether the one that it has asked was reached at all.
-pub const OPEN_LOOK_TIMEOUT: Duration = Duration::from_secs(5);
+/// When an edge that has other cores checks whether its OPEN has reached the core at all.
+pub const OPEN_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time that such a header may take. A proxy sends it at once.
 pub const PROXY_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a connection may be silent that a proxy passes on from itself, before it is taken for a
-/// device's: a check of its own ends at once.
-pub const PROXY_CHECK_PATIENCE: Duration = Duration::from_millis(200);
+/// How long a connection that a proxy makes by itself may send nothing before it is taken for a
+/// device's: a health check ends at once.
+pub const PROXY_CHECK_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Connections whose header is awaited at a time: nobody knows yet whose they are.
+/// Connections whose header is awaited at a time: their devices are not known yet.
 pub const PROXY_HEADERS_MAX: usize = 4_096;
 
-/// Peers that are being told, in their protocol's own words, that their connection is not carried.
+/// Peers that are being informed of a rejection at a time, by a message of their protocol.
 pub const REFUSALS_MAX: usize = 256;
 
 /// Time that may take, with what the device still has to send for it.
-pub const REFUSAL_PATIENCE: Duration = Duration::from_secs(10);
+pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Idle tunnels that an edge keeps on offer for flows towards one device's server.
 pub const OFFERS_IDLE_MAX: usize = 2;
 
 /// Idle tunnels that it keeps on offer beyond those, after their flows.
-pub const OFFERS_KEPT_MAX: usize = 8;
+pub const OFFERS_SPARE_MAX: usize = 8;
 
 /// Tunnels on offer that a core keeps for one reverse route.
 pub const OFFERS_PER_ROUTE_MAX: usize = 64;
 
 /// How long a server's connection waits for a tunnel on offer, and for its edge's answer where
 /// there was one early.
-pub const OFFER_PATIENCE: Duration = Duration::from_secs(10);
+pub const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The least time that an edge has for its answer, however long the server waited for a tunnel:
 /// longer than connecting to the device may take, so that the edge can say what the matter is.
@@ -284,14 +283,14 @@ pub const OFFER_ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
 /// doubles up to there, from [`OFFER_RETRY_INTERVAL`].
 pub const OFFER_RETRY_MAX: Duration = Duration::from_secs(60);
 
-/// How long an edge waits before it offers anew what has failed.
+/// How long an edge waits before it offers again what has failed.
 pub const OFFER_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A tunnel on offer whose edge has said nothing for so long is dead: an edge that is answered asks
-/// every [`PING_INTERVAL`].
-pub const OFFER_SILENCE_MAX: Duration = Duration::from_secs(20);
+/// An offered tunnel whose edge has sent nothing for so long is dead: an edge that gets answers
+/// sends a PING every [`PING_INTERVAL`].
+pub const OFFER_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// First keepalive probe after this much silence; below the 60 s of common firewalls.
+/// First keepalive probe after this idle time; below the 60 s of common firewalls.
 pub const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 
 /// The least time between keepalive probes.
@@ -300,11 +299,11 @@ pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Most unanswered probes before a connection is dead. The kernel takes 127.
 pub const KEEPALIVE_PROBES_MAX: u64 = 120;
 
-/// How long a device or a server may be silent before it is taken for dead, unless its route says
-/// something else: as long as the kernel gives an idle connection by itself. A monitor comes back
-/// into reach of the radio and goes on; one that was switched on again answers the next probe with
-/// a reset.
-pub const LEG_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
+/// How long a device or a server may send nothing before it is taken for dead, unless its route has
+/// another value: as long as the kernel grants an idle connection by default. A monitor comes back
+/// into reach of the radio and continues; one that was switched on again answers the next probe
+/// with a reset.
+pub const LOCAL_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
 
 /// The least that a route may say.
 pub const USER_TIMEOUT_SECONDS_MIN: u64 = 10;
@@ -312,18 +311,18 @@ pub const USER_TIMEOUT_SECONDS_MIN: u64 = 10;
 /// The most.
 pub const USER_TIMEOUT_SECONDS_MAX: u64 = 7 * 86_400;
 
-/// How long an edge may be silent before the core takes its tunnel for dead: as long as the kernel
-/// sends again what is not acknowledged. An edge that owes an acknowledgement has it only where the
-/// flow keeps what it sends.
+/// How long an edge may send nothing before the core takes its tunnel for dead: as long as the
+/// kernel retransmits unacknowledged data. Where an acknowledgement is due, it holds only for flows
+/// that buffer what they send.
 pub const TUNNEL_USER_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// The same for an edge that has nothing on its way: it goes on over another tunnel.
+/// The same for an edge that has nothing on its way: it continues on another tunnel.
 pub const TUNNEL_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The least time for a peer that owes an acknowledgement. A core has no more: a device that is
-/// reset can connect anew, over another one. Above the 120 s that the kernel may leave between two
+/// The least time for a peer whose acknowledgement is due. A core has no more: a device that is
+/// reset can connect again, over another one. Above the 120 s that the kernel may leave between two
 /// probes of a peer whose reader stalls.
-pub const PEER_SILENCE_MIN: Duration = Duration::from_secs(150);
+pub const PEER_TIMEOUT_MIN: Duration = Duration::from_secs(150);
 
 /// How long a peer may take nothing of what was received before the other side of its flow was
 /// reset. Then the reset overtakes it, as it does directly.
@@ -332,8 +331,8 @@ pub const LINGER_STALL_MAX: Duration = Duration::from_secs(2);
 /// The same for a core. Its archive may slow a flow for 5 s at a time, in which it reads nothing.
 pub const CORE_STALL_MAX: Duration = Duration::from_secs(8);
 
-/// How often a flow that has moved bytes looks whether its peers have taken them.
-pub const SILENCE_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// How often a flow that has forwarded bytes checks whether its peers have taken them.
+pub const LIVENESS_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// How long a gateway that is stopped waits for its flows to end by themselves, unless its settings
 /// say something else.
@@ -342,20 +341,20 @@ pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest that they may say.
 pub const DRAIN_SECONDS_MAX: u64 = 86_400;
 
-/// Time that new devices' certificates have before a reload goes on without them.
-pub const RELOAD_CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
+/// How long a reload waits for the certificates of new devices before it continues without them.
+pub const RELOAD_CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time that the data threads have to go over to other settings. One that hangs is the watchdog's.
-pub const TURN_PATIENCE: Duration = Duration::from_secs(10);
+pub const WORKER_UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A flow that lasts is told of after this time, then each time it has lasted twice as long, and at
+/// A long flow is logged again after this time, then each time it has lasted twice as long, and at
 /// least every [`FLOW_RECORD_INTERVAL_MAX`].
 pub const FLOW_RECORD_FIRST: Duration = Duration::from_secs(60);
 
 /// See [`FLOW_RECORD_FIRST`].
 pub const FLOW_RECORD_INTERVAL_MAX: Duration = Duration::from_secs(3_600);
 
-/// How often flows are looked through for those that are to be told of.
+/// How often the registry is searched for flows to be logged again.
 pub const FLOW_RECORD_SWEEP: Duration = Duration::from_secs(5);
 
 /// Longest request on the admin socket.
@@ -367,13 +366,15 @@ pub const ADMIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Connections of the admin socket at a time.
 pub const ADMIN_CONNECTIONS_MAX: usize = 64;
 
-/// Time that a former process may take to say that an order is carried out. It is asked again.
+/// Time that a former process may take to confirm that an order is enforced. It gets the request
+/// again.
 pub const PREDECESSOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Time that a new process has to get ready to take over from the one that runs.
 pub const TAKE_OVER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long flows may go on in a process whose successor has taken over, unless that is said.
+/// How long flows may continue in a process whose successor has taken over, unless the command says
+/// otherwise.
 pub const UPGRADE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The longest that they may: a former process renews no device's certificate, and these live a day
@@ -382,29 +383,27 @@ pub const UPGRADE_DRAIN_MAX: Duration = Duration::from_secs(12 * 3_600);
 
 /// How long a process stays at least once another has taken over: edges may still open flows on
 /// tunnels that they believe to be idle.
-pub const FAREWELL_TIME: Duration = Duration::from_secs(1);
+pub const HANDOFF_DRAIN_MIN: Duration = Duration::from_secs(1);
 
 /// Orders of the admin socket that wait for the one before them.
-pub const ORDERS_MAX: usize = 16;
+pub const ADMIN_COMMANDS_MAX: usize = 16;
 
-/// Time that each of the two may take for a word of theirs at the switch, when nobody accepts.
+/// Time that each of the two processes may take for its message at the switch, when neither accepts
+/// connections.
 pub const SWITCH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often certificates are looked at, to renew them or to take up renewed ones. A clock that is
-/// set right may end all of them at once, and devices wait then.
+/// How often certificates are checked, to renew them or to apply renewed ones. A clock that is
+/// corrected may expire all of them at once, and devices wait then.
 pub const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The longest time between tries to renew devices' certificates; it doubles up to there.
 pub const CERTIFICATE_RETRY_MAX: Duration = Duration::from_secs(60);
 
-/// Device certificates asked for at a time.
+/// Device certificates that are requested at a time.
 pub const ENROLMENTS_MAX: usize = 16;
 
 /// Time between tries while the KMS cannot be reached.
 pub const KMS_RETRY_INTERVAL: Duration = Duration::from_millis(500);
-
-/// For how long the log has one line of a fault that is met again and again, with a count.
-pub const REPEATED_LINE_PERIOD: Duration = Duration::from_secs(60);
 
 /// Lines that the log has in that time of each device that is refused, and why.
 pub const REFUSAL_LINES_MAX: u32 = 5;
@@ -426,25 +425,25 @@ const _: () = assert!(FRAME_HEADER_BYTES + DATA_BYTES_MAX == RECORD_PLAINTEXT_BY
 const _: () = assert!(CONTROL_BODY_BYTES_MAX <= DATA_BYTES_MAX);
 const _: () = assert!(TUNNEL_READ_BYTES > 2 * RECORD_PLAINTEXT_BYTES);
 const _: () = assert!(4 * FLOW_PING_INTERVAL.as_secs() < RESUME_HOLD.as_secs());
-const _: () = assert!(RESUME_HOLD.as_secs() < RESUME_PATIENCE.as_secs());
+const _: () = assert!(RESUME_HOLD.as_secs() < RESUME_TIMEOUT.as_secs());
 const _: () =
     assert!(RESUME_READ_MAX.as_secs() + 2 * RESUME_TRY_TIMEOUT.as_secs() < RESUME_HOLD.as_secs());
-const _: () = assert!(RESUME_PATIENCE.as_secs() < TUNNEL_USER_TIMEOUT.as_secs());
-const _: () = assert!(RESUME_TRY_TIMEOUT.as_secs() < RESUME_PATIENCE_BESIDE.as_secs());
+const _: () = assert!(RESUME_TIMEOUT.as_secs() < TUNNEL_USER_TIMEOUT.as_secs());
+const _: () = assert!(RESUME_TRY_TIMEOUT.as_secs() < RESUME_TIMEOUT_WITH_ALTERNATIVE.as_secs());
 const _: () = assert!((REPLAY_KIB_MAX as usize) * 1024 < MEMORY_MIN_BYTES);
 const _: () = assert!(MEMORY_MIN_BYTES <= MEMORY_DEFAULT_BYTES);
 const _: () = assert!(UPSTREAM_CONNECT_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
 const _: () = assert!(LINGER_STALL_MAX.as_secs() + 5 < CORE_STALL_MAX.as_secs());
-const _: () = assert!(OPEN_LOOK_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
+const _: () = assert!(OPEN_CHECK_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
 const _: () = assert!(DEVICE_CONNECT_TIMEOUT.as_secs() < OFFER_ANSWER_TIMEOUT.as_secs());
-const _: () = assert!(OFFER_ANSWER_TIMEOUT.as_secs() < OFFER_PATIENCE.as_secs());
+const _: () = assert!(OFFER_ANSWER_TIMEOUT.as_secs() < OFFER_TIMEOUT.as_secs());
 const _: () = assert!(PING_INTERVAL.as_secs() >= POOL_SWEEP_INTERVAL.as_secs());
 const _: () = assert!(DIALS_PER_DEVICE_MAX < HANDSHAKES_PER_ADDRESS_MAX);
 const _: () = assert!(HANDSHAKES_PER_ADDRESS_MAX < HANDSHAKES_MAX);
-const _: () = assert!(CORE_PATIENCE.as_secs() < HANDSHAKE_TIMEOUT.as_secs());
-const _: () = assert!(CORE_PATIENCE.as_secs() < PING_TIMEOUT.as_secs());
-const _: () = assert!(OFFER_SILENCE_MAX.as_secs() > 2 * PING_INTERVAL.as_secs());
-const _: () = assert!(OFFERS_IDLE_MAX + OFFERS_KEPT_MAX < OFFERS_PER_ROUTE_MAX);
+const _: () = assert!(CORE_TIMEOUT.as_secs() < HANDSHAKE_TIMEOUT.as_secs());
+const _: () = assert!(CORE_TIMEOUT.as_secs() < PING_TIMEOUT.as_secs());
+const _: () = assert!(OFFER_IDLE_TIMEOUT.as_secs() > 2 * PING_INTERVAL.as_secs());
+const _: () = assert!(OFFERS_IDLE_MAX + OFFERS_SPARE_MAX < OFFERS_PER_ROUTE_MAX);
 const _: () = assert!(FLOW_RECORD_SWEEP.as_secs() < FLOW_RECORD_FIRST.as_secs());
 const _: () = assert!(UPGRADE_DRAIN_TIMEOUT.as_secs() <= UPGRADE_DRAIN_MAX.as_secs());
 const _: () = assert!(ACKNOWLEDGEMENTS_MAX < ADMIN_CONNECTIONS_MAX);

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use gateway_proxy::Start;
-use gateway_proxy::config::File;
+use gateway_proxy::StartOptions;
+use gateway_proxy::config::LoadedConfig;
 
 /// Every freed block is wiped, so that keys that are no longer in use are not found in memory.
 #[global_allocator]
 static ALLOCATOR: sys::alloc::WipingAllocator = sys::alloc::WipingAllocator;
 
-/// Ward's gateway: carries medical devices' plain TCP inside mutual TLS.
+/// Ward's gateway: forwards medical devices' plain TCP inside mutual TLS.
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {
@@ -34,16 +34,16 @@ fn main() -> ExitCode {
     let warnings = sys::harden::process();
     let arguments = Arguments::parse();
     // Before the log has a thread.
-    let handed = gateway_proxy::handed();
+    let handed = gateway_proxy::inherited_listeners();
     let _log = sys::log::start(&arguments.log, &warnings);
-    let file = match File::load(&arguments.config) {
+    let file = match LoadedConfig::load(&arguments.config) {
         Ok(file) => file,
         Err(error) => {
-            sys::talk::complain("INVALID_ARGUMENT", &error);
+            sys::talk::print_error("INVALID_ARGUMENT", &error);
             return ExitCode::FAILURE;
         }
     };
-    let start = |handed| Start {
+    let start = |handed| StartOptions {
         file,
         handed,
         supervised: arguments.supervised,
@@ -52,7 +52,7 @@ fn main() -> ExitCode {
     match handed.and_then(|handed| gateway_proxy::run(start(handed))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            sys::talk::complain(error.reason(), &error);
+            sys::talk::print_error(error.reason(), &error);
             ExitCode::FAILURE
         }
     }

@@ -1,9 +1,10 @@
-//! Memory for what waits in flows, and for what they keep: so much for the process, in fair shares.
+//! Memory for what waits in flows, and for their replay buffers: limited for the process, and
+//! shared fairly.
 //!
-//! **A device may have an eighth of what is left**, so that there is always more left than anybody
-//! has: for one whose readers stall, or that opens thousands of connections, and for whoever comes
-//! after it. **Half of that is kept for its flows that have little**: one that stalls does not stop
-//! the others. Who gets no more reads no more, and TCP's flow control does the rest.
+//! **A device may have an eighth of what is left**, so that more is always left than any device
+//! has: one whose readers stall, or that opens thousands of connections, leaves enough for the
+//! next. **Half of that is reserved for its flows that have little**: one that stalls does not stop
+//! the others. A flow that gets no more reads no more, and TCP's flow control does the rest.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,13 +13,13 @@ use crate::limits::{MEMORY_DEFAULT_BYTES, MEMORY_MIN_BYTES, TUNNEL_READ_BYTES};
 
 /// What the flows of one device, or of the process, have of it.
 #[derive(Debug, Default)]
-pub struct Taken(AtomicUsize);
+pub struct MemoryUsage(AtomicUsize);
 
 /// What all flows have of what they may have.
 #[derive(Debug)]
 struct Budget {
-    most: AtomicUsize,
-    taken: Taken,
+    limit: AtomicUsize,
+    taken: MemoryUsage,
 }
 
 /// The process's.
@@ -26,26 +27,26 @@ static BUDGET: Budget = Budget::of(MEMORY_DEFAULT_BYTES);
 
 /// What one direction of a flow has of it; given back when dropped.
 #[derive(Debug)]
-pub struct Share {
+pub struct MemoryReservation {
     budget: &'static Budget,
-    device: Arc<Taken>,
+    device: Arc<MemoryUsage>,
     bytes: usize,
 }
 
-/// Lets flows have so much in all; without a word a quarter of what there is for this process.
-pub(crate) fn limit_to(most: Option<usize>) {
+/// Limits the memory of all flows; without a value, to a quarter of what this process has.
+pub(crate) fn limit_to(limit: Option<usize>) {
     let quarter = || {
         let available = sys::memory::available()?;
         let quarter = usize::try_from(available / 4).unwrap_or(usize::MAX);
         Some(quarter.max(MEMORY_MIN_BYTES))
     };
-    let most = most.or_else(quarter).unwrap_or(MEMORY_DEFAULT_BYTES);
-    BUDGET.most.store(most, Ordering::Relaxed);
+    let limit = limit.or_else(quarter).unwrap_or(MEMORY_DEFAULT_BYTES);
+    BUDGET.limit.store(limit, Ordering::Relaxed);
 }
 
 /// How much flows may have in all.
-pub(crate) fn most() -> usize {
-    BUDGET.most.load(Ordering::Relaxed)
+pub(crate) fn limit() -> usize {
+    BUDGET.limit.load(Ordering::Relaxed)
 }
 
 /// How much they have.
@@ -54,21 +55,21 @@ pub(crate) fn taken() -> usize {
 }
 
 impl Budget {
-    const fn of(most: usize) -> Self {
+    const fn of(limit: usize) -> Self {
         Self {
-            most: AtomicUsize::new(most),
-            taken: Taken(AtomicUsize::new(0)),
+            limit: AtomicUsize::new(limit),
+            taken: MemoryUsage(AtomicUsize::new(0)),
         }
     }
 
     fn left(&self) -> usize {
-        let most = self.most.load(Ordering::Relaxed);
-        most.saturating_sub(self.taken.bytes())
+        let limit = self.limit.load(Ordering::Relaxed);
+        limit.saturating_sub(self.taken.bytes())
     }
 
     /// Nothing yet, for a flow of this device.
-    fn share(&'static self, device: &Arc<Taken>) -> Share {
-        Share {
+    fn share(&'static self, device: &Arc<MemoryUsage>) -> MemoryReservation {
+        MemoryReservation {
             budget: self,
             device: Arc::clone(device),
             bytes: 0,
@@ -76,7 +77,7 @@ impl Budget {
     }
 }
 
-impl Taken {
+impl MemoryUsage {
     pub(crate) fn bytes(&self) -> usize {
         self.0.load(Ordering::Relaxed)
     }
@@ -90,14 +91,14 @@ impl Taken {
     }
 }
 
-impl Share {
+impl MemoryReservation {
     /// Nothing yet, for a flow of this device.
-    pub fn of(device: &Arc<Taken>) -> Self {
+    pub fn of(device: &Arc<MemoryUsage>) -> Self {
         BUDGET.share(device)
     }
 
     /// How much more it may take.
-    pub(crate) fn room(&self) -> usize {
+    pub(crate) fn available(&self) -> usize {
         // Other threads take at the same moment: by a read of each it may be too much.
         let left = self.budget.left();
         let to_device = (left / 8).max(left.min(4 * LITTLE));
@@ -111,15 +112,15 @@ impl Share {
 
     /// Makes it as large as that, if there is room.
     pub(crate) fn take(&mut self, bytes: usize) -> bool {
-        let is_there = bytes.saturating_sub(self.bytes) <= self.room();
+        let is_there = bytes.saturating_sub(self.bytes) <= self.available();
         if is_there {
-            self.hold(bytes.max(self.bytes));
+            self.resize(bytes.max(self.bytes));
         }
         is_there
     }
 
-    /// It has so much now.
-    pub(crate) fn hold(&mut self, bytes: usize) {
+    /// Sets how much it holds now.
+    pub(crate) fn resize(&mut self, bytes: usize) {
         if bytes != self.bytes {
             self.device.change(self.bytes, bytes);
             self.budget.taken.change(self.bytes, bytes);
@@ -128,9 +129,9 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for MemoryReservation {
     fn drop(&mut self) {
-        self.hold(0);
+        self.resize(0);
     }
 }
 
@@ -143,50 +144,54 @@ mod tests {
 
     const MOST: usize = MEMORY_DEFAULT_BYTES;
 
-    /// One that no flow of another test takes from.
+    /// One that no flow of another test uses.
     fn budget() -> &'static Budget {
         Box::leak(Box::new(Budget::of(MOST)))
     }
 
     /// As many flows of a device, each with all that it can have, one after the other.
-    fn greedy(budget: &'static Budget, device: &Arc<Taken>, flows: usize) -> Vec<Share> {
+    fn greedy(
+        budget: &'static Budget,
+        device: &Arc<MemoryUsage>,
+        flows: usize,
+    ) -> Vec<MemoryReservation> {
         let greedy = || {
             let mut share = budget.share(device);
-            while share.room() > 0 {
-                share.hold(share.bytes + share.room());
+            while share.available() > 0 {
+                share.resize(share.bytes + share.available());
             }
             share
         };
         std::iter::repeat_with(greedy).take(flows).collect()
     }
 
-    // Mutation: whoever comes first has all of it.
+    // Mutation: the first device gets all of it.
     #[test]
-    fn however_many_are_greedy_the_next_has_some() {
+    fn memory_is_left_for_the_next_device_however_much_others_take() {
         let (budget, mut held) = (budget(), Vec::new());
         for _ in 0..20 {
             let device = Arc::default();
             held.extend(greedy(budget, &device, 10));
             assert!(device.bytes() <= MOST / 8);
-            assert!(budget.share(&Arc::default()).room() >= MOST / 250);
+            assert!(budget.share(&Arc::default()).available() >= MOST / 250);
         }
     }
 
     // Mutation: a flow that stalls stops all others of its device.
     #[test]
-    fn a_flow_that_has_little_may_go_on_beside_greedy_ones() {
+    fn a_small_flow_gets_memory_next_to_large_ones_of_its_device() {
         let (budget, device) = (budget(), Arc::default());
         let held = greedy(budget, &device, 50);
         assert!(held[0].bytes > 50 * LITTLE);
-        assert_eq!(budget.share(&device).room(), LITTLE);
+        assert_eq!(budget.share(&device).available(), LITTLE);
     }
 
     #[test]
-    fn what_is_given_back_is_there_again() {
-        let device = Arc::<Taken>::default();
-        let mut share = Share::of(&device);
-        share.hold(1_000);
-        share.hold(400);
+    fn released_memory_is_available_again() {
+        let device = Arc::<MemoryUsage>::default();
+        let mut share = MemoryReservation::of(&device);
+        share.resize(1_000);
+        share.resize(400);
         assert_eq!((device.bytes(), share.bytes), (400, 400));
         drop(share);
         assert_eq!(device.bytes(), 0);

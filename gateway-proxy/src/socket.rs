@@ -1,16 +1,9 @@
-//! TCP as the gateway uses it: exclusive listeners, legs that are reset unless they ended cleanly,
-//! reads and writes that cost one system call. Used by the edge, the core and the tunnel.
+//! TCP as the gateway uses it: exclusive listeners, local connections that are reset unless they
+//! ended cleanly, reads and writes that cost one system call. Used by the edge, the core and the
+//! tunnel.
 
-mod handed;
-mod leg;
 pub mod linger;
-mod stream;
 mod transparent;
-
-pub use handed::{Handed, Listening};
-pub use leg::{Leg, LegOptions};
-pub use stream::LegStream;
-pub use transparent::check as check_transparent;
 
 use std::io;
 use std::net::SocketAddr;
@@ -18,23 +11,26 @@ use std::os::fd::AsFd;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+pub use inherited::{BoundListener, InheritedListeners};
+pub use local::{LocalConnection, LocalOptions, LocalStream};
 use rustix::net::{RecvFlags, SendFlags, Shutdown};
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 use tokio::io::Interest;
 use tokio::net::{TcpSocket, TcpStream};
+pub use transparent::check as check_transparent;
 
 use crate::limits::{
-    KEEPALIVE_IDLE, KEEPALIVE_INTERVAL, KEEPALIVE_PROBES_MAX, LEG_USER_TIMEOUT, LISTEN_BACKLOG,
-    PEER_SILENCE_MIN, TUNNEL_IDLE_TIMEOUT, TUNNEL_USER_TIMEOUT,
+    KEEPALIVE_IDLE, KEEPALIVE_INTERVAL, KEEPALIVE_PROBES_MAX, LISTEN_BACKLOG, LOCAL_USER_TIMEOUT,
+    PEER_TIMEOUT_MIN, TUNNEL_IDLE_TIMEOUT, TUNNEL_USER_TIMEOUT,
 };
 
 /// What a listener's connections are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
+pub enum SocketKind {
     /// Tunnels of edges, or calls for metrics.
     Tunnels,
     /// Plain ones. They inherit every option, so that none has to be set on each.
-    Legs,
+    Local,
     /// Plain ones to an address of another host, which are taken on their way there.
     Transparent,
 }
@@ -44,7 +40,7 @@ pub enum Purpose {
 /// # Errors
 /// `AddrInUse` when anything else listens there; `PermissionDenied` also where the address is
 /// another host's and the process lacks CAP_NET_ADMIN.
-pub fn listen(address: SocketAddr, purpose: Purpose) -> io::Result<std::net::TcpListener> {
+pub fn listen(address: SocketAddr, kind: SocketKind) -> io::Result<std::net::TcpListener> {
     let socket = Socket::new(
         Domain::for_address(address),
         Type::STREAM,
@@ -56,7 +52,7 @@ pub fn listen(address: SocketAddr, purpose: Purpose) -> io::Result<std::net::Tcp
     if address.is_ipv6() {
         socket.set_only_v6(true)?;
     }
-    prepare(&socket, address, purpose)?;
+    prepare(&socket, address, kind)?;
     socket.bind(&address.into())?;
     socket.listen(LISTEN_BACKLOG)?;
     Ok(socket.into())
@@ -66,25 +62,25 @@ pub fn listen(address: SocketAddr, purpose: Purpose) -> io::Result<std::net::Tcp
 ///
 /// # Errors
 /// As [`listen`].
-pub fn listen_for_legs(address: SocketAddr) -> io::Result<std::net::TcpListener> {
-    listen(address, Purpose::Legs)
+pub fn listen_local(address: SocketAddr) -> io::Result<std::net::TcpListener> {
+    listen(address, SocketKind::Local)
 }
 
 /// Binds a listener for tunnels.
 ///
 /// # Errors
 /// As [`listen`].
-pub fn listen_for_tunnels(address: SocketAddr) -> io::Result<std::net::TcpListener> {
-    listen(address, Purpose::Tunnels)
+pub fn listen_tunnels(address: SocketAddr) -> io::Result<std::net::TcpListener> {
+    listen(address, SocketKind::Tunnels)
 }
 
-fn prepare(socket: &Socket, address: SocketAddr, purpose: Purpose) -> io::Result<()> {
+fn prepare(socket: &Socket, address: SocketAddr, kind: SocketKind) -> io::Result<()> {
     socket.set_nonblocking(true)?;
     let socket = SockRef::from(socket);
-    if purpose == Purpose::Transparent {
+    if kind == SocketKind::Transparent {
         transparent::allow(&socket, address.is_ipv4())?;
     }
-    equip(&socket, purpose)
+    set_options(&socket, kind)
 }
 
 /// Connects to a core's tunnel listener.
@@ -94,8 +90,8 @@ fn prepare(socket: &Socket, address: SocketAddr, purpose: Purpose) -> io::Result
 pub async fn connect_tunnel(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = new_socket(address)?;
     let options = SockRef::from(&socket);
-    equip(&options, Purpose::Tunnels)?;
-    // This end can make another, and go on there with a flow that has lost nothing.
+    set_options(&options, SocketKind::Tunnels)?;
+    // This end can make another tunnel, and resume a flow there without loss.
     options.set_tcp_keepalive(&keepalive(TUNNEL_IDLE_TIMEOUT))?;
     socket.connect(address).await
 }
@@ -115,7 +111,7 @@ pub fn rehomed(tcp: &TcpStream) -> io::Result<TcpStream> {
 pub fn reset(tcp: &TcpStream) {
     if let Err(error) = SockRef::from(tcp).set_linger(Some(Duration::ZERO)) {
         // The peer then sees an end inside a flow, which is an abort as well.
-        tracing::debug!(%error, "a connection could not be reset");
+        tracing::debug!(%error, "connection could not be reset");
     }
 }
 
@@ -127,15 +123,15 @@ pub fn end_cleanly(tcp: &TcpStream) -> io::Result<()> {
     SockRef::from(tcp).set_linger(None)
 }
 
-/// Ends a connection that nobody reads or writes any more, while its descriptor is still held.
-pub fn leave(tcp: &TcpStream) {
+/// Ends a connection that is not read or written any more, while its descriptor is still held.
+pub fn shut_down(tcp: &TcpStream) {
     reset(tcp);
-    // A connection that is gone already cannot be ended.
+    // A connection that has ended already cannot be shut down.
     rustix::net::shutdown(tcp, Shutdown::Both).unwrap_or_default();
 }
 
-/// Returns when the connection was reset or has died, with the error; also while nobody reads or
-/// writes it.
+/// Returns when the connection was reset or has died, with the error; also while it is neither read
+/// nor written.
 pub async fn failed(tcp: &TcpStream) -> io::Error {
     match tcp.ready(Interest::ERROR).await {
         Ok(_) => error_of(tcp),
@@ -143,7 +139,7 @@ pub async fn failed(tcp: &TcpStream) -> io::Error {
     }
 }
 
-/// How many bytes came in and were not read yet; none where the kernel does not tell.
+/// How many bytes came in and were not read yet; none where the kernel does not know.
 pub fn unread(tcp: &TcpStream) -> u64 {
     rustix::io::ioctl_fionread(tcp).unwrap_or(0)
 }
@@ -156,37 +152,38 @@ pub fn error_of(tcp: &TcpStream) -> io::Error {
     }
 }
 
-/// When a read asks the kernel.
+/// When a read calls the kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ask {
-    /// When it has said that there is something; otherwise the task is woken when there is.
+pub enum ReadMode {
+    /// When the kernel has reported that there is something; otherwise the task is woken when there
+    /// is.
     WhenReady,
-    /// At once, and nobody is woken: for what may have come in since.
+    /// At once, and the task is not woken: for what may have come in since.
     Now,
 }
 
-/// Reads what is there of a leg, into several places. Zero is the end of the stream. A read ends in
-/// front of a byte that the peer has marked as urgent, so that a short one does not say that
-/// nothing more is there. Where `marks` are wanted that byte is read alone, and told as such.
-pub fn poll_receive_leg(
+/// Reads what is there of a local connection, into several buffers. Zero is the end of the stream.
+/// A read ends before a byte that the peer has marked as urgent, so that a short one does not mean
+/// that nothing more is there. With `marks` that byte is read alone, and reported as urgent.
+pub fn poll_receive_vectored(
     tcp: &TcpStream,
     context: &mut Context<'_>,
-    places: &mut [io::IoSliceMut<'_>],
+    buffers: &mut [io::IoSliceMut<'_>],
     marks: bool,
-    ask: Ask,
+    mode: ReadMode,
 ) -> Poll<io::Result<(usize, bool)>> {
-    let room = places.iter().map(|place| place.len()).sum::<usize>();
+    let capacity = buffers.iter().map(|buffer| buffer.len()).sum::<usize>();
     let mut is_urgent = false;
     let mut read = || {
         is_urgent = marks && sys::tcp::is_at_mark(tcp);
-        let count = match places.first_mut() {
+        let count = match buffers.first_mut() {
             Some(first) if is_urgent => rustix::io::read(tcp, &mut first[..1])?,
-            _ => rustix::io::readv(tcp, places)?,
+            _ => rustix::io::readv(tcp, buffers)?,
         };
-        let has_more = is_urgent || (count < room && sys::tcp::is_at_mark(tcp));
+        let has_more = is_urgent || (count < capacity && sys::tcp::is_at_mark(tcp));
         Ok((count, has_more))
     };
-    let count = ready!(poll_read_some(tcp, context, room, ask, &mut read))?;
+    let count = ready!(poll_read_some(tcp, context, capacity, mode, &mut read))?;
     Poll::Ready(Ok((count, is_urgent)))
 }
 
@@ -194,33 +191,33 @@ pub fn poll_receive_leg(
 pub fn poll_receive(
     tcp: &TcpStream,
     context: &mut Context<'_>,
-    place: &mut [u8],
-    ask: Ask,
+    buffer: &mut [u8],
+    mode: ReadMode,
 ) -> Poll<io::Result<usize>> {
-    poll_read(tcp, context, place.len(), ask, || {
-        rustix::net::recv(tcp, &mut *place, RecvFlags::empty()).map(|(_, count)| count)
+    poll_read(tcp, context, buffer.len(), mode, || {
+        rustix::net::recv(tcp, &mut *buffer, RecvFlags::empty()).map(|(_, count)| count)
     })
 }
 
 fn poll_read(
     tcp: &TcpStream,
     context: &mut Context<'_>,
-    room: usize,
-    ask: Ask,
+    capacity: usize,
+    mode: ReadMode,
     mut attempt: impl FnMut() -> rustix::io::Result<usize>,
 ) -> Poll<io::Result<usize>> {
-    poll_read_some(tcp, context, room, ask, || Ok((attempt()?, false)))
+    poll_read_some(tcp, context, capacity, mode, || Ok((attempt()?, false)))
 }
 
 /// `attempt` answers how much it has read, and whether there may be more although that was short.
 fn poll_read_some(
     tcp: &TcpStream,
     context: &mut Context<'_>,
-    room: usize,
-    ask: Ask,
+    capacity: usize,
+    mode: ReadMode,
     mut attempt: impl FnMut() -> rustix::io::Result<(usize, bool)>,
 ) -> Poll<io::Result<usize>> {
-    if ask == Ask::Now {
+    if mode == ReadMode::Now {
         return match attempt() {
             Err(rustix::io::Errno::WOULDBLOCK) => Poll::Pending,
             result => Poll::Ready(result.map(|(count, _)| count).map_err(io::Error::from)),
@@ -228,7 +225,7 @@ fn poll_read_some(
     }
     loop {
         ready!(tcp.poll_read_ready(context))?;
-        if let Some(result) = once(tcp, Interest::READABLE, room, &mut attempt) {
+        if let Some(result) = once(tcp, Interest::READABLE, capacity, &mut attempt) {
             return Poll::Ready(result);
         }
     }
@@ -238,10 +235,10 @@ fn poll_read_some(
 pub fn poll_unread(
     tcp: &TcpStream,
     context: &mut Context<'_>,
-    ask: Ask,
+    mode: ReadMode,
 ) -> Poll<io::Result<usize>> {
-    let look = || rustix::net::recv(tcp, &mut [0], RecvFlags::PEEK).map(|(_, count)| count);
-    let count = ready!(poll_read(tcp, context, 1, ask, look))?;
+    let peek_one = || rustix::net::recv(tcp, &mut [0], RecvFlags::PEEK).map(|(_, count)| count);
+    let count = ready!(poll_read(tcp, context, 1, mode, peek_one))?;
     let unread = usize::try_from(unread(tcp)).unwrap_or(usize::MAX);
     Poll::Ready(Ok(if count == 0 { 0 } else { unread.max(1) }))
 }
@@ -285,32 +282,34 @@ pub fn send_now(tcp: &TcpStream, bytes: &[u8]) -> bool {
 
 /// What has become of the bytes that were sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sent {
+pub enum DeliveryState {
     /// The peer has taken all the kernel could send. From here on keepalive finds a dead peer, and
     /// the kernel's own window probes one whose window is closed.
     Taken,
     /// Some are on their way.
     InFlight,
-    /// Some were sent and the peer has said nothing for too long, not even to a probe.
+    /// Some were sent and the peer has sent nothing for too long, not even an answer to a probe.
     Unanswered,
 }
 
-/// Looks what has become of the bytes sent; a reader that stalls is no dead peer, and neither is
-/// one that has been silent for less than `user_timeout`.
+/// Checks what has become of the bytes sent; a reader that stalls is not a dead peer, and neither
+/// is one that has sent nothing for less than `user_timeout`.
 ///
 /// # Errors
 /// The kernel's answer.
-pub fn sent(tcp: &TcpStream, user_timeout: Duration) -> io::Result<Sent> {
+pub fn sent(tcp: &TcpStream, user_timeout: Duration) -> io::Result<DeliveryState> {
     let progress = sys::tcp::progress(tcp)?;
     Ok(match progress.in_flight {
-        true if progress.silent_for > user_timeout.max(PEER_SILENCE_MIN) => Sent::Unanswered,
-        true => Sent::InFlight,
-        false => Sent::Taken,
+        true if progress.silent_for > user_timeout.max(PEER_TIMEOUT_MIN) => {
+            DeliveryState::Unanswered
+        }
+        true => DeliveryState::InFlight,
+        false => DeliveryState::Taken,
     })
 }
 
 /// Whether an idle connection is still as it was: open, with nothing to read.
-pub fn is_quiet(tcp: &TcpStream) -> bool {
+pub fn is_idle(tcp: &TcpStream) -> bool {
     peek(tcp) == Err(rustix::io::Errno::WOULDBLOCK)
 }
 
@@ -328,13 +327,13 @@ fn peek(tcp: &TcpStream) -> rustix::io::Result<()> {
 fn once(
     tcp: &TcpStream,
     interest: Interest,
-    room: usize,
+    capacity: usize,
     attempt: impl FnOnce() -> rustix::io::Result<(usize, bool)>,
 ) -> Option<io::Result<usize>> {
     let mut moved = None;
     let result = tcp.try_io(interest, || {
         let (count, has_more) = attempt()?;
-        if 0 < count && count < room && !has_more {
+        if 0 < count && count < capacity && !has_more {
             moved = Some(count);
             return Err(io::ErrorKind::WouldBlock.into());
         }
@@ -357,14 +356,14 @@ fn new_socket(address: SocketAddr) -> io::Result<TcpSocket> {
 }
 
 /// Gives a connection its options, or a listener those that its connections inherit.
-pub(crate) fn equip(socket: &SockRef<'_>, purpose: Purpose) -> io::Result<()> {
+pub(crate) fn set_options(socket: &SockRef<'_>, kind: SocketKind) -> io::Result<()> {
     // No TCP_USER_TIMEOUT: the kernel takes a peer that answers window probes for a dead one when
     // its reader stalls that long. [`sent`] knows them apart.
     socket.set_tcp_nodelay(true)?;
-    match purpose {
-        Purpose::Tunnels => socket.set_tcp_keepalive(&keepalive(TUNNEL_USER_TIMEOUT)),
-        Purpose::Legs | Purpose::Transparent => {
-            socket.set_tcp_keepalive(&keepalive(LEG_USER_TIMEOUT))?;
+    match kind {
+        SocketKind::Tunnels => socket.set_tcp_keepalive(&keepalive(TUNNEL_USER_TIMEOUT)),
+        SocketKind::Local | SocketKind::Transparent => {
+            socket.set_tcp_keepalive(&keepalive(LOCAL_USER_TIMEOUT))?;
             // Otherwise the kernel takes a byte out of the stream that is marked as urgent.
             socket.set_out_of_band_inline(true)?;
             socket.set_linger(Some(Duration::ZERO))
@@ -373,7 +372,7 @@ pub(crate) fn equip(socket: &SockRef<'_>, purpose: Purpose) -> io::Result<()> {
 }
 
 /// Probes an idle peer from early on, so that firewalls keep the connection and a peer that was
-/// started anew is found at once; takes it for dead when it has answered none for so long.
+/// restarted is found at once; takes it for dead when it has answered none for so long.
 fn keepalive(user_timeout: Duration) -> TcpKeepalive {
     let idle = KEEPALIVE_IDLE.min(user_timeout / 2);
     let rest_s = (user_timeout - idle).as_secs();
@@ -384,5 +383,12 @@ fn keepalive(user_timeout: Duration) -> TcpKeepalive {
         .with_retries(probes as u32)
 }
 
+pub(crate) mod fd_pressure;
+pub mod filter;
+mod inherited;
+pub mod listener;
+mod local;
+pub mod proxy_protocol;
 #[cfg(test)]
 mod tests;
+pub mod tls;

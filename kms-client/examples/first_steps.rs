@@ -22,7 +22,7 @@ async fn main() -> Result<(), Error> {
         .unwrap_or_else(|| "ward-data".to_owned());
     // A data directory of `ward up`; an application of its own has an identity folder instead.
     let client = Client::open(&dir)?;
-    say(&format!("connected as {}", client.id()));
+    print(&format!("connected as {}", client.id()));
 
     make_key(&client).await?;
     seal_a_few_bytes(&client).await?;
@@ -33,8 +33,8 @@ async fn main() -> Result<(), Error> {
 /// Makes the key, unless an earlier run did.
 async fn make_key(client: &Client) -> Result<(), Error> {
     match client.create_key(KEY).await {
-        Ok(key) => say(&format!("made key {} ({})", key.name, key.id)),
-        Err(error) if error.reason() == Reason::NameTaken => say("the key is there already"),
+        Ok(key) => print(&format!("made key {} ({})", key.name, key.id)),
+        Err(error) if error.reason() == Reason::NameTaken => print("the key is there already"),
         Err(error) => return Err(error),
     }
     Ok(())
@@ -47,20 +47,20 @@ async fn seal_a_few_bytes(client: &Client) -> Result<(), Error> {
     let sealed = client
         .encrypt(KEY, b"allergic to penicillin", &context)
         .await?;
-    say(&format!(
+    print(&format!(
         "sealed into {} bytes by version {}",
         sealed.blob.len(),
         sealed.key_version
     ));
 
     let opened = client.decrypt(&sealed.blob, &context).await?;
-    say(&format!("opened {} bytes", opened.plaintext.len()));
+    print(&format!("opened {} bytes", opened.plaintext.len()));
 
     // The context is part of what was sealed: for another patient it does not open.
     let mut other = EncryptionContext::new();
     other.insert("patient", "4712")?;
     match client.decrypt(&sealed.blob, &other).await {
-        Err(error) if error.reason() == Reason::OpenFailed => say("another context is refused"),
+        Err(error) if error.reason() == Reason::OpenFailed => print("another context is refused"),
         Err(error) => return Err(error),
         Ok(_) => return Err(Error::new(Reason::Internal, "opened under a wrong context")),
     }
@@ -75,7 +75,7 @@ async fn seal_a_stream(client: &Client) -> Result<(), Error> {
     stream::seal_stream(client, KEY, &context, scan.as_slice(), &mut sealed).await?;
     let mut opened = Vec::new();
     let bytes = stream::open_stream(client, &context, sealed.as_slice(), &mut opened).await?;
-    say(&format!(
+    print(&format!(
         "sealed and opened a stream of {bytes} bytes: same is {}",
         opened == scan
     ));
@@ -85,19 +85,19 @@ async fn seal_a_stream(client: &Client) -> Result<(), Error> {
 /// Needs no key: what was archived, by which device, when.
 fn list_archive(dir: &Path) -> Result<(), Error> {
     if !dir.is_dir() {
-        say("nothing is archived here");
+        print("nothing is archived here");
         return Ok(());
     }
     for object in Archive::open(dir)?.list(Filter::default())? {
         let object = object?;
         let (device, direction) = (&object.device, object.direction.as_str());
         let (time, id, bytes) = (&object.time, object.object_id, object.bytes);
-        say(&format!("{time} {device} {direction} {id} {bytes} bytes"));
+        print(&format!("{time} {device} {direction} {id} {bytes} bytes"));
     }
     Ok(())
 }
 
 #[expect(clippy::print_stdout, reason = "an example talks to whoever runs it")]
-fn say(line: &str) {
+fn print(line: &str) {
     println!("{line}");
 }

@@ -1,86 +1,19 @@
-//! Entering the cluster's trust with a join token. Done once by every node, gateway, operator and
-//! application, before it has an identity to be a [`crate::Client`] with.
+//! Joining a cluster with a token. Every node, gateway, operator and application does it once, to
+//! get the identity that a [`crate::Client`] needs.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use envelope::id::ClusterId;
+use common::error::Error;
+use common::identity::NodeId;
+pub use common::join::{Joined, Member, NodeAddresses};
+use common::tls;
 use envelope::token::JoinToken;
 use rustls_pki_types::CertificateDer;
-use tokio::time::timeout;
-use tonic::Request;
 use ward_proto::v1;
-use ward_proto::v1::join_service_client::JoinServiceClient;
 
-use crate::client::anonymous;
-use crate::error::Error;
-use crate::identity::{Endpoint, Identity, IdentityDir, NodeId};
-use crate::limits::DEADLINE_DEFAULT;
+use crate::client::join_channel;
 use crate::model::{id_from_wire, malformed_answer};
-use crate::reason::Reason;
-use crate::tls;
-
-/// Where a joining node will be reached, each `host:port`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeAddresses {
-    /// By clients.
-    pub api: String,
-    /// By its peers.
-    pub peer: String,
-    /// By joiners.
-    pub join: String,
-}
-
-/// A member of the cluster, as a joiner is told of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Member {
-    /// The N of `node-N`.
-    pub node_id: NodeId,
-    /// Where it is reached.
-    pub addresses: NodeAddresses,
-    /// SubjectPublicKeyInfo, DER: peers are known by it.
-    pub public_key_der: Vec<u8>,
-}
-
-/// What joining gave.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Joined {
-    /// For the public key of the request.
-    pub certificate: CertificateDer<'static>,
-    /// The cluster's authority.
-    pub ca: Vec<CertificateDer<'static>>,
-    /// Which cluster.
-    pub cluster_id: ClusterId,
-    /// Its name in SPIFFE ids.
-    pub trust_domain: String,
-    /// For a node: its id, never given before.
-    pub node_id: Option<NodeId>,
-    /// The members, for the first contact.
-    pub members: Vec<Member>,
-}
-
-impl Joined {
-    /// Lists where clients and joiners reach the members.
-    #[must_use]
-    pub fn endpoints(&self) -> Vec<Endpoint> {
-        let endpoint = |member: &Member| Endpoint {
-            node_id: member.node_id,
-            api: member.addresses.api.clone(),
-            join: Some(member.addresses.join.clone()).filter(|address| !address.is_empty()),
-        };
-        self.members.iter().map(endpoint).collect()
-    }
-
-    /// Stores certificate, authority and endpoints in the folder that made the request.
-    ///
-    /// # Errors
-    ///
-    /// As [`IdentityDir::store_certificate`] and [`IdentityDir::store_endpoints`].
-    pub fn store(&self, dir: &IdentityDir) -> Result<Identity, Error> {
-        dir.store_endpoints(&self.endpoints())?;
-        dir.store_certificate(&self.certificate, &self.ca)
-    }
-}
 
 /// Exchanges a token for an identity at one node's join listener. The node must belong to the
 /// authority that the token names. May be repeated with the same token and request.
@@ -109,39 +42,28 @@ pub async fn join(
     node: Option<&NodeAddresses>,
 ) -> Result<Joined, Error> {
     let config = Arc::new(tls::join_client_config(token.ca_spki_sha256)?);
-    let message = v1::JoinRequest {
+    let request = v1::JoinRequest {
         token: token.encode()?.as_str().to_owned(),
         csr_der: Bytes::copy_from_slice(csr_der),
         peer_address: node.map(|it| it.peer.clone()).unwrap_or_default(),
         api_address: node.map(|it| it.api.clone()).unwrap_or_default(),
         join_address: node.map(|it| it.join.clone()).unwrap_or_default(),
     };
-    let node = anonymous::open(address, config)?;
-    let mut request = Request::new(message);
-    request.set_timeout(DEADLINE_DEFAULT);
-    let mut client = JoinServiceClient::new(node.channel());
-    match timeout(DEADLINE_DEFAULT, client.join(request)).await {
-        Ok(Ok(answer)) => read(answer.into_inner()),
-        Ok(Err(status)) => Err(node.explain(&status)),
-        Err(_) => {
-            let message = format!("{address} did not answer; is it a node's join address?");
-            Err(Error::new(Reason::Deadline, message))
-        }
-    }
+    read(join_channel::send(address, config, request).await?)
 }
 
-fn read(answer: v1::JoinResponse) -> Result<Joined, Error> {
-    if answer.certificate_der.is_empty() || answer.ca_der.is_empty() {
+fn read(response: v1::JoinResponse) -> Result<Joined, Error> {
+    if response.certificate_der.is_empty() || response.ca_der.is_empty() {
         return Err(malformed_answer("certificate"));
     }
     let der = |bytes: Bytes| CertificateDer::from(Vec::from(bytes));
     Ok(Joined {
-        certificate: der(answer.certificate_der),
-        ca: answer.ca_der.into_iter().map(der).collect(),
-        cluster_id: id_from_wire("cluster id", &answer.cluster_id)?,
-        trust_domain: answer.trust_domain,
-        node_id: (answer.node_id != 0).then_some(NodeId(answer.node_id)),
-        members: answer.endpoints.into_iter().map(member).collect(),
+        certificate: der(response.certificate_der),
+        ca: response.ca_der.into_iter().map(der).collect(),
+        cluster_id: id_from_wire("cluster id", &response.cluster_id)?,
+        trust_domain: response.trust_domain,
+        node_id: (response.node_id != 0).then_some(NodeId(response.node_id)),
+        members: response.endpoints.into_iter().map(member).collect(),
     })
 }
 

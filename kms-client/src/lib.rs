@@ -68,23 +68,18 @@
 //! ```
 
 pub mod archive;
-mod client;
+pub mod client;
 pub mod data_keys;
-pub mod error;
-#[cfg(feature = "flow-policy")]
-pub mod flow_policy;
-pub mod identity;
 pub mod join;
 pub mod limits;
 pub mod model;
-pub mod reason;
 pub mod stream;
-#[cfg(any(test, feature = "testing"))]
-pub mod testing;
-pub mod tls;
 
 pub use client::{Batch, Client, ClientBuilder, KeyStream, Watch};
+pub use common::error::{Error, Result};
+#[cfg(feature = "flow-policy")]
+pub use common::flow_policy;
+pub use common::{error, identity, reason, tls};
 pub use envelope::context::EncryptionContext;
 pub use envelope::token::JoinToken;
-pub use error::{Error, Result};
 pub use sys::alloc::WipingAllocator;

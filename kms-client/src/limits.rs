@@ -2,23 +2,19 @@
 
 use std::time::Duration;
 
-/// The most nodes a client keeps addresses of.
-pub const ENDPOINTS_MAX: usize = 64;
-
-/// The largest file of an identity folder that is read.
-pub const IDENTITY_FILE_BYTES_MAX: u64 = 64 * 1024;
+pub use common::identity::{ENDPOINTS_MAX, IDENTITY_FILE_BYTES_MAX};
 
 /// How long a call may take in all, unless the builder says otherwise.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 
-/// How long one node may take, where another could be asked instead.
+/// How long one node may take, where another could serve the call.
 pub const ATTEMPT_MAX: Duration = Duration::from_secs(3);
 
-/// How often a node is asked whether it still hears, while it has a call to answer.
+/// How often a node that has a call to answer is pinged.
 pub const PING_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How long it may take to say so; then its calls are asked of another node. A node whose process
-/// stands still or that nothing reaches is left sooner than one that is only slow.
+/// How long the answer to a ping may take; then another node gets the calls. So a node that hangs
+/// or is cut off is left sooner than one that is only slow.
 pub const PING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a connection and its handshake may take.
@@ -48,9 +44,12 @@ pub const ANSWER_BYTES_MAX: usize = 24 * 1024 * 1024;
 /// The most entries of one page.
 pub const PAGE_SIZE: u32 = 1000;
 
-/// How long a watch may be silent: nodes send a heartbeat every second, which an election may
-/// delay by the 1.5 seconds that a node waits for its read barrier.
-pub const WATCH_SILENCE_MAX: Duration = Duration::from_millis(2_500);
+/// How long a watch may be without an event: nodes send a heartbeat every second, which an election
+/// may delay by the 1.5 seconds that a node waits for its read barrier.
+pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_millis(2_500);
+
+/// The name of the first release.
+pub use self::WATCH_IDLE_TIMEOUT as WATCH_SILENCE_MAX;
 
 /// How long one call waits for a containment to be complete.
 pub const CONTAINMENT_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -58,8 +57,8 @@ pub const CONTAINMENT_WAIT_MAX: Duration = Duration::from_secs(1);
 /// The most leases a data-key cache holds.
 pub const LEASES_MAX: usize = 4096;
 
-/// How many keys whose names are not told may change while a lease is fetched by name; beyond, it
-/// is fetched again.
+/// How many changes of keys without their names may arrive while a lease is fetched by name; with
+/// more, it is fetched again.
 pub const UNNAMED_CHANGES_MAX: usize = 256;
 
 /// How many leases are fetched at once.
@@ -68,11 +67,11 @@ pub const LEASE_FETCHES_MAX: usize = 16;
 /// How long after a failed fetch the next one begins by itself.
 pub const LEASE_RETRY: Duration = Duration::from_millis(250);
 
-/// How often leases that nobody asks for are looked at.
+/// How often unused leases are checked.
 pub const LEASE_SWEEP: Duration = Duration::from_secs(1);
 
-/// How often a long-living client looks at its certificate's dates: a clock that is set right may
-/// end all certificates at once.
+/// How often a long-running client checks its certificate's dates: when a wrong clock is set right,
+/// all certificates may expire at once.
 pub const RENEWAL_CHECK: Duration = Duration::from_secs(1);
 
 /// The longest time between tries to renew a certificate; it doubles up to there.
@@ -85,5 +84,5 @@ const _: () = assert!(ATTEMPT_MAX.as_millis() < DEADLINE_DEFAULT.as_millis());
 const _: () = assert!(CONTAINMENT_WAIT_MAX.as_millis() < ATTEMPT_MAX.as_millis());
 const _: () = assert!(BACKOFF_FIRST.as_millis() < BACKOFF_MAX.as_millis());
 
-/// For how long the log has one line of a fault that is met again and again, with a count.
+/// A repeated fault is logged once in this time, with a count.
 pub(crate) const FAULT_LINE_PERIOD: Duration = Duration::from_secs(60);

@@ -1,8 +1,8 @@
 //! The cluster node of Ward: Raft, key ring, seal, identity, policy, audit and the API.
 //!
-//! [`init`] makes a new one-node cluster, [`join`] enters an existing one, [`run`] serves until it
-//! is told to stop. A request's way through this crate: `tls` (who connects) → `stack` (may it
-//! come in) → `api` (one file a verb) → `vault` or `replica` → `audit` → the answer.
+//! [`init`] makes a new one-node cluster, [`join`] joins an existing one, [`run`] serves until it
+//! is stopped. A request passes `listener` (TLS), `api::middleware` (limits, identity), its handler
+//! in `api`, then `crypto` or `raft`, and `audit` before the response.
 
 #[cfg(all(feature = "rehearse-upgrade", not(debug_assertions)))]
 compile_error!("rehearse-upgrade is for a test alone: no other build opens what it writes");
@@ -10,29 +10,21 @@ compile_error!("rehearse-upgrade is for a test alone: no other build opens what 
 mod api;
 pub mod audit;
 pub mod ca;
-pub mod command;
 pub mod config;
 mod containment;
-pub mod keyring;
+pub mod crypto;
 mod limits;
-mod moment;
+mod listener;
 pub mod nearest;
 pub mod node;
-mod ops;
 pub mod policy;
 mod quota;
 pub mod raft;
-pub mod replica;
 pub mod seal;
-mod shares;
-mod stack;
 pub mod state;
 #[cfg(test)]
 mod stored;
-mod tls;
-pub mod vault;
+mod time;
 
 pub use config::{Config, ConfigError};
-pub use node::{
-    InitOptions, Initialized, JoinOptions, Joined, NodeError, Operator, init, join, run, run_until,
-};
+pub use node::{InitOptions, Initialized, Joined, NodeError, Operator, init, join, run, run_until};

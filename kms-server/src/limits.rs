@@ -1,31 +1,31 @@
-//! The bounds of a node's listeners and requests, each with its unit last.
+//! The limits of a node's listeners and requests.
 //!
-//! Nothing that a stranger sends makes the node hold more than what stands here.
+//! Unauthenticated clients cannot make a node use more than these.
 
 use std::time::Duration;
 
-use crate::replica::limits::HAND_OVER_TIMEOUT;
+use crate::raft::limits::HAND_OVER_TIMEOUT;
 
 /// Connections of clients at once; one more is closed at once.
 pub(crate) const API_CONNECTIONS_MAX: usize = 4_096;
 /// Connections of peers at once: a few for each member.
 pub(crate) const PEER_CONNECTIONS_MAX: usize = 256;
-/// Connections of joiners at once; they are strangers.
+/// Connections of joiners at once; they are not authenticated.
 pub(crate) const JOIN_CONNECTIONS_MAX: usize = 64;
 /// Connections to health and metrics at once.
 pub(crate) const OPS_CONNECTIONS_MAX: usize = 64;
-/// How long one of them may last: whoever scrapes connects again.
-pub(crate) const OPS_CONNECTION_LIFE: Duration = Duration::from_secs(60);
-/// How long what the members told for one page of metrics does for others.
-pub(crate) const OPS_STATUS_LIFE: Duration = Duration::from_secs(1);
+/// How long one of them may last: a scraper connects again.
+pub(crate) const OPS_CONNECTION_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long the members' status is cached for pages of metrics.
+pub(crate) const OPS_STATUS_TTL: Duration = Duration::from_secs(1);
 /// Connections of joiners from one address at once.
 pub(crate) const JOIN_CONNECTIONS_PER_ADDRESS_MAX: usize = 16;
-/// A joiner's connection ends after this, whether or not it ever asked anything.
+/// A joiner's connection ends after this, with or without a request.
 pub(crate) const JOIN_CONNECTION_AGE_MAX: Duration = Duration::from_secs(10);
-/// What a join that is under way then may still take.
+/// How long a join may then still take.
 pub(crate) const JOIN_CONNECTION_GRACE: Duration = Duration::from_secs(2);
-/// TLS handshakes under way at once on one listener; one more is closed at once. A silent one
-/// costs a socket and little memory.
+/// TLS handshakes under way at once on one listener; one more is closed at once. An idle one uses a
+/// socket and little memory.
 pub(crate) const HANDSHAKES_MAX: usize = 1_024;
 /// TLS handshakes under way at once from one address.
 pub(crate) const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
@@ -35,8 +35,6 @@ pub(crate) const HANDSHAKES_PER_SECOND: u32 = 1_000;
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause of the accept loop when the process has no file descriptor or memory left.
 pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-/// For how long the log has one line of a fault that is met again and again, with a count.
-pub(crate) const REPEATED_LINE_PERIOD: Duration = Duration::from_secs(60);
 /// Accepted connections that wait for the gRPC server to take them.
 pub(crate) const ACCEPTED_QUEUE_MAX: usize = 64;
 /// Not yet accepted connections that the kernel keeps.
@@ -51,12 +49,12 @@ pub(crate) const HEADERS_BYTES_MAX: u32 = 16 * 1_024;
 pub(crate) const HEADERS_BYTES_HARD_MAX: u32 = 32 * 1_024;
 /// Streams a client may reset before the server has taken them up.
 pub(crate) const RESETS_PENDING_MAX: usize = 32;
-/// Silence after which a connection is asked whether it lives.
+/// Idle time after which a connection is probed.
 pub(crate) const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
-/// No answer for so long closes it.
+/// A connection that does not answer a probe within this is closed.
 pub(crate) const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often a watch of the health service looks whether the status has changed.
+/// How often a watch of the health service checks whether the status has changed.
 pub(crate) const HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a leader and its quorum may take to answer before a node counts as without them: less
 /// than probes wait.
@@ -66,7 +64,7 @@ pub(crate) const HEALTH_BARRIER_MAX: Duration = Duration::from_millis(500);
 pub(crate) const REQUEST_BYTES_MAX: usize = 128 * 1_024;
 /// Bytes of a batch of uses: so many small values and their contexts.
 pub(crate) const BATCH_BYTES_MAX: usize = 1_024 * 1_024;
-/// Bytes of an answer: what gRPC clients accept without being told more.
+/// Bytes of an answer: what gRPC clients accept by default.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 4 * 1_024 * 1_024;
 /// Bytes of a joiner's request: a token, a signing request and three addresses.
 pub(crate) const JOIN_REQUEST_BYTES_MAX: usize = 16 * 1_024;
@@ -83,7 +81,7 @@ pub(crate) const STATUS_REQUESTS_IN_FLIGHT_MAX: usize = 256;
 pub(crate) const IDENTITY_REQUESTS_PER_SECOND: u32 = 20_000;
 /// Joins a second that the whole listener takes up.
 pub(crate) const JOINS_PER_SECOND: u32 = 50;
-/// Identities whose rate is remembered.
+/// Identities whose rate is counted.
 pub(crate) const RATED_IDENTITIES_MAX: usize = 16_384;
 
 /// Identities whose uses of keys are counted against a quota.
@@ -106,22 +104,22 @@ pub(crate) const USE_STREAMS_MAX: usize = 1_024;
 pub(crate) const USE_STREAMS_PER_IDENTITY_MAX: usize = 16;
 /// Uses of one stream that are worked on at once; more are not read.
 pub(crate) const USES_PER_STREAM_MAX: usize = 256;
-/// A watch stream that has nothing to say says so.
+/// How often a watch stream without changes sends a heartbeat.
 pub(crate) const WATCH_HEARTBEAT: Duration = Duration::from_secs(1);
 
 /// A call that waits for a containment to be complete waits no longer.
 pub(crate) const CONTAINMENT_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// A peer that does not tell its status within this is reported unreachable.
+/// A peer that does not report its status within this counts as unreachable.
 pub(crate) const PEER_STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long requests under way may take when the node stops.
 pub(crate) const DRAIN_DEADLINE: Duration = Duration::from_secs(5);
 /// How long it may take to find another voter and let it lead when the leader stops.
 pub(crate) const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Writes carried out at once, with those whose callers have given up.
+/// Writes executed at once, including those whose callers have given up.
 pub(crate) const WRITES_IN_FLIGHT_MAX: u32 = 1_024;
-/// A write that lost against a concurrent one is sealed and proposed anew so often.
+/// How often a write is sealed and proposed again after a conflict with another one.
 pub(crate) const CONFLICT_RETRIES_MAX: usize = 8;
 
 const _: () = assert!(PAGE_SCAN_MAX > PAGE_ENTRIES_MAX);
@@ -129,7 +127,7 @@ const _: () = assert!(JOIN_CONNECTION_AGE_MAX.as_secs() >= REQUEST_DEADLINE.as_s
 const _: () = assert!(CONTAINMENT_WAIT_MAX.as_secs() < REQUEST_DEADLINE.as_secs());
 const _: () = assert!(HANDSHAKES_PER_ADDRESS_MAX < HANDSHAKES_MAX);
 const _: () = assert!(REQUEST_BYTES_MAX < RESPONSE_BYTES_MAX);
-// Whoever does not answer is waited for once, beside the others, before the heir is told.
+// Members that do not answer are waited for once, at the same time, before the transfer starts.
 const _: () = assert!(
     PEER_STATUS_TIMEOUT.as_millis() + HAND_OVER_TIMEOUT.as_millis() < HANDOVER_DEADLINE.as_millis()
 );

@@ -1,7 +1,7 @@
 //! Finds the known name that was probably meant by one that is not known.
 
-/// The known name that differs least from `typed`, if any is near: letters in the wrong case, and
-/// one in four that is wrong, missing, too many or in its neighbour's place.
+/// The known name that differs least from `typed`, if one is close: ignoring case, at most one
+/// letter in four is wrong, missing, added or swapped.
 #[must_use]
 pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let typed = typed.to_lowercase();

@@ -9,7 +9,7 @@ use crate::{AsyncRuntime, Oneshot};
 
 type Signal<R> = <<R as AsyncRuntime>::Oneshot as Oneshot>::Sender<()>;
 
-/// Ends the future it was made with, when told to or when dropped.
+/// Ends the future it was made with, on request or when dropped.
 pub struct CancelHandle<R: AsyncRuntime> {
     /// The signal is that this is dropped.
     signal: Option<Signal<R>>,

@@ -19,9 +19,8 @@ pub mod watch;
 use std::any::Any;
 use std::pin::Pin;
 
-use futures::Stream;
-
 pub use cancel::CancelHandle;
+use futures::Stream;
 pub use instant::Instant;
 pub use mpsc::{Mpsc, MpscReceiver, MpscSender, MpscWeakSender, SendError, TryRecvError};
 pub use mutex::Mutex;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use openraft_rt::{AsyncRuntime, Instant, Mpsc, MpscReceiver, MpscSender, Select3, TryRecvError};
 use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioRuntime as Tokio};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 #[test]
 fn a_cancelled_future_is_dropped_and_answers_with_nothing() {
@@ -23,7 +23,7 @@ fn a_cancelled_future_is_dropped_and_answers_with_nothing() {
         let (handle, future) = Tokio::cancellable(std::future::pending::<()>());
         let running = Tokio::spawn(future);
         drop(handle);
-        let ended = Tokio::timeout(PATIENCE, running).await.unwrap();
+        let ended = Tokio::timeout(TIMEOUT, running).await.unwrap();
         assert_eq!(ended.unwrap(), None);
     });
 }

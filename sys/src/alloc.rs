@@ -1,7 +1,7 @@
-//! An allocator that wipes what it gives back. Every binary of Ward installs it.
+//! An allocator that wipes freed memory. Every binary of Ward installs it.
 //!
 //! `ring` and the TLS stack do not wipe their key types, and a growing `Vec` leaves its old bytes
-//! behind. With this allocator, freed memory holds nothing, whoever freed it.
+//! behind. With this allocator, all freed memory is wiped.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::arch::asm;
@@ -35,8 +35,8 @@ unsafe impl GlobalAlloc for WipingAllocator {
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        // SAFETY: the caller owns `layout.size()` bytes at `block` and gives them up; nobody
-        // reads them after this call.
+        // SAFETY: the caller owns `layout.size()` bytes at `block` and frees them; nothing reads
+        // them after this call.
         unsafe {
             wipe(block, layout.size());
             System.dealloc(block, layout);
@@ -83,8 +83,8 @@ mod tests {
 
     const BYTES: usize = 4096;
 
-    /// Reads a block that was just given back. glibc's lists of free blocks keep their links in
-    /// the first words, so only what follows them is looked at.
+    /// Reads a block that was just freed. glibc's lists of free blocks have their links in the
+    /// first words, so only what follows them is checked.
     #[expect(unsafe_code, reason = "the test looks at freed memory on purpose")]
     fn leftover(block: *const u8) -> usize {
         (64..BYTES)
@@ -136,9 +136,9 @@ mod tests {
             let moved = unsafe { WipingAllocator.realloc(block, layout, new_bytes) };
             assert_ne!(block, moved);
             assert_eq!(leftover(block), 0);
-            let kept = new_bytes.min(BYTES);
-            // SAFETY: the new block holds at least `kept` initialised bytes.
-            let bytes = unsafe { std::slice::from_raw_parts(moved, kept) };
+            let common_bytes = new_bytes.min(BYTES);
+            // SAFETY: the new block has at least `common_bytes` initialised bytes.
+            let bytes = unsafe { std::slice::from_raw_parts(moved, common_bytes) };
             assert!(bytes.iter().all(|&byte| byte == 0xA5));
             let new_layout = Layout::from_size_align(new_bytes, 16).unwrap();
             // SAFETY: made by the same allocator with this layout.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Tells the wall clock, in milliseconds since 1970-01-01 UTC; 0 when it stands before that.
+/// Returns the wall clock, in milliseconds since 1970-01-01 UTC; 0 when it is before that.
 #[must_use]
 #[expect(clippy::disallowed_methods, reason = "the one home of the wall clock")]
 pub fn wall_ms() -> u64 {
@@ -17,7 +17,7 @@ pub fn wall_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Tells how long the machine has been up, sleep included (`CLOCK_BOOTTIME`).
+/// Returns how long the machine has been up, sleep included (`CLOCK_BOOTTIME`).
 #[must_use]
 pub fn boottime() -> Duration {
     let now = clock_gettime(ClockId::Boottime);
@@ -26,15 +26,15 @@ pub fn boottime() -> Duration {
     Duration::new(seconds, nanoseconds)
 }
 
-/// Names this run of the machine: times of [`boottime`] compare only within one. Empty when the
-/// kernel does not tell, which is no name.
+/// Identifies this run of the machine: times of [`boottime`] compare only within one. Empty when
+/// the kernel has no id.
 #[must_use]
 pub fn boot_id() -> String {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id");
     id.unwrap_or_default().trim().to_owned()
 }
 
-/// Tells the monotonic clock.
+/// Returns the monotonic clock.
 #[must_use]
 #[expect(
     clippy::disallowed_methods,

@@ -19,7 +19,7 @@ pub const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Addresses tried of one name.
 pub const ADDRESSES_MAX: usize = 8;
 
-/// The addresses of a host, looked up now, in the order in which they are to be tried.
+/// The addresses of a host, resolved now, in the order in which they are to be tried.
 ///
 /// # Errors
 /// The resolver's answer.
@@ -41,7 +41,8 @@ pub async fn tcp(address: &str) -> io::Result<TcpStream> {
 }
 
 /// Connects to whichever address answers first. Each is tried when the one before it has failed or
-/// has been silent for [`ATTEMPT_DELAY`]; all go on until one answers. Who calls bounds the time.
+/// has not answered for [`ATTEMPT_DELAY`]; all continue until one answers. The caller limits the
+/// time.
 ///
 /// # Errors
 /// Why the last of them failed; `AddrNotAvailable` where there is none.
@@ -86,7 +87,7 @@ pub async fn first<T, F: Future<Output = io::Result<T>>>(
     .await
 }
 
-/// Lets the two families take turns, beginning with that of the first address (RFC 8305 §4).
+/// Alternates the two families, beginning with that of the first address (RFC 8305 §4).
 fn in_turn(found: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let is_first =
         |address: &SocketAddr| found.first().map(SocketAddr::is_ipv4) == Some(address.is_ipv4());
@@ -122,7 +123,7 @@ mod tests {
 
     // Mutation: the next address is tried when the last has failed, and not before.
     #[tokio::test]
-    async fn an_address_that_does_not_answer_keeps_no_other_waiting() {
+    async fn an_address_that_does_not_answer_delays_no_other() {
         assert_eq!(connect(&["silent", "second"]).await.unwrap(), "second");
         assert_eq!(connect(&["refusing", "second"]).await.unwrap(), "second");
         assert_eq!(connect(&["first", "second"]).await.unwrap(), "first");
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn where_none_answers_the_reason_is_told() {
+    async fn the_error_is_returned_when_no_address_answers() {
         let refused = connect(&["refusing", "refusing"]).await.unwrap_err();
         assert_eq!(refused.kind(), io::ErrorKind::ConnectionRefused);
         let none = connect(&[]).await.unwrap_err();
@@ -139,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn the_families_take_turns() {
+    fn both_address_families_are_tried_in_turn() {
         let found = addresses(&["[::1]:1", "[::2]:1", "[::3]:1", "10.0.0.1:1"]);
         let expected = addresses(&["[::1]:1", "10.0.0.1:1", "[::2]:1", "[::3]:1"]);
         assert_eq!(in_turn(found), expected);

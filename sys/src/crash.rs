@@ -9,15 +9,15 @@
 pub enum Point {
     /// Before a group of jobs goes to the log.
     LogUnwritten,
-    /// They are durable, and nobody was told.
+    /// They are durable, and not acknowledged.
     LogWritten,
-    /// Entries are told to be durable.
-    LogTold,
-    /// A vote is told to be durable.
-    VoteTold,
+    /// Entries are acknowledged as durable.
+    LogAcknowledged,
+    /// A vote is acknowledged as durable.
+    VoteAcknowledged,
     /// Before the log forgets what is purged, or what is void.
     LogUncut,
-    /// It has forgotten, and nobody was told.
+    /// It has forgotten, without an acknowledgement.
     LogCut,
     /// Before a chunk of entries is applied.
     Unapplied,
@@ -25,7 +25,7 @@ pub enum Point {
     Indexed,
     /// It is in the store, and not published.
     Stored,
-    /// It is published, and nobody was answered.
+    /// It is published, without an answer.
     Published,
     /// A snapshot has its first records.
     SnapshotBegun,
@@ -36,10 +36,10 @@ pub enum Point {
     /// It has its name, which is not synced.
     SnapshotRenamed,
     /// It is the newest, and the former one is still there.
-    SnapshotKept,
-    /// One of a leader is on the shelf, and the store is the former.
+    SnapshotCurrent,
+    /// One of a leader is installed, and the store is the former.
     SnapshotInstalled,
-    /// The store began anew, and the index is the former.
+    /// The store was restarted, and the index is the former.
     StoreRestarted,
     /// Before superfluous generations are dropped.
     GenerationsLeft,
@@ -47,7 +47,7 @@ pub enum Point {
     AuditUnwritten,
     /// They are written, and not synced.
     AuditUnsynced,
-    /// They are durable, and nobody was told.
+    /// They are durable, and not acknowledged.
     AuditSynced,
     /// A file is written under its temporary name.
     FileWritten,
@@ -60,8 +60,8 @@ impl Point {
     pub const ALL: [Self; 23] = [
         Self::LogUnwritten,
         Self::LogWritten,
-        Self::LogTold,
-        Self::VoteTold,
+        Self::LogAcknowledged,
+        Self::VoteAcknowledged,
         Self::LogUncut,
         Self::LogCut,
         Self::Unapplied,
@@ -72,7 +72,7 @@ impl Point {
         Self::SnapshotWritten,
         Self::SnapshotSynced,
         Self::SnapshotRenamed,
-        Self::SnapshotKept,
+        Self::SnapshotCurrent,
         Self::SnapshotInstalled,
         Self::StoreRestarted,
         Self::GenerationsLeft,
@@ -89,8 +89,8 @@ impl Point {
         match self {
             Self::LogUnwritten => "log-unwritten",
             Self::LogWritten => "log-written",
-            Self::LogTold => "log-told",
-            Self::VoteTold => "vote-told",
+            Self::LogAcknowledged => "log-acknowledged",
+            Self::VoteAcknowledged => "vote-acknowledged",
             Self::LogUncut => "log-uncut",
             Self::LogCut => "log-cut",
             Self::Unapplied => "unapplied",
@@ -101,7 +101,7 @@ impl Point {
             Self::SnapshotWritten => "snapshot-written",
             Self::SnapshotSynced => "snapshot-synced",
             Self::SnapshotRenamed => "snapshot-renamed",
-            Self::SnapshotKept => "snapshot-kept",
+            Self::SnapshotCurrent => "snapshot-current",
             Self::SnapshotInstalled => "snapshot-installed",
             Self::StoreRestarted => "store-restarted",
             Self::GenerationsLeft => "generations-left",
@@ -114,12 +114,12 @@ impl Point {
     }
 }
 
-/// Ends the process here if a test asked for it.
+/// Ends the process here if a test has set that.
 #[cfg(not(feature = "crash-points"))]
 #[inline(always)]
 pub fn at(_point: Point) {}
 
-/// Ends the process here if a test asked for it.
+/// Ends the process here if a test has set that.
 #[cfg(feature = "crash-points")]
 pub fn at(point: Point) {
     static ARMED: std::sync::Once = std::sync::Once::new();
@@ -128,7 +128,7 @@ pub fn at(point: Point) {
     fail::fail_point!(point.name(), |_| std::process::abort());
 }
 
-/// Fails if a test asked for that; called before each sync.
+/// Fails if a test has set that; called before each sync.
 #[cfg(not(any(test, feature = "testing")))]
 #[inline(always)]
 pub(crate) fn syncing(_file: &std::fs::File) -> std::io::Result<()> {

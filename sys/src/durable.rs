@@ -2,9 +2,8 @@
 //!
 //! When `fsync` fails, ext4 and XFS mark the pages clean. They can still be read, they are not on
 //! the disk, and the next `fsync` succeeds because nothing is left to write. So a second sync
-//! proves nothing of what the first one lost: whoever reads bytes that may be such, and wants to
-//! rely on them, writes them again first ("Can Applications Recover from fsync Failures?", ATC
-//! 2020).
+//! proves nothing of what the first one lost: bytes that may be such, and are to be relied on, are
+//! written again first ("Can Applications Recover from fsync Failures?", ATC 2020).
 
 use std::fs::File;
 use std::io;
@@ -36,10 +35,10 @@ pub fn sync_data(file: &File) -> io::Result<()> {
     file.sync_data()
 }
 
-/// Writes the same bytes to the same place again, as far as the file goes, so that the next sync
-/// answers for them whatever became of an earlier one. The file must be open for reading and
-/// writing, and not for appending. A power cut in between changes nothing that is on the disk, and
-/// no room is needed where a file system writes in place.
+/// Writes the same bytes to the same position again, as far as the file goes, so that the next sync
+/// covers them whatever happened to an earlier one. The file must be open for reading and writing,
+/// and not for appending. A power cut in between changes nothing that is on the disk, and no free
+/// space is needed where a file system writes in place.
 ///
 /// # Errors
 ///
@@ -48,8 +47,8 @@ pub fn write_again(file: &File, range: Range<u64>) -> io::Result<()> {
     let mut buffer = vec![0; BLOCK_BYTES];
     let mut at = range.start;
     while at < range.end {
-        let wanted = usize::try_from(range.end - at).unwrap_or(usize::MAX);
-        let read = file.read_at(&mut buffer[..wanted.min(BLOCK_BYTES)], at)?;
+        let left = usize::try_from(range.end - at).unwrap_or(usize::MAX);
+        let read = file.read_at(&mut buffer[..left.min(BLOCK_BYTES)], at)?;
         if read == 0 {
             break;
         }

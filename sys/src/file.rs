@@ -16,13 +16,13 @@ use crate::durable;
 ///
 /// # Errors
 ///
-/// Whatever the file system answers, with the path. The old file then still stands; only where
-/// its directory could not be synced, the new one may, and may be gone after a power cut.
+/// The error of the file system, with the path. The old file is then unchanged; only where its
+/// directory could not be synced, the new one may have replaced it, perhaps not durably.
 pub fn write_atomic(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let (temporary, file) = create_beside(path, mode)?;
+    let (temporary, file) = create_temporary(path, mode)?;
     let written = write_and_rename(file, &temporary, path, bytes, mode);
     if written.is_err() {
-        // The error that is answered says what went wrong; a leftover temporary file is harmless.
+        // The returned error says what went wrong; a leftover temporary file is harmless.
         drop(std::fs::remove_file(&temporary));
     }
     written.map_err(|error| with_path("cannot write", path, &error))?;
@@ -51,7 +51,7 @@ pub fn create_dirs(path: &Path, mode: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether this says that there is no room left: the disk is full, or a quota is.
+/// Whether this error means that the disk is full, or a quota used up.
 #[must_use]
 pub fn is_full(error: &io::Error) -> bool {
     matches!(
@@ -89,8 +89,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Takes the lock at `path`, waiting only for who looks whether it [is held](Self::is_held).
-    /// The file is made when missing and stays there.
+    /// Takes the lock at `path`, waiting only for checks whether it [is held](Self::is_held). The
+    /// file is created when missing and stays there.
     ///
     /// # Errors
     ///
@@ -128,26 +128,26 @@ impl Lock {
         Ok(Self { file })
     }
 
-    /// Whether somebody holds the lock at `path`. Nobody is kept from taking it by being asked, and
-    /// nothing is made or changed.
+    /// Whether the lock at `path` is held. The check prevents nobody from taking it, and creates or
+    /// changes nothing.
     #[must_use]
     pub fn is_held(path: &Path) -> bool {
-        let looked = File::open(path).map(|file| file.try_lock_shared());
-        matches!(looked, Ok(Err(TryLockError::WouldBlock)))
+        let checked = File::open(path).map(|file| file.try_lock_shared());
+        matches!(checked, Ok(Err(TryLockError::WouldBlock)))
     }
 }
 
-/// Waits until nobody holds a lock on the file at `path`, which another library takes; at once
-/// where there is no such file.
+/// Waits until a lock on the file at `path`, which another library takes, is free; not at all where
+/// there is no such file.
 ///
 /// # Errors
-/// `WouldBlock` when somebody still does after `patience`; else when it cannot be looked at.
-pub fn wait_until_free(path: &Path, patience: Duration) -> io::Result<()> {
+/// `WouldBlock` when it is still held after `timeout`; else when it cannot be checked.
+pub fn wait_until_free(path: &Path, timeout: Duration) -> io::Result<()> {
     let file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened.map_err(|e| with_path("cannot open", path, &e))?,
     };
-    let deadline = crate::clock::monotonic() + patience;
+    let deadline = crate::clock::monotonic() + timeout;
     loop {
         match file.try_lock() {
             // Given back with the file, right away.
@@ -185,9 +185,9 @@ fn write_and_rename(
 
 /// Makes a new file beside `path`. A name that is taken is a former process's leftover: in a
 /// container every process may have the same id, so the next number is tried.
-fn create_beside(path: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
+fn create_temporary(path: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
     for _ in 0..LEFTOVERS_MAX {
-        let temporary = temporary_beside(path)?;
+        let temporary = temporary_path(path)?;
         let opened = OpenOptions::new()
             .write(true)
             .create_new(true)
@@ -204,7 +204,7 @@ fn create_beside(path: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
     Err(with_path("cannot write", path, &error))
 }
 
-fn temporary_beside(path: &Path) -> io::Result<PathBuf> {
+fn temporary_path(path: &Path) -> io::Result<PathBuf> {
     let Some(name) = path.file_name() else {
         let problem = format!("cannot write {}: not the name of a file", path.display());
         return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
@@ -243,7 +243,7 @@ fn with_path(what: &str, path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{what} {}: {error}", path.display()))
 }
 
-/// Who looks at a lock is done with it within a moment.
+/// Checks of a lock take only a moment.
 const LOCK_TRIES_MAX: u32 = 100;
 const LOCK_PAUSE: Duration = Duration::from_millis(2);
 
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_at_a_lock_keeps_nobody_from_it() {
+    fn checking_a_lock_does_not_take_it() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("ward.lock");
         assert!(!Lock::is_held(&path) && !path.exists());

@@ -1,15 +1,15 @@
-//! How much memory there is for this process: the machine's, or less where a control group says so.
+//! How much memory this process has: the machine's, or less where a control group limits it.
 
 use std::path::{Path, PathBuf};
 
-/// In bytes; `None` where the kernel does not tell.
+/// In bytes; `None` where the kernel does not report it.
 #[must_use]
 pub fn available() -> Option<u64> {
     let read = |path: &Path| std::fs::read_to_string(path).ok();
     let machine = read(Path::new("/proc/meminfo")).and_then(|text| machine(&text))?;
     let groups = read(Path::new("/proc/self/cgroup")).unwrap_or_default();
     let limits = limits(&groups).into_iter().filter_map(|path| {
-        // One without a limit says `max`.
+        // One without a limit has `max`.
         read(&path)?.trim().parse().ok()
     });
     Some(limits.fold(machine, u64::min))

@@ -17,7 +17,7 @@ use tokio::io::Interest;
 /// The variable that names the supervisor's socket: a path, or `@` and an abstract name.
 pub const VARIABLE: &str = "NOTIFY_SOCKET";
 
-/// Tells the supervisor, where there is one, that this process serves now.
+/// Notifies the supervisor, where there is one, that this process serves.
 ///
 /// # Errors
 ///
@@ -26,7 +26,7 @@ pub fn ready() -> io::Result<()> {
     send(b"READY=1")
 }
 
-/// Tells the supervisor, where there is one, that this process takes nothing new and will end.
+/// Notifies the supervisor, where there is one, that this process accepts nothing new and will end.
 ///
 /// # Errors
 ///
@@ -35,8 +35,8 @@ pub fn stopping() -> io::Result<()> {
     send(b"STOPPING=1")
 }
 
-/// Tells the supervisor, where there is one, that another process is the service from now on, which
-/// this one has started. Its words count from then on, and this one's no more.
+/// Notifies the supervisor, where there is one, that another process, which this one has started,
+/// is the service from now on. Later notifications of this one are ignored.
 ///
 /// # Errors
 ///
@@ -45,8 +45,9 @@ pub fn main_process(pid: i32) -> io::Result<()> {
     send(format!("MAINPID={pid}").as_bytes())
 }
 
-/// Tells the supervisor, where there is one, that this process is not stuck: at least once in the
-/// time that [`watchdog`] says. Does not wait for a supervisor that has not read the former ones.
+/// Notifies the supervisor, where there is one, that this process is not stuck: needed at least
+/// once in the time that [`watchdog`] returns. Does not wait for a supervisor that has not read
+/// earlier ones.
 ///
 /// # Errors
 ///
@@ -58,22 +59,21 @@ pub fn alive() -> io::Result<()> {
     }
 }
 
-/// How long the supervisor waits for [`alive`] before it takes this process for stuck and starts it
-/// anew; `None` where it does not wait for that.
+/// How long the supervisor waits for [`alive`] before it takes this process for stuck and restarts
+/// it; `None` where it does not wait for that.
 pub fn watchdog() -> Option<Duration> {
     #[expect(
         clippy::disallowed_methods,
         reason = "the protocol names the process and the time so"
     )]
     let [process, limit_us] = ["WATCHDOG_PID", "WATCHDOG_USEC"].map(std::env::var);
-    // Inherited, it is another's; without a process it is for whoever asks
-    // (sd_watchdog_enabled(3)).
+    // Inherited, it is another's; without a process it is for this one (sd_watchdog_enabled(3)).
     let is_own = process.map_or(true, |process| process.parse() == Ok(std::process::id()));
     let limit = Duration::from_micros(limit_us.ok()?.parse().ok()?);
     (is_own && !limit.is_zero()).then_some(limit)
 }
 
-/// Tells the supervisor, where there is one, a line about what the process does.
+/// Sends the supervisor, where there is one, a line about what the process does.
 ///
 /// # Errors
 ///
@@ -82,17 +82,17 @@ pub fn status(line: &str) -> io::Result<()> {
     send(format!("STATUS={}", line.replace('\n', " ")).as_bytes())
 }
 
-/// What a process tells its supervisor.
+/// A message to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum Notification {
     /// It serves now.
     Ready,
     /// A line about what it does.
     Status(String),
 }
 
-/// The supervisor's end: one for each start of a child, so that an old child's word is not taken
-/// for the new one's.
+/// The supervisor's end: one for each start of a child, so that messages of an old child are not
+/// taken for the new one's.
 #[derive(Debug)]
 pub struct Listener {
     socket: tokio::net::UnixDatagram,
@@ -114,19 +114,19 @@ impl Listener {
         let started_ns = crate::clock::boottime().as_nanos();
         let name = format!("ward-notify-{}-{started_ns}-{number}", std::process::id());
         let socket = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name)?)?;
-        // Abstract names have no permissions: the kernel tells whose datagram it is.
+        // Abstract names have no permissions: the kernel adds who sent a datagram.
         sockopt::set_socket_passcred(&socket, true)?;
         socket.set_nonblocking(true)?;
         let socket = tokio::net::UnixDatagram::from_std(socket)?;
         Ok((Self { socket }, format!("@{name}")))
     }
 
-    /// Waits for the next word of a process of the same user.
+    /// Waits for the next message of a process of the same user.
     ///
     /// # Errors
     ///
     /// When the socket fails.
-    pub async fn next(&self) -> io::Result<Word> {
+    pub async fn next(&self) -> io::Result<Notification> {
         loop {
             let received = self.socket.async_io(Interest::READABLE, || self.receive());
             if let Some(word) = received.await? {
@@ -136,7 +136,7 @@ impl Listener {
     }
 
     /// Takes one datagram; it counts when it comes from this user.
-    fn receive(&self) -> io::Result<Option<Word>> {
+    fn receive(&self) -> io::Result<Option<Notification>> {
         let mut bytes = [0; DATAGRAM_BYTES_MAX];
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmCredentials(1))];
         let mut ancillary = RecvAncillaryBuffer::new(&mut space);
@@ -156,10 +156,10 @@ impl Listener {
         }
         let mut lines = bytes[..received.bytes].split(|&b| b == b'\n');
         Ok(match from_own_user {
-            true if lines.clone().any(|line| line == b"READY=1") => Some(Word::Ready),
+            true if lines.clone().any(|line| line == b"READY=1") => Some(Notification::Ready),
             true => lines
                 .find_map(|line| line.strip_prefix(b"STATUS="))
-                .map(|line| Word::Status(String::from_utf8_lossy(line).into_owned())),
+                .map(|line| Notification::Status(String::from_utf8_lossy(line).into_owned())),
             false => None,
         })
     }
@@ -192,7 +192,7 @@ fn send_to(name: &[u8], message: &[u8], nonblocking: bool) -> io::Result<()> {
     Ok(())
 }
 
-/// How long a word may wait for a supervisor that does not read: the process has other work.
+/// How long a message may wait for a supervisor that does not read: the process has other work.
 const SEND_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Longer datagrams are cut; ours have some dozen bytes.
@@ -205,12 +205,15 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_supervisor_hears_ready_and_each_status() {
+    async fn the_supervisor_receives_ready_and_each_status() {
         let (listener, name) = Listener::bind().unwrap();
         send_to(name.as_bytes(), b"STATUS=READY=1 is not said yet", false).unwrap();
         send_to(name.as_bytes(), b"WATCHDOG=1", false).unwrap();
         send_to(name.as_bytes(), b"STATUS=serving\nREADY=1", false).unwrap();
-        for expected in [Word::Status("READY=1 is not said yet".into()), Word::Ready] {
+        for expected in [
+            Notification::Status("READY=1 is not said yet".into()),
+            Notification::Ready,
+        ] {
             let heard = timeout(Duration::from_secs(10), listener.next());
             assert_eq!(heard.await.unwrap().unwrap(), expected);
         }
@@ -222,7 +225,7 @@ mod tests {
         let (second, other) = Listener::bind().unwrap();
         assert_ne!(name, other);
         send_to(other.as_bytes(), b"READY=1", false).unwrap();
-        assert_eq!(second.receive().unwrap(), Some(Word::Ready));
+        assert_eq!(second.receive().unwrap(), Some(Notification::Ready));
         let nothing = first.receive().unwrap_err();
         assert_eq!(nothing.kind(), io::ErrorKind::WouldBlock);
     }
@@ -238,9 +241,9 @@ mod tests {
         assert_eq!(&bytes[..received], b"READY=1");
     }
 
-    // Mutation: a blocking socket, on which this test stands still.
+    // Mutation: a blocking socket, on which this test hangs.
     #[test]
-    fn a_supervisor_that_does_not_read_holds_nobody_up() {
+    fn a_supervisor_that_does_not_read_blocks_nobody() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notify");
         let _unread = UnixDatagram::bind(&path).unwrap();

@@ -1,5 +1,4 @@
-//! Keeps a port of loopback for a process that is yet to bind it: one that is told its port, in
-//! the demo and in tests.
+//! Reserves a port of loopback for a process that will bind it later, in the demo and in tests.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -7,15 +6,16 @@ use std::os::fd::OwnedFd;
 
 use rustix::net::{AddressFamily, SocketFlags, SocketType, sockopt};
 
-/// A port that the system gives to nobody else while this lives. Who knows it can listen there,
-/// again and again, if with `SO_REUSEADDR`, as the standard library and Ward's servers do.
-pub struct KeptPort {
+/// A port that the system assigns to nobody else while this exists. A process that knows it can
+/// listen there, again and again, if with `SO_REUSEADDR`, as the standard library and Ward's
+/// servers do.
+pub struct ReservedPort {
     address: SocketAddr,
     _bound: OwnedFd,
 }
 
-impl KeptPort {
-    /// Takes one that is free. Nothing listens there: who connects is refused.
+impl ReservedPort {
+    /// Takes one that is free. Nothing listens there: connections are refused.
     ///
     /// # Errors
     /// The kernel's answer, when loopback has no port left.
@@ -37,9 +37,9 @@ impl KeptPort {
     /// # Errors
     /// As [`Self::take`].
     pub fn take_for_good() -> io::Result<SocketAddr> {
-        let kept = Self::take()?;
-        let address = kept.address;
-        std::mem::forget(kept);
+        let reserved = Self::take()?;
+        let address = reserved.address;
+        std::mem::forget(reserved);
         Ok(address)
     }
 
@@ -58,16 +58,20 @@ mod tests {
 
     #[test]
     fn a_kept_port_can_be_listened_at_again_and_again_and_is_not_given_away() {
-        let kept = KeptPort::take().unwrap();
-        assert!(TcpStream::connect(kept.address()).is_err());
+        let reserved = ReservedPort::take().unwrap();
+        assert!(TcpStream::connect(reserved.address()).is_err());
         for _ in 0..2 {
-            let listener = TcpListener::bind(kept.address()).unwrap();
-            TcpStream::connect(kept.address()).unwrap();
+            let listener = TcpListener::bind(reserved.address()).unwrap();
+            TcpStream::connect(reserved.address()).unwrap();
             listener.accept().unwrap();
-            let second = TcpListener::bind(kept.address()).unwrap_err();
+            let second = TcpListener::bind(reserved.address()).unwrap_err();
             assert_eq!(second.kind(), io::ErrorKind::AddrInUse);
         }
-        let others: Vec<_> = (0..500).map(|_| KeptPort::take().unwrap()).collect();
-        assert!(others.iter().all(|other| other.address() != kept.address()));
+        let others: Vec<_> = (0..500).map(|_| ReservedPort::take().unwrap()).collect();
+        assert!(
+            others
+                .iter()
+                .all(|other| other.address() != reserved.address())
+        );
     }
 }

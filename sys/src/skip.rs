@@ -17,5 +17,5 @@ pub fn skip(what: &str) {
     // The test runner names a test's thread after the test.
     let thread = std::thread::current();
     let test = thread.name().unwrap_or("a test");
-    crate::talk::say(format_args!("skipped: {test}: {what}"));
+    crate::talk::print(format_args!("skipped: {test}: {what}"));
 }

@@ -1,23 +1,22 @@
-//! What a process says to whoever started it: lines on standard error that cannot kill it.
+//! Messages of a process for its user or supervisor: lines on standard error that cannot end it.
 //!
 //! `eprintln!` panics when the terminal is gone or the disk under a redirection is full. A process
-//! that holds keys, or keeps others running, must not end over a sentence.
+//! that has keys, or supervises others, must not end over a message.
 
 use std::borrow::Cow;
 use std::error::Error;
 use std::fmt::Display;
 use std::io::{self, Write};
 
-/// Says one line, behind everything that was logged before; a standard error that cannot be written
-/// is no reason to stop.
-pub fn say(line: impl Display) {
+/// Prints one line, behind everything that was logged before; errors of standard error are ignored.
+pub fn print(line: impl Display) {
     crate::log::flush();
-    say_to(&mut io::stderr().lock(), line);
+    write_line(&mut io::stderr().lock(), line);
 }
 
-/// Says why the process ends, as the one line that users and supervisors read.
-pub fn complain(reason: impl Display, why: &(dyn Error + 'static)) {
-    say(complaint(reason, &chain(why)));
+/// Prints why the process ends, as the one line that users and supervisors read.
+pub fn print_error(reason: impl Display, why: &(dyn Error + 'static)) {
+    print(complaint(reason, &chain(why)));
 }
 
 /// The line `error[REASON]: …`: one line, whatever `sentence` is made of.
@@ -79,11 +78,11 @@ fn escape(text: &str, hidden: impl Fn(char) -> bool) -> Cow<'_, str> {
     escaped.into()
 }
 
-fn say_to(out: &mut impl Write, line: impl Display) {
+fn write_line(out: &mut impl Write, line: impl Display) {
     // In one piece, so that lines of several processes do not mix.
     let line = format!("{}\n", visible(&line.to_string()));
     match out.write_all(line.as_bytes()) {
-        // There is nobody left to tell.
+        // The error cannot be reported.
         Ok(()) | Err(_) => {}
     }
 }
@@ -96,17 +95,17 @@ mod tests {
 
     #[test]
     fn a_full_disk_and_a_closed_pipe_are_no_panic() {
-        say_to(
+        write_line(
             &mut OpenOptions::new().write(true).open("/dev/full").unwrap(),
             "x",
         );
         let (reader, mut writer) = io::pipe().unwrap();
         drop(reader);
-        say_to(&mut writer, "x");
+        write_line(&mut writer, "x");
     }
 
     #[test]
-    fn what_a_terminal_would_obey_is_escaped() {
+    fn control_characters_for_terminals_are_escaped() {
         for (text, shown) in [
             ("Störung\tin\nroom 5", "Störung\tin\nroom 5"),
             ("\u{1b}[2J\r", "\\u{1b}[2J\\r"),
@@ -115,13 +114,13 @@ mod tests {
             assert_eq!(visible(text), shown);
         }
         assert_eq!(visible_value("one\ntwo\t"), "one\\ntwo\\t");
-        let mut said = Vec::new();
-        say_to(&mut said, "x\u{1b}c");
-        assert_eq!(said, b"x\\u{1b}c\n");
+        let mut written = Vec::new();
+        write_line(&mut written, "x\u{1b}c");
+        assert_eq!(written, b"x\\u{1b}c\n");
     }
 
     #[test]
-    fn a_complaint_is_one_line_with_every_cause_once() {
+    fn an_error_is_one_line_with_every_cause_once() {
         #[derive(Debug)]
         struct Outer(io::Error);
         impl Display for Outer {

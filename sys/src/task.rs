@@ -8,7 +8,7 @@ use tracing::Instrument;
 
 /// Starts `future` on the current runtime; its log lines carry `name`.
 ///
-/// The caller owns the handle: it awaits it, aborts it, or keeps it until shutdown.
+/// The caller owns the handle: it awaits it, aborts it, or stores it until shutdown.
 ///
 /// # Panics
 ///
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_task_answers_its_owner() {
+    async fn a_task_returns_its_result_to_its_owner() {
         assert_eq!(spawn("answer", async { 42 }).await.unwrap(), 42);
     }
 

@@ -1,5 +1,6 @@
-//! What no safe crate asks of a TCP socket: how far a peer has taken what was sent, so that the
-//! gateway knows whether it is dead or only slow; and a port that is found when it connects.
+//! What safe crates do not offer for a TCP socket: how much a peer has received of what was sent,
+//! so that the gateway knows whether it is dead or only slow; and a port that is chosen when it
+//! connects.
 
 use std::io;
 use std::mem::{MaybeUninit, size_of};
@@ -21,7 +22,7 @@ pub struct Progress {
     pub peer_ended: bool,
 }
 
-/// Asks the kernel.
+/// Reads it from the kernel.
 ///
 /// # Errors
 /// It is no TCP socket.
@@ -59,7 +60,7 @@ pub fn progress(socket: impl AsFd) -> io::Result<Progress> {
 }
 
 /// Whether the next byte to be read is the one that the peer has marked as urgent (sockatmark(3)).
-/// False where the kernel does not tell.
+/// False where the kernel does not report it.
 pub fn is_at_mark(socket: impl AsFd) -> bool {
     let mut is_there: libc::c_int = 0;
     #[expect(unsafe_code, reason = "no safe crate asks for SIOCATMARK")]
@@ -68,8 +69,8 @@ pub fn is_at_mark(socket: impl AsFd) -> bool {
     result == 0 && is_there != 0
 }
 
-/// Lets a socket that is bound to an address and port 0 have its port found when it connects: any
-/// that is free towards that peer, instead of one that is free towards all (ip(7),
+/// Defers the choice of the port for a socket that is bound to an address and port 0 until it
+/// connects: any that is free towards that peer, instead of one that is free towards all (ip(7),
 /// `IP_BIND_ADDRESS_NO_PORT`).
 ///
 /// # Errors
@@ -109,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_that_stalls_still_acknowledges() {
+    fn a_peer_that_does_not_read_still_acknowledges() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let mut stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let (_stalled, _) = listener.accept().unwrap();

@@ -8,8 +8,8 @@ use std::path::Path;
 ///
 /// # Errors
 ///
-/// When the file cannot be read. `InvalidData`, with the line, when it is in another charset: which
-/// one, nothing tells.
+/// When the file cannot be read. `InvalidData`, with the line, when it is in another charset, which
+/// cannot be determined.
 pub fn read(path: &Path) -> io::Result<String> {
     decode(std::fs::read(path)?)
 }

@@ -4,13 +4,12 @@
 
 use std::borrow::Cow;
 use std::error::Error;
-use std::fmt;
-use std::io;
 use std::process::ExitCode;
+use std::{fmt, io};
 
-use kms_client::reason::Reason as KmsReason;
+use common::reason::Reason as KmsReason;
 
-/// Why a command did not do what was asked.
+/// Why a command failed.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     reason: Reason,
@@ -18,7 +17,7 @@ pub(crate) struct Failure {
 }
 
 /// A machine-readable reason in SCREAMING_SNAKE_CASE. The KMS's own come from `kms_client`, a
-/// child's from its last words, the tool's are constants here.
+/// child's from the last line of its log, the tool's are constants here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reason(Cow<'static, str>);
 
@@ -31,7 +30,7 @@ impl Reason {
     pub(crate) const NODES_FIXED: Self = Self::named("NODES_FIXED");
     /// The cluster has removed this node.
     pub(crate) const NODE_REMOVED: Self = Self::named("NODE_REMOVED");
-    /// An address somebody asked for is taken.
+    /// A requested address is in use.
     pub(crate) const PORT_IN_USE: Self = Self::named("PORT_IN_USE");
     /// A newer version wrote the data.
     pub(crate) const VERSION_NEWER: Self = Self::named("VERSION_NEWER");
@@ -41,7 +40,7 @@ impl Reason {
     pub(crate) const CHECK_FAILED: Self = Self::named("CHECK_FAILED");
     /// A certificate's time is over: the caller's, or a node's.
     pub(crate) const CERTIFICATE_EXPIRED: Self = Self::named("CERTIFICATE_EXPIRED");
-    /// The cluster or the token is another one than was told.
+    /// The cluster or the token is another one than expected.
     pub(crate) const CERTIFICATE_FOREIGN: Self = Self::named("CERTIFICATE_FOREIGN");
     /// The token is none, or not for what it is used for.
     pub(crate) const TOKEN_INVALID: Self = Self::named("TOKEN_INVALID");
@@ -51,28 +50,28 @@ impl Reason {
     pub(crate) const OPEN_FAILED: Self = Self::named("OPEN_FAILED");
     /// The disk is full.
     pub(crate) const STORAGE_FULL: Self = Self::named("STORAGE_FULL");
-    /// No audit record can be kept.
+    /// No audit record can be stored.
     pub(crate) const AUDIT_UNAVAILABLE: Self = Self::named("AUDIT_UNAVAILABLE");
     /// An audit log does not hold.
     pub(crate) const AUDIT_BROKEN: Self = Self::named("AUDIT_BROKEN");
-    /// Nobody is there who could do it.
+    /// No process answers that could do it.
     pub(crate) const UNAVAILABLE: Self = Self::named("UNAVAILABLE");
-    /// Whoever asked may not.
+    /// The caller is not permitted to do it.
     pub(crate) const DENIED: Self = Self::named("DENIED");
-    /// Something did not come about in time.
+    /// Something took too long.
     pub(crate) const DEADLINE: Self = Self::named("DEADLINE");
     /// Reading or writing failed.
     pub(crate) const STORAGE: Self = Self::named("STORAGE");
     /// A signal came before the command was done.
     pub(crate) const INTERRUPTED: Self = Self::named("INTERRUPTED");
-    /// A mistake of ours.
+    /// A bug.
     pub(crate) const INTERNAL: Self = Self::named("INTERNAL");
 
     const fn named(name: &'static str) -> Self {
         Self(Cow::Borrowed(name))
     }
 
-    /// Takes a reason that another part of Ward named; anything else becomes INTERNAL.
+    /// Parses a reason of another part of Ward; anything else becomes INTERNAL.
     pub(crate) fn parse(name: &str) -> Self {
         let snake = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_';
         if name.is_empty() || !name.bytes().all(snake) {
@@ -94,7 +93,7 @@ impl fmt::Display for Reason {
 }
 
 impl Failure {
-    /// Makes the failure; `sentence` says what happened and what to do.
+    /// Creates a failure; `sentence` has what happened and what to do.
     pub(crate) fn new(reason: Reason, sentence: impl Into<String>) -> Self {
         Self {
             reason,
@@ -108,12 +107,12 @@ impl Failure {
         let (reason, remedy) = if full.contains(&error.kind()) {
             (Reason::STORAGE_FULL, "; free some space and try again")
         } else if error.kind() == io::ErrorKind::InvalidData {
-            // What is wrong with a file's content, its reader says.
+            // The error itself explains a malformed file.
             (Reason::INVALID_ARGUMENT, "")
         } else if error.kind() == io::ErrorKind::PermissionDenied {
             (
                 Reason::STORAGE,
-                "; check the owner and the mode, or run as the user who made it",
+                "; check the owner and the mode, or run as its owner",
             )
         } else {
             (Reason::STORAGE, "; check the path and the disk")
@@ -121,8 +120,8 @@ impl Failure {
         Self::new(reason, format!("{what}: {error}{remedy}"))
     }
 
-    /// Makes the failure of a part that names its reason itself, with the chain of causes.
-    pub(crate) fn told(reason: &str, error: &(dyn Error + 'static)) -> Self {
+    /// Creates a failure of an error with a reason of its own and its chain of causes.
+    pub(crate) fn with_reason(reason: &str, error: &(dyn Error + 'static)) -> Self {
         Self::new(Reason::parse(reason), sys::talk::chain(error))
     }
 
@@ -179,15 +178,15 @@ impl fmt::Display for Failure {
 
 impl Error for Failure {}
 
-impl From<kms_client::Error> for Failure {
-    fn from(error: kms_client::Error) -> Self {
-        Self::told(&error.reason().to_string(), &error)
+impl From<common::error::Error> for Failure {
+    fn from(error: common::error::Error) -> Self {
+        Self::with_reason(&error.reason().to_string(), &error)
     }
 }
 
 impl From<kms_server::NodeError> for Failure {
     fn from(error: kms_server::NodeError) -> Self {
-        Self::told(&error.reason().to_string(), &error)
+        Self::with_reason(&error.reason().to_string(), &error)
     }
 }
 
@@ -210,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_pass_is_what_the_client_library_says() {
+    fn retryable_reasons_are_those_of_the_client_library() {
         for reason in KmsReason::ALL {
             let failure = Failure::new(Reason::parse(reason.as_str()), "x");
             assert_eq!(failure.may_pass(), reason.may_pass(), "{reason}");

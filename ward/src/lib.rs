@@ -1,24 +1,30 @@
 //! The command-line tool of Ward, as a library so that it can be tested and linked.
 //!
-//! A command's way through this crate: `cli` (what was typed) → `verbs` (one file a verb) →
-//! `kms_client` → `output` (data to stdout). `up` runs the whole stack on one machine; `node` and
-//! `gateway` are the processes it starts.
+//! A command goes from `commands` (one file or folder a noun: arguments, work, text) through
+//! `kms_client` to `output`. `stack` runs everything on one machine, `host` makes the files of a
+//! node or gateway on its own host, `demo` shows it all.
 
-mod cli;
+mod arguments;
+mod audit_logs;
+mod client;
+mod cluster_file;
+mod commands;
 mod context;
+#[cfg(feature = "demo")]
 mod demo;
+mod duration;
 mod error;
-mod evidence;
 mod host;
+pub(crate) mod layout;
 mod node_names;
 mod output;
+pub(crate) mod ports;
 mod report;
 mod route;
 mod runtime;
+mod stack;
 mod terminal;
 mod text;
-mod up;
-mod verbs;
 mod versioned;
 
 use std::process::ExitCode;
@@ -28,17 +34,17 @@ use std::process::ExitCode;
 /// a node that was removed from its cluster.
 #[must_use]
 pub fn main() -> ExitCode {
-    // Started through /proc/self/exe, a child would be called `exe`. Only for people who look.
+    // Started through /proc/self/exe, a child would be listed as `exe`.
     drop(std::fs::write("/proc/self/comm", "ward"));
     let warnings = sys::harden::process();
-    let cli = match cli::Cli::read(std::env::args_os()) {
+    let cli = match commands::Cli::read(std::env::args_os()) {
         Ok(cli) => cli,
-        Err(refusal) => return output::refuse_usage(&refusal),
+        Err(refusal) => return output::print_usage_error(&refusal),
     };
-    match verbs::run(cli, &warnings) {
+    match commands::run(cli, &warnings) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            output::complain(&failure);
+            output::print_failure(&failure);
             failure.exit_code()
         }
     }

@@ -1,12 +1,12 @@
-//! Node names and node ids: people and scripts say N of `node-N`, the cluster knows ids.
+//! Node names and node ids: people and scripts use the N of `node-N`, the cluster uses ids.
 //!
 //! They are the same until a node of `ward up` lost its disk and joined again under a new id; the
 //! data directory records that. A folder that is an identity alone knows ids only.
 
 use std::path::Path;
 
+use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};
-use crate::up::ClusterFile;
 
 /// Which node is called what.
 pub(crate) struct NodeNames(Option<ClusterFile>);
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_joined_again_keeps_its_name() {
+    fn a_node_that_joined_again_has_its_old_name() {
         let dir = tempfile::tempdir().unwrap();
         let mut file = ClusterFile::plan(3).unwrap();
         file.node_mut(2).unwrap().id = 4;

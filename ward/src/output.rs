@@ -1,7 +1,7 @@
-//! Everything the tool says: data to standard output, talk to standard error.
+//! The only place that prints: data to standard output, messages to standard error.
 //!
-//! The only place that prints. A reader that went away (`ward key list | head -1`) ends the
-//! output quietly; it is no error of a list, and one of a stream (`Stdout`).
+//! When the reader of a list has closed standard output (`ward key list | head -1`), the command
+//! ends without an error. For a stream, which must arrive whole, it is one (`Stdout`).
 
 use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
@@ -22,17 +22,17 @@ pub(crate) enum Format {
     Json,
 }
 
-/// Something a verb answers with: serialised for programs, written out for people.
-pub(crate) trait Answer: Serialize {
+/// The result of a command: JSON for programs, text for people.
+pub(crate) trait Output: Serialize {
     /// The text for people; ends with a line feed unless it is empty.
     fn text(&self) -> String;
 }
 
-/// Writes one answer in the asked format.
-pub(crate) fn answer(format: Format, answer: &impl Answer) -> Result<(), Failure> {
+/// Prints a result in the requested format.
+pub(crate) fn print(format: Format, answer: &impl Output) -> Result<(), Failure> {
     match format {
-        Format::Text => lenient(visible(&answer.text()).as_bytes()),
-        Format::Json => lenient(&json_line(answer)?),
+        Format::Text => write_data(visible(&answer.text()).as_bytes()),
+        Format::Json => write_data(&json_line(answer)?),
     }
 }
 
@@ -53,12 +53,12 @@ pub(crate) fn text_lines(
     lines(texts.map(|line| Ok(format!("{}\n", visible(line?.trim_end())).into_bytes())))
 }
 
-/// Writes one line at once; answers whether somebody still reads.
+/// Writes one line at once; answers whether standard output is still open.
 pub(crate) fn line_at_once(line: &str) -> Result<bool, Failure> {
     let mut out = io::stdout().lock();
     match writeln!(out, "{line}").and_then(|()| out.flush()) {
         Ok(()) => Ok(true),
-        Err(error) if gone(&error) => Ok(false),
+        Err(error) if is_closed(&error) => Ok(false),
         Err(error) => Err(cannot_write(&error)),
     }
 }
@@ -91,46 +91,46 @@ impl Stdout {
     }
 }
 
-/// Writes a text that somebody stored, to the byte: whoever reads it may store it again.
+/// Writes a stored text to the byte, so that its output can be stored again.
 pub(crate) fn stored(text: &str) -> Result<(), Failure> {
     match io::stdout().is_terminal() {
-        true => lenient(visible(text).as_bytes()),
-        false => lenient(text.as_bytes()),
+        true => write_data(visible(text).as_bytes()),
+        false => write_data(text.as_bytes()),
     }
 }
 
-/// Writes one line for people to standard output; a reader that went away is no failure.
+/// Prints one line for people to standard output.
 pub(crate) fn line(line: impl std::fmt::Display) -> Result<(), Failure> {
-    lenient(format!("{}\n", visible(&line.to_string())).as_bytes())
+    write_data(format!("{}\n", visible(&line.to_string())).as_bytes())
 }
 
-/// Says one line to the person who watches.
-pub(crate) fn say(line: impl std::fmt::Display) {
-    sys::talk::say(line);
+/// Prints a message to standard error.
+pub(crate) fn print_note(line: impl std::fmt::Display) {
+    sys::talk::print(line);
 }
 
-/// Asks the person who watches, and answers what was typed.
-pub(crate) fn ask(question: &str) -> Result<String, Failure> {
-    let told = |error| Failure::io("cannot ask back", &error);
+/// Asks a question on standard error, and answers what was typed.
+pub(crate) fn prompt(question: &str) -> Result<String, Failure> {
+    let failed = |error| Failure::io("cannot ask for confirmation", &error);
     let mut out = io::stderr();
-    write!(out, "{question}").map_err(told)?;
-    out.flush().map_err(told)?;
-    let mut said = String::new();
-    io::stdin().read_line(&mut said).map_err(told)?;
-    Ok(said)
+    write!(out, "{question}").map_err(failed)?;
+    out.flush().map_err(failed)?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).map_err(failed)?;
+    Ok(answer)
 }
 
-/// Says the failure, as the one line of the contract.
-pub(crate) fn complain(failure: &Failure) {
-    say(failure);
+/// Prints a failure as its line `error[REASON]: …`.
+pub(crate) fn print_failure(failure: &Failure) {
+    print_note(failure);
 }
 
-/// Says how the tool is used; help and version go to standard output and are no failure.
-pub(crate) fn refuse_usage(refusal: &clap::Error) -> ExitCode {
+/// Prints a usage error. Help and version go to standard output and are no failure.
+pub(crate) fn print_usage_error(refusal: &clap::Error) -> ExitCode {
     let printed = refusal.print().and_then(|()| io::stdout().flush());
     match (refusal.exit_code(), printed) {
-        (0, Err(error)) if !gone(&error) => {
-            complain(&cannot_write(&error));
+        (0, Err(error)) if !is_closed(&error) => {
+            print_failure(&cannot_write(&error));
             ExitCode::FAILURE
         }
         (0, _) => ExitCode::SUCCESS,
@@ -138,8 +138,7 @@ pub(crate) fn refuse_usage(refusal: &clap::Error) -> ExitCode {
     }
 }
 
-/// A line that cannot be had does not hide those behind it; the first such failure is answered
-/// at the end.
+/// A line that fails does not hide those behind it; the first failure is answered at the end.
 fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Failure> {
     let mut out = io::BufWriter::new(io::stdout().lock());
     let mut missing = Ok(());
@@ -152,20 +151,20 @@ fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Fa
             }
         };
         match written {
-            Err(error) if gone(&error) => return Ok(()),
+            Err(error) if is_closed(&error) => return Ok(()),
             written => written.map_err(|error| cannot_write(&error))?,
         }
     }
     match out.flush() {
-        Err(error) if gone(&error) => Ok(()),
+        Err(error) if is_closed(&error) => Ok(()),
         flushed => flushed.map_err(|error| cannot_write(&error)).and(missing),
     }
 }
 
-fn lenient(bytes: &[u8]) -> Result<(), Failure> {
+fn write_data(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match out.write_all(bytes).and_then(|()| out.flush()) {
-        Err(error) if gone(&error) => Ok(()),
+        Err(error) if is_closed(&error) => Ok(()),
         written => written.map_err(|error| cannot_write(&error)),
     }
 }
@@ -190,7 +189,7 @@ fn json_line(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
     Ok(format!("{}\n", json(value)?).into_bytes())
 }
 
-/// As JSON, in which a terminal finds nothing to obey: in texts, any letter may be an escape.
+/// JSON without control characters for a terminal: they are escaped.
 pub(crate) fn json(value: &impl Serialize) -> Result<String, Failure> {
     let text = serde_json::to_string(value)
         .map_err(|error| Failure::new(Reason::INTERNAL, format!("cannot write JSON: {error}")))?;
@@ -204,12 +203,12 @@ pub(crate) fn json(value: &impl Serialize) -> Result<String, Failure> {
     Ok(letters.collect())
 }
 
-fn gone(error: &io::Error) -> bool {
+fn is_closed(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::BrokenPipe
 }
 
 fn cannot_write(error: &io::Error) -> Failure {
-    if gone(error) {
+    if is_closed(error) {
         let sentence = "standard output was closed before everything was written; \
                         what was read so far is not the whole";
         return Failure::new(Reason::STORAGE, sentence);
@@ -222,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_says_the_same_without_what_a_terminal_obeys() {
+    fn json_has_no_control_characters() {
         let text = "Störung\u{1b}\u{9b}2J\u{7f}\u{202e}";
         let json = json(&text).unwrap();
         assert!(!json.contains(is_obeyed), "{json}");

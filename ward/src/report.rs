@@ -1,12 +1,12 @@
-//! What was looked at, and what came out: the answer of `--check` and of `ward doctor`.
+//! The result of `--check` and of `ward doctor`: a list of findings.
 //!
-//! Everything is looked at before anything is said, so that a host is mended once and not once a
-//! finding. A warning does not fail; a failure makes the command exit with 1.
+//! All checks run before anything is printed, so that a user can mend everything at once. A failed
+//! check makes the command exit with 1, a warning does not.
 
 use serde::Serialize;
 
 use crate::error::{Failure, Reason};
-use crate::output::{Answer, Format, answer};
+use crate::output::{Format, Output, print};
 
 /// How bad it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -20,11 +20,11 @@ pub(crate) enum Level {
     Fail,
 }
 
-/// One thing that was looked at.
+/// One check.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
     level: Level,
-    /// What was looked at.
+    /// What was checked.
     subject: String,
     /// What was found.
     finding: String,
@@ -32,18 +32,18 @@ pub(crate) struct Finding {
     remedy: Option<String>,
 }
 
-/// All of them, in the order in which they were looked at.
+/// All of them, in order.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
 pub(crate) struct Report(Vec<Finding>);
 
 impl Report {
-    /// Notes that something is as it should be.
+    /// Adds a passed check.
     pub(crate) fn ok(&mut self, subject: impl Into<String>, finding: impl Into<String>) {
         self.push(Level::Ok, subject.into(), finding.into(), None);
     }
 
-    /// Notes something that works and should not stay so.
+    /// Adds a warning: it works, and should be changed.
     pub(crate) fn warn(
         &mut self,
         subject: impl Into<String>,
@@ -54,7 +54,7 @@ impl Report {
         self.push(Level::Warn, subject.into(), finding.into(), remedy);
     }
 
-    /// Notes something that does not work.
+    /// Adds a failed check.
     pub(crate) fn fail(
         &mut self,
         subject: impl Into<String>,
@@ -65,7 +65,7 @@ impl Report {
         self.push(Level::Fail, subject.into(), finding.into(), remedy);
     }
 
-    /// Notes an error whose own words say what to do.
+    /// Adds an error whose own sentence has the remedy.
     pub(crate) fn error(
         &mut self,
         subject: impl Into<String>,
@@ -81,9 +81,9 @@ impl Report {
         self.0.append(&mut other.0);
     }
 
-    /// Says everything; fails when something failed.
+    /// Prints the findings; fails when a check failed.
     pub(crate) fn finish(self, format: Format) -> Result<(), Failure> {
-        answer(format, &self)?;
+        print(format, &self)?;
         match self.failures() {
             0 => Ok(()),
             failed => Err(Failure::new(
@@ -113,7 +113,7 @@ impl Report {
     }
 }
 
-impl Answer for Report {
+impl Output for Report {
     fn text(&self) -> String {
         let line = |finding: &Finding| {
             let level = match finding.level {

@@ -35,23 +35,12 @@ const BLANKS_BETWEEN: u16 = 2;
 
 /// Milliseconds since 1970-01-01 UTC as RFC 3339, to the millisecond.
 pub(crate) fn time(ms: u64) -> String {
-    let ms = i64::try_from(ms).unwrap_or(i64::MAX);
-    match jiff::Timestamp::from_millisecond(ms) {
-        Ok(time) => format!("{time:.3}"),
-        Err(_beyond_year_9999) => "unknown".to_owned(),
-    }
+    common::time::rfc3339(ms).unwrap_or_else(|| "unknown".to_owned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn times_are_rfc_3339() {
-        assert_eq!(time(0), "1970-01-01T00:00:00.000Z");
-        assert_eq!(time(1_795_000_000_123), "2026-11-18T11:06:40.123Z");
-        assert_eq!(time(u64::MAX), "unknown");
-    }
 
     #[test]
     fn a_value_cannot_hide_a_row_or_add_one() {

@@ -1,7 +1,7 @@
 //! Messages that are small and cost much (CVE-2025-6203, CVE-2025-59043): deep ones, and ones of
 //! very many parts.
 
-use crate::raw;
+use crate::peers::raw_http;
 
 /// A message that is a bomb.
 pub struct Bomb {
@@ -15,7 +15,7 @@ pub struct Bomb {
 
 /// All of them; `key` is one that can be used.
 pub fn all(key: &str) -> Vec<Bomb> {
-    let reference = raw::field(1, &raw::field(2, key.as_bytes()));
+    let reference = raw_http::field(1, &raw_http::field(2, key.as_bytes()));
     let bomb = |name, path, message| Bomb {
         name,
         path,
@@ -35,7 +35,7 @@ pub fn all(key: &str) -> Vec<Bomb> {
         bomb(
             "one pair, over and over",
             ENCRYPT,
-            many(&raw::field(3, &pair())),
+            many(&raw_http::field(3, &pair())),
         ),
         bomb("empty items", BATCH, [0x0a, 0].repeat(SIZE / 2)),
         bomb("numbers that are too long", ENCRYPT, many(&[0xff])),
@@ -43,7 +43,7 @@ pub fn all(key: &str) -> Vec<Bomb> {
 }
 
 fn pair() -> Vec<u8> {
-    [raw::field(1, b"ward"), raw::field(2, b"7")].concat()
+    [raw_http::field(1, b"ward"), raw_http::field(2, b"7")].concat()
 }
 
 /// A message whose first field is a message whose first field is one, and so on.
@@ -53,7 +53,7 @@ fn nested(depth: usize) -> Vec<u8> {
         if message.len() + 6 > SIZE {
             break;
         }
-        message = raw::field(1, &message);
+        message = raw_http::field(1, &message);
     }
     message
 }

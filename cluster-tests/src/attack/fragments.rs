@@ -5,37 +5,37 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 
-use kms_client::tls::server_name;
+use common::tls::server_name;
 use rustls::{ClientConfig, ClientConnection};
 
-use crate::wait::DEADLINE;
+use crate::process::wait::DEADLINE;
 
 /// How the hello is cut.
 #[derive(Clone, Copy, Debug)]
 pub enum Cut {
-    /// Into records with so many bytes of it each.
+    /// Into TLS records with this many bytes of it each.
     Records(usize),
-    /// Into segments of so many bytes.
+    /// Into TCP segments of this many bytes.
     Segments(usize),
 }
 
-/// What the other side said first.
+/// What the server sent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum FirstReply {
     /// A handshake record: its hello.
     Hello,
     /// An alert.
     Alert,
-    /// It hung up.
-    End,
+    /// It closed the connection.
+    Closed,
 }
 
-/// Sends a hello that is cut; what came back.
+/// Sends a ClientHello in pieces; returns how the server responded.
 ///
 /// # Panics
-/// When nobody listens, or nothing comes back.
-pub fn greet(address: SocketAddr, config: &ClientConfig, cut: Cut) -> Answer {
-    let hello = hello(config);
+/// When the port is closed, or nothing comes back.
+pub fn send_client_hello(address: SocketAddr, config: &ClientConfig, cut: Cut) -> FirstReply {
+    let hello = client_hello(config);
     let pieces: Vec<Vec<u8>> = match cut {
         Cut::Segments(size) => hello.chunks(size).map(<[u8]>::to_vec).collect(),
         Cut::Records(size) => hello[RECORD_HEAD..].chunks(size).map(record).collect(),
@@ -50,18 +50,18 @@ pub fn greet(address: SocketAddr, config: &ClientConfig, cut: Cut) -> Answer {
     }
     let mut first = [0];
     match stream.read(&mut first) {
-        Ok(1) if first[0] == HANDSHAKE => Answer::Hello,
-        Ok(1) => Answer::Alert,
-        Ok(_) => Answer::End,
+        Ok(1) if first[0] == HANDSHAKE => FirstReply::Hello,
+        Ok(1) => FirstReply::Alert,
+        Ok(_) => FirstReply::Closed,
         Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {
             panic!("no answer to a hello cut as {cut:?}")
         }
-        Err(_) => Answer::End,
+        Err(_) => FirstReply::Closed,
     }
 }
 
-/// What a client says first, in one record.
-fn hello(config: &ClientConfig) -> Vec<u8> {
+/// The first record of a client.
+fn client_hello(config: &ClientConfig) -> Vec<u8> {
     let config = Arc::new(config.clone());
     let mut connection = ClientConnection::new(config, server_name()).expect("a name");
     let mut hello = Vec::new();
@@ -78,5 +78,5 @@ fn record(part: &[u8]) -> Vec<u8> {
 }
 
 const RECORD_HEAD: usize = 5;
-/// The type of a record that carries a handshake.
+/// The type of a record that contains a handshake message.
 const HANDSHAKE: u8 = 22;

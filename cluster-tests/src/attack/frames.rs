@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use kms_client::tls::server_name;
+use common::tls::server_name;
 use rustls::ClientConfig;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
@@ -14,24 +14,24 @@ use tokio_rustls::client::TlsStream;
 type Stream = TlsStream<TcpStream>;
 
 /// A connection on which frames are sent as they are.
-pub struct Frames {
+pub struct FrameConnection {
     sending: WriteHalf<Stream>,
-    reading: Reading,
+    reading: Replies,
 }
 
 /// What is done with what the other side sends.
-enum Reading {
-    /// It is taken and counted.
-    Taken(JoinHandle<u64>),
-    /// It is left lying, so that it piles up wherever it may.
-    Left(ReadHalf<Stream>),
+enum Replies {
+    /// They are read and counted.
+    Counted(JoinHandle<u64>),
+    /// They are not read, so that they fill every buffer on the way.
+    Unread(ReadHalf<Stream>),
 }
 
-impl Frames {
-    /// Connects, and greets as HTTP/2 does; with `takes_answers`, what comes back is read.
+impl FrameConnection {
+    /// Connects, and sends the HTTP/2 preface. With `reads_replies`, what comes back is read.
     ///
     /// # Panics
-    /// When the listener does not take it.
+    /// When the connection or the handshake fails.
     pub async fn connect(address: &str, config: ClientConfig, takes_answers: bool) -> Self {
         let stream = TcpStream::connect(address).await.expect("it listens");
         stream.set_nodelay(true).expect("a socket");
@@ -39,8 +39,8 @@ impl Frames {
         let stream = tls.connect(server_name(), stream).await;
         let (reading, sending) = tokio::io::split(stream.expect("a handshake"));
         let reading = match takes_answers {
-            true => Reading::Taken(sys::task::spawn("answers", count(reading))),
-            false => Reading::Left(reading),
+            true => Replies::Counted(sys::task::spawn("answers", count(reading))),
+            false => Replies::Unread(reading),
         };
         let mut frames = Self { sending, reading };
         let greeting = [PREFACE, &frame(SETTINGS, 0, 0, &[])[..]].concat();
@@ -57,7 +57,7 @@ impl Frames {
         self.sending.flush().await
     }
 
-    /// Ends it; how many bytes came back, where they were taken.
+    /// Closes the connection; returns how many bytes came back, where they were read.
     ///
     /// # Panics
     /// When the reading panicked.
@@ -65,8 +65,8 @@ impl Frames {
         // The other side may have ended it before.
         drop(self.sending.shutdown().await);
         match self.reading {
-            Reading::Taken(counting) => counting.await.expect("counting does not panic"),
-            Reading::Left(unread) => {
+            Replies::Counted(counting) => counting.await.expect("counting does not panic"),
+            Replies::Unread(unread) => {
                 drop(unread);
                 0
             }
@@ -86,7 +86,7 @@ async fn count(mut reading: ReadHalf<Stream>) -> u64 {
 /// One frame.
 ///
 /// # Panics
-/// When the payload is longer than a frame can say.
+/// When the payload is longer than a frame can be.
 #[must_use]
 pub fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len()).expect("short enough");
@@ -103,7 +103,7 @@ pub fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 /// # Panics
 /// When the path is longer than 126 bytes.
 #[must_use]
-pub fn call_head(path: &str) -> Vec<u8> {
+pub fn request_headers(path: &str) -> Vec<u8> {
     let text = |text: &str| {
         let length = u8::try_from(text.len()).ok().filter(|length| *length < 127);
         [&[length.expect("a short text")], text.as_bytes()].concat()

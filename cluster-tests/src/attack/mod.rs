@@ -1,11 +1,10 @@
-//! Attacks on a node that other systems did not survive, each after a public advisory: what is
-//! sent, and what may come of it (docs/advisories.md has the list).
+//! Attacks after public advisories for other systems, and what they may cause at most
+//! (docs/advisories.md has the list). `tests/attacks` runs them.
 //!
-//! All of them are aimed at one [`Victim`], a real process with the product's own limits:
-//! afterwards it lives, serves its operator, and has not grown.
+//! Each is aimed at a [`TargetNode`], a real process with the limits of the product. Afterwards it
+//! must run, answer its operator, and use no more memory.
 
 pub mod bombs;
-pub mod descriptors;
 pub mod fragments;
 pub mod frames;
 pub mod http2;
@@ -15,42 +14,42 @@ pub mod paths;
 use std::path::Path;
 use std::time::Duration;
 
+use common::identity::{Identity, IdentityDir, Role, spki_sha256};
+use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_client::Client;
-use kms_client::identity::{Identity, IdentityDir, Role, spki_sha256};
-use kms_client::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use rustls::ClientConfig;
 use tokio::runtime::Handle;
 
-use crate::bench::usage::resident_bytes;
-use crate::cluster::{Cluster, Equipment, Plan};
-use crate::wait;
+use crate::cluster::{Cluster, FaultSupport, Plan};
+use crate::process::usage::resident_bytes;
+use crate::process::wait;
 
 /// A cluster of one node that is attacked.
-pub struct Victim {
+pub struct TargetNode {
     /// The cluster.
     pub cluster: Cluster,
     client: Client,
 }
 
-impl Victim {
+impl TargetNode {
     /// Starts one in an empty folder.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When it does not start.
     pub fn start(runtime: &Handle, ward: &Path, root: &Path) -> Self {
         let plan = Plan {
             ward: ward.to_owned(),
             root: root.to_owned(),
             nodes: 1,
-            equipment: Equipment::default(),
+            fault_support: FaultSupport::default(),
         };
-        let cluster = Cluster::start(runtime, &plan).expect("no equipment is asked for");
-        let client = cluster.client(NODE, PATIENCE);
+        let cluster = Cluster::start(runtime, &plan).expect("no faults are needed");
+        let client = cluster.client(NODE, CALL_TIMEOUT);
         Self { cluster, client }
     }
 
-    /// Whether the operator is served now.
-    pub async fn serves(&self) -> bool {
+    /// Whether the node answers its operator.
+    pub async fn is_serving(&self) -> bool {
         self.client.cluster_status().await.is_ok()
     }
 
@@ -58,7 +57,7 @@ impl Victim {
     ///
     /// # Panics
     /// When it has ended.
-    pub fn resident(&self) -> u64 {
+    pub fn resident_bytes(&self) -> u64 {
         let pid = self.cluster.pid(NODE).expect("it was started");
         resident_bytes(pid).expect("the node has ended")
     }
@@ -67,7 +66,7 @@ impl Victim {
     ///
     /// # Panics
     /// When it cannot be read.
-    pub fn operator(&self) -> Identity {
+    pub fn operator_identity(&self) -> Identity {
         let folder = IdentityDir::new(&self.cluster.tool.operator);
         folder.load().expect("the operator's identity")
     }
@@ -76,16 +75,16 @@ impl Victim {
     ///
     /// # Panics
     /// When its identity cannot be read.
-    pub fn as_operator(&self) -> ClientConfig {
-        api_config(&self.operator())
+    pub fn operator_tls(&self) -> ClientConfig {
+        api_config(&self.operator_identity())
     }
 
-    /// TLS as somebody without a certificate has it.
+    /// TLS for a client without a certificate.
     ///
     /// # Panics
     /// When the operator's folder, which names the authority, cannot be read.
-    pub fn as_stranger(&self) -> ClientConfig {
-        let authority = spki_sha256(&self.operator().ca()[0]).expect("a certificate");
+    pub fn anonymous_tls(&self) -> ClientConfig {
+        let authority = spki_sha256(&self.operator_identity().ca()[0]).expect("a certificate");
         join_client_config(authority).expect("a digest")
     }
 
@@ -107,8 +106,8 @@ pub fn api_config(identity: &Identity) -> ClientConfig {
 /// The number of the only node.
 pub const NODE: usize = 1;
 
-/// More than a node may grow by an attack, in bytes: what advisories call exhaustion is hundreds of
-/// megabytes, and what an allocator keeps of a burst is a few.
+/// The most that a node may grow by in an attack, in bytes: the advisories speak of hundreds of
+/// megabytes, and an allocator retains a few after a burst.
 pub const GROWTH_MAX: u64 = 16 << 20;
 
-const PATIENCE: Duration = wait::DEADLINE;
+const CALL_TIMEOUT: Duration = wait::DEADLINE;

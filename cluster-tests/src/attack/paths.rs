@@ -1,7 +1,7 @@
-//! Other ways to write the path of a verb (CVE-2026-3605, CVE-2025-5999): a server that judges one
-//! way and routes another gives away what it guards.
+//! Other spellings of a verb's path (CVE-2026-3605, CVE-2025-5999): they must not pass an access
+//! check that looks at another spelling than the router.
 
-/// Paths that are not this verb's, and that a careless reader might take for it.
+/// Paths that resemble this one, and name no verb.
 pub fn variants(path: &str) -> Vec<String> {
     let (service, method) = path[1..].split_once('/').expect("/service/method");
     [

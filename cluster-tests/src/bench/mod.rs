@@ -1,21 +1,15 @@
-//! Gateway figures: a load, the peers it is put through, what they used, and the table. KMS figures
-//! beside them.
+//! Benchmarks of gateways and KMS nodes, each beside other products under the same load in the same
+//! run. `just bench-gateway` and `just bench-kms` run them.
 
-pub mod clients;
-pub mod counts;
-pub mod handshake;
+pub mod gateway;
 pub mod kms;
-pub mod load;
-pub mod peers;
-pub mod table;
-pub mod usage;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How much is measured, of whom.
+/// What all benchmarks have as arguments.
 #[derive(clap::Args)]
-pub struct Extent {
+pub struct BenchArguments {
     /// The tool under test.
     #[arg(long, default_value = "target/release/ward")]
     pub ward: PathBuf,
@@ -27,9 +21,9 @@ pub struct Extent {
     seconds: u64,
 }
 
-impl Extent {
-    /// How long each load is.
-    pub fn length(&self) -> Duration {
+impl BenchArguments {
+    /// The duration of each load.
+    pub fn duration(&self) -> Duration {
         Duration::from_secs(self.seconds)
     }
 }

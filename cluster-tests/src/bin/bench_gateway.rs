@@ -14,40 +14,44 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use clap::Parser;
-use cluster_tests::bench::clients::{Dicom, Hl7};
-use cluster_tests::bench::counts::{self, Counts};
-use cluster_tests::bench::peers::{Pair, Peer};
-use cluster_tests::bench::table::{self, Figures};
-use cluster_tests::bench::{Extent, handshake, load, usage};
-use cluster_tests::peer::AckServer;
+use cluster_tests::bench::BenchArguments;
+use cluster_tests::bench::gateway::clients::{Dicom, Hl7};
+use cluster_tests::bench::gateway::counts::{self, Counts};
+use cluster_tests::bench::gateway::peers::{Pair, Peer};
+use cluster_tests::bench::gateway::table::{self, Figures};
+use cluster_tests::bench::gateway::{handshake, load};
+use cluster_tests::peers::echo::Echo;
+use cluster_tests::peers::hl7::AckServer;
+use cluster_tests::peers::sink;
+use cluster_tests::process::usage;
 use cluster_tests::site::Site;
 use tokio::runtime::Runtime;
 
 #[derive(Parser)]
 struct Args {
     #[command(flatten)]
-    extent: Extent,
-    /// Who takes part; everybody who is installed when not given.
+    common: BenchArguments,
+    /// The products to compare; all that are installed by default.
     #[arg(long, value_enum, value_delimiter = ',')]
     peers: Vec<Peer>,
-    /// Idle flows, in the first round alone; each takes two descriptors of every process.
+    /// Idle flows, in the first round only; each takes two descriptors of every process.
     #[arg(long, default_value_t = 9_900)]
     idle: usize,
-    /// Devices that connect at once, each with a certificate of its own where there are any; in the
-    /// first round alone.
+    /// Devices that connect at once, with certificates of their own where the product has them; in
+    /// the first round only.
     #[arg(long, default_value_t = 5_000)]
     storm: usize,
 }
 
 /// What all pairs lead to.
 struct Upstreams {
-    echo: SocketAddr,
+    echo: Echo,
     sink: SocketAddr,
-    sunk: Arc<AtomicU64>,
+    received: Arc<AtomicU64>,
     acks: AckServer,
     hl7: Option<Hl7>,
     dicom: Option<Dicom>,
-    /// Whether `perf` counts here.
+    /// Whether `perf` can count on this machine.
     counts: bool,
 }
 
@@ -78,11 +82,11 @@ fn main() -> io::Result<()> {
     };
     let peers: Vec<Peer> = chosen
         .into_iter()
-        .filter(|peer| said_unless(peer.installed(), peer.name()))
+        .filter(|peer| report_if_missing(peer.installed(), peer.name()))
         .collect();
     let mut columns: Vec<(&str, Vec<Figures>)> =
         peers.iter().map(|peer| (peer.name(), Vec::new())).collect();
-    for round in 1..=args.extent.rounds {
+    for round in 1..=args.common.rounds {
         for (peer, column) in peers.iter().zip(&mut columns) {
             println!("round {round}: {}", peer.name());
             let dir = tempfile::tempdir()?;
@@ -102,8 +106,8 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// Says what is left out.
-fn said_unless(installed: bool, what: &str) -> bool {
+/// Reports what is left out.
+fn report_if_missing(installed: bool, what: &str) -> bool {
     if !installed {
         println!("skipped: {what} (not installed)");
     }
@@ -112,20 +116,20 @@ fn said_unless(installed: bool, what: &str) -> bool {
 
 impl Upstreams {
     fn start(runtime: &Runtime, dir: &Path) -> io::Result<Self> {
-        let (sink, sunk) = load::sink_server()?;
+        let (sink, sunk) = sink::sink_server()?;
         let hl7 = Hl7::start(&dir.join("hl7"))?;
-        said_unless(hl7.is_some(), "python-hl7");
+        report_if_missing(hl7.is_some(), "python-hl7");
         let dicom = Dicom::start(&dir.join("dicom"));
-        said_unless(dicom.is_some(), cluster_tests::dicom::TOOLS);
-        let counts = counts::available();
-        said_unless(
+        report_if_missing(dicom.is_some(), cluster_tests::peers::dicom::TOOLS);
+        let counts = counts::is_available();
+        report_if_missing(
             counts,
             "perf as root, which counts system calls and allocations",
         );
         Ok(Self {
-            echo: runtime.block_on(load::echo_server())?,
+            echo: Echo::start(runtime.handle()),
             sink,
-            sunk,
+            received: sunk,
             acks: AckServer::start(),
             hl7,
             dicom,
@@ -145,7 +149,7 @@ impl Bench<'_> {
         self.bulk(&mut figures)?;
         self.requests(&mut figures)?;
         if is_first {
-            // Both take some of them minutes.
+            // Some products take minutes for either.
             self.idle(&mut figures)?;
             self.storm(&mut figures)?;
         }
@@ -154,28 +158,28 @@ impl Bench<'_> {
     }
 
     fn pair(&self, name: &str, protocol: &str, upstream: SocketAddr) -> io::Result<Pair> {
-        let (ward, dir) = (&self.args.extent.ward, self.dir.join(name));
+        let (ward, dir) = (&self.args.common.ward, self.dir.join(name));
         Pair::start(self.peer, ward, &dir, (protocol, upstream))
     }
 
     fn bulk(&self, figures: &mut Figures) -> io::Result<()> {
-        let length = self.args.extent.length();
+        let length = self.args.common.duration();
         let pair = self.pair("bulk", "tcp", self.upstreams.sink)?;
-        let before = usage::cpu(&pair.pids());
-        let bytes = load::bulk(pair.address, &self.upstreams.sunk, length)? as f64;
-        let used = usage::cpu(&pair.pids()) - before;
+        let before = usage::cpu_time(&pair.pids());
+        let bytes = load::bulk(pair.address, &self.upstreams.received, length)? as f64;
+        let used = usage::cpu_time(&pair.pids()) - before;
         figures.bulk_gbit = bytes * 8.0 / 1e9 / length.as_secs_f64();
         figures.cpu_seconds_per_gb = used.as_secs_f64() / (bytes / 1e9);
         let mebibytes = 1000;
         figures.mebibyte = self.counted(&pair, mebibytes, || {
-            load::mebibytes(pair.address, &self.upstreams.sunk, mebibytes)
+            load::send_mebibytes(pair.address, &self.upstreams.received, mebibytes)
         })?;
         Ok(())
     }
 
     fn requests(&self, figures: &mut Figures) -> io::Result<()> {
-        let length = self.args.extent.length();
-        let pair = self.pair("echo", "tcp", self.upstreams.echo)?;
+        let length = self.args.common.duration();
+        let pair = self.pair("echo", "tcp", self.upstreams.echo.address)?;
         if self.peer.has_tls() {
             let some = load::new_flows(pair.address, 4, Duration::from_millis(300));
             handshake::expect_x25519(|| self.runtime.block_on(some))?;
@@ -186,12 +190,12 @@ impl Bench<'_> {
             figures.latency_p99_us = one.value_at_quantile(0.99) as f64 / 1e3;
             let many = load::requests(pair.address, 64, length).await?;
             figures.requests_per_second = many.len() as f64 / length.as_secs_f64();
-            let before = usage::cpu(&pair.pids());
+            let before = usage::cpu_time(&pair.pids());
             let (flows, cut) = load::new_flows(pair.address, 16, length).await;
             if cut > 0 {
                 println!("  {cut} new flows were cut");
             }
-            let used = usage::cpu(&pair.pids()) - before;
+            let used = usage::cpu_time(&pair.pids()) - before;
             figures.flows_per_second = flows as f64 / length.as_secs_f64();
             figures.cpu_per_flow_us = used.as_secs_f64() * 1e6 / flows as f64;
             Ok(())
@@ -200,12 +204,12 @@ impl Bench<'_> {
 
     /// On a pair that has not been stretched by other loads.
     fn idle(&self, figures: &mut Figures) -> io::Result<()> {
-        let pair = self.pair("idle", "tcp", self.upstreams.echo)?;
+        let pair = self.pair("idle", "tcp", self.upstreams.echo.address)?;
         let before = usage::memory_bytes(&pair.pids());
         let idle = load::idle(&pair.addresses, self.args.idle);
         let flows = match self.runtime.block_on(idle) {
             Ok(flows) => flows,
-            // Not everybody can.
+            // Some products cannot hold that many.
             Err(error) => {
                 println!("  does not hold {} idle flows: {error}", self.args.idle);
                 return Ok(());
@@ -219,21 +223,23 @@ impl Bench<'_> {
     /// Of Ward twice: when all were cut, it knows every device, and has a tunnel for none.
     fn storm(&self, figures: &mut Figures) -> io::Result<()> {
         let (runtime, devices) = (self.runtime, self.args.storm);
-        let storm = |address| runtime.block_on(load::storm(address, devices));
+        let storm = |address| runtime.block_on(load::reconnect_all(address, devices));
         let seen = match self.peer {
             // Its cluster archives.
             Peer::WardObserve => {
                 let dir = self.dir.join("storm");
                 std::fs::create_dir_all(&dir)?;
-                let mut site = Site::start(runtime.handle(), &self.args.extent.ward, &dir);
-                let address = site.crowd(runtime.handle(), devices, self.upstreams.echo);
+                let mut site = Site::start(runtime.handle(), &self.args.common.ward, &dir);
+                let address =
+                    site.many_devices(runtime.handle(), devices, self.upstreams.echo.address);
                 storm(address);
                 storm(address)
             }
             Peer::Ward | Peer::WardDurable => return Ok(()),
-            Peer::Splice | Peer::Stunnel | Peer::Haproxy | Peer::Nginx | Peer::Spiped => {
-                storm(self.pair("storm", "tcp", self.upstreams.echo)?.address)
-            }
+            Peer::Splice | Peer::Stunnel | Peer::Haproxy | Peer::Nginx | Peer::Spiped => storm(
+                self.pair("storm", "tcp", self.upstreams.echo.address)?
+                    .address,
+            ),
         };
         figures.storm_served = seen.served as f64;
         figures.storm_seconds = seen.took.as_secs_f64();
@@ -271,6 +277,6 @@ impl Bench<'_> {
         }
         let dir = self.dir.join(format!("counts-{times}"));
         let all = counts::count(&pair.pids(), &dir, work)?;
-        Ok(Some(all.for_each_of(times)))
+        Ok(Some(all.per_operation(times)))
     }
 }

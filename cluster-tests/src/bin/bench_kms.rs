@@ -7,21 +7,21 @@ use std::io;
 use std::time::Duration;
 
 use clap::Parser;
-use cluster_tests::bench::Extent;
+use cluster_tests::bench::BenchArguments;
 use cluster_tests::bench::kms::echo::Echo;
 use cluster_tests::bench::kms::etcd::{self, Etcd};
 use cluster_tests::bench::kms::load::{Caller, run};
 use cluster_tests::bench::kms::pki::Pki;
 use cluster_tests::bench::kms::table::{self, Figures, Row};
 use cluster_tests::bench::kms::ward::{self, Ward};
-use cluster_tests::bench::usage;
+use cluster_tests::process::usage;
 use rustix::process::Pid;
 use tokio::runtime::Runtime;
 
 #[derive(Parser)]
 struct Args {
     #[command(flatten)]
-    extent: Extent,
+    common: BenchArguments,
     /// Keys that Ward has before it begins.
     #[arg(long, default_value_t = 0)]
     keys: usize,
@@ -30,24 +30,24 @@ struct Args {
     only: String,
 }
 
-/// Who is asked for what.
+/// The system under load, and the operation.
 #[derive(Clone, Copy)]
-enum What {
+enum System {
     Echo,
     Etcd(etcd::Op),
     Ward(ward::Op),
 }
 
-/// Which node is asked.
+/// The node that is called.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum NodeRole {
     /// There is one.
     Only,
     Leader,
     Follower,
 }
 
-impl Place {
+impl NodeRole {
     fn name(self) -> &'static str {
         match self {
             Self::Only => "-",
@@ -60,55 +60,55 @@ impl Place {
 /// One row of the table.
 #[derive(Clone, Copy)]
 struct Load {
-    what: What,
-    place: Place,
+    system: System,
+    role: NodeRole,
     clients: usize,
 }
 
 /// What is measured, under which name and where.
-const ALL: [(&str, What, &[Place]); 12] = [
-    (table::ECHO, What::Echo, &[Place::Only]),
-    ("etcd get", What::Etcd(etcd::Op::Get), ANYWHERE),
-    (table::PUT, What::Etcd(etcd::Op::Put), &[Place::Leader]),
+const ALL: [(&str, System, &[NodeRole]); 12] = [
+    (table::ECHO, System::Echo, &[NodeRole::Only]),
+    ("etcd get", System::Etcd(etcd::Op::Get), BOTH),
+    (table::PUT, System::Etcd(etcd::Op::Put), &[NodeRole::Leader]),
     (
         "GenerateDataKey",
-        What::Ward(ward::Op::GenerateDataKey),
-        ANYWHERE,
+        System::Ward(ward::Op::GenerateDataKey),
+        BOTH,
     ),
     (
         "GenerateDataKey, 64 at once",
-        What::Ward(ward::Op::GenerateDataKeys(64)),
-        ANYWHERE,
+        System::Ward(ward::Op::GenerateDataKeys(64)),
+        BOTH,
     ),
     (
         "GenerateDataKey, one stream",
-        What::Ward(ward::Op::StreamDataKey),
-        ANYWHERE,
+        System::Ward(ward::Op::StreamDataKey),
+        BOTH,
     ),
-    ("Decrypt", What::Ward(ward::Op::Decrypt), ANYWHERE),
+    ("Decrypt", System::Ward(ward::Op::Decrypt), BOTH),
     (
         "Decrypt, one stream",
-        What::Ward(ward::Op::StreamDecrypt),
-        ANYWHERE,
+        System::Ward(ward::Op::StreamDecrypt),
+        BOTH,
     ),
     (
         "Decrypt, 64 in a batch",
-        What::Ward(ward::Op::DecryptBatch(64)),
-        ANYWHERE,
+        System::Ward(ward::Op::DecryptBatch(64)),
+        BOTH,
     ),
-    ("Sign", What::Ward(ward::Op::Sign), ANYWHERE),
+    ("Sign", System::Ward(ward::Op::Sign), BOTH),
     (
         "CreateKey",
-        What::Ward(ward::Op::CreateKey),
-        &[Place::Leader],
+        System::Ward(ward::Op::CreateKey),
+        &[NodeRole::Leader],
     ),
     (
         "RotateKey",
-        What::Ward(ward::Op::RotateKey),
-        &[Place::Leader],
+        System::Ward(ward::Op::RotateKey),
+        &[NodeRole::Leader],
     ),
 ];
-const ANYWHERE: &[Place] = &[Place::Leader, Place::Follower];
+const BOTH: &[NodeRole] = &[NodeRole::Leader, NodeRole::Follower];
 
 struct Systems {
     echo: Echo,
@@ -131,15 +131,15 @@ fn main() -> io::Result<()> {
     let systems = Systems {
         echo: Echo::start(&pki)?,
         etcd,
-        ward: Ward::start(&runtime, &args.extent.ward, &dir.path().join("ward")),
+        ward: Ward::start(&runtime, &args.common.ward, &dir.path().join("ward")),
     };
-    let told = &mut |step: &str| println!("{step}");
-    systems.ward.fill(&runtime, args.keys, told);
+    let progress = &mut |step: &str| println!("{step}");
+    systems.ward.fill(&runtime, args.keys, progress);
     let mut rows = rows(&systems, &args.only);
-    for round in 1..=args.extent.rounds {
+    for round in 1..=args.common.rounds {
         for (row, load) in &mut rows {
             println!("round {round}: {}, {} clients", row.name, row.clients);
-            let length = args.extent.length();
+            let length = args.common.duration();
             let seen = measure(&runtime, &systems, *load, length);
             row.rounds.push(seen.map_err(io::Error::other)?);
         }
@@ -151,24 +151,24 @@ fn main() -> io::Result<()> {
 }
 
 fn rows(systems: &Systems, only: &str) -> Vec<(Row, Load)> {
-    let is_there = |what| !matches!(what, What::Etcd(_)) || systems.etcd.is_some();
-    let is_asked = |name: &str| name == table::ECHO || name.contains(only);
+    let is_there = |what| !matches!(what, System::Etcd(_)) || systems.etcd.is_some();
+    let is_selected = |name: &str| name == table::ECHO || name.contains(only);
     let mut rows = Vec::new();
     let all = ALL.into_iter();
-    for (name, what, places) in all.filter(|(name, what, _)| is_there(*what) && is_asked(name)) {
-        for (place, clients) in places
+    for (name, what, roles) in all.filter(|(name, what, _)| is_there(*what) && is_selected(name)) {
+        for (role, clients) in roles
             .iter()
             .flat_map(|it| CLIENTS.map(|count| (*it, count)))
         {
             let row = Row {
                 name: name.to_owned(),
                 clients,
-                node: place.name(),
+                node: role.name(),
                 rounds: Vec::new(),
             };
             let load = Load {
-                what,
-                place,
+                system: what,
+                role,
                 clients,
             };
             rows.push((row, load));
@@ -183,10 +183,10 @@ fn measure(
     load: Load,
     length: Duration,
 ) -> Result<Figures, String> {
-    let pids: Vec<Pid> = match load.what {
-        What::Echo => Vec::new(),
-        What::Etcd(_) => systems.etcd.as_ref().map(Etcd::pids).unwrap_or_default(),
-        What::Ward(_) => systems.ward.pids(),
+    let pids: Vec<Pid> = match load.system {
+        System::Echo => Vec::new(),
+        System::Etcd(_) => systems.etcd.as_ref().map(Etcd::pids).unwrap_or_default(),
+        System::Ward(_) => systems.ward.pids(),
     };
     runtime.block_on(async {
         let mut callers = Vec::new();
@@ -196,9 +196,9 @@ fn measure(
             caller().await?;
             callers.push(caller);
         }
-        let before = usage::cpu(&pids);
+        let before = usage::cpu_time(&pids);
         let seen = run(callers, length).await;
-        let used = usage::cpu(&pids) - before;
+        let used = usage::cpu_time(&pids) - before;
         if let Some(failure) = seen.failures.first() {
             println!("  {} calls failed: {failure}", seen.failures.len());
         }
@@ -214,14 +214,14 @@ fn measure(
 }
 
 async fn caller(systems: &Systems, load: Load, own: usize) -> Result<Caller, String> {
-    let at_leader = load.place == Place::Leader;
-    match load.what {
-        What::Echo => systems.echo.caller().await,
-        What::Etcd(op) => {
+    let at_leader = load.role == NodeRole::Leader;
+    match load.system {
+        System::Echo => systems.echo.caller().await,
+        System::Etcd(op) => {
             let etcd = systems.etcd.as_ref().ok_or("etcd is not installed")?;
             etcd.caller(op, at_leader).await
         }
-        What::Ward(op) => Ok(systems.ward.caller(op, own, at_leader)),
+        System::Ward(op) => Ok(systems.ward.caller(op, own, at_leader)),
     }
 }
 

@@ -11,8 +11,8 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// A clock without offset that is kept in `folder`; `None` where libfaketime is missing.
-    pub(crate) fn find(folder: &Path, name: &str) -> Option<Self> {
+    /// A clock without offset, stored in `folder`; `None` where libfaketime is missing.
+    pub(crate) fn new(folder: &Path, name: &str) -> Option<Self> {
         let libraries = std::fs::read_dir("/usr/lib")
             .into_iter()
             .flatten()
@@ -40,7 +40,7 @@ impl Clock {
         std::fs::rename(new, &self.file).expect("the same folder");
     }
 
-    /// What makes a process keep this time.
+    /// The environment that makes a process use this clock.
     pub(crate) fn environment(&self) -> Vec<(String, String)> {
         let path = |path: &Path| path.display().to_string();
         [

@@ -1,21 +1,21 @@
-//! A disk of a process's own: a file with an ext4 on it. Cutting its power keeps what was written
-//! out, as a disk does, and loses what was not synced.
+//! A disk for one process: a file with an ext4 file system. A power cut retains what was written to
+//! the file and loses what was not synced.
 //!
 //! ```text
 //! node ─write─▶ page cache of the mounted ext4 ─fsync, or later─▶ the file (the disk)
 //! ```
 //! At a cut the file is copied as it is; the copy is mounted, and ext4 replays its journal.
 //!
-//! A disk that can fail lies in a small file system in memory. While that is full, the disk has no
-//! place for blocks that were never written before: a sync of such fails, and ext4 marks them
-//! clean.
+//! The file of a disk that can fail is in a small file system in memory. While that is full, blocks
+//! that were never written before cannot be stored: a sync of such blocks fails, and ext4 marks
+//! them clean.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::files;
+use crate::process::files;
 
 /// A mounted disk; unmounted when dropped.
 pub(crate) struct Disk {
@@ -23,7 +23,7 @@ pub(crate) struct Disk {
     /// Where it is mounted.
     at: PathBuf,
     /// Where the file is, when the disk can fail. Unmounted after the disk.
-    medium: Option<Medium>,
+    backing: Option<BackingStore>,
 }
 
 impl Disk {
@@ -31,11 +31,11 @@ impl Disk {
     ///
     /// # Panics
     /// As [`make`](Self::make).
-    pub(crate) fn make_frail(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
+    pub(crate) fn new_failing(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
         // A power cut copies what was written.
-        let medium = Medium::mount(folder.join(format!("{name}.medium")), 2 * bytes)?;
-        let mut disk = Self::make(&medium.0, name, at, bytes)?;
-        disk.medium = Some(medium);
+        let medium = BackingStore::mount(folder.join(format!("{name}.medium")), 2 * bytes)?;
+        let mut disk = Self::new(&medium.0, name, at, bytes)?;
+        disk.backing = Some(medium);
         Some(disk)
     }
 
@@ -44,27 +44,27 @@ impl Disk {
     /// # Panics
     /// When the disk was not made for that.
     pub(crate) fn fail_syncs(&self) {
-        fill(&self.medium().join(FILLER));
+        fill(&self.backing().join(FILLER));
     }
 
     /// Lets syncs succeed again.
     ///
     /// # Panics
     /// As [`fail_syncs`](Self::fail_syncs).
-    pub(crate) fn mend(&self) {
-        files::remove(&self.medium().join(FILLER));
+    pub(crate) fn stop_failing(&self) {
+        files::remove(&self.backing().join(FILLER));
     }
 
-    fn medium(&self) -> &Path {
-        &self.medium.as_ref().expect("a disk that can fail").0
+    fn backing(&self) -> &Path {
+        &self.backing.as_ref().expect("a disk that can fail").0
     }
 
-    /// Makes one of so many bytes below `folder` and mounts it at `at`. `None` where that cannot be
-    /// done: only root can mount.
+    /// Creates one of this size below `folder` and mounts it at `at`. `None` where that is not
+    /// possible: it takes root.
     ///
     /// # Panics
     /// When the folder cannot be written.
-    pub(crate) fn make(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
+    pub(crate) fn new(folder: &Path, name: &str, at: &Path, bytes: u64) -> Option<Self> {
         let image = folder.join(format!("{name}.disk"));
         let file = File::create(&image).expect("a file");
         file.set_len(bytes).expect("a sparse file");
@@ -72,18 +72,18 @@ impl Disk {
         let mut make = Command::new("mkfs.ext4");
         // Without lazy initialisation: it would write in the background for ever.
         make.args(["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0"]);
-        // Zeros in the journal, not holes: a disk that can fail has no place for what is written to
-        // a hole. The journal would end there, and the file system take no more writes for good.
+        // Zeros in the journal, not holes: a failing disk cannot store what is written to a hole.
+        // The journal would abort, and the file system become read-only.
         make.env("UNIX_IO_NOZEROOUT", "1");
         // Only a mounted disk becomes one: dropping it unmounts it.
         (succeeds(make.arg(&image)) && mount(&image, at)).then(|| Self {
             image,
             at: at.to_owned(),
-            medium: None,
+            backing: None,
         })
     }
 
-    /// Cuts its power and gives it power again. Nobody may have a file open on it.
+    /// Simulates a power cut and the next boot. No file on it may be open.
     ///
     /// # Panics
     /// When it cannot be mounted any more.
@@ -112,7 +112,7 @@ impl Disk {
         fill(&self.filler());
     }
 
-    /// Gives it room again.
+    /// Frees the space again.
     ///
     /// # Panics
     /// When it stays full.
@@ -120,15 +120,15 @@ impl Disk {
         files::remove(&self.filler());
     }
 
-    /// Lets it take nothing until what is answered is dropped: whoever writes or syncs waits, as on
-    /// a disk that hangs. What is there can be read.
+    /// Blocks all writes and syncs until the returned guard is dropped, as on a disk that hangs.
+    /// Reads work.
     ///
     /// # Panics
     /// When that cannot be done.
-    pub(crate) fn freeze(&self) -> Frozen {
+    pub(crate) fn freeze(&self) -> FrozenDisk {
         let frozen = succeeds(Command::new("fsfreeze").arg("--freeze").arg(&self.at));
         assert!(frozen, "cannot freeze {}", self.at.display());
-        Frozen(self.at.clone())
+        FrozenDisk(self.at.clone())
     }
 
     fn filler(&self) -> PathBuf {
@@ -146,11 +146,11 @@ impl Disk {
     }
 }
 
-/// A disk that takes nothing. It goes on when this is dropped, also while a test fails: a process
-/// that waits for it cannot even be killed.
-pub(crate) struct Frozen(PathBuf);
+/// A disk that blocks writes. Dropping it ends that, also while a test fails: a process that waits
+/// for the disk cannot even be killed.
+pub(crate) struct FrozenDisk(PathBuf);
 
-impl Drop for Frozen {
+impl Drop for FrozenDisk {
     fn drop(&mut self) {
         let thawed = succeeds(Command::new("fsfreeze").arg("--unfreeze").arg(&self.0));
         assert!(thawed || std::thread::panicking(), "the disk stays frozen");
@@ -174,9 +174,9 @@ fn mount(image: &Path, at: &Path) -> bool {
 }
 
 /// A file system in memory that holds a disk.
-struct Medium(PathBuf);
+struct BackingStore(PathBuf);
 
-impl Medium {
+impl BackingStore {
     fn mount(at: PathBuf, bytes: u64) -> Option<Self> {
         fs::create_dir_all(&at).expect("a folder");
         let mut mount = Command::new("mount");
@@ -185,7 +185,7 @@ impl Medium {
     }
 }
 
-impl Drop for Medium {
+impl Drop for BackingStore {
     fn drop(&mut self) {
         // Lazily: a disk that was unmounted lazily may still be there.
         succeeds(Command::new("umount").arg("--lazy").arg(&self.0));
@@ -194,7 +194,7 @@ impl Drop for Medium {
 
 /// Writes a file until nothing more fits.
 fn fill(path: &Path) {
-    let mut file = File::create(path).expect("room for a name");
+    let mut file = File::create(path).expect("space for a name");
     for chunk in [vec![0; 64 * 1024], vec![0; 512]] {
         let full = loop {
             if let Err(error) = file.write_all(&chunk) {
@@ -220,7 +220,7 @@ mod tests {
     fn a_power_cut_keeps_what_was_synced_and_loses_what_was_not() {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().join("mounted");
-        let Some(mut disk) = Disk::make(folder.path(), "disk", &at, 64 << 20) else {
+        let Some(mut disk) = Disk::new(folder.path(), "disk", &at, 64 << 20) else {
             sys::skip::skip("power cuts (only root can mount a disk; needs e2fsprogs)");
             return;
         };
@@ -248,7 +248,7 @@ mod tests {
     fn what_a_failed_sync_was_for_can_be_read_until_the_power_goes() {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().join("mounted");
-        let Some(mut disk) = Disk::make_frail(folder.path(), "disk", &at, 32 << 20) else {
+        let Some(mut disk) = Disk::new_failing(folder.path(), "disk", &at, 32 << 20) else {
             sys::skip::skip("failing disks (only root can mount one; needs e2fsprogs)");
             return;
         };
@@ -261,7 +261,7 @@ mod tests {
             (&file).write_all(&[7; 100_000]).unwrap();
             disk.fail_syncs();
             sys::durable::sync(&file).unwrap_err();
-            disk.mend();
+            disk.stop_failing();
             if again {
                 sys::durable::write_again(&file, 0..100_000).unwrap();
             }

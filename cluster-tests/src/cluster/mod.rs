@@ -1,15 +1,16 @@
-//! A cluster of KMS nodes under test: real processes, enrolled on the command line, and the harm
-//! that can be done to them: kill, pause, cut ways, cut power, fill disks, set clocks wrong.
+//! A cluster of KMS nodes for tests: real processes, enrolled on the command line, and the faults
+//! that can be injected: kills, pauses, cut links, power cuts, full disks, wrong clocks.
 
-pub(crate) mod ask;
-mod boot;
-mod build;
+mod boot_id;
+pub(crate) mod clients;
 pub(crate) mod clock;
 pub(crate) mod disk;
-mod door;
-mod network;
+pub(crate) mod keys;
+mod links;
+mod node_proxy;
 mod replace;
 mod settings;
+mod start;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -17,19 +18,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+pub use keys::Sample;
+pub(crate) use keys::create_keys;
 use rustix::process::{Pid, Signal};
 use tokio::runtime::Handle;
 
-use self::boot::Boot;
+use self::boot_id::BootId;
 use self::clock::Clock;
 use self::disk::Disk;
-pub use self::door::Door;
-use self::network::Network;
-use self::settings::Told;
-use crate::relay::Relay;
-use crate::service::{Running, Service};
-use crate::stack::signal;
-use crate::tool::Tool;
+use self::links::Network;
+use self::settings::AdvertisedAddresses;
+use crate::network::relay::Relay;
+use crate::process::files;
+use crate::process::service::{Running, Service, signal};
+use crate::process::tool::Tool;
+pub use node_proxy::NodeProxy;
 
 /// What to start.
 pub struct Plan {
@@ -40,23 +43,23 @@ pub struct Plan {
     /// Nodes.
     pub nodes: usize,
     /// What can be done to them.
-    pub equipment: Equipment,
+    pub fault_support: FaultSupport,
 }
 
 /// What a cluster has so that more can be done to it than to kill and pause.
 #[derive(Clone, Copy, Default)]
-pub struct Equipment {
-    /// The way from clients to each node can be cut, for some processes.
+pub struct FaultSupport {
+    /// The connections from clients to each node can be cut, for some processes.
     pub relays: bool,
-    /// The ways between nodes can be cut.
+    /// The links between nodes can be cut.
     pub network: bool,
-    /// Each node has a disk of its own, of so many bytes.
+    /// Each node has its own disk of so many bytes.
     pub disk_bytes: Option<u64>,
     /// Syncs to these disks can fail.
-    pub frail_disks: bool,
-    /// Each node has a wall clock of its own.
+    pub failing_disks: bool,
+    /// Each node has its own wall clock.
     pub clocks: bool,
-    /// A snapshot is written after so many entries, instead of the usual number.
+    /// A snapshot is written after so many entries, in place of the default.
     pub snapshot_entries: Option<u64>,
 }
 
@@ -67,7 +70,7 @@ pub struct Listen {
     pub api: SocketAddr,
     /// For other nodes.
     pub peer: SocketAddr,
-    /// For who joins.
+    /// For new members.
     pub join: SocketAddr,
     /// For health and metrics.
     pub ops: SocketAddr,
@@ -77,38 +80,38 @@ pub struct Listen {
 pub struct Cluster {
     /// The tool, as the cluster's operator.
     pub tool: Tool,
-    /// The way to each node, when it can be cut.
+    /// The relay in front of each node, where connections can be cut.
     pub relays: Vec<Relay>,
     runtime: Handle,
     root: PathBuf,
-    equipment: Equipment,
+    fault_support: FaultSupport,
     network: Network,
     nodes: Vec<Node>,
 }
 
 struct Node {
-    // Before the disk, which nobody may use when it is unmounted.
+    // Before the disk, which must not be in use when it is unmounted.
     running: Option<Running>,
     service: Service,
     home: PathBuf,
     /// Those of the members that it replaced.
-    former: Vec<PathBuf>,
+    former_homes: Vec<PathBuf>,
     /// The member of the cluster that it is.
     member: Arc<AtomicU64>,
-    told: Told,
+    advertised: AdvertisedAddresses,
     listen: Listen,
-    machine: Option<(Disk, Boot)>,
+    machine: Option<(Disk, BootId)>,
     clock: Option<Clock>,
 }
 
 impl Cluster {
-    /// Makes a cluster and waits until all nodes vote. `None` where the equipment is not to be had,
-    /// which is skipped by name.
+    /// Starts a cluster and waits until all nodes vote. `None` where a fault cannot be injected on
+    /// this machine; the skip is reported.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When it does not start.
     pub fn start(runtime: &Handle, plan: &Plan) -> Option<Self> {
-        build::make_folder(&plan.root);
+        files::create_private_folder(&plan.root);
         let mut cluster = Self {
             tool: Tool {
                 program: plan.ward.clone(),
@@ -117,12 +120,12 @@ impl Cluster {
             relays: Vec::new(),
             runtime: runtime.clone(),
             root: plan.root.clone(),
-            equipment: plan.equipment,
+            fault_support: plan.fault_support,
             network: Network::new(runtime),
             nodes: Vec::new(),
         };
         for number in 1..=plan.nodes {
-            cluster.add(number)?;
+            cluster.start_node(number)?;
         }
         cluster.wait_all_vote();
         Some(cluster)
@@ -148,7 +151,7 @@ impl Cluster {
         self.node(node).member.load(Ordering::Relaxed)
     }
 
-    /// Where a node keeps everything.
+    /// The data folder of a node.
     pub fn home(&self, node: usize) -> &Path {
         &self.node(node).home
     }
@@ -158,13 +161,15 @@ impl Cluster {
         self.node(node).listen
     }
 
-    /// Whether a node's process has ended by itself.
+    /// Whether a node's process has ended unexpectedly.
     ///
     /// # Panics
     /// Never: it is our own child.
     pub fn has_ended(&mut self, node: usize) -> bool {
         let running = &mut self.node_mut(node).running;
-        running.as_mut().is_some_and(|it| it.ended().is_some())
+        running
+            .as_mut()
+            .is_some_and(|it| it.exit_status().is_some())
     }
 
     /// Kills a node; it stays down.
@@ -185,25 +190,25 @@ impl Cluster {
         let running = service.start();
         let pid = running.pid();
         it.running = Some(running);
-        self.network.is(node, pid);
+        self.network.set_process(node, pid);
     }
 
-    /// Stops a node's process where it stands.
+    /// Stops a node's process with SIGSTOP.
     pub fn pause(&self, node: usize) {
         self.signal(node, Signal::STOP);
     }
 
-    /// Lets a paused node go on.
+    /// Continues a paused node.
     pub fn resume(&self, node: usize) {
         self.signal(node, Signal::CONT);
     }
 
-    /// Asks this node to lead; tells whether it does. Where there is no leader, or it is the
-    /// leader already, nothing happens.
+    /// Transfers the leadership to this node; returns whether that succeeded. Without a leader, and
+    /// when the node already leads, nothing happens.
     ///
     /// # Panics
     /// When the tool cannot be started.
-    pub fn ask_to_lead(&self, node: usize) -> bool {
+    pub fn transfer_leadership(&self, node: usize) -> bool {
         let mut command = self.tool.command();
         command.args([
             "cluster",
@@ -215,20 +220,20 @@ impl Cluster {
         output.status.success()
     }
 
-    /// Cuts the ways from one side to the other, and back if `both_ways`.
-    pub fn partition(&self, one: &[usize], other: &[usize], both_ways: bool) {
-        self.network.cut(ways(one, other));
-        if both_ways {
-            self.network.cut(ways(other, one));
+    /// Cuts the links from one side to the other, and back if `both_ways`.
+    pub fn partition(&self, one: &[usize], other: &[usize], both_directions: bool) {
+        self.network.cut(links(one, other));
+        if both_directions {
+            self.network.cut(links(other, one));
         }
     }
 
-    /// Lets everything from one side to the other take so much longer.
+    /// Delays everything from one side to the other by so much.
     pub fn slow(&self, one: &[usize], other: &[usize], by: Duration) {
-        self.network.slow(ways(one, other), by);
+        self.network.slow(links(one, other), by);
     }
 
-    /// Opens all ways between nodes.
+    /// Restores all links between nodes.
     pub fn heal(&self) {
         self.network.heal();
     }
@@ -237,7 +242,7 @@ impl Cluster {
     /// synced. They stay down.
     ///
     /// # Panics
-    /// When a node has no disk of its own.
+    /// When a node has no own disk.
     pub fn cut_power(&mut self, nodes: &[usize]) {
         for node in nodes {
             self.signal(*node, Signal::KILL);
@@ -247,27 +252,27 @@ impl Cluster {
             let machine = self.node_mut(*node).machine.as_mut();
             let (disk, boot) = machine.expect("a disk of its own");
             disk.cut_power();
-            boot.again();
+            boot.reboot();
         }
     }
 
     /// Fills a node's disk.
     ///
     /// # Panics
-    /// When it has none of its own.
+    /// When it has none.
     pub fn fill_disk(&self, node: usize) {
         self.disk(node).fill();
     }
 
-    /// Gives a full disk room again.
+    /// Frees the space of a full disk.
     ///
     /// # Panics
-    /// When it has none of its own.
+    /// When it has none.
     pub fn empty_disk(&self, node: usize) {
         self.disk(node).empty();
     }
 
-    /// Lets syncs fail that are for what a node's disk has no place for yet.
+    /// Makes syncs fail when they need new blocks of a node's disk.
     ///
     /// # Panics
     /// When it has no disk that can fail.
@@ -279,14 +284,14 @@ impl Cluster {
     ///
     /// # Panics
     /// As [`fail_syncs`](Self::fail_syncs).
-    pub fn mend_disk(&self, node: usize) {
-        self.disk(node).mend();
+    pub fn stop_failing_syncs(&self, node: usize) {
+        self.disk(node).stop_failing();
     }
 
-    /// Sets a node's wall clock off by so much, ahead or behind.
+    /// Sets a node's wall clock ahead or behind by so much.
     ///
     /// # Panics
-    /// When it has none of its own.
+    /// When it has none.
     pub fn skew_clock(&self, node: usize, by: Duration, ahead: bool) {
         let clock = self.node(node).clock.as_ref();
         clock.expect("a clock of its own").set(by, ahead);
@@ -324,8 +329,8 @@ impl Cluster {
     }
 }
 
-/// Each way from one side to the other.
-fn ways(from: &[usize], to: &[usize]) -> Vec<(usize, usize)> {
+/// Every link from one side to the other.
+fn links(from: &[usize], to: &[usize]) -> Vec<(usize, usize)> {
     let each = |from: &usize| to.iter().map(|to| (*from, *to)).collect::<Vec<_>>();
     from.iter().flat_map(each).collect()
 }

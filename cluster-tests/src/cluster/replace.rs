@@ -1,19 +1,18 @@
-//! A node that is lost for good, and the new member that takes its place on the same host.
+//! Replaces a lost node by a new member on the same host.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 
 use super::Cluster;
-use super::build::make_folder;
-use crate::tool::text;
-use crate::wait;
+use crate::process::tool::{path_text, reason};
+use crate::process::{files, wait};
 
 impl Cluster {
-    /// Kills a node, takes it out of the cluster, and lets a new member join from the same
-    /// addresses, which has nothing of it. Its audit logs are set aside, as an operator would.
+    /// Kills a node, removes it from the cluster, and lets a new member without its data join at
+    /// the same addresses. The audit logs are moved aside, as an operator would do.
     ///
     /// All other nodes must serve.
     ///
@@ -24,24 +23,24 @@ impl Cluster {
         let former = self.member(node);
         self.remove(former);
         let home = self.home(node).to_owned();
-        let aside = home.with_file_name(format!("member-{former}"));
-        self.node_mut(node).former.push(aside.clone());
-        make_folder(&aside);
-        fs::rename(home.join("audit"), aside.join("audit")).expect("its audit logs");
+        let former_home = home.with_file_name(format!("member-{former}"));
+        self.node_mut(node).former_homes.push(former_home.clone());
+        files::create_private_folder(&former_home);
+        fs::rename(home.join("audit"), former_home.join("audit")).expect("its audit logs");
         fs::remove_dir_all(&home).expect("its folder");
         let other = self.numbers().find(|other| *other != node);
-        let told = self.node(node).told;
-        self.enter(node, &home, self.listen(node), told, other);
-        let joined = member_in(&home);
+        let advertised = self.node(node).advertised;
+        self.configure(node, &home, self.listen(node), advertised, other);
+        let joined = member_id(&home);
         self.node(node).member.store(joined, Ordering::Relaxed);
         self.restart(node);
         self.wait_all_vote();
     }
 
-    /// Where a node keeps everything, and where the audit logs are of the members it replaced.
+    /// The data folder of a node, and the folders with the audit logs of members that it replaced.
     pub fn homes(&self, node: usize) -> Vec<PathBuf> {
         let it = self.node(node);
-        let former = it.former.iter().cloned();
+        let former = it.former_homes.iter().cloned();
         former.chain([it.home.clone()]).collect()
     }
 
@@ -51,17 +50,18 @@ impl Cluster {
             let mut command = self.tool.command();
             command.args(["node", "remove", &member.to_string()]);
             let output = command.output().expect("the tool can be started");
-            let gone = crate::stack::reason(&output) == Some(Reason::NodeNotFound);
-            (output.status.success() || gone).then_some(())
+            let is_removed = reason(&output) == Some(Reason::NodeNotFound);
+            (output.status.success() || is_removed).then_some(())
         });
     }
 }
 
-/// The member id that a node was given.
-fn member_in(home: &Path) -> u64 {
+/// The member id in a node's identity.
+fn member_id(home: &Path) -> u64 {
     let file = home.join("identity.toml");
-    let said = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", text(&file)));
-    let id = said
+    let identity =
+        fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", path_text(&file)));
+    let id = identity
         .lines()
         .find_map(|line| line.strip_prefix("node_id = "));
     id.and_then(|id| id.parse().ok()).expect("a node's id")

@@ -4,21 +4,21 @@ use std::net::SocketAddr;
 
 use super::Listen;
 
-/// What a node tells others of itself.
+/// The addresses that a node advertises.
 #[derive(Clone, Copy)]
-pub(super) struct Told {
+pub(super) struct AdvertisedAddresses {
     /// Where clients reach it.
     pub(super) api: SocketAddr,
     /// Where other nodes reach it.
     pub(super) peer: SocketAddr,
 }
 
-/// A node that tells others other addresses than it binds; members are looked for where the `other`
-/// one is.
+/// Settings of a node that advertises other addresses than it binds. It looks for members at
+/// `other`.
 pub(super) fn node(
     home: &str,
     listen: Listen,
-    told: Told,
+    advertised: AdvertisedAddresses,
     seal: &str,
     other: Option<(u64, SocketAddr)>,
     snapshot_entries: Option<u64>,
@@ -29,10 +29,10 @@ pub(super) fn node(
     let peers = other.map_or(String::new(), |(member, address)| {
         format!("[[peers]]\nnode_id = {member}\naddress = \"{address}\"\n")
     });
-    let Told {
-        api: told_api,
-        peer: told_peer,
-    } = told;
+    let AdvertisedAddresses {
+        api: advertised_api,
+        peer: advertised_peer,
+    } = advertised;
     let Listen {
         api,
         peer,
@@ -42,7 +42,7 @@ pub(super) fn node(
     format!(
         "data_dir = \"{home}\"\n\
          [listen]\napi = \"{api}\"\npeer = \"{peer}\"\njoin = \"{join}\"\nops = \"{ops}\"\n\
-         [advertise]\napi = \"{told_api}\"\npeer = \"{told_peer}\"\n\
+         [advertise]\napi = \"{advertised_api}\"\npeer = \"{advertised_peer}\"\n\
          [seal.file]\npath = \"{seal}\"\n{log}{peers}"
     )
 }

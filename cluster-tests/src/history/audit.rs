@@ -7,8 +7,8 @@ use envelope::context::EncryptionContext;
 
 use super::record::{Call, Op, Subject};
 
-/// What the logs of all nodes say of allowed calls: how many, by the digest of their encryption
-/// context, or else by their resource, and by their action.
+/// The calls that the logs of all nodes record as allowed: how many, by the digest of their
+/// encryption context, or else by their resource, and by their action.
 #[derive(Default)]
 pub struct Logs(BTreeMap<(String, String), usize>);
 
@@ -18,28 +18,28 @@ impl Logs {
     /// # Panics
     /// When they cannot be read.
     pub fn read(&mut self, home: &Path) {
-        for path in crate::files::below(&home.join("audit")) {
+        for path in crate::process::files::below(&home.join("audit")) {
             if path.extension().is_some_and(|it| it == "jsonl") {
                 let text = std::fs::read_to_string(path).expect("a log");
-                text.lines().for_each(|line| self.learn(line));
+                text.lines().for_each(|line| self.read_line(line));
             }
         }
     }
 
-    fn learn(&mut self, line: &str) {
+    fn read_line(&mut self, line: &str) {
         let line: serde_json::Value = serde_json::from_str(line).unwrap_or_default();
         if line["kind"] != "call" || line["outcome"] != "allowed" {
             return;
         }
-        let word = |field: &str| line[field].as_str().unwrap_or_default().to_owned();
+        let text = |field: &str| line[field].as_str().unwrap_or_default().to_owned();
         let digest = line["context_sha256"].as_str();
-        let by = digest.map_or_else(|| word("resource"), str::to_owned);
-        *self.0.entry((by, word("action"))).or_default() += 1;
+        let by = digest.map_or_else(|| text("resource"), str::to_owned);
+        *self.0.entry((by, text("action"))).or_default() += 1;
     }
 
-    /// Which calls that were answered as done no log has: one record each, whoever asked.
+    /// Returns the successful calls without a record. Each call needs its own.
     ///
-    /// Where disks were full, what only takes something away need not have one.
+    /// While disks are full, calls that only revoke something may go without a record.
     #[must_use]
     pub fn missing(&self, calls: &[Call], disks_were_full: bool) -> Vec<Call> {
         let mut left = self.0.clone();
@@ -56,7 +56,7 @@ impl Logs {
                 Some(_) | None => true,
             }
         };
-        let must = |call: &&Call| is_audited(call) && !(disks_were_full && takes_away(call));
+        let must = |call: &&Call| is_audited(call) && !(disks_were_full && only_revokes(call));
         let audited = calls.iter().filter(|call| call.is_done() && must(call));
         audited.filter(|call| is_missing(call)).cloned().collect()
     }
@@ -80,33 +80,19 @@ pub fn digest(context: &EncryptionContext) -> String {
 }
 
 /// Contain and Disable stay possible; Raft has recorded them.
-fn takes_away(call: &Call) -> bool {
+fn only_revokes(call: &Call) -> bool {
     matches!(
         call.op,
         Op::Disable | Op::DisableVersion(_) | Op::Isolate | Op::Revoke
     )
 }
 
-/// What a gateway does every few seconds leaves no record, and a policy's name is no key's.
+/// What a gateway does every few seconds leaves no record, and the name of a policy is not the name
+/// of its key.
 fn is_audited(call: &Call) -> bool {
-    match call.op {
-        Op::Renew | Op::Acknowledge(_) | Op::Forbid | Op::Permit => false,
-        Op::Create
-        | Op::Rotate
-        | Op::Enable
-        | Op::Disable
-        | Op::EnableVersion(_)
-        | Op::DisableVersion(_)
-        | Op::Encrypt
-        | Op::GenerateDataKey
-        | Op::Sign
-        | Op::Mac
-        | Op::Decrypt(_)
-        | Op::Unwrap(_)
-        | Op::Verify(_)
-        | Op::VerifyMac(_)
-        | Op::Isolate
-        | Op::Release
-        | Op::Revoke => true,
-    }
+    let is_left_out = matches!(
+        call.op,
+        Op::Renew | Op::Acknowledge(_) | Op::Forbid | Op::Permit
+    );
+    !is_left_out
 }

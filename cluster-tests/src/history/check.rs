@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 
 use super::audit::Logs;
 use super::device::DeviceModel;
-use super::durability::{self, Last};
+use super::durability::{self, FinalVersions};
 use super::key::KeyModel;
 use super::record::{Answer, Call, Subject};
 use super::{containment, lease, linear, revocation};
@@ -18,11 +18,11 @@ pub struct Evidence<'a> {
     pub calls: &'a [Call],
     /// When the gateway had joined, on the calls' clock.
     pub gateway_joined: u64,
-    /// What each node told at the end.
-    pub last: &'a [Last],
+    /// What each node returned at the end.
+    pub last: &'a [FinalVersions],
     /// The audit logs of all nodes.
     pub logs: &'a Logs,
-    /// Whether an audit log may have had no room: then what only takes something away is answered
+    /// Whether an audit log may have been full: then calls that only revoke something are answered
     /// without a record.
     pub disks_were_full: bool,
 }
@@ -33,7 +33,7 @@ pub struct Verdict {
     /// Revocations that were answered.
     pub revocations: usize,
     /// Those of them after which something was refused.
-    pub shown: usize,
+    pub enforced: usize,
     /// Orders that were complete.
     pub contained: usize,
     /// Leases that were granted.
@@ -73,7 +73,7 @@ pub fn check(evidence: &Evidence<'_>) -> Verdict {
     early
         .iter()
         .for_each(|early| verdict.found("containment", early));
-    (verdict.revocations, verdict.shown) = (seen.answered, seen.shown);
+    (verdict.revocations, verdict.enforced) = (seen.answered, seen.enforced);
     (verdict.leases, verdict.contained) = (leases, contained);
     for node in last {
         let wrong = durability::check(calls, node);

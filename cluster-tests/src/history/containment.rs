@@ -1,16 +1,16 @@
 //! Containment: an order is complete only when the gateway has acknowledged it, or every lease from
-//! before the order has run out. One that stood before the gateway had joined waits for nobody: its
-//! first lease is granted with the order.
+//! before the order has expired. An order that existed before the gateway joined waits for no
+//! gateway: the first lease is granted with the order.
 
 use super::record::{Answer, Call, Op, Subject};
 
 /// An order that was called complete too early.
 #[derive(Debug)]
-pub struct Early(pub Call);
+pub struct PrematureCompletion(pub Call);
 
 /// How many orders were complete, and which of them too early. The gateway had joined at `joined`.
 #[must_use]
-pub fn check(calls: &[Call], joined: u64) -> (usize, Vec<Early>) {
+pub fn check(calls: &[Call], joined: u64) -> (usize, Vec<PrematureCompletion>) {
     let orders = calls
         .iter()
         .filter_map(|call| match (call.op, call.answer) {
@@ -20,19 +20,20 @@ pub fn check(calls: &[Call], joined: u64) -> (usize, Vec<Early>) {
     let (mut complete, mut early) = (0, Vec::new());
     for (order, epoch) in orders {
         complete += 1;
-        let excuse = may_stand_since(calls, order, epoch) < joined
+        let excuse = earliest_begin(calls, order, epoch) < joined
             || is_acknowledged(calls, order, epoch)
-            || has_run_out(calls, order)
+            || is_lease_expired(calls, order)
             || !may_be_forwarded(calls, order, epoch);
         if !excuse {
-            early.push(Early(order.clone()));
+            early.push(PrematureCompletion(order.clone()));
         }
     }
     (complete, early)
 }
 
-/// Since when the order may stand: whoever asked for it first may not have been told its epoch.
-fn may_stand_since(calls: &[Call], order: &Call, epoch: u64) -> u64 {
+/// The earliest time at which the order may have been in force: the first request for it may have
+/// been answered without its epoch.
+fn earliest_begin(calls: &[Call], order: &Call, epoch: u64) -> u64 {
     let may_be_it = |call: &&Call| {
         call.subject == order.subject
             && is_order(call.op)
@@ -46,15 +47,15 @@ fn may_stand_since(calls: &[Call], order: &Call, epoch: u64) -> u64 {
     begun.min().unwrap_or(order.begun)
 }
 
-/// Whether the gateway had begun to say so.
+/// Whether the gateway had begun to acknowledge it.
 fn is_acknowledged(calls: &[Call], order: &Call, epoch: u64) -> bool {
-    let said = |call: &Call| matches!(call.op, Op::Acknowledge(of) if of >= epoch);
+    let acknowledges = |call: &Call| matches!(call.op, Op::Acknowledge(of) if of >= epoch);
     let mut same = calls.iter().filter(|call| call.subject == order.subject);
-    same.any(|call| said(call) && call.begun < order.ended)
+    same.any(|call| acknowledges(call) && call.begun < order.ended)
 }
 
 /// Whether leases from before the first order against the device have run out.
-fn has_run_out(calls: &[Call], order: &Call) -> bool {
+fn is_lease_expired(calls: &[Call], order: &Call) -> bool {
     let ordered = |call: &&Call| {
         call.subject == order.subject && matches!(call.op, Op::Isolate | Op::Release | Op::Revoke)
     };
@@ -62,7 +63,7 @@ fn has_run_out(calls: &[Call], order: &Call) -> bool {
     first.is_some_and(|first| order.ended - first >= LEASE_NS)
 }
 
-/// Whether a lease may stand whose gateway does not know of the order: one that was asked for
+/// Whether there may be a lease whose gateway does not know of the order: one that was requested
 /// before any answer to the order. Later ones were granted with it.
 fn may_be_forwarded(calls: &[Call], order: &Call, epoch: u64) -> bool {
     let same = |call: &&Call| {
@@ -89,16 +90,8 @@ mod tests {
 
     #[test]
     fn an_order_is_complete_once_it_is_acknowledged_or_leases_have_run_out() {
-        let call = |begun, subject, op, number| Call {
-            id: begun,
-            client: 0,
-            node: 1,
-            subject,
-            op,
-            begun,
-            ended: begun + 10,
-            answer: Answer::Done(number),
-            context: String::new(),
+        let call = |begun, subject, op, number| {
+            Call::example(subject, op, (begun, begun + 10), Answer::Done(number))
         };
         let device = Subject::Device(1);
         let check = |early: usize, others: &[Call], at: u64, epoch: u64| {
@@ -128,12 +121,12 @@ mod tests {
             100,
             1,
         );
-        // Mutation: an order that was answered after the first lease was asked for is early, though
-        // it stood before there was a gateway.
+        // Mutation: an order that was answered after the first lease was requested is early, though
+        // it existed before the gateway did.
         let calls = [lease.clone(), call(0, device, Op::Isolate, 1)];
         assert_eq!(super::check(&calls, 1).1.len(), 0);
         assert_eq!(super::check(&calls, 0).1.len(), 1);
-        // Answered before anybody had a lease, and asked for again.
+        // Answered before there was any lease, and requested again.
         let first = call(1, device, Op::Isolate, 1);
         let later = call(50, Subject::Lease, Op::Renew, 5);
         check(0, &[first, later], 100, 1);

@@ -1,6 +1,6 @@
 //! What a device is like, and what a cluster of one would answer.
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 
 use super::linear::Model;
 use super::record::{Answer, Call, Op};
@@ -29,6 +29,7 @@ impl Model for DeviceModel {
 }
 
 impl DeviceModel {
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the others are for keys")]
     fn done(&self, op: Op) -> Option<Self> {
         let mut after = self.clone();
         let can = match op {
@@ -43,20 +44,7 @@ impl DeviceModel {
             Op::Isolate | Op::Release | Op::GenerateDataKey => self.exists && !self.is_revoked,
             // What was sealed for it stays readable.
             Op::Unwrap(_) | Op::Acknowledge(_) => self.exists,
-            Op::Rotate
-            | Op::Enable
-            | Op::Disable
-            | Op::EnableVersion(_)
-            | Op::DisableVersion(_)
-            | Op::Forbid
-            | Op::Permit
-            | Op::Encrypt
-            | Op::Sign
-            | Op::Mac
-            | Op::Decrypt(_)
-            | Op::Verify(_)
-            | Op::VerifyMac(_)
-            | Op::Renew => false,
+            _ => false,
         };
         can.then_some(after)
     }
@@ -68,7 +56,7 @@ impl DeviceModel {
         if reason == Reason::DeviceExists {
             return self.exists && op == Op::Create;
         }
-        // Its data keys are asked for by the key that it would have.
+        // Data keys are requested by the name of the key that the device would have.
         let unknown = [Reason::DeviceNotFound, Reason::KeyNotFound];
         if unknown.contains(&reason) {
             return !self.exists && op != Op::Create;

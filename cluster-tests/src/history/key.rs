@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 
 use super::linear::Model;
 use super::record::{Answer, Call, Op};
@@ -14,7 +14,7 @@ pub struct KeyModel {
     primary: u32,
     is_enabled: bool,
     is_forbidden: bool,
-    /// The versions that are disabled by themselves.
+    /// The versions that are disabled individually.
     disabled: BTreeSet<u32>,
 }
 
@@ -93,14 +93,14 @@ impl KeyModel {
     fn refuses(&self, op: Op, reason: Reason) -> bool {
         let exists = self.primary > 0;
         if reason == Reason::KeyDisabled {
-            return exists && !self.is_enabled && (op.uses() || op == Op::Rotate);
+            return exists && !self.is_enabled && (op.is_key_use() || op == Op::Rotate);
         }
         if reason == Reason::VersionDisabled {
-            let used = op.opens().unwrap_or(self.primary);
-            return op.uses() && self.disabled.contains(&used);
+            let used = op.opened_version().unwrap_or(self.primary);
+            return op.is_key_use() && self.disabled.contains(&used);
         }
         if reason == Reason::Denied {
-            return self.is_forbidden && op.uses();
+            return self.is_forbidden && op.is_key_use();
         }
         if reason == Reason::KeyNotFound {
             return !exists && op != Op::Create;
@@ -108,7 +108,7 @@ impl KeyModel {
         if reason == Reason::NameTaken {
             return exists && op == Op::Create;
         }
-        // Somebody else's write came between, whichever it was.
+        // Another write came in between.
         reason == Reason::Conflict && op.is_write()
     }
 }

@@ -1,9 +1,8 @@
-//! Leases: one that was asked for after an order was answered names an index at which the order
-//! stands, so that no gateway can forward past an order on the word of a node that does not know
-//! it.
+//! Leases: one that was requested after an order was answered has an index at or after the order's,
+//! so that no gateway forwards past an order because of a node that does not know it.
 //!
-//! The index of an order is not told. But it is greater than that of every lease that was answered
-//! before the order was asked for, and that is enough.
+//! The index of an order is not returned. But it is greater than that of every lease that was
+//! answered before the order was requested, and that is enough.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +10,18 @@ use super::record::{Answer, Call, Op, Subject};
 
 /// A lease that does not know of an order.
 #[derive(Debug)]
-pub struct Stale {
+pub struct StaleLease {
     /// A lease from before the order.
     pub before: Call,
     /// The order that was answered since.
     pub order: Call,
-    /// A lease asked for after that, with no greater index than the first.
+    /// A lease requested after that, whose index is not greater than the first one's.
     pub after: Call,
 }
 
 /// How many leases were granted, and which do not know of an order.
 #[must_use]
-pub fn check(calls: &[Call]) -> (usize, Vec<Stale>) {
+pub fn check(calls: &[Call]) -> (usize, Vec<StaleLease>) {
     let leases: Vec<(&Call, u64)> = calls
         .iter()
         .filter_map(|call| match (call.op, call.answer) {
@@ -38,8 +37,8 @@ pub fn check(calls: &[Call]) -> (usize, Vec<Stale>) {
         };
         let after = leases
             .iter()
-            .filter(|(lease, told)| lease.begun > order.ended && told <= index);
-        stale.extend(after.map(|(after, _)| Stale {
+            .filter(|(lease, its_index)| lease.begun > order.ended && its_index <= index);
+        stale.extend(after.map(|(after, _)| StaleLease {
             before: (*before).clone(),
             order: order.clone(),
             after: (*after).clone(),
@@ -48,9 +47,9 @@ pub fn check(calls: &[Call]) -> (usize, Vec<Stale>) {
     (leases.len(), stale)
 }
 
-/// What changed a device, from when it may have. A device is made once and revoked once; which of
-/// several revocations did it is not known, nor whether an order that is given again changes
-/// anything.
+/// What changed a device, and the earliest time at which it may have. A device is enrolled once and
+/// revoked once; it is not known which of several revocations took effect, nor whether a repeated
+/// order changes anything.
 fn orders(calls: &[Call]) -> Vec<(u64, &Call)> {
     let mut orders = Vec::new();
     let mut revoked: BTreeMap<Subject, (u64, Option<&Call>)> = BTreeMap::new();
@@ -84,16 +83,8 @@ mod tests {
 
     #[test]
     fn a_lease_after_an_order_must_know_of_it() {
-        let call = |begun, op, subject, number| Call {
-            id: begun,
-            client: 0,
-            node: 1,
-            subject,
-            op,
-            begun,
-            ended: begun + 1,
-            answer: Answer::Done(number),
-            context: String::new(),
+        let call = |begun, op, subject, number| {
+            Call::example(subject, op, (begun, begun + 1), Answer::Done(number))
         };
         let lease = |begun, index| call(begun, Op::Renew, Subject::Lease, index);
         let order = call(10, Op::Create, Subject::Device(1), 0);

@@ -1,10 +1,10 @@
-//! Linearizability: is there one order of all calls, each somewhere between its beginning and its
-//! end, in which a cluster of one would have given the same answers?
+//! Linearizability: is there one order of all calls, each between its beginning and its end, in
+//! which a cluster of one node would have returned the same answers?
 //!
-//! The search of Wing and Gong with Lowe's memory of what was tried ("Testing for linearizability",
-//! 2017). It always comes to an end, so there is no third verdict. What makes it short is that
-//! calls without a known end, which may happen at any later time, are placed only where they change
-//! something, and those of one kind in the order in which they were begun.
+//! The search of Wing and Gong with Lowe's memory of earlier attempts ("Testing for
+//! linearizability", 2017). It always terminates, so there is no third verdict. It is short because
+//! calls without a known end, which may take effect at any later time, are tried only where they
+//! change something, and those of one kind in the order in which they began.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -18,7 +18,7 @@ pub trait Model: Clone + Eq + Hash {
 
     /// What it is like after this call; `None` where it would not have been answered so.
     ///
-    /// A call that nobody knows the end of is asked for what it does if it is carried out.
+    /// For a call without a known end: the state after it takes effect.
     fn step(&self, call: &Call) -> Option<Self>;
 }
 
@@ -27,7 +27,7 @@ pub trait Model: Clone + Eq + Hash {
 pub struct Violation {
     /// Every call of the longest order that was found, then the ones that could not follow.
     pub explained: usize,
-    /// The calls of which one had to come next, and none could.
+    /// The calls one of which had to come next, and none could.
     pub stuck: Vec<Call>,
 }
 
@@ -36,7 +36,7 @@ pub struct Violation {
 /// # Errors
 /// When there is none.
 pub fn check<M: Model>(calls: &[Call]) -> Result<(), Violation> {
-    // A read that nobody knows the answer of says nothing.
+    // A read without a known answer implies nothing.
     let matters = |call: &&Call| call.op.is_write() || !matches!(call.answer, Answer::Unknown(_));
     let calls: Vec<&Call> = calls.iter().filter(matters).collect();
     Search::<M>::new(calls).run()
@@ -59,8 +59,8 @@ struct Search<'a, M> {
     state: M,
     done: Bits,
     left: usize,
-    /// What was placed, with what was before.
-    placed: Vec<(usize, M)>,
+    /// The calls in order, each with the state before it.
+    linearized: Vec<(usize, M)>,
     tried: HashSet<(Bits, M)>,
     best: (usize, Vec<Call>),
 }
@@ -69,7 +69,7 @@ impl<'a, M: Model> Search<'a, M> {
     fn new(calls: Vec<&'a Call>) -> Self {
         let mut times = Vec::new();
         for (call, it) in calls.iter().enumerate() {
-            // At one moment, beginnings come first: such calls overlap.
+            // At equal times beginnings come first: such calls overlap.
             times.push((it.begun, false, call));
             if it.settled() != u64::MAX {
                 times.push((it.ended, true, call));
@@ -94,7 +94,7 @@ impl<'a, M: Model> Search<'a, M> {
             events,
             end_of,
             state: M::start(),
-            placed: Vec::new(),
+            linearized: Vec::new(),
             tried: HashSet::new(),
             best: (0, Vec::new()),
         }
@@ -105,26 +105,26 @@ impl<'a, M: Model> Search<'a, M> {
         while self.left > 0 {
             let event = &self.events[at - 1];
             if !event.is_end {
-                at = match self.place(at) {
+                at = match self.linearize(at) {
                     true => self.next[0],
                     false => self.next[at],
                 };
                 continue;
             }
-            self.note_stuck();
-            let Some((back, state)) = self.placed.pop() else {
+            self.record_stuck();
+            let Some((back, state)) = self.linearized.pop() else {
                 let (explained, stuck) = self.best;
                 return Err(Violation { explained, stuck });
             };
-            self.take_back(back);
+            self.undo(back);
             self.state = state;
             at = self.next[back];
         }
         Ok(())
     }
 
-    /// Lets the call that begins at `at` happen now, unless it cannot or that was tried.
-    fn place(&mut self, at: usize) -> bool {
+    /// Appends the call that begins at `at` to the order, unless it does not fit or that was tried.
+    fn linearize(&mut self, at: usize) -> bool {
         let call = self.events[at - 1].call;
         let Some(after) = self.state.step(self.calls[call]) else {
             return false;
@@ -139,7 +139,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
         self.done = done;
         let before = std::mem::replace(&mut self.state, after);
-        self.placed.push((at, before));
+        self.linearized.push((at, before));
         self.unlink(at);
         if self.end_of[call] != 0 {
             self.unlink(self.end_of[call]);
@@ -148,8 +148,8 @@ impl<'a, M: Model> Search<'a, M> {
         true
     }
 
-    /// Whether a call of the same kind, begun before the one at `at`, has no known end either and
-    /// did not happen yet: then that one happens first, which comes to the same.
+    /// Whether a call of the same kind that began before the one at `at` has no known end either
+    /// and has not taken effect yet. It comes first then, which is equivalent.
     fn has_older_twin(&self, at: usize) -> bool {
         let op = |at: usize| self.calls[self.events[at - 1].call].op;
         let mut before = self.previous[at];
@@ -163,7 +163,7 @@ impl<'a, M: Model> Search<'a, M> {
         false
     }
 
-    fn take_back(&mut self, at: usize) {
+    fn undo(&mut self, at: usize) {
         let call = self.events[at - 1].call;
         self.done.flip(call);
         // In the opposite order of their leaving.
@@ -186,10 +186,10 @@ impl<'a, M: Model> Search<'a, M> {
         self.previous[next] = at;
     }
 
-    /// Remembers the calls that none could follow, if no order came as far before.
-    fn note_stuck(&mut self) {
-        if self.placed.len() < self.best.0
-            || !self.best.1.is_empty() && self.placed.len() == self.best.0
+    /// Records the calls that could not follow, if this order is the longest so far.
+    fn record_stuck(&mut self) {
+        if self.linearized.len() < self.best.0
+            || !self.best.1.is_empty() && self.linearized.len() == self.best.0
         {
             return;
         }
@@ -199,7 +199,7 @@ impl<'a, M: Model> Search<'a, M> {
             stuck.push(self.calls[self.events[at - 1].call].clone());
             at = self.next[at];
         }
-        self.best = (self.placed.len(), stuck);
+        self.best = (self.linearized.len(), stuck);
     }
 }
 
@@ -219,25 +219,18 @@ impl Bits {
 
 #[cfg(test)]
 mod tests {
-    use kms_client::reason::Reason;
+    use common::reason::Reason;
 
     use super::*;
     use crate::history::key::KeyModel;
     use crate::history::record::{Op, Subject};
 
-    /// Each line: begun, ended, what, and what was told.
+    /// Each line: begin, end, operation and answer.
     fn history(lines: &[(u64, u64, Op, Answer)]) -> Vec<Call> {
         let lines = lines.iter().zip(1..);
         let call = |(&(begun, ended, op, answer), id)| Call {
             id,
-            client: 0,
-            node: 1,
-            subject: Subject::Key(0),
-            op,
-            begun,
-            ended,
-            answer,
-            context: String::new(),
+            ..Call::example(Subject::Key(0), op, (begun, ended), answer)
         };
         lines.map(call).collect()
     }
@@ -273,7 +266,7 @@ mod tests {
         for answer in [Answer::Done(1), DISABLED] {
             check(true, &[disable, (3, 5, Encrypt, answer)]);
         }
-        // Once one has seen it, nobody may see it undone.
+        // Once one client has observed it, no other may observe the old state.
         let seen = (3, 4, Encrypt, DISABLED);
         check(true, &[disable, seen, (5, 6, Encrypt, DISABLED)]);
         check(false, &[disable, seen, (5, 6, Encrypt, Answer::Done(1))]);
@@ -302,7 +295,7 @@ mod tests {
         let lost = (2, 3, Rotate, LOST);
         check(true, &[lost, (20, 21, Encrypt, Answer::Done(2))]);
         check(false, &[lost, (20, 21, Encrypt, Answer::Done(3))]);
-        // And not before it was asked for.
+        // And not before it was requested.
         check(false, &[(2, 3, Encrypt, DISABLED), (4, 5, Disable, LOST)]);
     }
 
@@ -313,7 +306,7 @@ mod tests {
         let mut random = fastrand::Rng::with_seed(seed);
         let (mut lines, mut is_on, mut clock) = (Vec::new(), true, 10);
         for _ in 0..1_000 {
-            // Each happens at `clock`, and was on its way for a while before and after.
+            // Each takes effect at `clock`, and was under way for a while before and after.
             clock += random.u64(1..10);
             let (op, answer) = match random.u8(..4) {
                 0 => (Op::Disable, Answer::Done(1)),

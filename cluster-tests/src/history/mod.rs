@@ -1,9 +1,10 @@
-//! Histories: what clients asked a cluster and what they were told, and whether that can be true.
+//! Histories: the calls that clients made and the answers they got, and whether a correct cluster
+//! could have returned them. `scenario::histories` records and checks them.
 //!
-//! [`record`] takes each call down with the times of its beginning and end. [`key`] and [`device`]
-//! say what a right cluster would answer; [`linear`] searches for an order of the calls in which
-//! all answers are right; [`revocation`], [`lease`], [`containment`], [`durability`] and [`audit`]
-//! look for one thing each, without a search, and say it plainer.
+//! [`record`] stores each call with its begin and end. [`key`] and [`device`] are models of what a
+//! correct cluster answers; [`linear`] searches for an order of the calls in which all answers are
+//! right; [`revocation`], [`lease`], [`containment`], [`durability`] and [`audit`] check one
+//! property each, without a search and with a clearer message.
 
 pub mod audit;
 pub mod check;

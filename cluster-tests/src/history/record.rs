@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use serde::{Serialize, Serializer};
 
 /// What a call was about. The calls about one subject are checked without the others.
@@ -21,7 +21,7 @@ pub enum Subject {
     Lease,
 }
 
-/// What was asked.
+/// The operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Op {
@@ -73,34 +73,13 @@ impl Op {
     /// Whether it changes something where it is permitted.
     #[must_use]
     pub fn is_write(self) -> bool {
-        match self {
-            Self::Create
-            | Self::Rotate
-            | Self::Enable
-            | Self::Disable
-            | Self::EnableVersion(_)
-            | Self::DisableVersion(_)
-            | Self::Forbid
-            | Self::Permit
-            | Self::Isolate
-            | Self::Release
-            | Self::Revoke => true,
-            Self::Encrypt
-            | Self::GenerateDataKey
-            | Self::Sign
-            | Self::Mac
-            | Self::Decrypt(_)
-            | Self::Unwrap(_)
-            | Self::Verify(_)
-            | Self::VerifyMac(_)
-            | Self::Acknowledge(_)
-            | Self::Renew => false,
-        }
+        let is_read = matches!(self, Self::Acknowledge(_) | Self::Renew) || self.is_key_use();
+        !is_read
     }
 
     /// Whether it makes something new with the primary version of a key.
     #[must_use]
-    pub fn makes(self) -> bool {
+    pub fn is_creating(self) -> bool {
         matches!(
             self,
             Self::Encrypt | Self::GenerateDataKey | Self::Sign | Self::Mac
@@ -109,47 +88,32 @@ impl Op {
 
     /// The version of a key that it uses, where it opens or verifies what was made before.
     #[must_use]
-    pub fn opens(self) -> Option<u32> {
-        match self {
-            Self::Decrypt(version)
-            | Self::Unwrap(version)
-            | Self::Verify(version)
-            | Self::VerifyMac(version) => Some(version),
-            Self::Create
-            | Self::Rotate
-            | Self::Enable
-            | Self::Disable
-            | Self::EnableVersion(_)
-            | Self::DisableVersion(_)
-            | Self::Forbid
-            | Self::Permit
-            | Self::Encrypt
-            | Self::GenerateDataKey
-            | Self::Sign
-            | Self::Mac
-            | Self::Isolate
-            | Self::Release
-            | Self::Revoke
-            | Self::Acknowledge(_)
-            | Self::Renew => None,
+    pub fn opened_version(self) -> Option<u32> {
+        if let Self::Decrypt(version)
+        | Self::Unwrap(version)
+        | Self::Verify(version)
+        | Self::VerifyMac(version) = self
+        {
+            return Some(version);
         }
+        None
     }
 
     /// Whether it uses a key.
     #[must_use]
-    pub fn uses(self) -> bool {
-        self.makes() || self.opens().is_some()
+    pub fn is_key_use(self) -> bool {
+        self.is_creating() || self.opened_version().is_some()
     }
 }
 
-/// What was told.
+/// The answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
     /// It is done; with the number that the answer had: a key's version, a lease's index, the epoch
     /// of an order that is complete, 0 for one that is pending.
     Done(u64),
-    /// It is refused, for a reason that says what is so.
+    /// It was refused, for a reason that depends on the state.
     Refused(#[serde(serialize_with = "reason")] Reason),
     /// Nobody knows whether it was done, or will be.
     Unknown(#[serde(serialize_with = "reason")] Reason),
@@ -160,9 +124,9 @@ pub enum Answer {
 pub struct Call {
     /// Its number in the history.
     pub id: u64,
-    /// Who asked.
+    /// The client.
     pub client: usize,
-    /// Which node was asked.
+    /// The node that was called.
     pub node: usize,
     /// What about.
     pub subject: Subject,
@@ -170,9 +134,9 @@ pub struct Call {
     pub op: Op,
     /// When it was sent, nanoseconds since the history began.
     pub begun: u64,
-    /// When it was answered or given up, on the same clock.
+    /// When it was answered or timed out, on the same clock.
     pub ended: u64,
-    /// What was told.
+    /// The answer.
     pub answer: Answer,
     /// The SHA-256 of its encryption context, hex; empty where it has none.
     pub context: String,
@@ -181,9 +145,9 @@ pub struct Call {
 /// What a call is, known before it is sent.
 #[derive(Clone, Copy, Debug)]
 pub struct Intent {
-    /// Who asks.
+    /// The client.
     pub client: usize,
-    /// Which node is asked.
+    /// The node that is called.
     pub node: usize,
     /// What about.
     pub subject: Subject,
@@ -192,7 +156,7 @@ pub struct Intent {
 }
 
 impl Call {
-    /// When it had happened at the latest: never, where nobody knows.
+    /// The latest time at which it took effect: never, where that is not known.
     #[must_use]
     pub fn settled(&self) -> u64 {
         match self.answer {
@@ -226,6 +190,27 @@ impl Call {
             Op::Revoke => "RevokeDevice",
             Op::Acknowledge(_) => "AcknowledgeContainment",
             Op::Renew => "RenewLease",
+        }
+    }
+
+    /// A call for tests, whose id is the time of its beginning.
+    #[cfg(test)]
+    pub(super) fn example(
+        subject: Subject,
+        op: Op,
+        (begun, ended): (u64, u64),
+        answer: Answer,
+    ) -> Self {
+        Self {
+            id: begun,
+            client: 0,
+            node: 1,
+            subject,
+            op,
+            begun,
+            ended,
+            answer,
+            context: String::new(),
         }
     }
 
@@ -334,7 +319,7 @@ impl Recorder {
 /// Writes a history down, one call a line, JSON.
 ///
 /// # Errors
-/// What the disk says.
+/// When the file cannot be written.
 pub fn write(calls: &[Call], path: &Path) -> io::Result<()> {
     let mut file = io::BufWriter::new(std::fs::File::create(path)?);
     for call in calls {

@@ -5,29 +5,29 @@ use super::record::{Answer, Call, Op, Subject};
 
 /// A use that succeeded after it was revoked.
 #[derive(Debug)]
-pub struct Late {
+pub struct UseAfterRevocation {
     /// What revoked it.
     pub revocation: Call,
     /// What succeeded all the same.
     pub used: Call,
 }
 
-/// What was seen of revocations.
+/// Statistics of revocations, and their violations.
 #[derive(Default)]
-pub struct Seen {
+pub struct RevocationStats {
     /// How many were answered.
     pub answered: usize,
-    /// How many refused a use that was begun after the answer, before anything could allow it
-    /// again: where a wrong cluster would have been found out.
-    pub shown: usize,
+    /// How many refused a use that began after the answer, before anything could permit it again:
+    /// where a violation would have been detected.
+    pub enforced: usize,
     /// Which uses succeeded after one.
-    pub late: Vec<Late>,
+    pub late: Vec<UseAfterRevocation>,
 }
 
 /// Looks at all revocations that were answered.
 #[must_use]
-pub fn check(calls: &[Call]) -> Seen {
-    let mut seen = Seen::default();
+pub fn check(calls: &[Call]) -> RevocationStats {
+    let mut seen = RevocationStats::default();
     for revocation in calls.iter().filter(|call| call.is_done()) {
         let Some(kind) = Kind::of(revocation) else {
             continue;
@@ -49,7 +49,7 @@ pub fn check(calls: &[Call]) -> Seen {
         let mut is_shown = false;
         for used in after {
             match used.answer {
-                Answer::Done(_) => seen.late.push(Late {
+                Answer::Done(_) => seen.late.push(UseAfterRevocation {
                     revocation: revocation.clone(),
                     used: used.clone(),
                 }),
@@ -57,7 +57,7 @@ pub fn check(calls: &[Call]) -> Seen {
                 Answer::Unknown(_) => {}
             }
         }
-        seen.shown += usize::from(is_shown);
+        seen.enforced += usize::from(is_shown);
     }
     seen
 }
@@ -93,42 +93,34 @@ impl Kind {
     fn refuses(self, call: &Call) -> bool {
         let op = call.op;
         match self {
-            Self::Disable => op.uses() || op == Op::Rotate,
-            // What makes something new tells which version it used only once it is made.
+            Self::Disable => op.is_key_use() || op == Op::Rotate,
+            // A call that creates something returns the version that it used only with its result.
             Self::DisableVersion(version) => {
                 let made_with = Answer::Done(version.into());
-                op.opens() == Some(version) || op.makes() && call.answer == made_with
+                op.opened_version() == Some(version) || op.is_creating() && call.answer == made_with
             }
-            Self::Forbid => op.uses(),
-            // What there is of its data stays open to who may read it.
-            Self::Revoke => op.makes() || matches!(op, Op::Isolate | Op::Release),
+            Self::Forbid => op.is_key_use(),
+            // Its existing data stays readable for those who may read it.
+            Self::Revoke => op.is_creating() || matches!(op, Op::Isolate | Op::Release),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use kms_client::reason::Reason;
+    use common::reason::Reason;
 
     use super::*;
 
     fn check(expected: usize, lines: &[(u64, u64, Op, Answer)]) {
-        let call = |&(begun, ended, op, answer)| Call {
-            id: begun,
-            client: 0,
-            node: 1,
-            subject: Subject::Key(0),
-            op,
-            begun,
-            ended,
-            answer,
-            context: String::new(),
+        let call = |&(begun, ended, op, answer)| {
+            Call::example(Subject::Key(0), op, (begun, ended), answer)
         };
         let calls: Vec<Call> = lines.iter().map(call).collect();
         let seen = super::check(&calls);
         assert_eq!(seen.late.len(), expected, "{:?}", seen.late);
         let refused = |line: &&(u64, u64, Op, Answer)| matches!(line.3, Answer::Refused(_));
-        assert_eq!(seen.shown, lines.iter().filter(refused).count());
+        assert_eq!(seen.enforced, lines.iter().filter(refused).count());
     }
 
     #[test]
@@ -144,7 +136,7 @@ mod tests {
                 (21, 30, Op::Decrypt(1), Answer::Refused(Reason::KeyDisabled)),
             ],
         );
-        // Asked for before the use was answered: it may have come first.
+        // Requested before the use was answered: it may have taken effect first.
         check(
             0,
             &[

@@ -5,12 +5,12 @@
 pub struct Block {
     /// Where it is typed.
     pub host: String,
-    /// By whom; none for the user of the services.
+    /// The user; none for the user of the services.
     pub user: Option<String>,
     /// What is typed.
     pub script: String,
     /// The page, and the line on which it begins: `docs/install.md:37`.
-    pub place: String,
+    pub location: String,
 }
 
 /// Finds the blocks of `page` that name a host, in order; others are for reading.
@@ -28,15 +28,15 @@ pub fn blocks(page: &str, text: &str) -> Vec<Block> {
                 block.script.push('\n');
             }
             (None, Some(info)) => {
-                let mut words = info
+                let mut parts = info
                     .strip_prefix("sh ")
                     .into_iter()
                     .flat_map(str::split_whitespace);
-                open = words.next().map(|host| Block {
+                open = parts.next().map(|host| Block {
                     host: host.to_owned(),
-                    user: words.next().map(str::to_owned),
+                    user: parts.next().map(str::to_owned),
                     script: String::new(),
-                    place: format!("{page}:{}", at + 1),
+                    location: format!("{page}:{}", at + 1),
                 });
             }
             (None, None) => {}
@@ -62,6 +62,6 @@ mod tests {
         );
         assert_eq!(found[0].host, "kms-1");
         assert_eq!(found[0].script, "yes \\\n  more\n");
-        assert_eq!(found[0].place, "a.md:5");
+        assert_eq!(found[0].location, "a.md:5");
     }
 }

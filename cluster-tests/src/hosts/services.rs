@@ -1,9 +1,10 @@
-//! The hosts of a document with their folders and services: runs its blocks as they stand.
+//! The hosts of the documentation with their folders and services. It runs blocks of commands
+//! unchanged.
 //!
-//! Each block and service runs as the user whom the document names, who is a bare number here.
-//! Only these are not what they are on real hosts: the folders `/var/lib/ward`, `/etc/ward` and
-//! `/home/alice` are below a temporary one, `scp` is a copy, `nc` a script, and `systemctl` starts
-//! the unit's ExecStart and waits for its READY=1, as systemd does.
+//! Each block and service runs as the user whom the documentation names, here a bare number. Only
+//! these differ from real hosts: the folders `/var/lib/ward`, `/etc/ward` and `/home/alice` are
+//! below a temporary one, `scp` copies, `nc` is a script, and `systemctl` starts the unit's
+//! ExecStart and waits for its READY=1, as systemd does.
 
 use std::collections::HashMap;
 use std::fs;
@@ -14,15 +15,15 @@ use std::process::{Child, Output, Stdio};
 use rustix::process::{Pid, Signal};
 
 use super::document::Block;
-use super::network::Network;
-use crate::ready::Ready;
-use crate::stack::signal;
-use crate::wait;
+use crate::network::namespaces::Network;
+use crate::process::readiness::Ready;
+use crate::process::service::signal;
+use crate::process::wait;
 
 /// The hosts while they run. Dropping it kills every service, then the network goes.
 pub struct Hosts {
     services: HashMap<(String, String), Child>,
-    /// What TOKEN and CA_SHA256 in the document stand for: as printed last.
+    /// The values of TOKEN and CA_SHA256 in the documentation: those printed last.
     printed: HashMap<&'static str, String>,
     root: PathBuf,
     units: PathBuf,
@@ -38,9 +39,9 @@ impl Hosts {
     pub fn new(hosts: &[(&str, &str)], ward: &Path, units: &Path, root: &Path) -> Self {
         for (host, _) in hosts {
             for folder in FOLDERS {
-                make(root, host, folder);
+                create_folder(root, host, folder);
             }
-            make(root, host, "/etc/ward/seal");
+            create_folder(root, host, "/etc/ward/seal");
         }
         // Others than root work in folders of their own below it.
         fs::set_permissions(root, fs::Permissions::from_mode(0o755)).expect("its mode");
@@ -66,25 +67,27 @@ impl Hosts {
         let order = |line: &str| line.strip_prefix("systemctl ").map(str::to_owned);
         if let Some(order) = typed.iter().find_map(|line| order(line)) {
             let alone = typed.len() == 1;
-            assert!(alone, "{}: systemctl stands alone", block.place);
+            assert!(alone, "{}: systemctl stands alone", block.location);
             self.systemctl(&block.host, &order);
             return String::new();
         }
-        let said = self.sh(block);
-        for (word, label) in [("TOKEN", "token "), ("CA_SHA256", "ca sha256 ")] {
-            let line = said.lines().find_map(|line| line.strip_prefix(label));
+        let output_text = self.run_block(block);
+        for (placeholder, label) in [("TOKEN", "token "), ("CA_SHA256", "ca sha256 ")] {
+            let line = output_text
+                .lines()
+                .find_map(|line| line.strip_prefix(label));
             if let Some(value) = line {
-                self.printed.insert(word, value.trim().to_owned());
+                self.printed.insert(placeholder, value.trim().to_owned());
             }
         }
-        said
+        output_text
     }
 
-    /// Starts a program of `host` that the document takes as given; it ends with the hosts.
+    /// Starts a program of `host` that the documentation presumes; it ends with the hosts.
     ///
     /// # Panics
     /// When it cannot be started.
-    pub fn give(&mut self, host: &str, name: &str, program: &Path, arguments: &[&str]) {
+    pub fn start_program(&mut self, host: &str, name: &str, program: &Path, arguments: &[&str]) {
         let mut command = self.network.on(host, program);
         command.args(arguments).stdin(Stdio::null());
         let child = command.stdout(Stdio::null()).spawn();
@@ -93,29 +96,29 @@ impl Hosts {
     }
 
     /// Runs one command on a host and answers what it printed, where it succeeded.
-    pub fn ask(&self, host: &str, user: &str, script: &str) -> Option<String> {
-        let output = self.shell(host, user, &self.here(host, script));
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        output.status.success().then_some(said)
+    pub fn try_run(&self, host: &str, user: &str, script: &str) -> Option<String> {
+        let output = self.shell(host, user, &self.localize(host, script));
+        let output_text = String::from_utf8_lossy(&output.stdout).into_owned();
+        output.status.success().then_some(output_text)
     }
 
-    fn sh(&self, block: &Block) -> String {
-        let mut script = self.here(&block.host, &block.script);
-        for (word, value) in &self.printed {
-            script = script.replace(word, value);
+    fn run_block(&self, block: &Block) -> String {
+        let mut script = self.localize(&block.host, &block.script);
+        for (placeholder, value) in &self.printed {
+            script = script.replace(placeholder, value);
         }
         let user = block.user.as_deref().unwrap_or(SERVICE);
         let output = self.shell(&block.host, user, &script);
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        let output_text = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(
             output.status.success(),
-            "the block at {} fails on {}:\n{}\n{said}\n{}",
-            block.place,
+            "the block at {} fails on {}:\n{}\n{output_text}\n{}",
+            block.location,
             block.host,
             block.script,
             String::from_utf8_lossy(&output.stderr)
         );
-        said
+        output_text
     }
 
     fn shell(&self, host: &str, user: &str, script: &str) -> Output {
@@ -132,7 +135,7 @@ impl Hosts {
 
     /// The script with the folders of `host`, and with numbers for users that only the document
     /// has.
-    fn here(&self, host: &str, script: &str) -> String {
+    fn localize(&self, host: &str, script: &str) -> String {
         let root = self.root.join(host);
         let script = FOLDERS.iter().fold(script.to_owned(), |script, folder| {
             script.replace(folder, &format!("{}{folder}", root.display()))
@@ -165,7 +168,7 @@ impl Hosts {
             .find_map(|line| line.strip_prefix("ExecStart="));
         let line = line.expect("a unit has an ExecStart");
         let arguments = line.strip_prefix("/usr/local/bin/ward ").expect("the tool");
-        let arguments = self.here(host, arguments);
+        let arguments = self.localize(host, arguments);
         let socket = self.root.join(format!("{host}.notify"));
         let ready = Ready::listen(&socket);
         let log_file = self.root.join(host).join(format!("{unit}.log"));
@@ -181,7 +184,7 @@ impl Hosts {
         command.stdin(Stdio::null()).stdout(Stdio::null());
         command.stderr(log.expect("a log file"));
         let service = command.spawn().expect("the service can be started");
-        // The hosts' from here on, so that it ends with them whatever comes.
+        // In the list from here on, so that it ends with the hosts in any case.
         let key = (host.to_owned(), unit.to_owned());
         let service = self.services.entry(key).or_insert(service);
         ready.wait(&format!("{unit} of {host}"), service, &log_file);
@@ -213,15 +216,15 @@ impl Hosts {
 impl Drop for Hosts {
     fn drop(&mut self) {
         for service in self.services.values_mut() {
-            // Nothing is signalled that was waited for: its number may be somebody else's.
+            // A process that was waited for gets no signal: its id may have been reused.
             service.kill().expect("our own child");
             service.wait().expect("our own child");
         }
     }
 }
 
-/// Makes a folder of a host, for the user who has it in the document.
-fn make(root: &Path, host: &str, folder: &str) {
+/// Creates a folder of a host with the owner that it has in the documentation.
+fn create_folder(root: &Path, host: &str, folder: &str) {
     let owner = uid(if folder.starts_with("/home/") {
         "alice"
     } else {
@@ -238,8 +241,8 @@ fn uid(user: &str) -> u32 {
     found.expect("a user of the document").1
 }
 
-/// Whom the services run as, and the blocks that name nobody.
+/// The user of the services, and of blocks without a user.
 const SERVICE: &str = "ward";
-/// The document's users; the numbers are nobody's on this machine.
+/// The users of the documentation; the numbers are unused on this machine.
 const USERS: [(&str, u32); 3] = [("root", 0), (SERVICE, 64_201), ("alice", 64_202)];
 const FOLDERS: [&str; 3] = ["/var/lib/ward", "/etc/ward", "/home/alice"];

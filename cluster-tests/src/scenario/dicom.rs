@@ -1,17 +1,19 @@
 //! DCMTK on both ends: files go to a server, and come back from another one that connects to the
-//! device by itself. What arrives is what arrives without Ward; the archive is the stream.
+//! device. The files that arrive must equal those without Ward, and the archive must equal the
+//! stream.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use crate::dicom::{Server, TestFile, test_files};
-use crate::files;
-use crate::recorder::{Recorder, Said, archived};
-use crate::stack::{Plan, free_addresses};
+use crate::peers::dicom::{Server, TestFile, test_files};
+use crate::peers::recorder::{Recorder, Transcript, assert_archived};
+use crate::process::files;
+use crate::process::ports::free_addresses;
+use crate::stack::Plan;
 
-/// What was seen.
+/// The results.
 #[derive(Debug, Default)]
 pub struct Report {
     /// Files that pydicom has.
@@ -20,7 +22,7 @@ pub struct Report {
     pub stored: usize,
     /// Among them those whose data set is, byte for byte, the end of the file that was sent.
     pub as_sent: usize,
-    /// Files that `movescu` got back, each as without Ward.
+    /// Files that `movescu` retrieved, each equal to the one without Ward.
     pub retrieved: usize,
     /// Connections of devices, and of servers.
     pub flows: (usize, usize),
@@ -31,7 +33,7 @@ pub struct Report {
 }
 
 /// Where everything is: through Ward or not.
-struct Way {
+struct Endpoints {
     /// Where a device finds `storescp`.
     store: SocketAddr,
     /// Where a device finds `dcmqrscp`.
@@ -49,7 +51,7 @@ struct Peers {
     device: SocketAddr,
 }
 
-/// What came of a file: what the server stored, and what the device got back.
+/// The outcome for a file: what the server stored, and what the device retrieved.
 type Outcome = (Option<Vec<u8>>, Option<Vec<u8>>);
 
 /// Runs it with at most so many files; `None` when a tool is missing.
@@ -66,7 +68,7 @@ pub fn run(ward: &Path, dir: &Path, files_max: usize) -> Option<Report> {
         query,
         device,
     };
-    let direct = Way {
+    let direct = Endpoints {
         store,
         query,
         device,
@@ -82,7 +84,7 @@ pub fn run(ward: &Path, dir: &Path, files_max: usize) -> Option<Report> {
     let to_query = Recorder::start(plan.route("ct-1", "dicom", query));
     let to_device = Recorder::start(plan.reverse_route("ct-1", "dicom", device));
     let stack = plan.start();
-    let through = Way {
+    let through = Endpoints {
         store: to_store.address,
         query: to_query.address,
         device: to_device.address,
@@ -102,14 +104,22 @@ pub fn run(ward: &Path, dir: &Path, files_max: usize) -> Option<Report> {
         count(&mut report, file, &outcome);
     }
     // Bytes towards the service, and towards the device.
-    let forward = [to_store.said(), to_query.said()].concat();
-    let reverse = to_device.said();
+    let forward = [to_store.transcripts(), to_query.transcripts()].concat();
+    let reverse = to_device.transcripts();
     report.flows = (forward.len(), reverse.len());
-    let turned = reverse.into_iter().map(Said::turned);
-    let said: Vec<Said> = forward.into_iter().chain(turned).collect();
-    report.objects = archived(&stack, &said);
-    let size = |part: fn(&Said) -> &Vec<u8>| said.iter().map(|said| part(said).len()).sum();
-    report.bytes = (size(|said| &said.there), size(|said| &said.back));
+    let turned = reverse.into_iter().map(Transcript::reversed);
+    let transcripts: Vec<Transcript> = forward.into_iter().chain(turned).collect();
+    report.objects = assert_archived(&stack, &transcripts);
+    let size = |part: fn(&Transcript) -> &Vec<u8>| {
+        transcripts
+            .iter()
+            .map(|transcripts| part(transcripts).len())
+            .sum()
+    };
+    report.bytes = (
+        size(|transcripts| &transcripts.from_client),
+        size(|transcripts| &transcripts.from_server),
+    );
     stack.stop();
     Some(report)
 }
@@ -123,19 +133,27 @@ fn count(report: &mut Report, file: &TestFile, (stored, retrieved): &Outcome) {
     report.retrieved += usize::from(retrieved.is_some());
 }
 
-/// Stores a file at one server; stores it at the other and gets it back.
-fn send(file: &TestFile, way: &Way, peers: Peers) -> Outcome {
-    if way.dir.exists() {
-        fs::remove_dir_all(&way.dir).expect("a folder of ours");
+/// Stores a file at one server; stores it at the other and retrieves it.
+fn send(file: &TestFile, endpoints: &Endpoints, peers: Peers) -> Outcome {
+    if endpoints.dir.exists() {
+        fs::remove_dir_all(&endpoints.dir).expect("a folder of ours");
     }
-    let (kept, back) = (way.dir.join("kept"), way.dir.join("back"));
+    let (stored_files, back) = (endpoints.dir.join("kept"), endpoints.dir.join("back"));
     fs::create_dir_all(&back).expect("a writable folder");
-    let server = Server::storescp(peers.store, &kept);
-    let stored = file.store(way.store).then(|| only_file(&kept)).flatten();
+    let server = Server::storescp(peers.store, &stored_files);
+    let stored = file
+        .store(endpoints.store)
+        .then(|| only_file(&stored_files))
+        .flatten();
     drop(server);
-    let server = Server::dcmqrscp(peers.query, &way.dir.join("pacs"), way.device, file);
-    let there = file.store(way.query) && !file.study.is_empty();
-    let came = there && file.retrieve(way.query, peers.device.port(), &back);
+    let server = Server::dcmqrscp(
+        peers.query,
+        &endpoints.dir.join("pacs"),
+        endpoints.device,
+        file,
+    );
+    let there = file.store(endpoints.query) && !file.study.is_empty();
+    let came = there && file.retrieve(endpoints.query, peers.device.port(), &back);
     drop(server);
     (stored, came.then(|| only_file(&back)).flatten())
 }
@@ -148,7 +166,7 @@ fn only_file(dir: &Path) -> Option<Vec<u8>> {
     }
 }
 
-/// What stands behind the preamble and the meta information of a file that DCMTK wrote.
+/// The data set of a file that DCMTK wrote: what follows the preamble and the meta information.
 fn data_set(file: &[u8]) -> &[u8] {
     let length = file.get(140..144).and_then(|bytes| bytes.try_into().ok());
     let meta = length.map_or(0, |length| u32::from_le_bytes(length) as usize);

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
-use kms_client::reason::Reason;
 
 use crate::stack::Plan;
 
-/// What was seen.
+/// The results.
 pub struct Report {
     /// How often a Decrypt was tried on another node after DisableKey had answered.
     pub tried: usize,
@@ -21,7 +21,7 @@ pub struct Report {
 /// Runs `rounds` of enable, decrypt everywhere, disable, decrypt everywhere else.
 ///
 /// # Panics
-/// When the stack does not come up or a verb fails otherwise.
+/// When the stack does not start, or a verb fails unexpectedly.
 pub fn run(ward: &Path, dir: &Path, rounds: usize) -> Report {
     let plan = Plan::new(ward, dir.join("data"));
     let stack = plan.start();

@@ -1,18 +1,17 @@
 //! Every ending of a connection, through the gateway pair and direct: what each side sees is the
 //! same.
 
-use std::fmt;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
+use std::{fmt, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec};
 use socket2::SockRef;
 
+use crate::process::wait;
 use crate::stack::Plan;
-use crate::wait;
 
 /// How a read side ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,12 +26,12 @@ pub enum End {
 
 /// What both sides saw: bytes and ending.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Seen {
+pub struct Observed {
     device: (usize, End),
     server: (usize, End),
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Observed {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { device, server } = self;
         write!(
@@ -48,68 +47,68 @@ pub struct Row {
     /// The case.
     pub name: &'static str,
     /// On one wire.
-    pub direct: Seen,
+    pub direct: Observed,
     /// Through edge and core.
-    pub pair: Seen,
+    pub pair: Observed,
 }
 
 impl Row {
     /// Whether both are the same.
-    pub fn same(&self) -> bool {
+    pub fn is_same(&self) -> bool {
         self.direct == self.pair
     }
 }
 
-type Case = fn(TcpStream, TcpStream) -> io::Result<Seen>;
+type Case = fn(TcpStream, TcpStream) -> io::Result<Observed>;
 
 const CASES: &[(&str, Case)] = &[
     ("close without a byte", close_without_a_byte),
     ("FIN by the device, half-close, answer", |device, server| {
-        half_close(device, server).map(Seen::of)
+        half_close(device, server).map(Observed::of)
     }),
     ("FIN by the server, half-close, answer", |device, server| {
-        half_close(server, device).map(|(server, device)| Seen { device, server })
+        half_close(server, device).map(|(server, device)| Observed { device, server })
     }),
     ("reset by the device", |device, server| {
-        reset(device, server).map(Seen::server_only)
+        reset(device, server).map(Observed::server_only)
     }),
     ("reset by the server", |device, server| {
-        reset(server, device).map(Seen::device_only)
+        reset(server, device).map(Observed::device_only)
     }),
     ("reset by the device before a byte", |device, server| {
-        reset_at_once(device, server).map(Seen::server_only)
+        reset_at_once(device, server).map(Observed::server_only)
     }),
     ("reset by the server before a byte", |device, server| {
-        reset_at_once(server, device).map(Seen::device_only)
+        reset_at_once(server, device).map(Observed::device_only)
     }),
     ("reset by the device, server stalled", |device, server| {
-        reset_stalled(device, server).map(Seen::server_only)
+        reset_stalled(device, server).map(Observed::server_only)
     }),
     ("reset by the server, device stalled", |device, server| {
-        reset_stalled(server, device).map(Seen::device_only)
+        reset_stalled(server, device).map(Observed::device_only)
     }),
     ("server closes with unread data", |device, server| {
-        close_unread(server, device).map(Seen::device_only)
+        close_unread(server, device).map(Observed::device_only)
     }),
     ("device closes with unread data", |device, server| {
-        close_unread(device, server).map(Seen::server_only)
+        close_unread(device, server).map(Observed::server_only)
     }),
     (
         "FIN by the device, then reset by the server",
-        |device, server| fin_then_reset(device, server).map(Seen::device_only),
+        |device, server| fin_then_reset(device, server).map(Observed::device_only),
     ),
     (
         "FIN by the server, then reset by the device",
-        |device, server| fin_then_reset(server, device).map(Seen::server_only),
+        |device, server| fin_then_reset(server, device).map(Observed::server_only),
     ),
 ];
 
 const BULK: usize = 1 << 20;
 
-/// Runs every case `rounds` times and keeps the rows.
+/// Runs every case `rounds` times and returns the rows.
 ///
 /// # Panics
-/// When the stack does not come up or a case cannot be played.
+/// When the stack does not start, or a case fails.
 pub fn run(ward: &Path, dir: &Path, rounds: usize) -> Vec<Row> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
     let server = listener.local_addr().expect("it is bound");
@@ -146,7 +145,7 @@ fn connect(address: SocketAddr, listener: &TcpListener) -> io::Result<(TcpStream
     Ok((device, server))
 }
 
-impl Seen {
+impl Observed {
     /// Whether a side saw one.
     fn has_end(&self) -> bool {
         [self.device, self.server]
@@ -158,7 +157,7 @@ impl Seen {
         Self { device, server }
     }
 
-    /// For a case in which the device does not look any more.
+    /// For a case in which the device reads nothing more.
     fn server_only(server: (usize, End)) -> Self {
         Self {
             device: (0, End::Open),
@@ -166,7 +165,7 @@ impl Seen {
         }
     }
 
-    /// For a case in which the server does not look any more.
+    /// For a case in which the server reads nothing more.
     fn device_only(device: (usize, End)) -> Self {
         Self {
             device,
@@ -175,11 +174,11 @@ impl Seen {
     }
 }
 
-fn close_without_a_byte(device: TcpStream, server: TcpStream) -> io::Result<Seen> {
+fn close_without_a_byte(device: TcpStream, server: TcpStream) -> io::Result<Observed> {
     device.shutdown(Shutdown::Write)?;
     let server_saw = read_to_end(&server)?;
     drop(server);
-    Ok(Seen {
+    Ok(Observed {
         device: read_to_end(&device)?,
         server: server_saw,
     })
@@ -202,43 +201,43 @@ fn half_close(
     Ok((first_saw, second_saw))
 }
 
-fn reset(mut who: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
-    who.write_all(b"half a mess")?;
+fn reset(mut first: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
+    first.write_all(b"half a mess")?;
     let mut head = [0; 11];
     (&other).read_exact(&mut head)?;
-    abort(who)?;
+    abort(first)?;
     read_to_end(&other)
 }
 
-fn reset_at_once(who: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
-    abort(who)?;
+fn reset_at_once(first: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
+    abort(first)?;
     read_to_end(&other)
 }
 
 /// The other side does not read: the reset must overtake what it has not read.
-fn reset_stalled(mut who: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
-    fill(&mut who)?;
-    abort(who)?;
+fn reset_stalled(mut first: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
+    fill(&mut first)?;
+    abort(first)?;
     let noticed = wait_for_error(&other)?;
     // How many bytes arrived before is chance; how it ended is not.
     Ok((0, if noticed { End::Reset } else { End::Open }))
 }
 
 /// A close with unread data in the receive buffer is a reset (RFC 9293, 3.10.4; RFC 2525, 2.17).
-fn close_unread(who: TcpStream, mut other: TcpStream) -> io::Result<(usize, End)> {
+fn close_unread(first: TcpStream, mut other: TcpStream) -> io::Result<(usize, End)> {
     other.write_all(b"nobody reads this")?;
     wait::until("the bytes arrive unread", || {
-        who.peek(&mut [0; 1]).ok().filter(|read| *read == 1)
+        first.peek(&mut [0; 1]).ok().filter(|read| *read == 1)
     });
-    drop(who);
+    drop(first);
     read_to_end(&other)
 }
 
-fn fin_then_reset(who: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
-    who.shutdown(Shutdown::Write)?;
+fn fin_then_reset(first: TcpStream, other: TcpStream) -> io::Result<(usize, End)> {
+    first.shutdown(Shutdown::Write)?;
     assert_eq!(read_to_end(&other)?, (0, End::Fin));
     abort(other)?;
-    read_to_end(&who)
+    read_to_end(&first)
 }
 
 fn abort(stream: TcpStream) -> io::Result<()> {
@@ -259,11 +258,11 @@ fn fill(stream: &mut TcpStream) -> io::Result<()> {
     }
 }
 
-/// Whether the socket reports an error while nobody reads from it.
+/// Whether the socket reports an error without being read.
 fn wait_for_error(stream: &TcpStream) -> io::Result<bool> {
     let mut fds = [PollFd::new(stream, PollFlags::empty())];
-    let patience = Timespec::try_from(wait::DEADLINE).expect("a short time");
-    rustix::event::poll(&mut fds, Some(&patience))?;
+    let timeout = Timespec::try_from(wait::DEADLINE).expect("a short time");
+    rustix::event::poll(&mut fds, Some(&timeout))?;
     Ok(fds[0].revents().contains(PollFlags::ERR))
 }
 

@@ -1,4 +1,4 @@
-//! How long writes are not answered when the leader is killed, paused, or no longer heard.
+//! How long writes are not answered when the leader is killed, paused, or cannot reach the others.
 
 use std::fmt;
 use std::path::Path;
@@ -10,9 +10,9 @@ use kms_client::Client;
 use sys::task::{AbortOnDrop, spawn_on};
 use tokio::runtime::Runtime;
 
-use super::keys;
-use crate::cluster::{Cluster, Equipment, Plan};
-use crate::wait;
+use crate::cluster::{Cluster, FaultSupport, Plan};
+use crate::process::wait;
+use crate::statistics::percentile;
 
 /// What is done to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,12 +39,12 @@ pub struct Size {
     pub keys: usize,
 }
 
-/// What was seen.
+/// The results.
 pub struct Report {
     /// Keys that there were before.
     pub keys: usize,
-    /// For each loss, how long it took from it to the answer of the first write that began after
-    /// it, shortest first.
+    /// For each loss, the times until the answer of the first write that began after it, shortest
+    /// first.
     pub gaps: Vec<(Loss, Vec<Duration>)>,
     /// Writes that were answered.
     pub written: usize,
@@ -52,32 +52,32 @@ pub struct Report {
     pub missing: usize,
 }
 
-/// Runs it below `dir`. `None` where ways between nodes cannot be cut, which is skipped by name.
+/// Runs it below `dir`. `None` where links between nodes cannot be cut; the skip is reported.
 ///
 /// # Panics
 /// When the cluster does not recover.
-pub fn run(ward: &Path, dir: &Path, size: Size, told: &mut dyn FnMut(&str)) -> Option<Report> {
+pub fn run(ward: &Path, dir: &Path, size: Size, progress: &mut dyn FnMut(&str)) -> Option<Report> {
     let runtime = Runtime::new().expect("a runtime");
     let plan = Plan {
         ward: ward.to_owned(),
         root: dir.to_owned(),
         nodes: 3,
-        equipment: Equipment {
+        fault_support: FaultSupport {
             network: true,
-            ..Equipment::default()
+            ..FaultSupport::default()
         },
     };
     let mut cluster = Cluster::start(runtime.handle(), &plan)?;
     let client = cluster.client_as(&cluster.tool.operator, None, DEADLINE);
-    runtime.block_on(keys::fill(&client, size.keys, told));
+    runtime.block_on(crate::cluster::create_keys(&client, size.keys, progress));
     let writes = Writes::start(&runtime, &client);
     let mut gaps = Vec::new();
     for loss in Loss::ALL {
         let mut seen = Vec::new();
         for round in 1..=size.rounds {
-            seen.push(once(&mut cluster, &writes, loss));
-            if round.is_multiple_of(ROUNDS_TOLD) {
-                told(&format!("{loss:?}: {round} of {}", size.rounds));
+            seen.push(measure_loss(&mut cluster, &writes, loss));
+            if round.is_multiple_of(PROGRESS_ROUNDS) {
+                progress(&format!("{loss:?}: {round} of {}", size.rounds));
             }
         }
         seen.sort();
@@ -95,7 +95,7 @@ pub fn run(ward: &Path, dir: &Path, size: Size, told: &mut dyn FnMut(&str)) -> O
 }
 
 /// One loss, from there to the next answer, and back to three voters.
-fn once(cluster: &mut Cluster, writes: &Writes, loss: Loss) -> Duration {
+fn measure_loss(cluster: &mut Cluster, writes: &Writes, loss: Loss) -> Duration {
     writes.wait_answered_since(sys::clock::monotonic());
     let leader = cluster.leader();
     let others: Vec<usize> = cluster.numbers().filter(|node| *node != leader).collect();
@@ -115,7 +115,7 @@ fn once(cluster: &mut Cluster, writes: &Writes, loss: Loss) -> Duration {
     gap
 }
 
-/// The client that wrote: it is told nothing older than what it was answered.
+/// Called with the client that wrote: its reads include all that it was answered.
 async fn missing(client: &Client, written: &[String]) -> usize {
     let listed = client.list_keys(PREFIX).await.expect("an operator may");
     let there: std::collections::BTreeSet<String> =
@@ -124,7 +124,7 @@ async fn missing(client: &Client, written: &[String]) -> usize {
     names.filter(|name| !there.contains(*name)).count()
 }
 
-/// Clients that write all the time, each with one call under way, wherever the leader is.
+/// Clients that write all the time, one call after the other, wherever the leader is.
 struct Writes {
     state: Arc<State>,
     clients: Vec<AbortOnDrop<()>>,
@@ -148,7 +148,7 @@ impl Writes {
         Self { state, clients }
     }
 
-    /// Waits for the answer of a call that began after `from`; tells when it came.
+    /// Waits for the answer of a call that began after `from`; returns when it came.
     fn wait_answered_since(&self, from: Instant) -> Instant {
         wait::until("a write is answered", || {
             let answered = self.state.answered.lock().expect("no task panicked");
@@ -195,10 +195,7 @@ impl fmt::Display for Report {
             "", "rounds", "p50", "p99", "max"
         )?;
         for (loss, gaps) in &self.gaps {
-            let at = |percent: usize| {
-                let rank = (gaps.len() * percent).div_ceil(100).max(1);
-                gaps.get(rank - 1).map_or(0, Duration::as_millis)
-            };
+            let at = |percent| percentile(gaps, percent).map_or(0, |gap| gap.as_millis());
             writeln!(
                 f,
                 "{:<8} {:>6} {:>7} {:>7} {:>7}",
@@ -219,5 +216,5 @@ impl fmt::Display for Report {
 
 const CLIENTS: usize = 4;
 const PREFIX: &str = "failover/";
-const ROUNDS_TOLD: usize = 10;
+const PROGRESS_ROUNDS: usize = 10;
 const DEADLINE: Duration = Duration::from_secs(10);

@@ -8,15 +8,16 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::peer::{Killed, python_with, script};
-use crate::recorder::{Recorder, archived, sealed};
-use crate::stack::{Plan, free_address};
-use crate::wait;
+use crate::peers::recorder::{Recorder, assert_archived, assert_encrypted};
+use crate::process::ports::free_address;
+use crate::process::programs::{KillOnDrop, python_with, script};
+use crate::process::wait;
+use crate::stack::Plan;
 
 /// What has to be installed.
 pub const TOOLS: &str = "curl and Python (install curl and python3)";
 
-/// What was seen.
+/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// Connections that curl made.
@@ -25,7 +26,7 @@ pub struct Report {
     pub objects: BTreeMap<String, usize>,
 }
 
-/// Runs it, with a body of so many bytes; `None` when a tool is missing.
+/// Runs it with a body of so many bytes; `None` when a tool is missing.
 ///
 /// # Panics
 /// When anything differs.
@@ -38,45 +39,45 @@ pub fn run(ward: &Path, dir: &Path, body: usize) -> Option<Report> {
     let server = free_address();
     let mut serve = Command::new(python);
     serve.arg(script("http_server.py"));
-    let _server = Killed::start(serve.arg(server.port().to_string()));
+    let _server = KillOnDrop::start(serve.arg(server.port().to_string()));
     wait::until("the HTTP server listens", || {
         TcpStream::connect(server).ok()
     });
 
     let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
-    let way = Recorder::start(plan.route("pump-1", "http", server));
+    let recorder = Recorder::start(plan.route("pump-1", "http", server));
     let stack = plan.start();
-    let (file, url) = (dir.join("body"), format!("http://{}", way.address));
+    let (file, url) = (dir.join("body"), format!("http://{}", recorder.address));
     fs::write(&file, vec![b'b'; body]).expect("a writable folder");
-    let said = curl(&url, &file);
+    let output = curl(&url, &file);
     let expected = format!("{GREETING}{body}{body}{GREETING}{GREETING}");
-    assert!(said.ends_with(&expected), "curl got {said:?}");
+    assert!(output.ends_with(&expected), "curl got {output:?}");
 
-    let said = way.said();
+    let transcripts = recorder.transcripts();
     let report = Report {
-        connections: said.len(),
-        objects: archived(&stack, &said),
+        connections: transcripts.len(),
+        objects: assert_archived(&stack, &transcripts),
     };
-    sealed(&stack.stop().dir, &said, &[QUERY, CREDENTIALS]);
+    assert_encrypted(&stack.stop().dir, &transcripts, &[QUERY, CREDENTIALS]);
     Some(report)
 }
 
-/// Gets, asks for a head, sends a body with its length and one in chunks, and gets again: at last
-/// without a length, up to the end of the connection.
+/// Sends a HEAD, a GET, a body with its length, one in chunks, and GETs again: at last one whose
+/// response ends with the connection.
 fn curl(url: &str, file: &Path) -> String {
     let file = file.display().to_string();
     let patient = format!("{url}/{QUERY}");
     let chunked = "Transfer-Encoding: chunked";
-    let ask = "Expect: 100-continue";
+    let continues = "Expect: 100-continue";
     let requests: [&[&str]; 6] = [
         &["--head", &patient],
         &["--user", "anna:secret", &patient],
-        &["--upload-file", &file, "--header", ask, &patient],
+        &["--upload-file", &file, "--header", continues, &patient],
         &[
             "--upload-file",
             &file,
             "--header",
-            ask,
+            continues,
             "--header",
             chunked,
             &patient,
@@ -94,16 +95,16 @@ fn curl(url: &str, file: &Path) -> String {
             .args(request);
     }
     let output = curl.output().expect("curl can be started");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "curl: {said}");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "curl: {errors}");
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// Whom curl asks for.
+/// The patient whose name is in the path.
 const QUERY: &str = "patient?name=DOE";
 
-/// The user `anna:secret`, as a field says it.
+/// The user `anna:secret` as a header encodes it.
 const CREDENTIALS: &str = "YW5uYTpzZWNyZXQ";
 
-/// What the server says to a GET.
+/// The response to a GET.
 const GREETING: &str = "here you are\r\n";

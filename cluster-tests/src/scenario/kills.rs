@@ -1,6 +1,5 @@
-//! SIGKILL of leader, edge and core in turn under load, then of everything at once: how soon it
-//! goes on, and whether every key is there. What becomes of each message, [`super::unaccounted`]
-//! asks.
+//! SIGKILL of leader, edge and core in turn under load, then of everything at once: how soon
+//! service resumes, and whether every key is there. [`super::unaccounted`] checks single messages.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,9 +10,9 @@ use std::time::{Duration, Instant};
 
 use kms_client::Client;
 
-use crate::peer::{self, AckServer};
+use crate::peers::hl7::{self, AckServer};
+use crate::process::wait;
 use crate::stack::{Plan, Stack};
-use crate::wait;
 
 /// What a client saw around one kill.
 pub struct Cut {
@@ -23,13 +22,13 @@ pub struct Cut {
     pub next_message: Duration,
     /// From the kill to the next created key.
     pub next_key: Duration,
-    /// Exchanges that failed meanwhile.
+    /// Exchanges that failed before that.
     pub failed_messages: usize,
-    /// Key creations that failed meanwhile.
+    /// Key creations that failed before that.
     pub failed_keys: usize,
 }
 
-/// What was seen.
+/// The results.
 pub struct Report {
     /// One a kill.
     pub cuts: Vec<Cut>,
@@ -109,7 +108,7 @@ fn cut(stack: &Stack, load: &Load, role: &str) -> Cut {
     }
 }
 
-/// A stream of flows and of key creations, each by a thread of its own.
+/// A stream of flows and one of key creations, each in its own thread.
 struct Load {
     messages: Arc<Track>,
     keys: Arc<Track>,
@@ -166,7 +165,7 @@ impl Load {
         let stop = Arc::new(AtomicBool::new(false));
         let sender = repeat(stop.clone(), messages.clone(), move |number| {
             let id = format!("M{number}");
-            let answer = peer::exchange(device, &peer::message(&id, "DOE^JANE"));
+            let answer = hl7::exchange(device, &hl7::message(&id, "DOE^JANE"));
             answer.map(|_| id).map_err(|error| error.to_string())
         });
         let runtime = tokio::runtime::Runtime::new().expect("a runtime");
@@ -189,7 +188,7 @@ impl Load {
 
     /// Waits until work begun after `at` succeeded.
     fn progress_since(&self, at: Instant, track: &Track) -> Duration {
-        wait::until("work goes on", || track.succeeded_after(at).then_some(()));
+        wait::until("work answered", || track.succeeded_after(at).then_some(()));
         at.elapsed()
     }
 

@@ -1,4 +1,5 @@
-//! The stories of the whole stack, at any size; each returns what it saw.
+//! Scenarios with the whole stack, at any size; each returns a report. `tests/stack.rs` runs them
+//! small, `just scenario` at any size.
 
 pub mod abuse;
 pub mod canaries;

@@ -1,5 +1,5 @@
 //! mosquitto's broker and clients on both ends of an `mqtt` route, in both versions and all
-//! qualities of service; the archive equal to the stream, and nothing that was said in clear.
+//! qualities of service. The archive must equal the stream, and have none of it in clear.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,18 +7,19 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::peer::Killed;
-use crate::recorder::{Recorder, archived, sealed};
-use crate::stack::{Plan, free_address};
-use crate::wait;
+use crate::peers::recorder::{Recorder, assert_archived, assert_encrypted};
+use crate::process::ports::free_address;
+use crate::process::programs::KillOnDrop;
+use crate::process::wait;
+use crate::stack::Plan;
 
 /// What has to be installed.
 pub const TOOLS: &str = "mosquitto (install mosquitto and mosquitto-clients)";
 
-/// What was seen.
+/// The results.
 #[derive(Debug)]
 pub struct Report {
-    /// Messages that were published, and that a subscriber got.
+    /// Messages that were published, and that a subscriber received.
     pub messages: (usize, usize),
     /// Objects by packet.
     pub objects: BTreeMap<String, usize>,
@@ -41,27 +42,31 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> Option<Report> {
     let text = format!("listener {port} 127.0.0.1\nallow_anonymous true\npersistence false\n");
     fs::write(&config, text).expect("a writable folder");
     let mut serve = Command::new("mosquitto");
-    let _broker = Killed::start(serve.arg("-c").arg(&config));
+    let _broker = KillOnDrop::start(serve.arg("-c").arg(&config));
     wait::until("the broker listens", || TcpStream::connect(broker).ok());
 
     let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
-    let way = Recorder::start(plan.route("mon-1", "mqtt", broker));
+    let recorder = Recorder::start(plan.route("mon-1", "mqtt", broker));
     let stack = plan.start();
     let mut sent = Vec::new();
     for number in 0..messages {
         let (topic, text) = (format!("{TOPIC}/{number}/hr"), format!("{number} /min"));
-        publish(way.address, number, &topic, &text);
+        publish(recorder.address, number, &topic, &text);
         sent.push(format!("{topic} {text}"));
     }
-    // The broker has kept each one for who comes later.
-    let mut got = subscribe(way.address, messages);
+    // The broker retains each one for later subscribers.
+    let mut got = subscribe(recorder.address, messages);
     got.sort();
     sent.sort();
     assert_eq!(got, sent, "what was published is what the subscriber got");
 
-    let said = way.said();
-    let objects = archived(&stack, &said);
-    sealed(&stack.stop().dir, &said, &[TOPIC, CLIENT, USER, PASSWORD]);
+    let transcripts = recorder.transcripts();
+    let objects = assert_archived(&stack, &transcripts);
+    assert_encrypted(
+        &stack.stop().dir,
+        &transcripts,
+        &[TOPIC, CLIENT, USER, PASSWORD],
+    );
     let messages = (sent.len(), got.len());
     Some(Report { messages, objects })
 }
@@ -74,8 +79,8 @@ fn publish(to: SocketAddr, number: usize, topic: &str, text: &str) {
 }
 
 fn subscribe(to: SocketAddr, messages: usize) -> Vec<String> {
-    // It leaves when it has the last message, and resets the connection where the broker would
-    // still answer it, as with the highest quality.
+    // It closes after the last message, and resets the connection where the broker would still
+    // answer, as with the highest quality.
     let mut subscribe = client("mosquitto_sub", to, 1);
     subscribe.args(["--topic", &format!("{TOPIC}/#")]);
     subscribe.args(["-F", "%t %p", "-W", "60"]);
@@ -96,7 +101,7 @@ fn client(tool: &str, to: SocketAddr, number: usize) -> Command {
     client
 }
 
-/// What each client says and no file may show.
+/// Texts that each client sends and no file may contain.
 const TOPIC: &str = "ward-3/patient";
 const CLIENT: &str = "doe-monitor";
 const USER: &str = "anna-doe";

@@ -1,42 +1,41 @@
-//! Planted names: on the device's leg they are seen, between the gateways and on disk never.
+//! Planted names: visible between device and edge, never between the gateways or on disk.
 
-use std::fs;
-use std::io;
 use std::path::Path;
+use std::{fs, io};
 
 use envelope::id::ObjectId;
 
-use crate::files;
-use crate::peer::{self, AckServer};
-use crate::sniff::{Segment, Sniffer, contains};
+use crate::network::capture::{Capture, Segment, contains};
+use crate::peers::hl7::{self, AckServer};
+use crate::process::{files, wait};
 use crate::stack::Plan;
-use crate::wait;
 
-/// What was seen.
+/// The results.
 pub struct Report {
-    /// Segments with a planted name on the device's leg and on the server's (the positive control).
-    pub on_the_legs: (usize, usize),
+    /// Segments with a planted name between device and edge, and between core and server (the
+    /// positive control).
+    pub plaintext: (usize, usize),
     /// Segments with one anywhere else on loopback.
     pub elsewhere: usize,
     /// Segments between the gateways at all (the other positive control).
     pub between_gateways: usize,
     /// Files under the data directory, and how many contain a planted name.
     pub files: (usize, usize),
-    /// Objects that give the name back when they are opened through the KMS.
+    /// Objects that contain the name when they are decrypted through the KMS.
     pub opened: usize,
 }
 
 /// Runs it with `messages` messages.
 ///
 /// # Errors
-/// When packets cannot be captured here.
+/// When packets cannot be captured on this machine.
 ///
 /// # Panics
-/// When the stack does not come up.
+/// When the stack does not start.
 pub fn run(ward: &Path, dir: &Path, messages: usize) -> io::Result<Report> {
-    // Random, so that another test on this machine cannot be taken for this one.
+    // Random, so that another test on this machine cannot be mistaken for this one.
     let name = format!("CANARY{}", ObjectId::random());
-    let sniffer = Sniffer::start(name.as_bytes())?;
+    let sniffer = Capture::start(name.as_bytes())?;
     let server = AckServer::start();
     let mut plan = Plan::new(ward, dir.join("data"));
     let device = plan.route("mon-1", "hl7", server.address);
@@ -48,7 +47,7 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> io::Result<Report> {
         .find_map(|g| g["address"].as_str());
     let core = core.expect("a core gateway").parse().expect("an address");
     for number in 0..messages {
-        peer::exchange(device, &peer::message(&format!("M{number}"), &name))?;
+        hl7::exchange(device, &hl7::message(&format!("M{number}"), &name))?;
     }
     let objects = wait::until("all messages are archived", || {
         let objects = stack.objects();
@@ -63,18 +62,22 @@ pub fn run(ward: &Path, dir: &Path, messages: usize) -> io::Result<Report> {
     let plan = stack.stop();
 
     let mut report = Report {
-        on_the_legs: (0, 0),
+        plaintext: (0, 0),
         elsewhere: 0,
         between_gateways: 0,
         files: (0, 0),
         opened,
     };
-    for Segment { ports, planted } in sniffer.stop() {
+    for Segment {
+        ports,
+        contains_needle: planted,
+    } in sniffer.stop()
+    {
         report.between_gateways += usize::from(ports.touch(core));
         if !planted {
             continue;
         }
-        let (near, far) = &mut report.on_the_legs;
+        let (near, far) = &mut report.plaintext;
         match (ports.touch(device), ports.touch(server.address)) {
             (true, _) => *near += 1,
             (false, true) => *far += 1,

@@ -14,7 +14,7 @@ pub(super) fn gateway(home: &str, name: &str, role: &str, ops: SocketAddr, rest:
     )
 }
 
-/// Where a core takes tunnels.
+/// Where a core accepts tunnels.
 pub(crate) fn tunnel(listen: SocketAddr) -> String {
     format!("[tunnel]\nlisten = \"{listen}\"\n")
 }
@@ -39,7 +39,7 @@ pub(crate) const RESULTS: Service<'_> = Service {
 
 impl Service<'_> {
     /// For the core: its server, and the devices that may go there.
-    pub(crate) fn at(self, upstream: SocketAddr, devices: &[&str]) -> String {
+    pub(crate) fn service(self, upstream: SocketAddr, devices: &[&str]) -> String {
         let Self { name, protocol } = self;
         format!(
             "[[service]]\nname = \"{name}\"\nprotocol = \"{protocol}\"\nupstream = \"{upstream}\"\n\

@@ -4,20 +4,19 @@ use std::iter;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::cluster::{Cluster, Equipment, Plan};
-use cluster_tests::files;
-use cluster_tests::wait;
+use cluster_tests::cluster::{Cluster, FaultSupport, Plan};
+use cluster_tests::process::{files, wait};
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::reason::Reason;
 use kms_client::{Batch, Client};
 use tokio::runtime::Runtime;
 
-pub(super) fn cluster(runtime: &Runtime, root: &Path, equipment: Equipment) -> Option<Cluster> {
+pub(super) fn cluster(runtime: &Runtime, root: &Path, equipment: FaultSupport) -> Option<Cluster> {
     let plan = Plan {
         ward: crate::ward().to_owned(),
         root: root.to_owned(),
         nodes: 3,
-        equipment,
+        fault_support: equipment,
     };
     Cluster::start(runtime.handle(), &plan)
 }
@@ -27,8 +26,8 @@ fn a_secret_stays_where_it_is_when_its_key_is_disabled_while_its_record_is_writt
     let _alone = crate::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
-    let cluster = cluster(&runtime, dir.path(), Equipment::default());
-    let mut cluster = cluster.expect("nothing special");
+    let cluster = cluster(&runtime, dir.path(), FaultSupport::default());
+    let mut cluster = cluster.expect("no faults are needed");
     let leader = cluster.leader();
     let slow = cluster.numbers().find(|node| *node != leader);
     let slow = slow.expect("another node");
@@ -36,17 +35,17 @@ fn a_secret_stays_where_it_is_when_its_key_is_disabled_while_its_record_is_writt
     let armed = format!("audit-unwritten=sleep({RECORD_MS})");
     cluster.restart_with(slow, &[("FAILPOINTS".into(), armed)]);
     cluster.wait_all_vote();
-    let patience = Duration::from_secs(30);
+    let timeout = Duration::from_secs(30);
     let clients = [
-        cluster.client(leader, patience),
-        cluster.client(slow, patience),
+        cluster.client(leader, timeout),
+        cluster.client(slow, timeout),
     ];
     let records = cluster.home(slow).join("audit");
     // The key may be disabled before its use is decided: then there is nothing to see.
     let found = (0..ROUNDS_MAX).any(|round| {
         let key = format!("late/{round}");
         let answers = runtime.block_on(disabled_meanwhile(&clients, &key));
-        // All of them are decided, or none is looked at.
+        // Only rounds count in which all uses were decided in time.
         let in_time = allowed(&records, &key) == answers.len();
         let refused = |answer: &Result<(), Reason>| *answer == Err(Reason::KeyDisabled);
         assert!(!in_time || answers.iter().all(refused), "{answers:?}");
@@ -76,7 +75,7 @@ async fn disabled_meanwhile([leader, slow]: &[Client; 2], key: &str) -> Vec<Resu
         let batch = batch.into_iter().map(|opened| opened.map(drop));
         iter::once(alone).chain(batch).collect::<Vec<_>>()
     });
-    // That takes longer than a decision, and not as long as its record.
+    // That takes longer than a decision, and less than its record.
     leader.disable_key(key).await.expect("an operator may");
     let opened = opening.await.expect("no panic").into_iter();
     opened
@@ -98,16 +97,16 @@ fn allowed(records: &Path, key: &str) -> usize {
         .count()
 }
 
-// Mutation: a vote that is not synced before it is told.
+// Mutation: a vote that is sent before it is synced.
 #[test]
 fn a_vote_outlives_a_power_cut() {
     let _alone = crate::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
-    let equipment = Equipment {
+    let equipment = FaultSupport {
         network: true,
         disk_bytes: Some(256 << 20),
-        ..Equipment::default()
+        ..FaultSupport::default()
     };
     let Some(mut cluster) = cluster(&runtime, dir.path(), equipment) else {
         return;
@@ -118,15 +117,15 @@ fn a_vote_outlives_a_power_cut() {
         unreachable!("three nodes");
     };
     cluster.kill(voter);
-    let armed = "vote-told=return".to_owned();
+    let armed = "vote-acknowledged=return".to_owned();
     cluster.restart_with(voter, &[("FAILPOINTS".into(), armed)]);
     cluster.wait_all_vote();
     let term = wait::until("the term", || cluster.metric(voter, TERM));
-    // Whichever of the two stands, this one votes, and ends with that.
+    // Whichever of the two is a candidate, this one votes for it and ends there.
     cluster.kill(leader);
     wait::until("the vote", || cluster.has_ended(voter).then_some(()));
     cluster.cut_power(&[voter]);
-    // Nobody can tell it what it has forgotten.
+    // No other node can tell it the term of its lost vote.
     cluster.partition(&[voter], &[leader, other], true);
     cluster.restart(voter);
     let after = wait::until("the term after the power cut", || {
@@ -139,6 +138,6 @@ fn a_vote_outlives_a_power_cut() {
 }
 
 const TERM: &str = "ward_raft_term";
-/// How long each record takes.
+/// How long each audit record takes.
 const RECORD_MS: u64 = 1_000;
 const ROUNDS_MAX: usize = 20;

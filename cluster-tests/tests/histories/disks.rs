@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::cluster::{Cluster, Equipment};
-use cluster_tests::wait;
+use cluster_tests::cluster::{Cluster, FaultSupport};
+use cluster_tests::process::wait;
+use common::reason::Reason;
 use futures::future::join_all;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, NewDevice};
-use kms_client::reason::Reason;
 use tokio::runtime::Runtime;
 
 use crate::directed::cluster;
@@ -22,10 +22,10 @@ fn an_acknowledged_write_outlives_a_failed_sync_and_a_power_cut() {
     let _alone = crate::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
-    let equipment = Equipment {
+    let equipment = FaultSupport {
         disk_bytes: Some(DISK_BYTES),
-        frail_disks: true,
-        ..Equipment::default()
+        failing_disks: true,
+        ..FaultSupport::default()
     };
     let Some(mut cluster) = cluster(&runtime, dir.path(), equipment) else {
         return;
@@ -48,29 +48,29 @@ fn an_acknowledged_write_outlives_a_failed_sync_and_a_power_cut() {
     wait::until("the log to fail", || {
         cluster.has_ended(failing).then_some(())
     });
-    cluster.mend_disk(failing);
+    cluster.stop_failing_syncs(failing);
     cluster.kill(failing);
     cluster.restart(failing);
     let put = runtime.block_on(putting).expect("no panic");
     put.expect("two of three nodes have it");
 
     cluster.cut_power(&[leader, paused, failing]);
-    // Of three nodes one may be lost.
+    // One of three nodes may be lost.
     cluster.restart(paused);
     cluster.restart(failing);
     let left = cluster.client(failing, Duration::from_secs(60));
-    let kept = runtime.block_on(left.describe_policy("kept"));
-    kept.expect("what was acknowledged");
+    let stored = runtime.block_on(left.describe_policy("kept"));
+    stored.expect("what was acknowledged");
 }
 
 const POLICY: &str =
     "@id(\"kept\")\npermit (principal, action == Ward::Action::\"Encrypt\", resource);";
 
-/// A cluster whose nodes have all reserved room for urgent writes, and its device `mon-1`.
+/// A cluster whose nodes have all reserved space for urgent writes, and its device `mon-1`.
 fn with_reserves(runtime: &Runtime, root: &Path) -> Option<(Cluster, Client)> {
-    let equipment = Equipment {
+    let equipment = FaultSupport {
         disk_bytes: Some(DISK_BYTES),
-        ..Equipment::default()
+        ..FaultSupport::default()
     };
     let cluster = cluster(runtime, root, equipment)?;
     wait_for_reserves(&cluster);
@@ -84,14 +84,14 @@ fn with_reserves(runtime: &Runtime, root: &Path) -> Option<(Cluster, Client)> {
     Some((cluster, client))
 }
 
-fn keeps_reserve(cluster: &Cluster, node: usize) -> bool {
+fn has_reserve(cluster: &Cluster, node: usize) -> bool {
     cluster.home(node).join("log/reserve").exists()
 }
 
 fn wait_for_reserves(cluster: &Cluster) {
-    wait::until("room for urgent writes", || {
+    wait::until("space for urgent writes", || {
         let mut nodes = cluster.numbers();
-        nodes.all(|node| keeps_reserve(cluster, node)).then_some(())
+        nodes.all(|node| has_reserve(cluster, node)).then_some(())
     });
 }
 
@@ -107,7 +107,10 @@ fn a_device_is_contained_while_every_disk_is_full() {
     runtime.block_on(async {
         cluster.numbers().for_each(|node| cluster.fill_disk(node));
         let refused = client.create_key("meanwhile").await;
-        assert_eq!(refused.expect_err("no room").reason(), Reason::StorageFull);
+        assert_eq!(
+            refused.expect_err("the disks are full").reason(),
+            Reason::StorageFull
+        );
         // Orders as large as they can be, until the log has used up what it had reserved itself.
         let services = (0..32).map(|number| format!("{number:0>128}"));
         let order = ContainOrder {
@@ -115,25 +118,25 @@ fn a_device_is_contained_while_every_disk_is_full() {
             ..ContainOrder::of(ContainLevel::Restrict)
         };
         let mut orders = 0;
-        while cluster.numbers().any(|node| keeps_reserve(&cluster, node)) {
+        while cluster.numbers().any(|node| has_reserve(&cluster, node)) {
             let contained = client.contain_device("mon-1", &order).await;
-            contained.expect("an order finds room");
+            contained.expect("an order finds space");
             orders += 1;
             assert!(orders < ORDERS_MAX, "the reserve is never used");
         }
         let isolate = ContainOrder::of(ContainLevel::Isolate);
         let contained = client.contain_device("mon-1", &isolate).await;
-        assert!(contained.expect("an order finds room").pending.is_empty());
+        assert!(contained.expect("an order finds space").pending.is_empty());
     });
     cluster.numbers().for_each(|node| cluster.empty_disk(node));
     wait_for_reserves(&cluster);
     let created = runtime.block_on(client.create_key("afterwards"));
-    created.expect("there is room");
+    created.expect("there is space");
     cluster.stop();
 }
 
-// Mutation: a leader that looks at its own disk alone goes on appending, and its followers have to
-// write all that before the order, into the room that is kept for orders.
+// Mutation: a leader that checks only its own disk goes on appending, and its followers have to
+// write all that before the order, into the space that is reserved for orders.
 #[test]
 fn a_device_is_contained_while_two_of_three_disks_are_full() {
     let _alone = crate::alone();
@@ -150,7 +153,7 @@ fn a_device_is_contained_while_two_of_three_disks_are_full() {
         put.err().map(|error| error.reason())
     };
     let put_all = || runtime.block_on(join_all((0..WRITERS).map(put)));
-    // While there is room, none is refused for want of it, however many there are at once.
+    // While there is space, no write is refused for lack of it, however many there are at once.
     for refused in put_all() {
         assert_ne!(refused, Some(Reason::StorageFull));
     }
@@ -158,15 +161,15 @@ fn a_device_is_contained_while_two_of_three_disks_are_full() {
     let followers = || cluster.numbers().filter(|node| *node != leader);
     followers().for_each(|node| cluster.fill_disk(node));
     for refused in put_all() {
-        assert_ne!(refused, None, "there is no room");
+        assert_ne!(refused, None, "the disks are full");
     }
     assert_eq!(runtime.block_on(put(0)), Some(Reason::StorageFull));
     // Whoever was away for a day has to renew first.
     let renewed = runtime.block_on(client.renew_certificate());
-    renewed.expect("a certificate finds room");
+    renewed.expect("a certificate finds space");
     let order = ContainOrder::of(ContainLevel::Isolate);
     let contained = runtime.block_on(client.contain_device("mon-1", &order));
-    assert!(contained.expect("an order finds room").pending.is_empty());
+    assert!(contained.expect("an order finds space").pending.is_empty());
     followers().for_each(|node| cluster.empty_disk(node));
     wait::until("writes to be taken again", || {
         runtime.block_on(client.create_key("afterwards")).ok()

@@ -1,5 +1,5 @@
-//! Revocation and everything else that is answered, under harm: short histories with all checkers,
-//! and stories that histories reach too seldom.
+//! Answers of a cluster under injected faults: short histories with all checkers, and directed
+//! tests for what histories reach too seldom.
 
 mod directed;
 mod disks;

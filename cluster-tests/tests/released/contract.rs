@@ -7,7 +7,7 @@ use prost_reflect::{Cardinality, DescriptorPool, FieldDescriptor};
 
 #[test]
 fn the_contract_has_all_that_was_released() {
-    crate::keeps_lines("contract.txt", &contract());
+    crate::assert_has_lines("contract.txt", &contract());
 }
 
 fn contract() -> String {
@@ -16,11 +16,14 @@ fn contract() -> String {
     for service in pool.services() {
         for method in service.methods() {
             let stream = |is: bool| if is { "stream " } else { "" };
-            let asks = stream(method.is_client_streaming());
-            let answers = stream(method.is_server_streaming());
+            let client_stream = stream(method.is_client_streaming());
+            let server_stream = stream(method.is_server_streaming());
             let (input, output) = (method.input(), method.output());
             let (input, output) = (input.full_name(), output.full_name());
-            let line = format!("{}({asks}{input}) {answers}{output}", method.full_name());
+            let line = format!(
+                "{}({client_stream}{input}) {server_stream}{output}",
+                method.full_name()
+            );
             writeln!(lines, "{line}").expect("memory");
         }
     }

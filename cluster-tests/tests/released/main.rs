@@ -1,6 +1,6 @@
-//! What was released keeps working: `cluster-tests/released` has what commit aa6f422 made, took and
-//! showed. Stored bytes are held in `kms-server/src/stored`, versions that run together in
-//! `ward/tests/processes/released.rs`.
+//! What was released works: `cluster-tests/released` has the data, settings and output of commit
+//! aa6f422. `kms-server/src/stored` checks stored bytes, `ward/tests/processes/released.rs`
+//! versions that run together.
 
 use std::fs;
 use std::path::PathBuf;
@@ -26,7 +26,7 @@ fn text(name: &str) -> String {
 
 /// Every released line is still one of today's; there may be more.
 #[track_caller]
-fn keeps_lines(name: &str, now: &str) {
+fn assert_has_lines(name: &str, now: &str) {
     let released = text(name);
     let is_missing = |line: &&str| !now.lines().any(|it| it == *line);
     let missing: Vec<&str> = released.lines().filter(is_missing).collect();

@@ -1,19 +1,23 @@
-//! Metrics keep their names and labels: alarms are set on them. Many appear only once something has
-//! happened, so they are looked for where they are written.
+//! Metrics keep their names and labels, since alarms depend on them. Many appear only after an
+//! event, so that the source is searched for them.
 
 use std::fs;
 use std::path::Path;
 
-use cluster_tests::files;
+use cluster_tests::process::files;
+use common::page_server::with_released_names;
 
 #[test]
 fn every_released_metric_is_still_written() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut now = String::new();
     for folder in [
+        "archive/src",
+        "common/src",
         "gateway-proxy/src",
         "kms-server/src",
         "kms-client/src",
+        "protocols/src",
         "sys/src",
     ] {
         for source in files::below(&root.join(folder)) {
@@ -21,10 +25,11 @@ fn every_released_metric_is_still_written() {
             now += &metrics(&source);
         }
     }
-    crate::keeps_lines("metrics.txt", &now);
+    // As on the pages, renamed ones have both names.
+    crate::assert_has_lines("metrics.txt", &with_released_names(now));
 }
 
-/// A line for each metric that is written here, and one for each of its labels.
+/// A line for each metric in the source, and one for each of its labels.
 fn metrics(source: &str) -> String {
     let mut lines = String::new();
     for written in source.split("\"ward_").skip(1) {

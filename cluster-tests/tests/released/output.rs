@@ -10,10 +10,10 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use cluster_tests::peer::{AckServer, exchange, message};
+use cluster_tests::peers::hl7::{AckServer, exchange, message};
+use cluster_tests::process::wait;
 use cluster_tests::stack::{Plan, Stack};
-use cluster_tests::wait;
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use serde_json::Value;
 
 use crate::WARD;
@@ -35,7 +35,7 @@ fn verbs_show_every_field_that_they_showed() {
     fs::write(work.join("lab.cedar"), POLICY).expect("a file");
     fs::write(work.join("cases.toml"), CASES).expect("a file");
 
-    // The gateway reports what it archived once its data key has a place in a segment.
+    // The gateway reports what it archived once its data key is in a segment.
     wait::until("the census of an archived device", || {
         let census = run(&stack, &work, "key census device/mon-1", &[]);
         shapes(&census)
@@ -64,16 +64,16 @@ const POLICY: &str =
     "@id(\"lab\")\npermit(principal, action == Ward::Action::\"Decrypt\", resource);\n";
 const CASES: &str = "[[case]]\nas = \"app:portal\"\naction = \"Encrypt\"\nallowed = false\n";
 
-/// Runs a command, again while it says that its reason may pass. One that must be approved first
-/// shows nothing.
+/// Runs a command, and repeats it while its reason is temporary. One that needs an approval prints
+/// nothing.
 fn run(stack: &Stack, work: &Path, command: &str, shown: &[Value]) -> Vec<Value> {
     let (arguments, input) = command.split_once(" < ").unwrap_or((command, ""));
     let work = work.to_str().expect("a plain name");
-    let word = |word: &str| match word.strip_prefix('@') {
+    let argument = |argument: &str| match argument.strip_prefix('@') {
         Some(field) => newest(shown, field).unwrap_or_else(|| panic!("{command}: no {field}")),
-        None => word.replace("DIR", work),
+        None => argument.replace("DIR", work),
     };
-    let arguments: Vec<String> = arguments.split_whitespace().map(word).collect();
+    let arguments: Vec<String> = arguments.split_whitespace().map(argument).collect();
     let output = wait::until(command, || {
         let mut ward = Command::new(WARD);
         ward.args(["--output", "json"]).args(&arguments);
@@ -85,12 +85,12 @@ fn run(stack: &Stack, work: &Path, command: &str, shown: &[Value]) -> Vec<Value>
         drop(stdin.write_all(input.as_bytes()));
         drop(stdin);
         let output = ward.wait_with_output().expect("our own child");
-        let passes = cluster_tests::stack::reason(&output).is_some_and(Reason::may_pass);
+        let passes = cluster_tests::process::tool::reason(&output).is_some_and(Reason::may_pass);
         (output.status.success() || !passes).then_some(output)
     });
-    let said = String::from_utf8_lossy(&output.stderr);
-    let waits = cluster_tests::stack::reason(&output) == Some(Reason::ApprovalRequired);
-    assert!(output.status.success() || waits, "{command}: {said}");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let waits = cluster_tests::process::tool::reason(&output) == Some(Reason::ApprovalRequired);
+    assert!(output.status.success() || waits, "{command}: {errors}");
     values(&String::from_utf8_lossy(&output.stdout))
 }
 
@@ -120,8 +120,7 @@ fn find<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
     }
 }
 
-/// Every field with its type, those of all elements of a list together. What is null may get a
-/// value.
+/// Every field with its type, over all elements of a list. A field that is null may get a value.
 fn shapes(values: &[Value]) -> BTreeSet<String> {
     let mut shapes = BTreeSet::new();
     values

@@ -1,6 +1,6 @@
 //! Settings files with every released key are understood. Nothing that they name is opened.
 
-use gateway_proxy::config::File;
+use gateway_proxy::config::LoadedConfig;
 use kms_server::config::{Config, ConfigFile};
 
 use crate::file;
@@ -8,7 +8,7 @@ use crate::file;
 #[test]
 fn settings_of_gateways_are_understood() {
     for name in ["settings/edge.toml", "settings/core.toml"] {
-        if let Err(problems) = File::load(&file(name)) {
+        if let Err(problems) = LoadedConfig::load(&file(name)) {
             panic!("{name}: {problems}");
         }
     }

@@ -5,7 +5,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use cluster_tests::peer::{AckServer, exchange, message};
+use cluster_tests::peers::hl7::{AckServer, exchange, message};
 use cluster_tests::stack::{Plan, Stack};
 
 use crate::{WARD, file};
@@ -24,7 +24,7 @@ fn a_released_directory_is_served() {
     let before = stack.objects();
     assert_eq!(before.len(), OBJECTS);
     exchange(monitor, &message("9", "4711")).expect("an acknowledgement");
-    let objects = cluster_tests::wait::until("two more objects", || {
+    let objects = cluster_tests::process::wait::until("two more objects", || {
         let objects = stack.objects();
         (objects.len() == before.len() + 2).then_some(objects)
     });
@@ -70,12 +70,12 @@ fn keys_work(stack: &Stack) {
 
 fn succeeded(stack: &Stack, arguments: &[&str], input: &[u8]) -> Vec<u8> {
     let output = stack.ward_with_input(arguments, input);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {said}");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{arguments:?}: {errors}");
     output.stdout
 }
 
-/// git keeps no modes, and the product reads no secrets that others can read.
+/// git stores no modes, and the product reads no secrets that others can read.
 fn copy(from: &Path, to: &Path) {
     fs::create_dir(to).expect("a new folder");
     fs::set_permissions(to, Permissions::from_mode(0o700)).expect("our own folder");

@@ -3,8 +3,8 @@
 #![no_main]
 
 use envelope::segment::{
-    self, Deletion, IndexHeader, LEDGER_ENTRY_BYTES, LedgerEntry, Outlined, SEGMENT_HEADER_BYTES,
-    SegmentHeader, SideCar, SignedStatement,
+    self, Deletion, IndexHeader, IndexedEntry, LEDGER_ENTRY_BYTES, LedgerEntry,
+    SEGMENT_HEADER_BYTES, SegmentHeader, SideCar, SignedStatement,
 };
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
@@ -45,7 +45,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         let _outline = header.outline(bytes);
     }
     let mut outline = bytes;
-    while let Ok((_, rest)) = Outlined::next(outline) {
+    while let Ok((_, rest)) = IndexedEntry::next(outline) {
         outline = rest;
     }
 });

@@ -5,9 +5,9 @@
 //! chunk = AES-256-GCM(16 KiB of plaintext) ‖ tag 16; the last has 0 to 16 383 bytes of plaintext
 //! ```
 //!
-//! The last chunk is the only short one, which is how the end is told from a truncation. `object`
-//! adds the prologue as context; nothing else in Ward uses this module.
-//! Specification: <https://c2sp.org/chunked-encryption>.
+//! The last chunk is the only short one, which distinguishes the end from a truncation. `object`
+//! adds the prologue as context; nothing else in Ward uses this module. Specification:
+//! <https://c2sp.org/chunked-encryption>.
 
 mod open;
 mod random;
@@ -18,7 +18,10 @@ pub use random::LastChunk;
 pub(crate) use random::{RandomChunkOpener, chunk_offset, last_chunk};
 pub(crate) use seal::ChunkSealer;
 
-use crate::{OpenFailed, aead::TAG_BYTES, limits::CHUNK_BYTES, wire::Reader};
+use crate::OpenFailed;
+use crate::aead::TAG_BYTES;
+use crate::limits::CHUNK_BYTES;
+use crate::wire::Reader;
 
 /// Bytes of salt and commitment.
 pub(crate) const HEADER_BYTES: usize = SALT_BYTES + 32;
@@ -38,11 +41,9 @@ fn split_header(header: &[u8; HEADER_BYTES]) -> Result<([u8; SALT_BYTES], [u8; 3
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        FormatError,
-        limits::CHUNKS_MAX,
-        secret::{SecretKey, SecretVec},
-    };
+    use crate::FormatError;
+    use crate::limits::CHUNKS_MAX;
+    use crate::secret::{SecretKey, SecretVec};
 
     #[test]
     fn the_last_allowed_chunk_is_sealed_and_opened_and_the_next_refused() {

@@ -1,13 +1,10 @@
 //! Opens a stream of sealed bytes, releasing only chunks that are authenticated.
 
 use super::{HEADER_BYTES, SEALED_CHUNK_BYTES, split_header};
-use crate::{
-    OpenFailed,
-    aead::{MessageKey, TAG_BYTES},
-    derive,
-    limits::{CHUNK_BYTES, CHUNKS_MAX},
-    secret::{SecretKey, SecretVec},
-};
+use crate::aead::{MessageKey, TAG_BYTES};
+use crate::limits::{CHUNK_BYTES, CHUNKS_MAX};
+use crate::secret::{SecretKey, SecretVec};
+use crate::{OpenFailed, derive};
 
 /// Opens one message; after the first failure it fails for ever.
 pub(crate) struct ChunkOpener {
@@ -81,7 +78,7 @@ impl ChunkOpener {
     }
 
     fn open_chunk(&mut self, sealed: &[u8], out: &mut SecretVec) -> Result<(), OpenFailed> {
-        // Taken out, so that a failure below leaves no key to go on with.
+        // Taken out, so that after a failure below there is no key to continue with.
         let key = self
             .key
             .take()
@@ -90,7 +87,7 @@ impl ChunkOpener {
         let start = out.len();
         out.extend_from_slice(sealed);
         let opened = key
-            .open_in_place(self.number, &[], out.tail_mut(start))
+            .open_chunk(self.number, &[], out.tail_mut(start))
             .map(<[u8]>::len);
         // Cuts off the tag, or all of a chunk that is not authentic.
         out.truncate(start + opened.unwrap_or(0));
@@ -107,7 +104,7 @@ impl ChunkOpener {
 
 #[cfg(test)]
 impl ChunkOpener {
-    /// Lets tests reach the limit without opening 4 PiB.
+    /// For tests of the limit, without opening 4 PiB.
     pub(crate) fn skip_to(&mut self, number: u64) {
         self.number = number;
     }

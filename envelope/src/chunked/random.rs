@@ -1,13 +1,10 @@
-//! Opens single chunks of a message by their number, and tells where they lie.
+//! Opens single chunks of a message by their number, and computes their positions.
 
 use super::{HEADER_BYTES, SEALED_CHUNK_BYTES, split_header};
-use crate::{
-    OpenFailed,
-    aead::{MessageKey, TAG_BYTES},
-    derive,
-    limits::CHUNKS_MAX,
-    secret::{SecretBytes, SecretKey, SecretVec},
-};
+use crate::aead::{MessageKey, TAG_BYTES};
+use crate::limits::CHUNKS_MAX;
+use crate::secret::{SecretBytes, SecretKey, SecretVec};
+use crate::{OpenFailed, derive};
 
 /// Opens chunks of one message in any order.
 pub(crate) struct RandomChunkOpener {
@@ -54,7 +51,7 @@ impl RandomChunkOpener {
         }
         let mut out = SecretVec::with_capacity(sealed.len());
         out.extend_from_slice(sealed);
-        let opened = self.key.open_in_place(number, &[], out.tail_mut(0))?.len();
+        let opened = self.key.open_chunk(number, &[], out.tail_mut(0))?.len();
         out.truncate(opened);
         Ok(out.into_bytes())
     }

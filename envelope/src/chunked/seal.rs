@@ -1,14 +1,10 @@
 //! Seals a stream of plaintext chunk by chunk, holding at most one chunk.
 
 use super::{HEADER_BYTES, SALT_BYTES};
-use crate::{
-    FormatError,
-    aead::{MessageKey, TAG_BYTES},
-    derive,
-    limits::{CHUNK_BYTES, CHUNKS_MAX},
-    random,
-    secret::{SecretKey, SecretVec},
-};
+use crate::aead::{MessageKey, TAG_BYTES};
+use crate::limits::{CHUNK_BYTES, CHUNKS_MAX};
+use crate::secret::{SecretKey, SecretVec};
+use crate::{FormatError, derive, random};
 
 /// Seals one message.
 pub(crate) struct ChunkSealer {
@@ -80,7 +76,7 @@ impl ChunkSealer {
         let mut pending = std::mem::take(&mut self.pending);
         let sealed = self.seal_chunk(pending.expose(), out);
         pending.clear();
-        // Keep the allocation: the next partial chunk goes into it.
+        // Reuse the allocation: the next partial chunk goes into it.
         self.pending = pending;
         sealed
     }
@@ -94,10 +90,10 @@ impl ChunkSealer {
             });
         }
         let start = out.len();
-        // With room for the tag too, no reallocation can leave a copy of the plaintext behind.
+        // With capacity for the tag too, no reallocation can leave a copy of the plaintext behind.
         out.reserve(plaintext.len() + TAG_BYTES);
         out.extend_from_slice(plaintext);
-        let tag = self.key.seal_in_place(self.number, &[], &mut out[start..]);
+        let tag = self.key.seal_chunk(self.number, &[], &mut out[start..]);
         out.extend_from_slice(&tag);
         self.number += 1;
         Ok(())
@@ -106,7 +102,7 @@ impl ChunkSealer {
 
 #[cfg(test)]
 impl ChunkSealer {
-    /// Lets tests reach the limit without sealing 4 PiB.
+    /// For tests of the limit, without sealing 4 PiB.
     pub(crate) fn skip_to(&mut self, number: u64) {
         self.number = number;
     }

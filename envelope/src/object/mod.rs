@@ -1,4 +1,4 @@
-//! The object: a prologue that says what it is, and a Cobblestone-256 body that has the prologue as
+//! The object: a prologue that describes it, and a Cobblestone-256 body that has the prologue as
 //! its context.
 //!
 //! ```text
@@ -13,11 +13,12 @@ mod prologue;
 mod random;
 mod seal;
 
-pub use crate::chunked::LastChunk;
 pub use open::{Opener, open};
 pub use prologue::{PROLOGUE_BYTES_MAX, Prologue};
 pub use random::RandomOpener;
 pub use seal::Sealer;
+
+pub use crate::chunked::LastChunk;
 
 /// Bytes of salt and commitment, between the prologue and the first chunk.
 pub const SALT_AND_COMMITMENT_BYTES: usize = crate::chunked::HEADER_BYTES;

@@ -1,17 +1,15 @@
 //! Opens an object as a stream.
 
 use super::{Prologue, SALT_AND_COMMITMENT_BYTES};
-use crate::{
-    OpenFailed,
-    chunked::ChunkOpener,
-    secret::{SecretBytes, SecretKey, SecretVec},
-};
+use crate::OpenFailed;
+use crate::chunked::ChunkOpener;
+use crate::secret::{SecretBytes, SecretKey, SecretVec};
 
 /// Opens one object; releases nothing that is not authenticated.
 ///
 /// What [`update`](Self::update) releases is a true beginning of the plaintext. Only
-/// [`finish`](Self::finish) says that it is the whole: a caller that hands on the pieces must tell
-/// its receiver when that fails.
+/// [`finish`](Self::finish) proves that it is the whole: a caller that forwards the pieces must
+/// tell its receiver when that fails.
 pub struct Opener {
     prologue: Prologue,
     chunks: ChunkOpener,

@@ -1,13 +1,11 @@
 //! The prologue of an object: its id, its data key's id and its encryption context, in clear and
 //! authenticated.
 
-use crate::{
-    FormatError, OpenFailed,
-    context::{EncryptionContext, reserved},
-    id::{DataKeyId, ObjectId},
-    limits::CONTEXT_BYTES_MAX,
-    wire::Reader,
-};
+use crate::context::{EncryptionContext, reserved};
+use crate::id::{DataKeyId, ObjectId};
+use crate::limits::CONTEXT_BYTES_MAX;
+use crate::wire::Reader;
+use crate::{FormatError, OpenFailed};
 
 /// Most bytes of a prologue.
 pub const PROLOGUE_BYTES_MAX: usize = FIXED_BYTES + CONTEXT_BYTES_MAX;
@@ -21,7 +19,7 @@ const VERSION: u8 = 1;
 const SUITE: u8 = 1;
 const WHAT: &str = "an object's prologue";
 
-/// What an object says about itself in clear.
+/// The clear header of an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Prologue {
     /// The object's own id.
@@ -50,12 +48,12 @@ impl Prologue {
         out
     }
 
-    /// Reads a prologue from the front of `bytes` and says how many bytes it took; `None` when more
-    /// bytes are needed to tell.
+    /// Reads a prologue from the front of `bytes` and returns how many bytes it took; `None` when
+    /// more bytes are needed.
     ///
     /// # Errors
     ///
-    /// Says what is malformed, as soon as it can be seen.
+    /// Returns what is malformed, as soon as that is certain.
     pub fn parse(bytes: &[u8]) -> Result<Option<(Self, usize)>, FormatError> {
         if !MAGIC.starts_with(&bytes[..bytes.len().min(MAGIC.len())]) {
             return Err(FormatError::Magic { what: WHAT });

@@ -1,18 +1,17 @@
 //! Opens parts of an object without reading the rest.
 
-use super::{LastChunk, Prologue, SALT_AND_COMMITMENT_BYTES, open::parse_exactly};
-use crate::{
-    OpenFailed,
-    chunked::{self, RandomChunkOpener},
-    limits::CHUNK_BYTES,
-    secret::{SecretBytes, SecretKey},
-};
+use super::open::parse_exactly;
+use super::{LastChunk, Prologue, SALT_AND_COMMITMENT_BYTES};
+use crate::OpenFailed;
+use crate::chunked::{self, RandomChunkOpener};
+use crate::limits::CHUNK_BYTES;
+use crate::secret::{SecretBytes, SecretKey};
 
 /// Opens single chunks of an object, in any order.
 ///
-/// A chunk that opens is the true content of its place. It proves nothing about the object's length
-/// or completeness: only opening the last chunk, where [`last_chunk`](Self::last_chunk) says it
-/// lies, does that.
+/// A chunk that opens is the true content of its position. It proves nothing about the object's
+/// length or completeness: only opening the last chunk, at the position of
+/// [`last_chunk`](Self::last_chunk), does that.
 pub struct RandomOpener {
     prologue: Prologue,
     header_bytes: u64,
@@ -45,7 +44,7 @@ impl RandomOpener {
         &self.prologue
     }
 
-    /// Returns the chunk that holds byte `plaintext_offset`, and the byte's place in it.
+    /// Returns the chunk of byte `plaintext_offset`, and the byte's offset in it.
     pub fn chunk_of(plaintext_offset: u64) -> (u64, usize) {
         let chunk_bytes = CHUNK_BYTES as u64;
         (
@@ -79,7 +78,7 @@ impl RandomOpener {
     ///
     /// # Errors
     ///
-    /// Returns [`OpenFailed`] for a chunk that is not the authentic one of this place.
+    /// Returns [`OpenFailed`] for a chunk that is not the authentic one of this position.
     pub fn open_chunk(
         &self,
         number: u64,

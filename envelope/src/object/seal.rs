@@ -1,7 +1,9 @@
 //! Seals an object as a stream.
 
 use super::Prologue;
-use crate::{FormatError, chunked::ChunkSealer, secret::SecretKey};
+use crate::FormatError;
+use crate::chunked::ChunkSealer;
+use crate::secret::SecretKey;
 
 /// Seals one object; holds at most 16 KiB of its plaintext.
 ///
@@ -41,7 +43,7 @@ impl Sealer {
         Ok(Self { header, chunks })
     }
 
-    /// Returns what stands before the first chunk: prologue, salt and commitment.
+    /// Returns what precedes the first chunk: prologue, salt and commitment.
     pub fn header(&self) -> &[u8] {
         &self.header
     }

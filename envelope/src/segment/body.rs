@@ -8,7 +8,7 @@ use crate::wire::Reader;
 /// Length of a [`Trailer`].
 pub const TRAILER_BYTES: usize = 17;
 
-/// An offset that nobody knows any more.
+/// An unknown offset.
 pub const UNKNOWN_OFFSET: u64 = u64::MAX;
 
 const TRAILER: &str = "the trailer of an archived object";
@@ -32,7 +32,7 @@ pub struct Trailer {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FlowOpened {
     /// Whether it was opened in an earlier segment.
-    pub carried: bool,
+    pub continued: bool,
     /// When this was written, in milliseconds since 1970-01-01 UTC.
     pub at_ms: u64,
     /// The stream offset up to which objects and gaps are closed; to the service, to the device.
@@ -70,7 +70,7 @@ pub struct FlowClosed {
     pub bytes: [u64; 2],
 }
 
-/// Why bytes were not kept.
+/// Why bytes were not archived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum GapCause {
@@ -91,7 +91,7 @@ pub enum GapCause {
 pub struct Range {
     /// The first byte that is missing.
     pub from: u64,
-    /// The byte after the last one that is missing; [`UNKNOWN_OFFSET`] when nobody knows.
+    /// The byte after the last one that is missing; [`UNKNOWN_OFFSET`] when it is unknown.
     pub to: u64,
 }
 
@@ -106,7 +106,7 @@ impl Range {
     }
 }
 
-/// Bytes that were forwarded and not kept.
+/// Bytes that were forwarded and not archived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// Why.
@@ -117,7 +117,7 @@ pub struct Gap {
     pub to_ms: u64,
     /// Which bytes: to the service, to the device.
     pub ranges: [Range; 2],
-    /// Whole flows that were not kept; their flow id is zeros.
+    /// Whole flows that were not archived; their flow id is zeros.
     pub flows: u32,
     /// The device's id.
     pub device: String,
@@ -125,7 +125,7 @@ pub struct Gap {
 
 /// The end of a group commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mark {
+pub struct CommitMark {
     /// Everything that was recorded before then is committed, in milliseconds since 1970-01-01 UTC.
     pub at_ms: u64,
 }
@@ -170,7 +170,7 @@ impl FlowOpened {
         }
     }
 
-    pub(super) fn decode(body: &[u8], carried: bool) -> Result<Self, FormatError> {
+    pub(super) fn decode(body: &[u8], continued: bool) -> Result<Self, FormatError> {
         let mut reader = Reader::new(FLOW, body);
         let at_ms = reader.u64()?;
         let (mut covered, mut open) = ([0; 2], [None; 2]);
@@ -183,7 +183,7 @@ impl FlowOpened {
             [text(&mut reader)?, text(&mut reader)?, text(&mut reader)?];
         reader.end()?;
         Ok(Self {
-            carried,
+            continued,
             at_ms,
             covered,
             open,
@@ -269,7 +269,7 @@ impl Gap {
     }
 }
 
-impl Mark {
+impl CommitMark {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.at_ms.to_be_bytes());
     }

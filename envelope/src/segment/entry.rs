@@ -1,7 +1,7 @@
 //! The frame of every entry: header, body, checksum. The writer appends with it, every reader
 //! takes entries apart with it.
 
-use super::body::{FlowClosed, FlowOpened, Gap, Mark, TRAILER_BYTES, Trailer};
+use super::body::{CommitMark, FlowClosed, FlowOpened, Gap, TRAILER_BYTES, Trailer};
 use super::{BODY_BYTES_MAX, FRAGMENT_BYTES_MAX};
 use crate::FormatError;
 use crate::id::{FlowId, ObjectId};
@@ -21,11 +21,11 @@ const WHAT: &str = "an archive entry";
 pub enum EntryKind {
     /// Bytes of an object.
     Fragment = 1,
-    /// A flow was opened, or goes on in this segment.
+    /// A flow was opened, or continues in this segment.
     FlowOpened = 2,
     /// A flow ended.
     FlowClosed = 3,
-    /// Bytes were forwarded and not kept.
+    /// Bytes were forwarded and not archived.
     Gap = 4,
     /// Everything before is part of a commit made at this time.
     Mark = 5,
@@ -64,7 +64,7 @@ impl Flags {
 pub struct EntryHeader {
     /// What it is.
     pub kind: EntryKind,
-    /// Where in its object a fragment stands.
+    /// Whether a fragment is the first or last of its object.
     pub flags: Flags,
     /// Length of the body; at most [`BODY_BYTES_MAX`].
     pub body_bytes: usize,
@@ -72,7 +72,7 @@ pub struct EntryHeader {
     pub id: [u8; 16],
 }
 
-/// Object bytes with their place in the object.
+/// Bytes of an object, with their offset in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fragment<'a> {
     /// Which object.
@@ -90,14 +90,14 @@ pub struct Fragment<'a> {
 pub enum Entry<'a> {
     /// Bytes of an object.
     Fragment(Fragment<'a>),
-    /// A flow was opened, or goes on in this segment.
+    /// A flow was opened, or continues in this segment.
     FlowOpened(FlowId, FlowOpened),
     /// A flow ended.
     FlowClosed(FlowId, FlowClosed),
-    /// Bytes were forwarded and not kept.
+    /// Bytes were forwarded and not archived.
     Gap(FlowId, Gap),
     /// A group commit.
-    Mark(Mark),
+    Mark(CommitMark),
 }
 
 impl EntryHeader {
@@ -158,7 +158,7 @@ impl EntryHeader {
             }
             EntryKind::FlowClosed => Entry::FlowClosed(flow, FlowClosed::decode(body)?),
             EntryKind::Gap => Entry::Gap(flow, Gap::decode(body)?),
-            EntryKind::Mark if self.id == [0; 16] => Entry::Mark(Mark::decode(body)?),
+            EntryKind::Mark if self.id == [0; 16] => Entry::Mark(CommitMark::decode(body)?),
             EntryKind::Mark => return Err(unknown("id")),
         })
     }
@@ -228,7 +228,7 @@ pub fn append(out: &mut Vec<u8>, entry: &Entry<'_>) {
             });
             return;
         }
-        Entry::FlowOpened(flow, body) => (EntryKind::FlowOpened, *flow.as_bytes(), body.carried),
+        Entry::FlowOpened(flow, body) => (EntryKind::FlowOpened, *flow.as_bytes(), body.continued),
         Entry::FlowClosed(flow, _) => (EntryKind::FlowClosed, *flow.as_bytes(), false),
         Entry::Gap(flow, _) => (EntryKind::Gap, *flow.as_bytes(), false),
         Entry::Mark(_) => (EntryKind::Mark, [0; 16], false),
@@ -248,8 +248,8 @@ pub fn append(out: &mut Vec<u8>, entry: &Entry<'_>) {
     );
 }
 
-/// Appends a fragment whose object bytes `write` puts at the end of what it is given, so that they
-/// are sealed in place.
+/// Appends a fragment whose object bytes `write` appends to the given buffer, so that they are
+/// sealed in place.
 ///
 /// # Panics
 ///

@@ -11,7 +11,7 @@ const MAGIC: [u8; 4] = *b"WSEG";
 const VERSION: u8 = 1;
 const WHAT: &str = "an archive segment";
 
-/// What a segment says of itself.
+/// The header of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SegmentHeader {
     /// Random; the same in the side-car.

@@ -7,10 +7,9 @@
 //!
 //! The front can be read without the rest, and an id be found without the outline.
 
-use super::checksum;
 use super::entry::{ENTRY_HEADER_BYTES, Entry, EntryHeader, Fragment};
 use super::summary::{SUMMARY_BYTES_MAX, Summary};
-use super::{CHECKSUM_BYTES, TRAILER_BYTES};
+use super::{CHECKSUM_BYTES, TRAILER_BYTES, checksum};
 use crate::FormatError;
 use crate::id::ObjectId;
 use crate::wire::Reader;
@@ -38,7 +37,7 @@ pub struct IndexHeader {
 
 /// An entry of a segment as its index has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outlined<'a> {
+pub struct IndexedEntry<'a> {
     /// Where in the segment it begins.
     pub offset: u64,
     /// The entry. Of a fragment only the prologue is there, where it has one.
@@ -63,7 +62,7 @@ impl IndexHeader {
     ///
     /// # Errors
     ///
-    /// When the bytes are no index header, one of a newer version, or speak of too much.
+    /// When the bytes are no index header, one of a newer version, or exceed a limit.
     pub fn parse(bytes: &[u8; INDEX_HEADER_BYTES]) -> Result<Self, FormatError> {
         let mut reader = Reader::new(WHAT, bytes);
         reader.magic(&MAGIC)?;
@@ -141,7 +140,7 @@ pub fn index_id(bytes: &[u8; INDEX_ID_BYTES]) -> (ObjectId, u64) {
     (ObjectId::from_bytes(*id), u64::from_be_bytes(offset))
 }
 
-impl<'a> Outlined<'a> {
+impl<'a> IndexedEntry<'a> {
     /// Takes the first entry of an outline apart, and answers the rest of the outline.
     ///
     /// # Errors
@@ -152,13 +151,13 @@ impl<'a> Outlined<'a> {
         let offset = reader.u64()?;
         let header = EntryHeader::parse(&reader.array::<ENTRY_HEADER_BYTES>()?)?;
         let length = reader.u32()? as usize;
-        let kept = reader.bytes(length)?;
-        // A fragment's own length is in its header; what was kept of it stands for the whole.
+        let body = reader.bytes(length)?;
+        // A fragment's own length is in its header; the bytes that are here stand for the whole.
         let entry = EntryHeader {
-            body_bytes: kept.len(),
+            body_bytes: body.len(),
             ..header
         };
-        let entry = entry.entry(kept)?;
+        let entry = entry.entry(body)?;
         let fragment_bytes = match &entry {
             Entry::Fragment(Fragment { trailer, .. }) => {
                 let trailer = trailer.map_or(0, |_| TRAILER_BYTES);
@@ -175,7 +174,7 @@ impl<'a> Outlined<'a> {
     }
 }
 
-/// What stands before the checksum at the end of `bytes`.
+/// The bytes before the checksum at the end of `bytes`.
 fn checked(bytes: &[u8]) -> Result<&[u8], FormatError> {
     let Some((covered, sum)) = bytes.split_last_chunk::<CHECKSUM_BYTES>() else {
         return Err(FormatError::Truncated { what: WHAT });

@@ -1,15 +1,14 @@
-//! Makes the index of a segment while its entries are read in order. Called by the gateway that
-//! keeps the archive.
+//! Makes the index of a segment while its entries are read in order. Called by the gateway of the
+//! archive.
 
 use std::collections::HashMap;
 
-use super::checksum;
 use super::entry::{ENTRY_HEADER_BYTES, Entry, Fragment};
 use super::header::SegmentHeader;
 use super::index::{INDEX_BYTES_MAX, INDEX_ID_BYTES, IndexHeader};
 use super::merkle::MerkleTree;
 use super::summary::{DeviceShare, OpenObject, SUMMARY_ITEMS_MAX, Summary};
-use super::{CHECKSUM_BYTES, FlowOpened, TRAILER_BYTES};
+use super::{CHECKSUM_BYTES, FlowOpened, TRAILER_BYTES, checksum};
 use crate::context::reserved;
 use crate::id::{FlowId, ObjectId};
 use crate::object::Prologue;
@@ -20,7 +19,7 @@ pub struct IndexBuilder {
     summary: Summary,
     tree: MerkleTree,
     /// Places in the summary's devices.
-    places: HashMap<String, u32>,
+    device_indexes: HashMap<String, u32>,
     /// Objects that have not ended.
     open: HashMap<ObjectId, OpenObject>,
     /// The open objects of each flow; at most one a direction.
@@ -29,12 +28,12 @@ pub struct IndexBuilder {
     outline: Vec<u8>,
 }
 
-/// A flow that nobody knows.
+/// An unknown flow.
 const NO_FLOW: FlowId = FlowId::from_bytes([0; 16]);
 
 impl IndexBuilder {
-    /// Begins with a segment's header. `before` is the summary of the segment before, where it is
-    /// known: objects that go on are of devices that only it can name.
+    /// Begins with a segment's header. `before` is the summary of the segment before, if known:
+    /// only that names the devices of objects that continue here.
     #[must_use]
     pub fn new(header: &SegmentHeader, before: Option<&Summary>) -> Self {
         let mut tree = MerkleTree::default();
@@ -51,7 +50,7 @@ impl IndexBuilder {
         let mut builder = Self {
             summary,
             tree,
-            places: HashMap::new(),
+            device_indexes: HashMap::new(),
             open: HashMap::new(),
             of_flow: HashMap::new(),
             begins: Vec::new(),
@@ -59,7 +58,7 @@ impl IndexBuilder {
         };
         for goes_on in before.into_iter().flat_map(|before| &before.open) {
             let named = before.and_then(|before| before.devices.get(goes_on.device as usize));
-            let device = builder.place(named.map_or("", |share| &share.device));
+            let device = builder.device_index(named.map_or("", |share| &share.device));
             builder.begin(goes_on.object, goes_on.flow, device);
         }
         builder
@@ -89,9 +88,9 @@ impl IndexBuilder {
                 self.outline(offset, bytes, &[body]);
             }
             Entry::Gap(_, gap) => {
-                // What is missing of nobody knows whom belongs to no device.
+                // A gap of an unknown device belongs to none.
                 if !gap.device.is_empty() {
-                    self.place(&gap.device);
+                    self.device_index(&gap.device);
                 }
                 self.written(gap.to_ms);
                 self.outline(offset, bytes, &[body]);
@@ -100,9 +99,9 @@ impl IndexBuilder {
         }
     }
 
-    /// Bytes that are no entry were passed: nobody knows whose they were.
+    /// Damaged bytes were skipped, of unknown devices.
     pub fn damaged(&mut self) {
-        self.place("");
+        self.device_index("");
     }
 
     /// Gives summary and index of a segment of `segment_bytes`; no index when it would be too
@@ -154,13 +153,13 @@ impl IndexBuilder {
                 flow = named.unwrap_or(NO_FLOW);
                 device = context.get(reserved::DEVICE).unwrap_or_default().to_owned();
             }
-            let device = self.place(&device);
+            let device = self.device_index(&device);
             self.summary.devices[device as usize].objects += 1;
             self.begins.push((fragment.object, offset));
             self.begin(fragment.object, flow, device);
         }
         if !self.open.contains_key(&fragment.object) {
-            let device = self.place("");
+            let device = self.device_index("");
             self.begin(fragment.object, NO_FLOW, device);
         }
         let bytes = fragment.bytes.len() as u64;
@@ -181,14 +180,14 @@ impl IndexBuilder {
 
     fn flow_opened(&mut self, flow: FlowId, opened: &FlowOpened) {
         self.written(opened.at_ms);
-        let device = self.place(&opened.device);
+        let device = self.device_index(&opened.device);
         for object in opened.open.into_iter().flatten() {
             self.begin(object, flow, device);
         }
     }
 
     fn begin(&mut self, object: ObjectId, flow: FlowId, device: u32) {
-        // A new segment says of which flow an object is behind its first fragments.
+        // In a new segment, the entry of an object's flow follows the object's first fragments.
         let bytes = self.open.get(&object).map_or(0, |open| open.bytes);
         let open = OpenObject {
             object,
@@ -203,33 +202,33 @@ impl IndexBuilder {
         }
     }
 
-    /// The place of a device in the summary.
-    fn place(&mut self, device: &str) -> u32 {
+    /// The index of a device in the summary.
+    fn device_index(&mut self, device: &str) -> u32 {
         // A context may have longer text than a name can be; ids of devices have not.
         let device = &device[..device.floor_char_boundary(super::TEXT_BYTES_MAX)];
-        if let Some(place) = self.places.get(device) {
-            return *place;
+        if let Some(device_index) = self.device_indexes.get(device) {
+            return *device_index;
         }
-        let place = u32::try_from(self.summary.devices.len()).unwrap_or(u32::MAX);
-        self.places.insert(device.to_owned(), place);
+        let device_index = u32::try_from(self.summary.devices.len()).unwrap_or(u32::MAX);
+        self.device_indexes.insert(device.to_owned(), device_index);
         self.summary.devices.push(DeviceShare {
             device: device.to_owned(),
             ..DeviceShare::default()
         });
-        place
+        device_index
     }
 
     fn written(&mut self, at_ms: u64) {
         self.summary.last_ms = self.summary.last_ms.max(at_ms);
     }
 
-    fn outline(&mut self, offset: u64, bytes: &[u8], kept: &[&[u8]]) {
-        let length: usize = kept.iter().map(|part| part.len()).sum();
+    fn outline(&mut self, offset: u64, bytes: &[u8], parts: &[&[u8]]) {
+        let length: usize = parts.iter().map(|part| part.len()).sum();
         let length = u32::try_from(length).expect("no more than an entry has");
         self.outline.extend_from_slice(&offset.to_be_bytes());
         self.outline.extend_from_slice(&bytes[..ENTRY_HEADER_BYTES]);
         self.outline.extend_from_slice(&length.to_be_bytes());
-        for part in kept {
+        for part in parts {
             self.outline.extend_from_slice(part);
         }
     }

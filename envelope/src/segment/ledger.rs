@@ -1,6 +1,6 @@
 //! The ledger of an archive: a chain of hashes over every segment that was closed and every one
-//! that was deleted. The gateway appends to it; the KMS follows the same chain and keeps how far it
-//! has come, so nobody at the gateway can take anything out of it again.
+//! that was deleted. The gateway appends to it; the KMS follows the same chain and stores how far
+//! it has come, so nobody at the gateway can remove an entry again.
 //!
 //! ```text
 //! ledger    header ‖ record ‖ record ‖ …
@@ -15,6 +15,10 @@ use super::summary::Summary;
 use crate::FormatError;
 use crate::id::{ArchiveId, SegmentId};
 use crate::wire::Reader;
+
+/// Most entries that the cluster takes at once. All its nodes must agree on that: another number
+/// needs another format of its state.
+pub const LEDGER_PART_ENTRIES: usize = 256;
 
 /// Length of a ledger's header.
 pub const LEDGER_HEADER_BYTES: usize = 24;
@@ -78,7 +82,7 @@ impl LedgerChain {
 }
 
 impl LedgerEntry {
-    /// Says what became of the segment with this summary.
+    /// The entry for the segment with this summary.
     #[must_use]
     pub fn of(event: LedgerEvent, sequence: u64, summary: &Summary) -> Self {
         Self {
@@ -104,7 +108,7 @@ impl LedgerEntry {
     ///
     /// # Errors
     ///
-    /// When it tells of something that this version does not know.
+    /// When it has an event that this version does not know.
     pub fn decode(bytes: &[u8; LEDGER_ENTRY_BYTES]) -> Result<Self, FormatError> {
         let unknown = |field| FormatError::UnknownValue { what: WHAT, field };
         let mut reader = Reader::new(WHAT, bytes);
@@ -191,7 +195,7 @@ mod tests {
     const SECOND: &str = "6007459d7b52b0592f20b2109a1f8366fbbd82aeba598a81f9f8ceb5772de030";
 
     #[test]
-    fn what_this_version_does_not_know_is_refused() {
+    fn unknown_versions_are_refused() {
         for (at, byte) in [(0, 0), (0, 3), (1, 1), (7, 1)] {
             let mut bytes = entry().encode();
             bytes[at] = byte;

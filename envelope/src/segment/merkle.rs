@@ -1,15 +1,15 @@
-//! The Merkle tree over a segment: the header and each entry are its leaves, hashed as RFC 6962,
-//! section 2.1, says. The root names all of them and their order.
+//! The Merkle tree over a segment: the header and each entry are its leaves, hashed as in RFC 6962,
+//! section 2.1. The root determines all of them and their order.
 
 use ring::digest::{Context, SHA256};
 
 /// The hash of a Merkle tree.
 pub type MerkleRoot = [u8; 32];
 
-/// A tree that grows leaf by leaf, and keeps a hash for each of its whole parts alone.
+/// A tree that grows leaf by leaf, and stores only a hash for each of its complete subtrees.
 #[derive(Clone, Debug, Default)]
 pub struct MerkleTree {
-    /// Roots of whole trees, the largest first; which sizes there are say the bits of `leaves`.
+    /// Roots of complete subtrees, the largest first; their sizes are the bits of `leaves`.
     parts: Vec<MerkleRoot>,
     leaves: u64,
 }
@@ -70,7 +70,7 @@ fn finish(context: Context) -> MerkleRoot {
 mod tests {
     use super::*;
 
-    /// The definition of RFC 6962, section 2.1, word by word.
+    /// The definition of RFC 6962, section 2.1, literally.
     fn defined(leaves: &[&[u8]]) -> MerkleRoot {
         match leaves {
             [] => finish(Context::new(&SHA256)),

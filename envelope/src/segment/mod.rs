@@ -16,7 +16,7 @@
 //! ```
 //!
 //! The fragments of one object, joined, are exactly the object of [`crate::object`]. A checksum
-//! finds a torn tail; only the object's own encryption proves that nobody changed it.
+//! finds a torn tail; only the object's own encryption proves that it was not changed.
 
 mod body;
 mod entry;
@@ -30,7 +30,7 @@ mod statement;
 mod summary;
 
 pub use body::{
-    CloseCause, FlowClosed, FlowOpened, Gap, GapCause, Mark, Range, TRAILER_BYTES, Trailer,
+    CloseCause, CommitMark, FlowClosed, FlowOpened, Gap, GapCause, Range, TRAILER_BYTES, Trailer,
     UNKNOWN_OFFSET,
 };
 pub use entry::{
@@ -39,16 +39,16 @@ pub use entry::{
 };
 pub use header::{SEGMENT_HEADER_BYTES, SegmentHeader};
 pub use index::{
-    INDEX_BYTES_MAX, INDEX_HEADER_BYTES, INDEX_ID_BYTES, IndexHeader, Outlined, index_id,
+    INDEX_BYTES_MAX, INDEX_HEADER_BYTES, INDEX_ID_BYTES, IndexHeader, IndexedEntry, index_id,
 };
 pub use index_builder::IndexBuilder;
 pub use ledger::{
-    LEDGER_ENTRY_BYTES, LEDGER_HEADER_BYTES, LEDGER_RECORD_BYTES, LedgerChain, LedgerEntry,
-    LedgerEvent, ledger_header, ledger_of,
+    LEDGER_ENTRY_BYTES, LEDGER_HEADER_BYTES, LEDGER_PART_ENTRIES, LEDGER_RECORD_BYTES, LedgerChain,
+    LedgerEntry, LedgerEvent, ledger_header, ledger_of,
 };
 pub use merkle::{MerkleRoot, MerkleTree};
 pub use side_car::{SideCar, SideCarKey};
-pub use statement::{SignedStatement, Statement};
+pub use statement::{SegmentStatement, SignedStatement};
 pub use summary::{
     Deletion, DeviceShare, OpenObject, SUMMARY_BYTES_MAX, SUMMARY_ITEMS_MAX, Summary,
 };

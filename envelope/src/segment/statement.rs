@@ -12,15 +12,15 @@ const MAGIC: [u8; 4] = *b"WSIG";
 const VERSION: u8 = 1;
 const WHAT: &str = "a segment's signature";
 
-/// Stands before what is signed, so that no signature serves two purposes.
+/// Precedes what is signed, so that no signature is valid for two purposes.
 const PURPOSE: &[u8] = b"ward/archive/segment/v1\0";
 
 /// Longest signature that is read; the longest there is has 72 bytes.
 const SIGNATURE_BYTES_MAX: usize = 512;
 
-/// What a signature says of a segment.
+/// What a signature covers of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Statement {
+pub struct SegmentStatement {
     /// Its number in the archive.
     pub sequence: u64,
     /// Its id.
@@ -37,17 +37,17 @@ pub struct Statement {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedStatement {
     /// What is signed.
-    pub statement: Statement,
-    /// The key that signed. Who verifies knows by itself which key may.
+    pub statement: SegmentStatement,
+    /// The key that signed. The verifier must know from elsewhere which key may.
     pub key_id: KeyId,
     /// Its version.
     pub key_version: KeyVersion,
-    /// The signature over [`Statement::message`].
+    /// The signature over [`SegmentStatement::message`].
     pub signature: Vec<u8>,
 }
 
-impl Statement {
-    /// Says what a summary says.
+impl SegmentStatement {
+    /// The statement for a summary.
     #[must_use]
     pub fn of(sequence: u64, summary: &Summary) -> Self {
         Self {
@@ -102,7 +102,7 @@ impl SignedStatement {
         reader.magic(&MAGIC)?;
         reader.version(VERSION)?;
         zeros(&mut reader, WHAT)?;
-        let statement = Statement {
+        let statement = SegmentStatement {
             sequence: reader.u64()?,
             segment_id: SegmentId::from_bytes(reader.array()?),
             segment_bytes: reader.u64()?,
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     fn signed() -> SignedStatement {
-        let statement = Statement {
+        let statement = SegmentStatement {
             sequence: 7,
             segment_id: SegmentId::from_bytes([0x5e; 16]),
             segment_bytes: 0x0102,
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_or_followed_by_more_is_refused() {
+    fn truncated_or_extended_bytes_are_refused() {
         let mut bytes = signed().encode().unwrap();
         for length in 0..bytes.len() {
             assert!(SignedStatement::decode(&bytes[..length]).is_err());

@@ -1,5 +1,5 @@
-//! What a segment holds, in a few lines: of which devices, how much, until when. Stands at the
-//! front of its index, and in the record of its deletion.
+//! What a segment contains, in short: of which devices, how much, until when. It is at the front of
+//! its index, and in the record of its deletion.
 
 use super::merkle::MerkleRoot;
 use super::{TEXT_BYTES_MAX, checksum};
@@ -29,9 +29,9 @@ pub struct Summary {
     pub last_ms: u64,
     /// The root of the Merkle tree over its header and entries.
     pub root: MerkleRoot,
-    /// Who has an object, a flow or a gap in it; the name is empty where nobody knows.
+    /// The devices with an object, a flow or a gap in it; the name is empty for unknown ones.
     pub devices: Vec<DeviceShare>,
-    /// Objects that go on in the next segment.
+    /// Objects that continue in the next segment.
     pub open: Vec<OpenObject>,
 }
 
@@ -51,9 +51,9 @@ pub struct DeviceShare {
 pub struct OpenObject {
     /// Which object.
     pub object: ObjectId,
-    /// The flow it is a part of; zeros where nobody knows.
+    /// The flow it is a part of; zeros when unknown.
     pub flow: FlowId,
-    /// The place of its device in [`Summary::devices`].
+    /// The index of its device in [`Summary::devices`].
     pub device: u32,
     /// Its sealed bytes in the segment; none where it was open all the time and nothing came.
     pub bytes: u64,
@@ -102,7 +102,7 @@ impl Summary {
             .map(|_| DeviceShare::decode(reader))
             .collect::<Result<_, _>>()?;
         let open = items(reader)?;
-        // A summary ends with them, so its length tells whether they say how much they have.
+        // A summary ends with them, so its length shows whether they have sizes.
         let has_bytes = reader.left() != open * OpenObject::BYTES_BEFORE_SIZES;
         let open: Vec<_> = (0..open)
             .map(|_| OpenObject::decode(reader, has_bytes))
@@ -140,7 +140,7 @@ impl DeviceShare {
 }
 
 impl OpenObject {
-    /// How long one was before it said how many bytes it has.
+    /// The length of one in the former layout, without a size.
     const BYTES_BEFORE_SIZES: usize = 16 + 16 + 4;
 
     fn decode(reader: &mut Reader<'_>, has_bytes: bool) -> Result<Self, FormatError> {
@@ -148,7 +148,7 @@ impl OpenObject {
             object: ObjectId::from_bytes(reader.array()?),
             flow: FlowId::from_bytes(reader.array()?),
             device: reader.u32()?,
-            // Where nobody knows, something came: so nothing expires too early.
+            // An unknown size is not 0, so that nothing expires too early.
             bytes: if has_bytes { reader.u64()? } else { 1 },
         })
     }
@@ -196,7 +196,8 @@ impl Deletion {
     }
 }
 
-/// What the first record of `bytes` says, once its checksum is right; `None` when it is not whole.
+/// The content of the first record of `bytes`, once its checksum is right; `None` when it is not
+/// whole.
 fn checked(bytes: &[u8]) -> Result<Option<&[u8]>, FormatError> {
     let Some(length) = bytes.first_chunk() else {
         return Ok(None);

@@ -23,7 +23,7 @@ fn every_kind() -> Vec<Entry<'static>> {
         complete: true,
     };
     let opened = FlowOpened {
-        carried: false,
+        continued: false,
         at_ms: 1_700_000_000_000,
         covered: [0, 7],
         open: [None, Some(object())],
@@ -63,7 +63,7 @@ fn every_kind() -> Vec<Entry<'static>> {
         Entry::FlowOpened(
             flow(),
             FlowOpened {
-                carried: true,
+                continued: true,
                 ..opened
             },
         ),
@@ -72,7 +72,7 @@ fn every_kind() -> Vec<Entry<'static>> {
         part(false, b"end", Some(trailer)),
         Entry::Gap(flow(), gap),
         Entry::FlowClosed(flow(), closed),
-        Entry::Mark(Mark { at_ms: 4 }),
+        Entry::Mark(CommitMark { at_ms: 4 }),
     ]
 }
 
@@ -147,7 +147,7 @@ fn every_flipped_bit_is_noticed() {
 
 #[test]
 fn flags_belong_to_their_kinds() {
-    let mark = encode(&[Entry::Mark(Mark { at_ms: 4 })]);
+    let mark = encode(&[Entry::Mark(CommitMark { at_ms: 4 })]);
     for flags in [1, 2, 4, 0x80] {
         let mut header = *mark.first_chunk::<ENTRY_HEADER_BYTES>().unwrap();
         header[1] = flags;
@@ -274,7 +274,7 @@ fn file_names_sort_and_come_back() {
 
 proptest! {
     #[test]
-    fn what_parses_is_written_back_the_same(
+    fn parsed_entries_encode_to_the_same_bytes(
         bytes in proptest::collection::vec(any::<u8>(), 0..400),
     ) {
         if let Ok(Some((entry, length))) = decode(&bytes) {

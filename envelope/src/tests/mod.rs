@@ -1,4 +1,4 @@
-//! Tests that need what the crate keeps to itself: given salts, and the primitives.
+//! Tests that need private parts of the crate: given salts, and the primitives.
 
 mod vectors;
 mod wycheproof;

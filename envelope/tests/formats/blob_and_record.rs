@@ -1,14 +1,14 @@
 //! Blobs and records: each comes back whole, and every change is refused with the one error.
 
-use envelope::{
-    FormatError, OpenFailed,
-    blob::{self, BlobHeader, Purpose},
-    context::EncryptionContext,
-    id::{ClusterId, KeyId, KeyVersion},
-    limits::{RECORD_ATTRIBUTES_BYTES_MAX, RECORD_NAME_BYTES_MAX, RECORD_PLAINTEXT_BYTES_MAX},
-    record::{self, KeyType, RecordHeader, RecordPurpose},
-    secret::SecretKey,
+use envelope::blob::{self, BlobHeader, Purpose};
+use envelope::context::EncryptionContext;
+use envelope::id::{ClusterId, KeyId, KeyVersion};
+use envelope::limits::{
+    RECORD_ATTRIBUTES_BYTES_MAX, RECORD_NAME_BYTES_MAX, RECORD_PLAINTEXT_BYTES_MAX,
 };
+use envelope::record::{self, KeyType, RecordHeader, RecordPurpose};
+use envelope::secret::SecretKey;
+use envelope::{FormatError, OpenFailed};
 use proptest::prelude::*;
 
 use crate::for_each_flipped_bit;

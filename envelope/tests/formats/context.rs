@@ -1,14 +1,12 @@
 //! The encryption context: canonical, bounded, and Ward's own names kept apart.
 
-use envelope::{
-    FormatError,
-    context::{EncryptionContext, reserved},
-    limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX},
-};
+use envelope::FormatError;
+use envelope::context::{EncryptionContext, reserved};
+use envelope::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
 use proptest::prelude::*;
 
 #[test]
-fn callers_names_and_wards_are_kept_apart() {
+fn names_of_callers_and_reserved_names_are_separate() {
     let mut context = EncryptionContext::new();
     for name in ["ward:", "ward:dk", "ward:anything"] {
         assert_eq!(

@@ -1,16 +1,14 @@
 //! What stands before an object, and the join token: parsed piece by piece, bounded, canonical.
 
-use envelope::{
-    FormatError,
-    blob::{self, Purpose},
-    context::EncryptionContext,
-    id::{ClusterId, KeyId, KeyVersion},
-    limits::TOKEN_ID_BYTES_MAX,
-    object::{HEADER_MAX, PROLOGUE_BYTES_MAX, Prologue},
-    secret::SecretKey,
-    stream::StreamHeader,
-    token::JoinToken,
-};
+use envelope::FormatError;
+use envelope::blob::{self, Purpose};
+use envelope::context::EncryptionContext;
+use envelope::id::{ClusterId, KeyId, KeyVersion};
+use envelope::limits::TOKEN_ID_BYTES_MAX;
+use envelope::object::{HEADER_MAX, PROLOGUE_BYTES_MAX, Prologue};
+use envelope::secret::SecretKey;
+use envelope::stream::StreamHeader;
+use envelope::token::JoinToken;
 use proptest::prelude::*;
 
 use crate::prologue;

@@ -13,12 +13,10 @@ mod object;
 mod object_tampering;
 mod second;
 
-use envelope::{
-    context::{EncryptionContext, reserved},
-    id::{DataKeyId, ObjectId},
-    object::{Prologue, Sealer},
-    secret::SecretKey,
-};
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::{DataKeyId, ObjectId};
+use envelope::object::{Prologue, Sealer};
+use envelope::secret::SecretKey;
 
 /// An object whose sealing the tests can look into.
 struct Sealed {

@@ -1,12 +1,12 @@
 //! Objects: streaming in any pieces, random access, length from the end.
 
-use envelope::{
-    OpenFailed,
-    context::reserved,
-    limits::CHUNK_BYTES,
-    object::{self, Opener, Prologue, RandomOpener, SALT_AND_COMMITMENT_BYTES, SEALED_CHUNK_BYTES},
-    secret::{SecretKey, SecretVec},
+use envelope::OpenFailed;
+use envelope::context::reserved;
+use envelope::limits::CHUNK_BYTES;
+use envelope::object::{
+    self, Opener, Prologue, RandomOpener, SALT_AND_COMMITMENT_BYTES, SEALED_CHUNK_BYTES,
 };
+use envelope::secret::{SecretKey, SecretVec};
 use proptest::prelude::*;
 
 use crate::{plaintext, prologue, seal_object};

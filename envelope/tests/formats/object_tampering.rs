@@ -1,11 +1,9 @@
 //! Objects that were changed: whatever was done, they are refused with the one error.
 
-use envelope::{
-    OpenFailed,
-    limits::CHUNK_BYTES,
-    object::{self, Opener, Prologue, RandomOpener, SEALED_CHUNK_BYTES},
-    secret::{SecretKey, SecretVec},
-};
+use envelope::OpenFailed;
+use envelope::limits::CHUNK_BYTES;
+use envelope::object::{self, Opener, Prologue, RandomOpener, SEALED_CHUNK_BYTES};
+use envelope::secret::{SecretKey, SecretVec};
 
 use crate::{Sealed, for_each_flipped_bit, plaintext, seal_object};
 
@@ -138,7 +136,7 @@ fn another_key() {
 }
 
 #[test]
-fn only_authenticated_chunks_are_released_and_failure_is_for_ever() {
+fn only_authenticated_chunks_are_released_and_a_failure_is_final() {
     let message = plaintext(LEN);
     let sealed = seal_object(None, &message);
     let mut changed = sealed.bytes.clone();
@@ -163,7 +161,7 @@ fn only_authenticated_chunks_are_released_and_failure_is_for_ever() {
 }
 
 #[test]
-fn a_chunk_opens_at_its_own_place_alone() {
+fn a_chunk_opens_at_its_own_position_only() {
     let sealed = seal_object(None, &plaintext(LEN));
     let (_, used) = Prologue::parse(&sealed.bytes).unwrap().unwrap();
     let header = sealed.bytes[used..].first_chunk().unwrap();

@@ -5,14 +5,12 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 
-use envelope::{
-    blob::{self, Purpose},
-    context::{EncryptionContext, reserved},
-    id::{KeyId, KeyVersion},
-    object::{self, Prologue, Sealer},
-    secret::SecretKey,
-    stream::StreamHeader,
-};
+use envelope::blob::{self, Purpose};
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::{KeyId, KeyVersion};
+use envelope::object::{self, Prologue, Sealer};
+use envelope::secret::SecretKey;
+use envelope::stream::StreamHeader;
 use serde_json::{Value, json};
 
 use crate::{Sealed, plaintext, prologue, seal_object};

@@ -1,7 +1,8 @@
 //! Whatever the tunnel's parser accepts is written again as it was, in any pieces.
 #![no_main]
 
-use gateway_proxy::frame::{self, Item, Parser};
+use gateway_proxy::tunnel::frame;
+use gateway_proxy::tunnel::receive::{Frame, Parser};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Some((&piece, bytes)) = bytes.split_first() else {
@@ -22,8 +23,8 @@ fn read(bytes: &[u8], piece: usize) -> Vec<u8> {
     for mut piece in bytes.chunks(piece.max(1)) {
         while !piece.is_empty() {
             match parser.next(&mut piece) {
-                Ok(Some(Item::Data { bytes, .. })) => again.extend_from_slice(bytes),
-                Ok(Some(Item::Control { flow, control })) => {
+                Ok(Some(Frame::Data { bytes, .. })) => again.extend_from_slice(bytes),
+                Ok(Some(Frame::Control { flow, control })) => {
                     frame::write(flow, &control, &mut again);
                 }
                 Ok(None) => {}

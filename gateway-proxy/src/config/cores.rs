@@ -5,22 +5,23 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use super::{ConfigError, Core, meaningless, parse, written};
-use crate::ids::{DeviceId, GatewayId};
+use common::ids::{DeviceId, GatewayId};
+
+use super::{ConfigError, Core, address, file, meaningless, parse};
 use crate::limits::CORES_MAX;
 
 /// Every `[[core]]` with its priority.
 pub(super) struct Cores(Vec<(u8, Core)>);
 
 /// What a route says of its cores.
-pub(super) struct Named<'a> {
+pub(super) struct CoreReference<'a> {
     pub(super) core: Option<&'a str>,
     pub(super) core_id: Option<&'a str>,
     pub(super) cores: &'a [String],
 }
 
 impl Cores {
-    pub(super) fn check(written: &[written::Core]) -> Result<Self, ConfigError> {
+    pub(super) fn check(written: &[file::Core]) -> Result<Self, ConfigError> {
         if written.len() > CORES_MAX {
             let message = format!("{} entries; {CORES_MAX} are the most", written.len());
             return meaningless("core".into(), message);
@@ -31,7 +32,7 @@ impl Cores {
             let field = |name: &str| format!("core[{index}].{name}");
             let core = Core {
                 id: parse(&field("id"), &written.id)?,
-                address: parse(&field("address"), &written.address)?,
+                address: address(&field("address"), &written.address)?,
             };
             for (name, is_new) in [
                 ("id", ids.insert(core.id.clone())),
@@ -51,7 +52,7 @@ impl Cores {
     pub(super) fn of(
         &self,
         device: &DeviceId,
-        named: &Named<'_>,
+        named: &CoreReference<'_>,
         field: impl Fn(&str) -> String,
     ) -> Result<Vec<Core>, ConfigError> {
         let refuse = |name: &str, message: &str| meaningless(field(name), message.into());
@@ -61,14 +62,14 @@ impl Cores {
             }
             (Some(address), Some(id)) => Ok(vec![Core {
                 id: parse(&field("core_id"), id)?,
-                address: parse(&field("core"), address)?,
+                address: super::address(&field("core"), address)?,
             }]),
             (Some(_), None) => refuse("core_id", "`core` needs it: the id of that core gateway"),
             (None, Some(_)) => refuse("core", "`core_id` needs it: where that core gateway is"),
             (None, None) if self.0.is_empty() => refuse(
                 "core",
-                "nothing says where its core gateway is: write `core` and `core_id` here, or a \
-                 `[[core]]` for all routes",
+                "its core gateway is not configured: write `core` and `core_id` here, or a \
+                    `[[core]]` for all routes",
             ),
             (None, None) => self.chosen(device, named.cores, field),
         }
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     fn cores(list: &[(&str, u8)]) -> Cores {
-        let core = |&(id, priority): &(&str, u8)| written::Core {
+        let core = |&(id, priority): &(&str, u8)| file::Core {
             id: id.into(),
             address: format!("{id}.example:7200"),
             priority: Some(priority),
@@ -115,14 +116,18 @@ mod tests {
         Cores::check(&list.iter().map(core).collect::<Vec<_>>()).unwrap()
     }
 
-    fn order(cores: &Cores, device: usize, named: &Named<'_>) -> Result<Vec<String>, String> {
+    fn order(
+        cores: &Cores,
+        device: usize,
+        named: &CoreReference<'_>,
+    ) -> Result<Vec<String>, String> {
         let device = format!("mon-{device}").parse().unwrap();
         let of = cores.of(&device, named, |name| format!("route[0].{name}"));
         let ids = |of: Vec<Core>| of.iter().map(|core| core.id.to_string()).collect();
         of.map(ids).map_err(|error| error.to_string())
     }
 
-    const ALL: Named<'_> = Named {
+    const ALL: CoreReference<'_> = CoreReference {
         core: None,
         core_id: None,
         cores: &[],
@@ -158,10 +163,10 @@ mod tests {
     }
 
     #[test]
-    fn a_route_says_which_cores_it_means_in_one_way() {
+    fn the_cores_of_a_route_are_configured_in_one_way_only() {
         let some = cores(&[("a", 1), ("b", 1)]);
         let (one, odd) = (["b".to_owned()], ["d".to_owned()]);
-        let named = |core, core_id, cores| Named {
+        let named = |core, core_id, cores| CoreReference {
             core,
             core_id,
             cores,
@@ -198,8 +203,8 @@ mod tests {
     }
 
     #[test]
-    fn a_core_that_is_there_twice_is_a_mistake() {
-        let core = |id: &str, address: &str| written::Core {
+    fn a_core_that_is_listed_twice_is_refused() {
+        let core = |id: &str, address: &str| file::Core {
             id: id.into(),
             address: address.into(),
             priority: None,

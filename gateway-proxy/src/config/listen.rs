@@ -1,9 +1,9 @@
-//! Checks what was written of a listener: where it is, and who may connect.
+//! Checks the settings of a listener: its address, and who may connect.
 
 use std::net::SocketAddr;
 
 use super::networks::in_common;
-use super::{ConfigError, Network, Networks, meaningless, parse};
+use super::{AllowedSources, ConfigError, meaningless, parse_network};
 
 /// An address to listen on. Every address of the host is only meant where the file says so: a
 /// network that is plugged in next year has one, too.
@@ -32,9 +32,10 @@ pub(super) fn checked(
 }
 
 /// Networks that connections may come from.
-pub(super) fn networks(field: &str, written: &[String]) -> Result<Networks, ConfigError> {
-    let networks = written.iter().map(|network| parse(field, network));
-    let networks = networks.collect::<Result<Vec<Network>, _>>()?;
+pub(super) fn networks(field: &str, written: &[String]) -> Result<AllowedSources, ConfigError> {
+    let networks = written.iter().map(|text| parse_network(text));
+    let networks = networks.collect::<Result<Vec<_>, _>>();
+    let networks = networks.or_else(|message| meaningless(field.into(), message))?;
     let each = networks.iter().map(|network| (*network, ()));
     if let Some([(whole, ()), (part, ())]) = in_common(each.collect()) {
         let message = format!("{part} is a part of {whole}: remove it");

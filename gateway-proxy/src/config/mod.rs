@@ -1,20 +1,14 @@
 //! The configuration as meant: every value checked, before a port is bound. Made from
-//! [`written::Written`]; taken by [`crate::run`].
+//! [`file::ConfigFile`]; taken by `process`.
 
-mod allow;
-mod changes;
 mod cores;
-mod file;
-mod keeping;
 mod listen;
 mod networks;
-mod problems;
 mod replay;
 mod reverse;
 mod routes;
 mod tls;
 mod user_timeout;
-pub mod written;
 
 use std::collections::HashSet;
 use std::net::SocketAddr;
@@ -24,19 +18,22 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::archive;
-use crate::enforce::Rules;
-use crate::ids::{DeviceId, GatewayId, Protocol, ServiceName};
+use archive::writer;
+use common::address::HostPort;
+use common::ids::{DeviceId, GatewayId, ServiceName};
+pub use diff::{ChangeKind, ConfigChange, ConfigDiff};
+pub use file::CertificateFiles;
+pub use filter::rules;
+pub use load::{ConfigErrors, LoadedConfig};
+pub use networks::{AllowedSources, parse_network};
+use protocols::protocol::Protocol;
+use protocols::rules::Rules;
+pub use tls::{ServerTls, TlsProfile, TrustAnchor};
+
+use self::file::{ConfigFile, ProxyVersion, Role};
 use crate::limits::{
     CONFIG_BYTES_MAX, DRAIN_SECONDS_MAX, DRAIN_TIMEOUT, MEMORY_MIN_BYTES, ROUTES_MAX,
 };
-pub use allow::rules;
-pub use changes::{Change, Changes, Kind};
-pub use file::{File, Problems};
-pub use networks::{Network, Networks};
-pub use tls::{SegmentTls, ServerTls, Trust};
-pub use written::CertificateFiles;
-use written::{ProxyVersion, Role, Written};
 
 /// A checked configuration.
 #[derive(Clone, Debug)]
@@ -51,7 +48,7 @@ pub struct Config {
     pub ops_listen: SocketAddr,
     /// Data threads.
     pub threads: NonZeroUsize,
-    /// How long flows may go on when the gateway is stopped.
+    /// How long flows may continue when the gateway is stopped.
     pub drain: Duration,
     /// Most bytes of memory for what waits in flows; `None` leaves it to how much there is.
     pub memory_max: Option<usize>,
@@ -71,7 +68,7 @@ pub enum RoleConfig {
 /// The edge's part.
 #[derive(Clone, Debug)]
 pub struct EdgeConfig {
-    /// Those that share a listener stand side by side: see [`Route::shares_listener`].
+    /// Routes that share a listener are next to each other: see [`Route::shares_listener`].
     pub routes: Vec<Route>,
     /// Ways from servers to devices.
     pub reverse: Vec<ReverseRoute>,
@@ -86,7 +83,7 @@ pub struct ReverseRoute {
     pub protocol: Protocol,
     /// Where the device listens.
     pub target: HostPort,
-    /// The core gateway beside the server. A way through several of them is one for each.
+    /// The core gateway in front of the server. Where there are several, each has an entry.
     pub core: Core,
     /// What edge and core call the device's server.
     pub service: ServiceName,
@@ -104,7 +101,7 @@ pub struct ReverseListener {
     /// Address the server connects to.
     pub listen: SocketAddr,
     /// Where it may connect from.
-    pub from: Networks,
+    pub from: AllowedSources,
     /// What edge and core call the device's server.
     pub service: ServiceName,
     /// How much either side of a flow keeps of what it sends, until that is delivered.
@@ -122,22 +119,22 @@ pub struct Route {
     pub protocol: Protocol,
     /// Address the device connects to.
     pub listen: SocketAddr,
-    /// The addresses it may have, whoever tells them: the kernel, or one of the proxies.
-    pub from: Networks,
-    /// Proxies in front of it: each connection of theirs begins with a header of the PROXY
-    /// protocol, which tells the device's address.
-    pub accept_proxy: Networks,
+    /// The addresses that the device may have, as seen by the kernel or reported by a proxy.
+    pub from: AllowedSources,
+    /// Proxies in front of the gateway: each connection of theirs begins with a header of the PROXY
+    /// protocol, which contains the device's address.
+    pub accept_proxy: AllowedSources,
     /// Whether `listen` is the server's own address, and connections to it are taken on their way.
     pub transparent: bool,
     /// How the device's own TLS ends here, if it may speak any.
-    pub tls: Option<Arc<SegmentTls>>,
-    /// The core gateways that may carry its flows, at least one, in the order in which this device
-    /// prefers them.
+    pub tls: Option<Arc<TlsProfile>>,
+    /// The core gateways that may forward its flows, at least one, in the order in which this
+    /// device prefers them.
     pub cores: Vec<Core>,
     /// What they call the service.
     pub service: ServiceName,
-    /// The service's server itself, for flows that an order lets go in plain text while no core can
-    /// carry them.
+    /// The service's server itself, for flows that an order lets pass in plain text while no core
+    /// can forward them.
     pub plain: Option<HostPort>,
     /// How much either side of a flow keeps of what it sends, until that is delivered.
     pub replay_kib: u16,
@@ -163,10 +160,10 @@ pub struct CoreConfig {
     pub tunnel_listen: SocketAddr,
     /// The services behind this core.
     pub services: Vec<Service>,
-    /// Listeners beside the servers.
+    /// Listeners for connections of servers.
     pub reverse: Vec<Arc<ReverseListener>>,
-    /// Where and how copies are kept, when they are.
-    pub archive: Option<archive::Settings>,
+    /// Where and how copies are stored, if they are.
+    pub archive: Option<writer::WriterConfig>,
 }
 
 /// One service behind a core.
@@ -181,22 +178,15 @@ pub struct Service {
     /// Devices that may reach it.
     pub devices: HashSet<DeviceId>,
     /// The addresses they may have.
-    pub from: Networks,
-    /// How the server is told of a device's address, if it is.
+    pub from: AllowedSources,
+    /// How the device's address is passed to the server, if it is.
     pub send_proxy: Option<ProxyVersion>,
     /// Whether the server is connected to from the device's own address.
-    pub keep_source: bool,
+    pub preserve_source: bool,
     /// How the server is verified, where it speaks TLS.
     pub tls: Option<ServerTls>,
     /// How long the server may be silent before the connection counts as dead.
     pub user_timeout: Duration,
-}
-
-/// `host:port` or `[v6]:port`; a host name is looked up for each connection.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct HostPort {
-    host: String,
-    port: u16,
 }
 
 /// Why a configuration cannot be used.
@@ -240,7 +230,7 @@ impl Config {
     /// # Errors
     /// The first thing that is wrong, and what to write instead.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let written = Written::load(path)?;
+        let written = ConfigFile::load(path)?;
         Self::check(written)
     }
 
@@ -248,7 +238,7 @@ impl Config {
     ///
     /// # Errors
     /// The first thing that is wrong, and what to write instead.
-    pub fn check(written: Written) -> Result<Self, ConfigError> {
+    pub fn check(written: ConfigFile) -> Result<Self, ConfigError> {
         let role = match written.role {
             Role::Edge => RoleConfig::Edge(routes::edge(&written)?),
             Role::Core => RoleConfig::Core(Box::new(core(&written)?)),
@@ -276,60 +266,13 @@ impl Config {
 }
 
 impl Service {
-    /// Whether the server ends TLS, whoever begins it.
+    /// Whether the server ends TLS, of the gateway or of the device.
     pub fn speaks_tls(&self) -> bool {
         self.tls.is_some() || self.protocol == Protocol::Tls
     }
 }
 
-impl HostPort {
-    /// The host, without brackets.
-    pub fn host(&self) -> &str {
-        &self.host
-    }
-
-    /// The port.
-    pub fn port(&self) -> u16 {
-        self.port
-    }
-}
-
-impl FromStr for HostPort {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, &'static str> {
-        const WANTED: &str = "write `host:port` or `[v6]:port`";
-        let (host, port) = text.rsplit_once(':').ok_or(WANTED)?;
-        let port: u16 = port.parse().map_err(|_| WANTED)?;
-        let bare = host
-            .strip_prefix('[')
-            .and_then(|rest| rest.strip_suffix(']'));
-        let host = match bare {
-            Some(v6) if v6.parse::<std::net::Ipv6Addr>().is_ok() => v6,
-            None if !host.is_empty() && !host.contains([':', '[', ']', '/', ' ']) => host,
-            Some(_) | None => return Err(WANTED),
-        };
-        if port == 0 {
-            return Err("the port cannot be 0");
-        }
-        Ok(Self {
-            host: host.to_owned(),
-            port,
-        })
-    }
-}
-
-impl std::fmt::Display for HostPort {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        if self.host.contains(':') {
-            write!(out, "[{}]:{}", self.host, self.port)
-        } else {
-            write!(out, "{}:{}", self.host, self.port)
-        }
-    }
-}
-
-fn core(written: &Written) -> Result<CoreConfig, ConfigError> {
+fn core(written: &ConfigFile) -> Result<CoreConfig, ConfigError> {
     refuse_other_role(!written.routes.is_empty(), "route", "edge")?;
     let of_edge = !written.reverse_routes.is_empty();
     refuse_other_role(of_edge, "reverse_route", "edge")?;
@@ -362,13 +305,13 @@ fn core(written: &Written) -> Result<CoreConfig, ConfigError> {
         tunnel_listen: listen::checked("tunnel.listen", tunnel.listen, tunnel.any_address)?,
         services,
         reverse,
-        archive: keeping::archive(written.archive.as_ref())?,
+        archive: retention::archive(written.archive.as_ref())?,
     })
 }
 
-fn service((index, written): (usize, &written::Service)) -> Result<Service, ConfigError> {
+fn service((index, written): (usize, &file::Service)) -> Result<Service, ConfigError> {
     let field = |name: &str| format!("service[{index}].{name}");
-    let passes_on = match (written.keep_source, written.send_proxy) {
+    let passes_on = match (written.preserve_source, written.send_proxy) {
         (true, _) => Some("keep_source"),
         (false, Some(_)) => Some("send_proxy"),
         (false, None) => None,
@@ -387,7 +330,7 @@ fn service((index, written): (usize, &written::Service)) -> Result<Service, Conf
         .iter()
         .map(|device| parse(&field("devices"), device));
     let protocol = parse(&field("protocol"), &written.protocol)?;
-    let upstream = parse(&field("upstream"), &written.upstream)?;
+    let upstream = address(&field("upstream"), &written.upstream)?;
     let tls = written.tls.as_ref();
     let tls = tls.map(|tls| tls::server(tls, protocol, &upstream, field));
     Ok(Service {
@@ -397,7 +340,7 @@ fn service((index, written): (usize, &written::Service)) -> Result<Service, Conf
         devices: devices.collect::<Result<_, _>>()?,
         from: listen::networks(&field("from"), &written.from)?,
         send_proxy: written.send_proxy,
-        keep_source: written.keep_source,
+        preserve_source: written.preserve_source,
         tls: tls.transpose()?,
         user_timeout: user_timeout::checked(
             field("tcp_user_timeout_seconds"),
@@ -451,6 +394,15 @@ where
         })
 }
 
+/// An address to connect to.
+fn address(field: &str, text: &str) -> Result<HostPort, ConfigError> {
+    let address: HostPort = parse(field, text)?;
+    match address.port() {
+        0 => meaningless(field.to_owned(), "the port cannot be 0".to_owned()),
+        _ => Ok(address),
+    }
+}
+
 fn refuse_other_role(present: bool, field: &str, role: &str) -> Result<(), ConfigError> {
     if present {
         return meaningless(
@@ -479,5 +431,11 @@ fn one_line(message: &str) -> String {
     message.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+mod diff;
+pub mod file;
+mod filter;
+mod load;
+mod retention;
 #[cfg(test)]
 mod tests;
+mod validate;

@@ -1,7 +1,9 @@
-//! Checks how much a route's flows keep of what they send, to go on when a tunnel is lost.
+//! Checks how much a route's flows buffer of what they send, so that they can be resumed when a
+//! tunnel is lost.
+
+use protocols::protocol::Protocol;
 
 use super::{ConfigError, meaningless};
-use crate::ids::Protocol;
 use crate::limits::{REPLAY_KIB_DEFAULT, REPLAY_KIB_MAX, REPLAY_KIB_MIN};
 
 /// What is written, or what is right for the protocol. 0 keeps nothing.
@@ -33,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_are_kept_and_anything_else_when_it_is_said() {
+    fn messages_are_buffered_by_default_and_other_protocols_if_configured() {
         let kib = |written, protocol: Protocol| kib("it".into(), written, protocol).ok();
         for protocol in Protocol::ALL {
             let is_kept = matches!(protocol, Protocol::Hl7 | Protocol::Dicom);

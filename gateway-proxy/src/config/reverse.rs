@@ -3,16 +3,17 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::cores::{Cores, Named};
+use common::ids::ServiceName;
+
+use super::cores::{CoreReference, Cores};
 use super::{
-    ConfigError, HostPort, ReverseListener, ReverseRoute, at_most, listen, meaningless, parse,
-    replay, user_timeout, written,
+    ConfigError, ReverseListener, ReverseRoute, address, at_most, file, listen, meaningless, parse,
+    replay, user_timeout,
 };
-use crate::ids::ServiceName;
 
 /// The edge's part.
 pub(super) fn routes(
-    written: &[written::ReverseRoute],
+    written: &[file::ReverseRoute],
     cores: &Cores,
 ) -> Result<Vec<ReverseRoute>, ConfigError> {
     at_most(written.len(), "reverse_route")?;
@@ -30,15 +31,15 @@ pub(super) fn routes(
 
 /// One entry of the edge's: its server may connect through each of the cores.
 pub(super) fn route(
-    (index, written): (usize, &written::ReverseRoute),
+    (index, written): (usize, &file::ReverseRoute),
     cores: &Cores,
 ) -> Result<Vec<ReverseRoute>, ConfigError> {
     let field = |name: &str| format!("reverse_route[{index}].{name}");
     let device = parse(&field("device"), &written.device)?;
     let protocol = parse(&field("protocol"), &written.protocol)?;
-    let target: HostPort = parse(&field("target"), &written.target)?;
+    let target = address(&field("target"), &written.target)?;
     let service: ServiceName = parse(&field("service"), &written.service)?;
-    let named = Named {
+    let named = CoreReference {
         core: written.core.as_deref(),
         core_id: written.core_id.as_deref(),
         cores: &written.cores,
@@ -61,7 +62,7 @@ pub(super) fn route(
 
 /// The core's part.
 pub(super) fn listeners(
-    written: &[written::ReverseListener],
+    written: &[file::ReverseListener],
 ) -> Result<Vec<Arc<ReverseListener>>, ConfigError> {
     at_most(written.len(), "reverse_listener")?;
     let listeners: Vec<_> = written
@@ -86,7 +87,7 @@ pub(super) fn listeners(
 
 /// One entry of the core's.
 pub(super) fn listener(
-    (index, written): (usize, &written::ReverseListener),
+    (index, written): (usize, &file::ReverseListener),
 ) -> Result<ReverseListener, ConfigError> {
     let field = |name: &str| format!("reverse_listener[{index}].{name}");
     let protocol = parse(&field("protocol"), &written.protocol)?;

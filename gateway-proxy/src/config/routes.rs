@@ -2,23 +2,23 @@
 
 use std::sync::Arc;
 
-use super::cores::{Cores, Named};
+use super::cores::{CoreReference, Cores};
+use super::file::{self, ConfigFile};
 use super::networks::in_common;
-use super::written::{self, Written};
 use super::{
-    ConfigError, EdgeConfig, HostPort, Networks, Route, allow, at_most, listen, meaningless, parse,
-    refuse_other_role, replay, reverse, tls, user_timeout,
+    AllowedSources, ConfigError, EdgeConfig, HostPort, Route, address, at_most, filter, listen,
+    meaningless, parse, refuse_other_role, replay, reverse, tls, user_timeout,
 };
 
 impl Route {
-    /// Whether both are behind one listener, which tells them apart by where a connection comes
-    /// from. Port 0 is given by the system, another one each time.
+    /// Whether both routes have one listener, which distinguishes them by the source address. Port
+    /// 0 is chosen by the system, a different one each time.
     pub fn shares_listener(&self, other: &Self) -> bool {
         self.listen == other.listen && self.listen.port() != 0
     }
 }
 
-pub(super) fn edge(written: &Written) -> Result<EdgeConfig, ConfigError> {
+pub(super) fn edge(written: &ConfigFile) -> Result<EdgeConfig, ConfigError> {
     refuse_other_role(written.tunnel.is_some(), "tunnel", "core")?;
     refuse_other_role(!written.services.is_empty(), "service", "core")?;
     refuse_other_role(written.archive.is_some(), "archive", "core")?;
@@ -31,7 +31,7 @@ pub(super) fn edge(written: &Written) -> Result<EdgeConfig, ConfigError> {
     let mut routes = routes
         .map(|entry| Ok((entry.0, route(entry, &cores)?)))
         .collect::<Result<Vec<_>, ConfigError>>()?;
-    tls::speak(written, &mut routes)?;
+    tls::tls_profile(written, &mut routes)?;
     routes.sort_by_key(|(index, route)| (route.listen, *index));
     for shared in routes.chunk_by(|(_, one), (_, other)| one.shares_listener(other)) {
         share(shared)?;
@@ -42,19 +42,19 @@ pub(super) fn edge(written: &Written) -> Result<EdgeConfig, ConfigError> {
 
 /// One entry.
 pub(super) fn route(
-    (index, written): (usize, &written::Route),
+    (index, written): (usize, &file::Route),
     cores: &Cores,
 ) -> Result<Route, ConfigError> {
     let field = |name: &str| format!("route[{index}].{name}");
     let protocol = parse(&field("protocol"), &written.protocol)?;
     let device = parse(&field("device"), &written.device)?;
-    let named = Named {
+    let named = CoreReference {
         core: written.core.as_deref(),
         core_id: written.core_id.as_deref(),
         cores: &written.cores,
     };
     let rules = written.allow.as_ref();
-    let rules = rules.map(|written| allow::rules(written, protocol, field));
+    let rules = rules.map(|written| filter::rules(written, protocol, field));
     let route = Route {
         cores: cores.of(&device, &named, field)?,
         device,
@@ -78,19 +78,20 @@ pub(super) fn route(
 }
 
 /// Where connections go that an order lets go in plain text.
-fn plain(written: &written::Route, field: &str) -> Result<Option<HostPort>, ConfigError> {
+fn plain(written: &file::Route, field: &str) -> Result<Option<HostPort>, ConfigError> {
     if written.plain.is_some() && written.tls.is_some() {
-        let message = "what the device says in TLS would go in clear: remove `plain` or `tls`";
+        let message = "data that the device sends in TLS would go in clear: remove `plain` or \
+            `tls`";
         return meaningless(field.into(), message.into());
     }
     let server = written.plain.as_deref();
-    server.map(|server| parse(field, server)).transpose()
+    server.map(|server| address(field, server)).transpose()
 }
 
-/// Checks how the route's connections come in, and who says which device they are of.
+/// Checks how the route's connections arrive, and what identifies their device.
 fn origin(route: &Route, field: impl Fn(&str) -> String) -> Result<(), ConfigError> {
     let refuse = |name: &str, message: &str| meaningless(field(name), message.into());
-    let is_proxied = route.accept_proxy != Networks::default();
+    let is_proxied = route.accept_proxy != AllowedSources::default();
     if is_proxied && route.transparent {
         return refuse(
             "accept_proxy",

@@ -55,7 +55,7 @@ fn refused(text: &str, expected: &str) {
 }
 
 #[test]
-fn a_file_that_is_not_understood_is_told_with_its_line() {
+fn a_syntax_error_is_reported_with_its_line() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("gateway.toml");
     std::fs::write(&path, EDGE.replace("state_dir", "sate_dir")).unwrap();
@@ -100,7 +100,7 @@ fn refusals_name_the_field_and_the_remedy() {
     refused(&EDGE.replace("\"mon-1\"", "\"a/b\""), "route[0].device");
     refused(
         &EDGE.replace("127.0.0.1:7601", "nowhere"),
-        "route[0].core: write `host:port`",
+        "route[0].core: it has no port: write host:port",
     );
     refused(
         &EDGE.replace("127.0.0.1:7601", "h:0"),
@@ -147,7 +147,7 @@ fn service_with(more: &str) -> String {
 }
 
 #[test]
-fn every_address_is_listened_on_only_where_that_is_written() {
+fn listening_on_every_address_must_be_explicit() {
     for any in ["0.0.0.0", "[::]"] {
         let everywhere = |text: &str, at: &str| {
             let (ip, _) = at.rsplit_once(':').unwrap();
@@ -171,13 +171,15 @@ fn every_address_is_listened_on_only_where_that_is_written() {
 }
 
 #[test]
-fn networks_are_understood_or_refused_with_what_to_write() {
+fn networks_are_parsed_or_refused_with_what_to_write() {
     let both = route_with("from = [\"10.20.0.7\", \"2001:db8::/32\"]\n");
     let RoleConfig::Edge(edge) = load(&both).unwrap().role else {
         panic!("not an edge")
     };
     let from = &edge.routes[0].from;
-    assert!(from.have("10.20.0.7".parse().unwrap()) && !from.have("10.20.0.8".parse().unwrap()));
+    assert!(
+        from.contains("10.20.0.7".parse().unwrap()) && !from.contains("10.20.0.8".parse().unwrap())
+    );
     refused(
         &route_with("from = [\"mon-1\"]\n"),
         "route[0].from: write an address",
@@ -193,7 +195,7 @@ fn networks_are_understood_or_refused_with_what_to_write() {
 }
 
 #[test]
-fn who_says_which_device_it_is_must_be_named() {
+fn what_identifies_a_device_must_be_configured() {
     refused(
         &route_with("accept_proxy = [\"10.20.0.9\"]\n"),
         "route[0].from: `accept_proxy` needs it",
@@ -232,7 +234,7 @@ fn who_says_which_device_it_is_must_be_named() {
 }
 
 #[test]
-fn routes_share_a_listener_when_their_devices_can_be_told_apart() {
+fn routes_may_share_a_listener_if_their_addresses_differ() {
     let route = &EDGE[EDGE.find("[[route]]").unwrap()..];
     let two = |one: &str, other: &str| format!("{EDGE}{one}\n{route}{other}\n");
     let from = |ip: &str| format!("from = [\"{ip}\"]");
@@ -261,7 +263,7 @@ fn route_in(segment: &str) -> String {
 }
 
 #[test]
-fn a_device_s_tls_ends_where_a_segment_says_so() {
+fn tls_of_a_device_ends_at_the_edge_if_its_route_has_a_tls_profile() {
     let RoleConfig::Edge(edge) = load(&route_in(SEGMENT)).unwrap().role else {
         panic!("not an edge")
     };
@@ -303,13 +305,13 @@ fn a_server_in_tls_is_verified_one_way() {
     };
     let by_address = server("ca = \"ca\"");
     assert_eq!(by_address.name, "::1".try_into().unwrap());
-    assert_eq!(by_address.trust, Trust::Authorities("ca".into()));
+    assert_eq!(by_address.trust, TrustAnchor::Authorities("ca".into()));
     assert!(!by_address.only_tls13 && by_address.alpn.is_none());
     let named = server("pinned = \"own\"\nserver_name = \"lab.hospital\"\nminimum = \"1.3\"");
     assert_eq!(named.name, "lab.hospital".try_into().unwrap());
-    assert_eq!(named.trust, Trust::Certificate("own".into()));
+    assert_eq!(named.trust, TrustAnchor::Certificate("own".into()));
     assert!(named.only_tls13);
-    // Mutation: a server that is not verified when nobody says by whom.
+    // Mutation: a server without a configured authority is not verified.
     refused(&in_tls(""), "service[0].tls: write `ca`");
     refused(&in_tls("ca = \"ca\"\npinned = \"own\""), "and not both");
     refused(

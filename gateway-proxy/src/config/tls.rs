@@ -1,19 +1,19 @@
-//! Checks what was written of TLS on the legs. The files that are named are read by
-//! [`crate::leg_tls`]: they may be renewed at any time.
+//! Checks what was written of TLS of local connections. The files that are named are read by
+//! [`crate::socket::tls`]: they may be renewed at any time.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use protocols::protocol::Protocol;
 use rustls_pki_types::ServerName;
 
-use super::written::{self, CertificateFiles, TlsVersion, WeakTls, Written};
+use super::file::{self, CertificateFiles, ConfigFile, LegacyTls, TlsVersion};
 use super::{ConfigError, HostPort, Route, meaningless};
-use crate::ids::Protocol;
 
 /// How the TLS of a segment's devices ends at the edge.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SegmentTls {
+pub struct TlsProfile {
     /// What routes call it.
     pub name: String,
     /// At least one.
@@ -23,53 +23,53 @@ pub struct SegmentTls {
     /// Whether a device may speak in clear, too.
     pub also_plain: bool,
     /// What becomes of TLS that is too old.
-    pub weak: WeakTls,
+    pub weak: LegacyTls,
 }
 
 /// How a server that speaks TLS is verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerTls {
     /// Whom to believe.
-    pub trust: Trust,
+    pub trust: TrustAnchor,
     /// The name that its certificate must have.
     pub name: ServerName<'static>,
-    /// What the gateway shows when it is asked.
+    /// The gateway's own certificate for the server.
     pub certificate: Option<CertificateFiles>,
     /// Whether TLS 1.2 is refused.
     pub only_tls13: bool,
-    /// What is said to be spoken inside.
+    /// The protocol inside TLS.
     pub alpn: Option<&'static [u8]>,
 }
 
 /// Whom to believe about a server: a PEM file of either.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Trust {
+pub enum TrustAnchor {
     /// Whom these authorities have given a certificate of the right name.
     Authorities(PathBuf),
     /// Who has the key of this one.
     Certificate(PathBuf),
 }
 
-impl SegmentTls {
-    /// Whether a device is reset whose TLS is too old to end here. Nobody would ask for its
-    /// certificate, so where devices must have one it always is.
+impl TlsProfile {
+    /// Whether a device is reset whose TLS is too old to end here. Its certificate could not be
+    /// verified, so where devices must have one it always is.
     pub fn refuses_weak(&self) -> bool {
-        self.weak == WeakTls::Refuse || self.client_ca.is_some()
+        self.weak == LegacyTls::Refuse || self.client_ca.is_some()
     }
 }
 
 /// The segments of an edge, by name.
-fn segments(written: &Written) -> Result<BTreeMap<&str, Arc<SegmentTls>>, ConfigError> {
-    let segment = |name: &String, tls: &written::SegmentTls| {
+fn segments(written: &ConfigFile) -> Result<BTreeMap<&str, Arc<TlsProfile>>, ConfigError> {
+    let segment = |name: &String, tls: &file::TlsProfileSection| {
         if tls.certificates.is_empty() {
             let message = "write `{ chain = FILE, key = FILE }`, one at least".to_owned();
             return meaningless(format!("tls.{name}.certificates"), message);
         }
         if tls.also_plain && tls.client_ca.is_some() {
-            let message = "who speaks in clear shows no certificate: remove one of the two";
+            let message = "a device without TLS has no certificate: remove one of the two";
             return meaningless(format!("tls.{name}.also_plain"), message.to_owned());
         }
-        Ok(Arc::new(SegmentTls {
+        Ok(Arc::new(TlsProfile {
             name: name.clone(),
             certificates: tls.certificates.clone(),
             client_ca: tls.client_ca.clone(),
@@ -83,7 +83,10 @@ fn segments(written: &Written) -> Result<BTreeMap<&str, Arc<SegmentTls>>, Config
 }
 
 /// Gives each route the segment that it names.
-pub(super) fn speak(written: &Written, routes: &mut [(usize, Route)]) -> Result<(), ConfigError> {
+pub(super) fn tls_profile(
+    written: &ConfigFile,
+    routes: &mut [(usize, Route)],
+) -> Result<(), ConfigError> {
     let segments = segments(written)?;
     for (index, route) in routes {
         let Some(name) = &written.routes[*index].tls else {
@@ -101,13 +104,13 @@ pub(super) fn speak(written: &Written, routes: &mut [(usize, Route)]) -> Result<
     Ok(())
 }
 
-fn contradiction(segment: &SegmentTls, protocol: Protocol) -> Option<&'static str> {
+fn contradiction(segment: &TlsProfile, protocol: Protocol) -> Option<&'static str> {
     match protocol {
         Protocol::Tls => Some(
             "protocol `tls` is TLS that goes to the server as it is: remove `tls`, or write what \
              is spoken inside",
         ),
-        // A device in clear that waits for its server's first word would get it seconds late.
+        // A device in clear that waits for its server's first message would get it seconds late.
         Protocol::Astm | Protocol::Tcp if segment.also_plain => Some(
             "with `also_plain` the device must speak first, and in this protocol the server may: \
              name a segment without it",
@@ -123,7 +126,7 @@ fn contradiction(segment: &SegmentTls, protocol: Protocol) -> Option<&'static st
 
 /// How one service is verified.
 pub(super) fn server(
-    written: &written::ServerTls,
+    written: &file::ServerTls,
     protocol: Protocol,
     upstream: &HostPort,
     field: impl Fn(&str) -> String,
@@ -134,8 +137,8 @@ pub(super) fn server(
         return meaningless(field("tls"), message.to_owned());
     }
     let trust = match (&written.ca, &written.pinned) {
-        (Some(ca), None) => Trust::Authorities(ca.clone()),
-        (None, Some(pinned)) => Trust::Certificate(pinned.clone()),
+        (Some(ca), None) => TrustAnchor::Authorities(ca.clone()),
+        (None, Some(pinned)) => TrustAnchor::Certificate(pinned.clone()),
         (None, None) | (Some(_), Some(_)) => {
             let message = "write `ca`, the authorities that the server's certificate is from \
                            (/etc/ssl/certs/ca-certificates.crt for all that Debian believes), or \

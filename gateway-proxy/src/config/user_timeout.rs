@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use super::{ConfigError, meaningless};
-use crate::limits::{LEG_USER_TIMEOUT, USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN};
+use crate::limits::{LOCAL_USER_TIMEOUT, USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN};
 
 /// What is written, or the usual time.
 pub(super) fn checked(field: String, written: Option<u64>) -> Result<Duration, ConfigError> {
     match written {
-        None => Ok(LEG_USER_TIMEOUT),
+        None => Ok(LOCAL_USER_TIMEOUT),
         Some(seconds @ USER_TIMEOUT_SECONDS_MIN..=USER_TIMEOUT_SECONDS_MAX) => {
             Ok(Duration::from_secs(seconds))
         }
@@ -16,7 +16,7 @@ pub(super) fn checked(field: String, written: Option<u64>) -> Result<Duration, C
             let message = format!(
                 "cannot be {seconds}; write {USER_TIMEOUT_SECONDS_MIN} to \
                  {USER_TIMEOUT_SECONDS_MAX}, or leave it out for {}",
-                LEG_USER_TIMEOUT.as_secs()
+                LOCAL_USER_TIMEOUT.as_secs()
             );
             meaningless(field, message)
         }

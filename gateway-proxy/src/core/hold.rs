@@ -1,30 +1,29 @@
-//! A server that is down while its device has left already: it wrote, closed and reads no answer,
-//! so that a reset would tell nobody. What it has sent waits here, and the server is tried again. A
-//! device that is still there is refused at once, as it would be directly.
+//! Holds what a device has sent to a server that is down, where the device has already left: it
+//! wrote, closed and reads no answer, so a reset would reach nobody. The server is tried again. A
+//! device that is still connected is rejected at once, as it would be directly.
 
 use std::convert::Infallible;
 
+use archive::tap::{FlowInfo, TapFactory};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use crate::capture::{CaptureSink, FlowInfo};
-use crate::contain::Pass;
-use crate::flow::Ending;
-use crate::frame::{Control, FlowNumber};
+use crate::admission::FlowGuard;
+use crate::admission::refusal::RejectReason;
+use crate::flow::FlowEnd;
+use crate::flow::serve::{ConnectError, ConnectTarget, connect};
 use crate::limits::{
-    HOLD_BYTES_MAX, HOLD_LOOK_TIME, HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX, HOLD_TIME,
-    MEMORY_LOOK_INTERVAL, TUNNEL_READ_BYTES,
+    HOLD_BYTES_MAX, HOLD_CHECK_TIMEOUT, HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX, HOLD_TIME,
+    MEMORY_RETRY_INTERVAL, TUNNEL_READ_BYTES,
 };
-use crate::memory::Share;
-use crate::reach::{NoLeg, Way, connect};
-use crate::shortage;
-use crate::socket::Leg;
-use crate::stack::Refusal;
+use crate::memory::MemoryReservation;
+use crate::socket::{LocalConnection, fd_pressure};
 use crate::tunnel::Tunnel;
+use crate::tunnel::frame::{ControlFrame, FlowNumber};
 
 /// A flow whose server was not reached.
 pub(super) struct Held<'a> {
-    pub(super) capture: &'a dyn CaptureSink,
+    pub(super) taps: &'a dyn TapFactory,
     pub(super) info: FlowInfo,
     pub(super) number: FlowNumber,
     /// Told whenever the service is reached.
@@ -39,24 +38,24 @@ impl Held<'_> {
     /// `refused`, where the device is still there; otherwise why the flow is over.
     pub(super) async fn connect<'w>(
         self,
-        way: impl Fn() -> Way<'w>,
+        target: impl Fn() -> ConnectTarget<'w>,
         tunnel: &mut Tunnel,
-        pass: &Pass,
-        refused: Refusal,
-    ) -> Result<Leg, NoLeg> {
-        let mut memory = Share::of(pass.memory());
+        guard: &FlowGuard,
+        refused: RejectReason,
+    ) -> Result<LocalConnection, ConnectError> {
+        let mut memory = MemoryReservation::of(guard.memory());
         let Some(bytes) = left(tunnel, &mut memory).await else {
-            return Err(NoLeg::Refused(refused));
+            return Err(ConnectError::Rejected(refused));
         };
         tracing::info!(flow = %self.info.flow, device = %self.info.device,
             service = %self.info.service, reason = %refused, bytes,
-            "the server is not reached, and the device has left: what it sent waits for the server");
-        // A tunnel that is lost by now takes nothing away.
+            "server unreachable and the device has closed the connection; holding what it sent");
+        // If the tunnel is lost by now, nothing changes.
         tunnel
-            .queue(self.number, &Control::OpenOk)
+            .queue(self.number, &ControlFrame::OpenOk)
             .unwrap_or_default();
         let reached = self.reached;
-        let kept = Kept {
+        let held_bytes = HeldBytes {
             held: self,
             bytes,
             is_delivered: false,
@@ -66,94 +65,94 @@ impl Held<'_> {
             loop {
                 tokio::select! {
                     () = sleep(pause) => pause = (2 * pause).min(HOLD_RETRY_MAX),
-                    // All of them at once, before whatever the device says next.
+                    // All held flows at once, before the next message of the device.
                     () = reached.notified() => {}
                 }
-                if let Ok(leg) = connect(way()).await {
-                    return leg;
+                if let Ok(local) = connect(target()).await {
+                    return local;
                 }
             }
         };
         tokio::select! {
             biased;
-            closed = pass.stopped() => Err(NoLeg::Unwanted(Ending::Cut(closed))),
+            denied = guard.stopped() => Err(ConnectError::Abandoned(FlowEnd::Revoked(denied))),
             // Each holds a descriptor that a device needs which is there.
-            () = shortage::begins() => {
+            () = fd_pressure::begins() => {
                 let error = std::io::ErrorKind::ConnectionRefused.into();
-                Err(NoLeg::Unwanted(Ending::LegLost(error)))
+                Err(ConnectError::Abandoned(FlowEnd::LocalLost(error)))
             }
-            leg = timeout(HOLD_TIME, again) => match leg {
-                Ok(leg) => Ok(kept.delivered(leg)),
+            local = timeout(HOLD_TIME, again) => match local {
+                Ok(local) => Ok(held_bytes.delivered(local)),
                 Err(_) => {
                     let error = std::io::ErrorKind::ConnectionRefused.into();
-                    Err(NoLeg::Unwanted(Ending::LegLost(error)))
+                    Err(ConnectError::Abandoned(FlowEnd::LocalLost(error)))
                 }
             },
-            never = hear(tunnel, memory) => match never {},
+            never = read_ahead(tunnel, memory) => match never {},
         }
     }
 }
 
 /// Whether the device has sent something and left, and how much. One that is about to has a moment:
 /// the server's refusal may be quicker than its first bytes.
-async fn left(tunnel: &mut Tunnel, memory: &mut Share) -> Option<u64> {
-    let heard = async {
+async fn left(tunnel: &mut Tunnel, memory: &mut MemoryReservation) -> Option<u64> {
+    let received = async {
         loop {
             let flow = tunnel.inbox.flow()?;
             let received = Some(flow.received).filter(|received| *received > 0);
             if flow.fin || flow.aborted.is_some() {
                 return received;
             }
-            memory.hold(flow.data.len());
+            memory.resize(flow.data.len());
             if flow.data.len() > HOLD_BYTES_MAX {
                 return None;
             }
-            if tunnel.hear().await.is_err() {
+            if tunnel.read_more().await.is_err() {
                 return received;
             }
         }
     };
-    timeout(HOLD_LOOK_TIME, heard).await.ok()?
+    timeout(HOLD_CHECK_TIMEOUT, received).await.ok()?
 }
 
-/// Answers the edge meanwhile. Never returns: what the device has left outlives the tunnel.
-async fn hear(tunnel: &mut Tunnel, mut memory: Share) -> Infallible {
+/// Answers the edge meanwhile. Never returns: what the device has left behind outlives the tunnel.
+async fn read_ahead(tunnel: &mut Tunnel, mut memory: MemoryReservation) -> Infallible {
     loop {
         let waiting = tunnel.inbox.flow().map_or(0, |flow| flow.data.len());
-        memory.hold(waiting);
-        if waiting > HOLD_BYTES_MAX || memory.room() < TUNNEL_READ_BYTES {
+        memory.resize(waiting);
+        if waiting > HOLD_BYTES_MAX || memory.available() < TUNNEL_READ_BYTES {
             // Others may make room.
-            sleep(MEMORY_LOOK_INTERVAL).await;
-        } else if tunnel.hear().await.is_err() {
+            sleep(MEMORY_RETRY_INTERVAL).await;
+        } else if tunnel.read_more().await.is_err() {
             return std::future::pending().await;
         }
     }
 }
 
 /// What a device has left. Where it is never delivered, the archive has a gap, and the log says so.
-struct Kept<'a> {
+struct HeldBytes<'a> {
     held: Held<'a>,
     bytes: u64,
     is_delivered: bool,
 }
 
-impl Kept<'_> {
-    fn delivered(mut self, leg: Leg) -> Leg {
+impl HeldBytes<'_> {
+    fn delivered(mut self, local: LocalConnection) -> LocalConnection {
         self.is_delivered = true;
-        leg
+        local
     }
 }
 
-impl Drop for Kept<'_> {
+impl Drop for HeldBytes<'_> {
     fn drop(&mut self) {
         if self.is_delivered {
             return;
         }
-        let Held { capture, info, .. } = &self.held;
+        let Held { taps, info, .. } = &self.held;
         tracing::warn!(flow = %info.flow, device = %info.device, service = %info.service,
-            bytes = self.bytes, "what a device sent is lost: its server was not reached in time, and \
-            the device had closed the connection without waiting for an answer");
-        capture.flow_opened(info).to_service.missed(self.bytes);
-        capture.flow_closed(info.flow, false);
+            bytes = self.bytes, "data of the device lost: its server was not reached in time, and \
+                the device had closed the connection without waiting for an answer");
+        taps.flow_opened(info).to_service.missed(self.bytes);
+        taps.flow_closed(info.flow, false);
     }
 }

@@ -1,79 +1,75 @@
 //! The core gateway: accepts tunnels, checks every flow they open, connects it to its service.
 //! `run` calls [`serve`] on each data thread.
 
-mod calls;
-mod connect;
-mod handshakes;
 mod hold;
-mod offers;
+mod resume_registry;
 mod reverse;
+mod reverse_tunnels;
 mod services;
 mod session;
-
-pub use reverse::listen;
-pub use services::Services;
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use kms_client::identity::Lineage;
+use archive::tap::TapFactory;
+use common::identity::{CertificateInfo, Lineage, Role};
+use common::ids::DeviceId;
+use common::limiter::KeyedLimiter;
+pub use reverse::listen;
 use rustls::ServerConfig;
+use services::ServiceMap;
+pub use services::Services;
 use tokio::sync::Semaphore;
 
-use crate::accept::Listener;
-use crate::capture::CaptureSink;
+use self::resume_registry::ResumeRegistry;
+use self::reverse_tunnels::ReverseTunnels;
+use crate::admission::{Admission, DeviceTable};
 use crate::config::{CoreConfig, ReverseListener};
-use crate::contain::Gates;
-use crate::drain::Watcher;
-use crate::leg_tls::files::FilesError;
-use crate::limits::TUNNELS_MAX;
-use crate::refuse::Refusals;
-use crate::stack::Limits;
-use calls::Calls;
-use handshakes::Handshakes;
-use offers::Offers;
-use services::ByName;
+use crate::drain::Drain;
+use crate::flow::reject::Rejecter;
+use crate::limits::{HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX, TUNNELS_MAX};
+use crate::socket::listener::Listener;
+use crate::socket::tls::files::FilesError;
+use crate::tunnel::Tunnel;
 
 /// What every data thread of a core shares.
 #[derive(Clone)]
-pub struct CoreShared {
+pub struct CoreContext {
     services: Arc<Services>,
     tls: Arc<ArcSwap<ServerConfig>>,
-    capture: Arc<dyn CaptureSink>,
-    gates: Gates,
-    limits: Limits,
-    offers: Arc<Offers>,
-    calls: Arc<Calls>,
-    refusals: Refusals,
+    taps: Arc<dyn TapFactory>,
+    admission: Admission,
+    offers: Arc<ReverseTunnels>,
+    resumable: Arc<ResumeRegistry>,
+    rejecter: Rejecter,
     tunnels: Arc<Semaphore>,
     /// Which incarnation this gateway is.
     own: Arc<Lineage>,
 }
 
-/// What another configuration comes to.
-pub struct NextCore {
-    services: ByName,
+/// A checked configuration, ready to be applied.
+pub struct PreparedServices {
+    services: ServiceMap,
     reverse: Vec<Arc<ReverseListener>>,
 }
 
-impl CoreShared {
+impl CoreContext {
     /// Puts together what a checked configuration says.
     pub fn new(
         config: &CoreConfig,
         tls: Arc<ArcSwap<ServerConfig>>,
-        capture: Arc<dyn CaptureSink>,
-        gates: Gates,
+        taps: Arc<dyn TapFactory>,
+        device_table: DeviceTable,
         own: Lineage,
     ) -> Self {
         Self {
             services: Arc::new(Services::new(config)),
             tls,
-            capture,
-            gates,
-            limits: Limits::default(),
-            offers: Arc::new(Offers::new(&config.reverse)),
-            calls: Arc::default(),
-            refusals: Refusals::default(),
+            taps,
+            admission: Admission::new(device_table),
+            offers: Arc::new(ReverseTunnels::new(&config.reverse)),
+            resumable: Arc::default(),
+            rejecter: Rejecter::default(),
             tunnels: Arc::new(Semaphore::new(TUNNELS_MAX)),
             own: Arc::new(own),
         }
@@ -83,8 +79,8 @@ impl CoreShared {
     ///
     /// # Errors
     /// Certificate files cannot be used.
-    pub fn open(&self, config: &CoreConfig) -> Result<NextCore, FilesError> {
-        Ok(NextCore {
+    pub fn open(&self, config: &CoreConfig) -> Result<PreparedServices, FilesError> {
+        Ok(PreparedServices {
             services: self.services.open(config)?,
             reverse: config.reverse.clone(),
         })
@@ -92,36 +88,46 @@ impl CoreShared {
 
     /// Goes over to another configuration, with what [`open`](Self::open) has made of it: flows
     /// that are opened from now on are held to it.
-    pub fn turn_to(&self, next: NextCore) {
+    pub fn apply(&self, next: PreparedServices) {
         self.services.replace(next.services);
         self.offers.replace(&next.reverse);
     }
 
-    /// The flows there are now.
-    pub fn limits(&self) -> &Limits {
-        &self.limits
+    /// The incarnations to record in the archive: those that are not the first of their id.
+    fn later_incarnations(&self, tunnel: &mut Tunnel) -> Option<Arc<str>> {
+        let peer = tunnel.lineage().ok()?;
+        let all = peer.incarnations().iter().chain(self.own.incarnations());
+        let later = all.filter(|it| it.number > 1).map(ToString::to_string);
+        let later: Vec<String> = later.collect();
+        (!later.is_empty()).then(|| later.join(" ").into())
     }
 }
 
+/// The device that a certificate is for, if it is for one.
+fn device_of(certificate: &CertificateInfo) -> Option<DeviceId> {
+    let device = certificate.id.id().parse().ok();
+    device.filter(|_| certificate.id.role() == Role::Device)
+}
+
 /// Accepts tunnels on one data thread until the gateway drains; then waits for its tunnels.
-pub async fn serve(shared: CoreShared, listener: Listener, drain: Watcher) {
-    let handshakes = Arc::new(Handshakes::new());
+pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
+    let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
     loop {
         let accepted = tokio::select! {
             accepted = listener.next() => accepted,
-            () = drain.draining() => break,
+            () = drain.started() => break,
         };
-        let Ok(place) = Arc::clone(&shared.tunnels).try_acquire_owned() else {
-            crate::measure::tunnel_refused("TUNNELS_MAX");
+        let Ok(permit) = Arc::clone(&shared.tunnels).try_acquire_owned() else {
+            crate::telemetry::tunnel_refused("TUNNELS_MAX");
             continue;
         };
         let (shared, drain) = (shared.clone(), drain.clone());
-        let handshakes = Arc::clone(&handshakes);
+        let handshakes = handshakes.clone();
         // The task's owner is the runtime: it ends with its tunnel, or when the runtime is dropped
         // at the end of a drain.
         sys::task::spawn("tunnel", async move {
             session::serve(shared, accepted, handshakes, drain).await;
-            drop(place);
+            drop(permit);
         });
     }
 }

@@ -1,199 +1,126 @@
-//! Flows towards devices: the core listens beside the server, and opens on a tunnel that the
-//! device's edge has offered. DICOM needs it: a server that sends images back, or commits to keep
+//! Flows towards devices: the core listens for servers, and opens flows on a tunnel that the
+//! device's edge has offered. DICOM needs it: a server that sends images back, or commits to store
 //! them, connects to the device by itself.
 //!
 //! ```text
-//!  server ──▶ listener: identify ▶ contain ▶ limit ──▶ offers ──▶ a tunnel's task: OPEN ──▶ edge
+//!  server ──▶ listener ──▶ admission ──▶ offers ──▶ a tunnel's task: OPEN ──▶ edge
 //! ```
 
-use std::future::Future;
-use std::net::SocketAddr;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 
-use kms_client::identity::{CertificateFacts, Role};
+use archive::tap::FlowInfo;
+use common::identity::CertificateInfo;
+use common::ids::{FlowId, ServiceName};
 use sys::log::Line;
 use tokio::time::Instant;
-use tower::{Service, ServiceBuilder};
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::CoreShared;
-use super::connect;
-use super::offers::{NotOffered, Offered, Request};
-use crate::accept::{self, Listener};
-use crate::capture::FlowInfo;
+use super::reverse_tunnels::{OfferError, ServerFlow, TunnelOffer};
+use super::{CoreContext, device_of};
+use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
 use crate::config::ReverseListener;
-use crate::drain::Watcher;
-use crate::flow::{Carriage, Ending, LegLost, Report};
-use crate::flows::Record;
-use crate::frame::{Control, FlowNumber, Open, ResumeKey};
-use crate::ids::{DeviceId, FlowId, ServiceName};
-use crate::limits::{OFFER_ANSWER_TIMEOUT, OFFER_PATIENCE, OFFER_SILENCE_MAX};
-use crate::measure::{self, refusal_line};
-use crate::reach::NoLeg;
-use crate::refuse::Opening;
-use crate::socket::{Leg, LegOptions};
-use crate::stack::{
-    Arrival, ContainLayer, IdentifyLayer, LimitLayer, Refusal, Refused, by_listener,
-};
-use crate::tunnel::inbox::Answer;
+use crate::drain::Drain;
+use crate::flow::registry::FlowRecord;
+use crate::flow::reject::FirstBytes;
+use crate::flow::serve::{ConnectError, Recording, forward, not_opened};
+use crate::flow::{FlowEnd, FlowParts, LocalSide};
+use crate::limits::{OFFER_ANSWER_TIMEOUT, OFFER_IDLE_TIMEOUT, OFFER_TIMEOUT};
+use crate::socket::listener::{self, IncomingConnection, Listener};
+use crate::socket::{LocalConnection, LocalOptions};
+use crate::tunnel::frame::{ControlFrame, FlowNumber, Open, ResumeKey};
+use crate::tunnel::receive::OpenResponse;
 use crate::tunnel::{Tunnel, TunnelError};
-
-/// A server's connection.
-pub(super) struct ServerConnection {
-    leg: Leg,
-    source: SocketAddr,
-    destination: Option<SocketAddr>,
-    guard: crate::drain::Guard,
-}
 
 /// Accepts a server's connections on one data thread until the gateway drains.
 pub async fn listen(
-    shared: CoreShared,
+    shared: CoreContext,
     reverse: Arc<ReverseListener>,
     listener: Listener,
-    drain: Watcher,
+    drain: Drain,
 ) {
-    // The edge checks its own side at every OPEN.
-    let (device, service) = (reverse.device.clone(), reverse.service.clone());
-    let identify = by_listener(device, service, reverse.protocol);
-    let stack = ServiceBuilder::new()
-        .layer(IdentifyLayer(identify))
-        .layer(ContainLayer(shared.gates.clone()))
-        .layer(LimitLayer(shared.limits.clone()))
-        .service(HandOver {
-            shared: shared.clone(),
-            reverse: Arc::clone(&reverse),
-            drain: drain.clone(),
-        });
     loop {
         let accepted = tokio::select! {
             accepted = listener.next() => accepted,
-            () = drain.draining() => break,
+            () = drain.started() => break,
         };
-        if !reverse.from.have(accepted.source.ip()) {
-            accept::deny(accepted, Some((&reverse.device, &reverse.service)));
+        if !reverse.from.contains(accepted.source.ip()) {
+            listener::reset_denied(accepted, Some((&reverse.device, &reverse.service)));
             continue;
         }
-        let connection = ServerConnection {
-            destination: accepted.destination,
-            source: accepted.source,
-            leg: Leg::accepted(accepted.tcp)
-                .with(LegOptions::new(reverse.protocol, reverse.user_timeout)),
-            guard: drain.guard(),
-        };
-        let (mut stack, shared, reverse) = (stack.clone(), shared.clone(), Arc::clone(&reverse));
-        // Owned by the runtime; ends when the connection is handed over or refused.
+        let (shared, reverse) = (shared.clone(), Arc::clone(&reverse));
+        let (drain, task) = (drain.clone(), drain.track());
+        // Owned by the runtime; ends when the connection is handed over or rejected.
         sys::task::spawn("reverse flow", async move {
-            if let Err(refused) = stack.call(connection).await {
-                let ServerConnection { leg, source, .. } = refused.carrier;
-                let reason = refused.reason;
-                measure::flow_refused(reason);
-                if let Some(Line { left_out }) = refusal_line(reverse.device.as_str(), reason) {
-                    tracing::info!(device = %reverse.device, service = %reverse.service, %source,
-                        %reason, left_out, "a server's connection to a device was refused");
-                }
-                let opening = Opening::new(reverse.protocol, &reverse.device);
-                shared.refusals.refuse(leg, opening, reason).await;
-            }
+            open_flow(&shared, &reverse, accepted, task, &drain).await;
         });
     }
 }
 
-/// Gives an allowed connection to a tunnel: the innermost service.
-#[derive(Clone)]
-struct HandOver {
-    shared: CoreShared,
-    reverse: Arc<ReverseListener>,
-    drain: Watcher,
-}
-
-impl HandOver {
-    async fn hand_over(
-        self,
-        arrival: Arrival<ServerConnection>,
-    ) -> Result<(), Refused<ServerConnection>> {
-        let Some(pass) = arrival.pass else {
-            return Err(Refused {
-                reason: Refusal::NoLease,
-                carrier: arrival.carrier,
+/// Finds a tunnel for a server's connection. The edge checks its own side at every OPEN.
+async fn open_flow(
+    shared: &CoreContext,
+    reverse: &ReverseListener,
+    accepted: IncomingConnection,
+    task: TaskTrackerToken,
+    drain: &Drain,
+) {
+    let options = LocalOptions::new(reverse.protocol, reverse.user_timeout);
+    let local = LocalConnection::accepted(accepted.tcp).with(options);
+    let open = Open {
+        flow: FlowId::random(),
+        service: reverse.service.clone(),
+        protocol: reverse.protocol,
+        source: Some(accepted.source),
+        destination: accepted.destination,
+        key: ResumeKey::random(),
+        replay_kib: reverse.replay_kib,
+    };
+    let info = FlowInfo {
+        flow: open.flow,
+        device: reverse.device.clone(),
+        protocol: open.protocol,
+        service: open.service.clone(),
+        incarnations: None,
+    };
+    let admission = &shared.admission;
+    let admitted = admission.admit(&info.device, &info.service, info.protocol, || Ok(()));
+    match admitted {
+        Ok((admitted, ())) => {
+            let request = Box::new(ServerFlow {
+                local,
+                open,
+                info,
+                until: Instant::now() + OFFER_TIMEOUT,
+                admitted,
+                task,
             });
-        };
-        let ServerConnection {
-            leg,
-            source,
-            destination,
-            guard,
-        } = arrival.carrier;
-        let open = Open {
-            flow: FlowId::random(),
-            service: arrival.service,
-            protocol: self.reverse.protocol,
-            source: Some(source),
-            destination,
-            key: ResumeKey::random(),
-            replay_kib: self.reverse.replay_kib,
-        };
-        let info = FlowInfo {
-            flow: open.flow,
-            device: arrival.device,
-            protocol: open.protocol,
-            service: open.service.clone(),
-            incarnations: None,
-        };
-        let request = Box::new(Request {
-            leg,
-            open,
-            info,
-            until: Instant::now() + OFFER_PATIENCE,
-            pass,
-            permit: arrival.permit,
-            guard,
-        });
-        dispatch(&self.shared, request, &self.drain).await;
-        Ok(())
+            dispatch(shared, request, drain).await;
+        }
+        Err(reason) => reject(shared, local, (&open, info), task, reason),
     }
 }
 
-impl Service<Arrival<ServerConnection>> for HandOver {
-    type Response = ();
-    type Error = Refused<ServerConnection>;
-    type Future = Pin<Box<dyn Future<Output = Result<(), Refused<ServerConnection>>> + Send>>;
-
-    fn poll_ready(&mut self, _context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, arrival: Arrival<ServerConnection>) -> Self::Future {
-        Box::pin(self.clone().hand_over(arrival))
-    }
-}
-
-/// Keeps a tunnel that was offered, and carries flow after flow on it, as long as each leaves it
-/// usable.
+/// Waits on an offered tunnel for flows, and forwards one after the other as long as each leaves
+/// the tunnel usable.
 pub(super) async fn serve_offer(
-    shared: &CoreShared,
+    shared: &CoreContext,
     mut tunnel: Box<Tunnel>,
-    certificate: &CertificateFacts,
+    certificate: &CertificateInfo,
     service: ServiceName,
-    drain: &Watcher,
+    drain: &Drain,
 ) -> Result<(), TunnelError> {
-    let device = certificate.id.id().parse::<DeviceId>();
-    let Ok(device) = device.map_err(drop).and_then(|device| {
-        let is_device = certificate.id.role() == Role::Device;
-        is_device.then_some(device).ok_or(())
-    }) else {
-        tunnel.abort(FlowNumber::CONNECTION, Refusal::Denied.as_str());
+    let Some(device) = device_of(certificate) else {
+        tunnel.abort(FlowNumber::CONNECTION, RejectReason::Denied.as_str());
         return Ok(());
     };
     loop {
         let mut offered = match shared.offers.offer(&device, &service) {
             Ok(offered) => offered,
             Err(why) => {
-                tracing::info!(%device, %service, ?why, "an offered tunnel is not taken");
+                tracing::info!(%device, %service, ?why, "offered tunnel not accepted");
                 let reason = match why {
-                    NotOffered::NoListener => Refusal::ServiceUnknown,
-                    NotOffered::Enough => Refusal::Overloaded,
+                    OfferError::NoListener => RejectReason::ServiceUnknown,
+                    OfferError::Enough => RejectReason::Overloaded,
                 };
                 tunnel.abort(FlowNumber::CONNECTION, reason.as_str());
                 return Ok(());
@@ -201,8 +128,8 @@ pub(super) async fn serve_offer(
         };
         let request = match wait(&mut tunnel, &mut offered, drain).await {
             Ok(Some(request)) => request,
-            // Its listener is gone: the edge is told so by the next look.
-            Ok(None) if !drain.is_draining() => continue,
+            // Its listener was removed: the next offer is answered with that.
+            Ok(None) if !drain.has_started() => continue,
             over => {
                 // A connection may have been given to the tunnel while it ended.
                 offered.request.close();
@@ -218,10 +145,10 @@ pub(super) async fn serve_offer(
             find_another(shared, request, drain);
             return Ok(());
         }
-        let Some(request) = rehome(request) else {
+        let Some(request) = move_to_current_runtime(request) else {
             continue;
         };
-        let Some(usable) = carry(shared, tunnel, request, drain).await else {
+        let Some(usable) = serve(shared, tunnel, request, drain).await else {
             return Ok(());
         };
         tunnel = usable;
@@ -231,58 +158,68 @@ pub(super) async fn serve_offer(
 /// Waits on an idle tunnel for a connection. `None` at a drain.
 async fn wait(
     tunnel: &mut Tunnel,
-    offered: &mut Offered,
-    drain: &Watcher,
-) -> Result<Option<Box<Request>>, TunnelError> {
+    offered: &mut TunnelOffer,
+    drain: &Drain,
+) -> Result<Option<Box<ServerFlow>>, TunnelError> {
     loop {
         tokio::select! {
             request = &mut offered.request => return Ok(request.ok()),
-            heard = tokio::time::timeout(OFFER_SILENCE_MAX, tunnel.hear()) => match heard {
-                Ok(heard) => heard?,
-                // An edge that is there asks more often than that.
+            read = tokio::time::timeout(OFFER_IDLE_TIMEOUT, tunnel.read_more()) => match read {
+                Ok(read) => read?,
+                // A live edge sends a PING more often than that.
                 Err(_) => return Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into()),
             },
-            () = drain.draining() => {
+            () = drain.started() => {
                 tunnel.go_away()?;
                 std::future::poll_fn(|context| tunnel.poll_flush(context)).await?;
                 return Ok(None);
             }
         }
-        offered.heard();
+        offered.mark_active();
     }
 }
 
 /// Moves a connection to the thread of the tunnel that it was given to: its flow belongs to that
-/// thread from here on. `None` when it was reset by that.
-fn rehome(request: Box<Request>) -> Option<Box<Request>> {
+/// thread from now on. `None` when it was reset by that.
+fn move_to_current_runtime(request: Box<ServerFlow>) -> Option<Box<ServerFlow>> {
     let request = *request;
-    match request.leg.rehome() {
-        Ok(leg) => Some(Box::new(Request { leg, ..request })),
+    match request.local.move_to_current_runtime() {
+        Ok(local) => Some(Box::new(ServerFlow { local, ..request })),
         Err(error) => {
-            not_opened(&request.info, &request.open, Ending::LegLost(error));
+            not_opened(
+                &request.info,
+                &request.open,
+                FlowNumber::CONNECTION,
+                FlowEnd::LocalLost(error),
+            );
             None
         }
     }
 }
 
-/// Opens the flow and carries it to its end; gives the tunnel back when it can carry another.
-async fn carry(
-    shared: &CoreShared,
+/// Opens the flow and forwards it to its end; returns the tunnel when it can carry another.
+async fn serve(
+    shared: &CoreContext,
     mut tunnel: Box<Tunnel>,
-    mut request: Box<Request>,
-    drain: &Watcher,
+    mut request: Box<ServerFlow>,
+    drain: &Drain,
 ) -> Option<Box<Tunnel>> {
     if let Err(unwanted) = request.check() {
-        not_opened(&request.info, &request.open, unwanted);
+        not_opened(
+            &request.info,
+            &request.open,
+            FlowNumber::CONNECTION,
+            unwanted,
+        );
         return Some(tunnel);
     }
     // Where the edge is revoked, or speaks for the device no longer, another one may.
-    if tunnel.admit(&request.pass).is_err() {
+    if tunnel.admit(&request.admitted.guard).is_err() {
         tunnel.close();
         find_another(shared, request, drain);
         return None;
     }
-    request.info.incarnations = connect::incarnations(&mut tunnel, &shared.own);
+    request.info.incarnations = shared.later_incarnations(&mut tunnel);
     let Some(number) = tunnel.inbox.begin() else {
         tunnel.close();
         find_another(shared, request, drain);
@@ -290,29 +227,34 @@ async fn carry(
     };
     let answered = tokio::select! {
         biased;
-        closed = request.pass.stopped() => Err(Ending::Cut(closed)),
-        error = request.leg.gone() => Err(Ending::LegLost(error)),
+        denied = request.admitted.guard.stopped() => Err(FlowEnd::Revoked(denied)),
+        error = request.local.reset_by_peer() => Err(FlowEnd::LocalLost(error)),
         answered = open(&mut tunnel, number, &request) => Ok(answered),
     };
     let answer = match answered {
         Ok(answer) => answer,
         Err(unwanted) => {
-            tunnel.abort(number, unwanted.abort_reason(LegLost::Upstream));
-            not_opened(&request.info, &request.open, unwanted);
+            tunnel.abort(number, unwanted.abort_reason(LocalSide::Upstream));
+            not_opened(
+                &request.info,
+                &request.open,
+                FlowNumber::CONNECTION,
+                unwanted,
+            );
             return None;
         }
     };
     match answer {
-        Ok(Answer::Accepted) => carry_open(shared, tunnel, number, request).await,
-        Ok(Answer::Rejected { reason, .. }) => {
+        Ok(OpenResponse::Accepted) => run(shared, tunnel, number, request).await,
+        Ok(OpenResponse::Rejected { reason, .. }) => {
             tunnel.inbox.end();
-            let reason = Refusal::named(&reason).unwrap_or(Refusal::Denied);
-            refuse(shared, *request, reason);
+            let reason = RejectReason::named(&reason).unwrap_or(RejectReason::Denied);
+            reject_flow(shared, *request, reason);
             Some(tunnel)
         }
         Err(error) => {
-            tracing::info!(flow = %request.open.flow, error = %measure::chain(&error),
-                "an offered tunnel was dead");
+            tracing::info!(flow = %request.open.flow, error = %common::error::with_causes(&error),
+                "offered tunnel was dead");
             tunnel.abort(number, "ABORTED");
             find_another(shared, request, drain);
             None
@@ -320,21 +262,21 @@ async fn carry(
     }
 }
 
-/// Asks the edge, and waits for its answer, as long as the server may wait and at least as long as
-/// an edge may take. Nothing of the server's is read meanwhile, so that a refused connection has
-/// lost nothing.
+/// Sends OPEN to the edge, and waits for its answer, as long as the server may wait and at least as
+/// long as an edge may take. Nothing of the server's is read meanwhile, so that a rejected
+/// connection has lost nothing.
 async fn open(
     tunnel: &mut Tunnel,
     number: FlowNumber,
-    request: &Request,
-) -> Result<Answer, TunnelError> {
-    tunnel.queue(number, &Control::Open(request.open.clone()))?;
+    request: &ServerFlow,
+) -> Result<OpenResponse, TunnelError> {
+    tunnel.queue(number, &ControlFrame::Open(request.open.clone()))?;
     let answer = async {
         loop {
             if let Some(answer) = tunnel.inbox.flow().and_then(|flow| flow.answer.clone()) {
                 return Ok(answer);
             }
-            tunnel.hear().await?;
+            tunnel.read_more().await?;
         }
     };
     let until = request.until.max(Instant::now() + OFFER_ANSWER_TIMEOUT);
@@ -344,42 +286,51 @@ async fn open(
     }
 }
 
-async fn carry_open(
-    shared: &CoreShared,
-    mut tunnel: Box<Tunnel>,
+/// Forwards a flow that the edge has accepted to its end; returns the tunnel when it can carry
+/// another.
+async fn run(
+    shared: &CoreContext,
+    tunnel: Box<Tunnel>,
     number: FlowNumber,
-    mut request: Box<Request>,
+    request: Box<ServerFlow>,
 ) -> Option<Box<Tunnel>> {
-    let Request {
-        leg,
+    // What lets the flow pass is dropped last, also when this task is dropped.
+    let ServerFlow {
+        admitted,
+        mut local,
         open,
         info,
-        pass,
         ..
-    } = &mut *request;
-    let mut calls = shared.calls.listen(&info.device, open);
-    let record = Record::new(info, open, leg.tls_version());
-    let carried = connect::carry_open(&*shared.capture, record, |taps| Carriage {
-        leg,
+    } = *request;
+    let mut tunnel = tunnel;
+    let mut resumable = shared.resumable.register(&info.device, &open);
+    let record = FlowRecord::new(&info, &open, local.tls_version());
+    let recording = Recording {
+        info,
+        taps: &*shared.taps,
+        core: None,
+        side: LocalSide::Upstream,
+    };
+    let parts = FlowParts {
+        local: &mut local,
         tunnel: &mut tunnel,
         number,
-        taps,
-        pass,
+        guard: &admitted.guard,
         replay_kib: open.replay_kib,
-        rejoin: &mut calls,
-    });
-    let report = carried.await;
-    let usable = report.leave(tunnel, LegLost::Upstream).usable();
-    let Request { leg, pass, .. } = *request;
-    report.end(leg);
-    drop(pass);
+        next_tunnel: &mut resumable,
+    };
+    let report = forward(parts, record, &recording).await;
+    let usable = report.leave(tunnel, LocalSide::Upstream).usable();
+    report.end(local);
+    drop(admitted);
     usable
 }
 
-/// Finds another tunnel for a connection whose last one was dead, in a task of its own: the
-/// tunnel's ends here. Nothing of the connection was read.
-fn find_another(shared: &CoreShared, mut request: Box<Request>, drain: &Watcher) {
-    // An edge may have connected to the device on the last one. It is not to go on with this one.
+/// Finds another tunnel for a connection whose last one was dead, in a task of its own: the task of
+/// the tunnel ends here. Nothing of the connection was read.
+fn find_another(shared: &CoreContext, mut request: Box<ServerFlow>, drain: &Drain) {
+    // An edge may have connected to the device on the last tunnel. It must not take this flow for
+    // that one.
     request.open.key = ResumeKey::random();
     let (shared, drain) = (shared.clone(), drain.clone());
     // Owned by the runtime; ends when the connection is handed over or refused.
@@ -389,48 +340,50 @@ fn find_another(shared: &CoreShared, mut request: Box<Request>, drain: &Watcher)
 }
 
 /// Gives a connection to a tunnel, or ends it.
-async fn dispatch(shared: &CoreShared, request: Box<Request>, drain: &Watcher) {
+async fn dispatch(shared: &CoreContext, request: Box<ServerFlow>, drain: &Drain) {
     match shared.offers.take(request, drain).await {
         Ok(()) => {}
-        Err((request, NoLeg::Refused(reason))) => refuse(shared, *request, reason),
-        Err((request, NoLeg::Unwanted(ending))) => not_opened(&request.info, &request.open, ending),
+        Err((request, ConnectError::Rejected(reason))) => reject_flow(shared, *request, reason),
+        Err((request, ConnectError::Abandoned(ending))) => {
+            not_opened(&request.info, &request.open, FlowNumber::CONNECTION, ending);
+        }
     }
 }
 
-/// Tells of a connection that nobody wants any more, before it was carried.
-fn not_opened(info: &FlowInfo, open: &Open, unwanted: Ending) {
-    measure::flow_ended(&unwanted);
-    measure::log_flow(
-        info,
-        open,
-        &Report::not_opened(FlowNumber::CONNECTION, unwanted),
-    );
-}
-
-/// Refuses in a task of its own: a peer may take its time, and neither a tunnel nor an order waits
-/// for it.
-fn refuse(shared: &CoreShared, request: Request, reason: Refusal) {
-    let Request {
-        leg,
+fn reject_flow(shared: &CoreContext, request: ServerFlow, reason: RejectReason) {
+    let ServerFlow {
+        local,
         open,
         info,
-        pass,
-        permit,
-        guard,
+        admitted,
+        task,
         ..
     } = request;
-    // Nothing is carried any more.
-    drop((pass, permit));
-    measure::flow_refused(reason);
+    // Nothing is forwarded any more.
+    drop(admitted);
+    reject(shared, local, (&open, info), task, reason);
+}
+
+/// Rejects a server's connection in a task of its own: a peer may be slow, and neither a tunnel nor
+/// an order waits for it.
+fn reject(
+    shared: &CoreContext,
+    local: LocalConnection,
+    (open, info): (&Open, FlowInfo),
+    task: TaskTrackerToken,
+    reason: RejectReason,
+) {
+    flow_refused(reason);
     if let Some(Line { left_out }) = refusal_line(info.device.as_str(), reason) {
-        tracing::info!(flow = %open.flow, device = %info.device, service = %info.service, %reason,
-            left_out, "a server's connection to a device was refused");
+        let source = open.source.map(tracing::field::display);
+        tracing::info!(flow = %open.flow, device = %info.device, service = %info.service, source,
+            %reason, left_out, "connection of a server to a device rejected");
     }
-    let refusals = shared.refusals.clone();
-    // Owned by the runtime; bounded in number and time by `Refusals`.
+    let rejecter = shared.rejecter.clone();
+    // Owned by the runtime; bounded in number and time by `Rejecter`.
     sys::task::spawn("refusal", async move {
-        let opening = Opening::new(info.protocol, &info.device);
-        refusals.refuse(leg, opening, reason).await;
-        drop(guard);
+        let first_bytes = FirstBytes::new(info.protocol, &info.device);
+        rejecter.refuse(local, first_bytes, reason).await;
+        drop(task);
     });
 }

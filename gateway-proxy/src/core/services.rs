@@ -1,31 +1,35 @@
-//! The services behind a core and who may reach them. Asked by the policy layer at every OPEN.
+//! The services behind a core, and which devices may reach them. Checked at every OPEN.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::ids::{DeviceId, ServiceName};
+use protocols::protocol::Protocol;
 use tokio::sync::Notify;
 
-use super::session::Opened;
+use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
-use crate::ids::{Protocol, ServiceName};
-use crate::leg_tls::files::FilesError;
-use crate::leg_tls::server::Verified;
-use crate::stack::{Arrival, Policy, Refusal};
+use crate::flow::serve::ConnectTarget;
+use crate::limits::UPSTREAM_CONNECT_TIMEOUT;
+use crate::socket::tls::files::FilesError;
+use crate::socket::tls::service::ServiceTlsConnector;
+use crate::socket::{LocalOptions, proxy_protocol};
+use crate::tunnel::frame::Open;
 
 /// The services of one core, by name. All of them are replaced at once.
 #[derive(Debug)]
-pub struct Services(ArcSwap<ByName>);
+pub struct Services(ArcSwap<ServiceMap>);
 
 /// See [`Services`].
-pub(super) type ByName = HashMap<ServiceName, Known>;
+pub(super) type ServiceMap = HashMap<ServiceName, ResolvedService>;
 
 /// A service, and how it is verified where it speaks TLS.
 #[derive(Clone, Debug)]
-pub(super) struct Known {
+pub(super) struct ResolvedService {
     pub(super) service: Arc<Service>,
-    pub(super) tls: Option<Arc<Verified>>,
+    pub(super) tls: Option<Arc<ServiceTlsConnector>>,
     /// Told whenever it is reached.
     pub(super) reached: Arc<Notify>,
 }
@@ -33,14 +37,14 @@ pub(super) struct Known {
 impl Services {
     /// The services of a checked configuration.
     pub fn new(config: &CoreConfig) -> Self {
-        Self(ArcSwap::from_pointee(by_name(config, &ByName::new())))
+        Self(ArcSwap::from_pointee(by_name(config, &ServiceMap::new())))
     }
 
     /// Opens those of another configuration.
     ///
     /// # Errors
     /// Certificate files cannot be used.
-    pub(super) fn open(&self, config: &CoreConfig) -> Result<ByName, FilesError> {
+    pub(super) fn open(&self, config: &CoreConfig) -> Result<ServiceMap, FilesError> {
         let next = by_name(config, &self.0.load());
         let verified = next.values().filter_map(|known| known.tls.as_ref());
         for tls in verified {
@@ -50,46 +54,61 @@ impl Services {
     }
 
     /// Takes others in their place, for flows that are opened from now on.
-    pub(super) fn replace(&self, next: ByName) {
+    pub(super) fn replace(&self, next: ServiceMap) {
         self.0.store(Arc::new(next));
     }
 
-    /// The service that a flow may reach. Found and checked in one look: between two, others may
-    /// have taken its place.
+    /// The service that a device may reach with this flow.
     ///
     /// # Errors
     /// Why it may not.
-    pub(super) fn find(&self, arrival: &Arrival<Box<Opened>>) -> Result<Known, Refusal> {
+    pub(super) fn find(
+        &self,
+        device: &DeviceId,
+        open: &Open,
+    ) -> Result<ResolvedService, RejectReason> {
         let services = self.0.load();
-        let known = services.get(&arrival.service);
-        let known = known.ok_or(Refusal::ServiceUnknown)?;
-        let (service, protocol) = (&known.service, arrival.carrier.open.protocol);
+        let known = services.get(&open.service);
+        let known = known.ok_or(RejectReason::ServiceUnknown)?;
+        let (service, protocol) = (&known.service, open.protocol);
         // TLS that was too old for the edge goes to a server that ends it.
         let protocol_agrees = protocol == service.protocol || protocol == Protocol::Tls;
-        if !protocol_agrees || !service.devices.contains(&arrival.device) {
-            return Err(Refusal::Denied);
+        if !protocol_agrees || !service.devices.contains(device) {
+            return Err(RejectReason::Denied);
         }
         if protocol == Protocol::Tls && !service.speaks_tls() {
-            return Err(Refusal::UpstreamTls);
+            return Err(RejectReason::UpstreamTls);
         }
         // What the edge says of the device's address is believed within these networks.
-        let source = arrival.carrier.open.source;
-        let may_have = |source: SocketAddr| service.from.have(source.ip());
-        if !service.from.is_everywhere() && !source.is_some_and(may_have) {
-            return Err(Refusal::SourceDenied);
+        let may_have = |source: SocketAddr| service.from.contains(source.ip());
+        if !service.from.is_everywhere() && !open.source.is_some_and(may_have) {
+            return Err(RejectReason::SourceDenied);
         }
         Ok(known.clone())
     }
 }
 
-impl Policy<Box<Opened>> for Services {
-    fn check(&self, arrival: &Arrival<Box<Opened>>) -> Result<(), Refusal> {
-        self.find(arrival).map(drop)
+impl ResolvedService {
+    /// How to connect to the service for this flow.
+    pub(super) fn target(&self, open: &Open) -> ConnectTarget<'_> {
+        let service = &self.service;
+        let options = LocalOptions::new(open.protocol, service.user_timeout);
+        let header = service
+            .send_proxy
+            .map(|version| proxy_protocol::header(version, open.source, open.destination));
+        let source = open.source.filter(|_| service.preserve_source);
+        ConnectTarget {
+            source: source.map(|source| source.ip()),
+            header: header.unwrap_or_default(),
+            // A device's own TLS is not put into another.
+            tls: self.tls.clone().filter(|_| open.protocol != Protocol::Tls),
+            ..ConnectTarget::to(&service.upstream, options, UPSTREAM_CONNECT_TIMEOUT)
+        }
     }
 }
 
 /// What is verified as before keeps the files that are in use.
-fn by_name(config: &CoreConfig, before: &ByName) -> ByName {
+fn by_name(config: &CoreConfig, before: &ServiceMap) -> ServiceMap {
     let services = config.services.iter();
     let entry = |service: &Service| {
         let former = before.get(&service.name);
@@ -98,10 +117,10 @@ fn by_name(config: &CoreConfig, before: &ByName) -> ByName {
         let same = same.filter(|known| known.service.tls == service.tls);
         let tls = match same {
             Some(known) => known.tls.clone(),
-            None => service.tls.clone().map(Verified::open),
+            None => service.tls.clone().map(ServiceTlsConnector::open),
         };
         let service = Arc::new(service.clone());
-        let known = Known {
+        let known = ResolvedService {
             service,
             tls,
             reached: reached.unwrap_or_default(),

@@ -2,256 +2,282 @@
 //! [`super::serve`].
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
-use kms_client::identity::{CertificateFacts, Role};
-use sys::log::{Line, Repeats};
-use tower::{Service, ServiceBuilder};
+use archive::tap::FlowInfo;
+use common::address::network_prefix;
+use common::identity::CertificateInfo;
+use common::ids::{DeviceId, FlowId};
+use common::limiter::{KeyedLimiter, KeyedPermit};
+use protocols::protocol::Protocol;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
-use super::CoreShared;
-use super::calls::{Call, Caller, Came};
-use super::connect::ConnectUpstream;
-use super::handshakes::{Handshakes, Place};
-use super::reverse;
-use crate::accept::Accepted;
-use crate::drain::Watcher;
-use crate::flow::LegLost;
-use crate::frame::{FlowNumber, Open, Resume, ResumeKey};
-use crate::ids::{DeviceId, FlowId};
-use crate::limits::{HANDSHAKE_TIMEOUT, REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD};
-use crate::measure::{self, refusal_line};
-use crate::reach::reject;
-use crate::stack::{
-    Arrival, ContainLayer, IdentifyLayer, LimitLayer, PolicyLayer, Refusal, Refused,
+use super::hold::Held;
+use super::resume_registry::{ArrivedTunnel, ResumeCommand, ResumeRequest};
+use super::services::ResolvedService;
+use super::{CoreContext, device_of, reverse};
+use crate::admission::refusal::{RejectReason, RejectedFlow};
+use crate::admission::{AdmittedFlow, FlowGuard};
+use crate::drain::Drain;
+use crate::flow::LocalSide;
+use crate::flow::serve::{
+    ConnectError, FinishedFlow, OpenedFlow, Recording, answer_rejected, connect_for_peer, reject,
+    serve_opened,
 };
-use crate::tunnel::{Tunnel, TunnelError, Wish, handshake};
-
-/// A flow that an edge has asked for, with the tunnel it came on.
-pub struct Opened {
-    /// The tunnel.
-    pub tunnel: Box<Tunnel>,
-    /// The flow's number on it.
-    pub number: FlowNumber,
-    /// What the edge asked for.
-    pub open: Open,
-    /// The edge has its OPEN_OK.
-    pub is_answered: bool,
-    /// The device certificate the tunnel was made with.
-    pub certificate: Arc<CertificateFacts>,
-}
+use crate::limits::{HANDSHAKE_TIMEOUT, REFUSAL_LINES_MAX};
+use crate::socket::LocalConnection;
+use crate::socket::listener::IncomingConnection;
+use crate::telemetry;
+use crate::tunnel::frame::{FlowNumber, Resume, ResumeKey};
+use crate::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 
 pub(super) async fn serve(
-    shared: CoreShared,
-    accepted: Accepted,
-    handshakes: Arc<Handshakes>,
-    drain: Watcher,
+    shared: CoreContext,
+    accepted: IncomingConnection,
+    handshakes: KeyedLimiter<IpAddr>,
+    drain: Drain,
 ) {
-    let Some(place) = handshake_place(&accepted, &handshakes).await else {
-        measure::tunnel_refused("NO_HANDSHAKE");
+    let Some(permit) = handshake_permit(&accepted, &handshakes).await else {
+        telemetry::tunnel_refused("NO_HANDSHAKE");
         return;
     };
     let (tls, source) = (shared.tls.load_full(), accepted.source);
     let (tunnel, certificate) = match handshake::accept(accepted.tcp, tls).await {
         Ok(established) => established,
         Err(error) => {
-            measure::tunnel_refused("HANDSHAKE");
+            telemetry::tunnel_refused("HANDSHAKE");
             // Whose it would have been is not known before the handshake is over.
             if let Some(Line { left_out }) = REFUSED.next(source.ip()) {
-                let error = measure::chain(&error);
-                tracing::info!(%source, error, left_out, "a tunnel was refused");
+                let error = common::error::with_causes(&error);
+                tracing::info!(%source, error, left_out, "tunnel rejected");
             }
             return;
         }
     };
-    drop(place);
-    measure::tunnel_opened();
-    if let Err(error) = carry_flows(&shared, tunnel, Arc::new(certificate), &drain).await {
-        tracing::debug!(error = %measure::chain(&error), "a tunnel ended");
+    drop(permit);
+    telemetry::tunnel_opened();
+    if let Err(error) = serve_flows(&shared, tunnel, &certificate, &drain).await {
+        tracing::debug!(error = %common::error::with_causes(&error), "tunnel ended");
     }
-    measure::tunnel_closed();
+    telemetry::tunnel_closed();
 }
 
 /// Tunnels, by address.
 static REFUSED: Repeats<IpAddr> = Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
 
-/// A place to shake hands at, for a peer that has something to say: who connects and stays silent
-/// takes nobody's. `None` when it stayed silent, or there was no place in time.
-async fn handshake_place<'a>(accepted: &Accepted, handshakes: &'a Handshakes) -> Option<Place<'a>> {
-    let place = async {
+/// A permit for a handshake, once the peer has sent something: idle connections take none. Peers
+/// wait for one, since all devices of an edge may come back at once and have one address. `None`
+/// when nothing was sent, or there was no permit in time.
+async fn handshake_permit(
+    accepted: &IncomingConnection,
+    handshakes: &KeyedLimiter<IpAddr>,
+) -> Option<KeyedPermit<IpAddr>> {
+    let permit = async {
         accepted.tcp.readable().await.ok()?;
-        handshakes.place(accepted.source.ip()).await
+        let network = network_prefix(accepted.source.ip());
+        handshakes.acquire(network).await
     };
-    tokio::time::timeout(HANDSHAKE_TIMEOUT, place).await.ok()?
+    tokio::time::timeout(HANDSHAKE_TIMEOUT, permit).await.ok()?
 }
 
 /// Flow after flow, as long as each leaves the tunnel usable.
-async fn carry_flows(
-    shared: &CoreShared,
+async fn serve_flows(
+    shared: &CoreContext,
     mut tunnel: Box<Tunnel>,
-    certificate: Arc<CertificateFacts>,
-    drain: &Watcher,
+    certificate: &CertificateInfo,
+    drain: &Drain,
 ) -> Result<(), TunnelError> {
-    // In reading order: each layer may refuse, only the last one connects.
-    let mut stack = ServiceBuilder::new()
-        .layer(IdentifyLayer(identify))
-        .layer(ContainLayer(shared.gates.clone()))
-        .layer(PolicyLayer(Arc::clone(&shared.services)))
-        .layer(LimitLayer(shared.limits.clone()))
-        .service(ConnectUpstream::new(shared));
-    let mut told = false;
+    let mut goaway_sent = false;
     loop {
         let (number, open) = tokio::select! {
-            wish = tunnel.next_wish() => match wish? {
-                Wish::Flow(number, open) => (number, *open),
-                Wish::Offer(service) => {
+            request = tunnel.next_request() => match request? {
+                TunnelRequest::Flow(number, open) => (number, *open),
+                TunnelRequest::Offer(service) => {
                     // Boxed: most tunnels never come here, and each one's task would have room.
-                    let offer = reverse::serve_offer(shared, tunnel, &certificate, service, drain);
+                    let offer = reverse::serve_offer(shared, tunnel, certificate, service, drain);
                     return Box::pin(offer).await;
                 }
-                Wish::Resume(number, resume) => {
-                    match hand_over(shared, &certificate, tunnel, number, resume)? {
+                TunnelRequest::Resume(number, resume) => {
+                    match hand_over(shared, certificate, tunnel, number, resume)? {
                         Some(unwanted) => tunnel = unwanted,
                         None => return Ok(()),
                     }
                     continue;
                 }
-                Wish::End(number, flow, key) => {
+                TunnelRequest::End(number, flow, key) => {
                     // The answer is the same whether there was such a flow.
-                    drop(call(shared, &certificate, flow, &key, Call::End));
-                    reject(&mut tunnel, number, Refusal::FlowUnknown)?;
+                    drop(command_flow(shared, certificate, flow, &key, ResumeCommand::End));
+                    reject(&mut tunnel, number, RejectReason::FlowUnknown)?;
                     continue;
                 }
             },
-            () = drain.draining(), if !told => {
-                told = true;
+            () = drain.started(), if !goaway_sent => {
+                goaway_sent = true;
                 tunnel.go_away()?;
                 continue;
             }
         };
-        let opened = Box::new(Opened {
-            tunnel,
-            number,
-            open,
-            is_answered: false,
-            certificate: Arc::clone(&certificate),
-        });
-        let guard = drain.guard();
-        let carried = stack.call(opened).await;
-        drop(guard);
-        tunnel = match carried {
-            Ok(carried) => match carried.leave(LegLost::Upstream).usable() {
+        let opened = OpenedFlow::new(tunnel, number, open);
+        let task = drain.track();
+        // Boxed: an idle tunnel has no flow.
+        let served = Box::pin(serve_flow(shared, certificate, opened)).await;
+        drop(task);
+        tunnel = match served {
+            Ok(finished) => match finished.leave(LocalSide::Upstream).usable() {
                 Some(tunnel) => tunnel,
                 None => return Ok(()),
             },
-            Err(refused) => refuse(refused)?,
+            Err(rejected) => answer_rejected(rejected, certificate.id.id())?,
         };
     }
 }
 
-/// Gives the tunnel to the flow that goes on over it; gives it back when there is none.
+/// Serves a flow that the edge has opened, to its end.
+async fn serve_flow(
+    shared: &CoreContext,
+    certificate: &CertificateInfo,
+    mut opened: Box<OpenedFlow>,
+) -> Result<FinishedFlow, RejectedFlow<Box<OpenedFlow>>> {
+    let (device, admitted, service) = match admit(shared, certificate, &mut opened) {
+        Ok(admitted) => admitted,
+        Err(reason) => {
+            let connection = opened;
+            return Err(RejectedFlow { reason, connection });
+        }
+    };
+    // Before the connection is made: an edge that loses the tunnel meanwhile has sent the device's
+    // bytes already.
+    let mut resumable = shared.resumable.register(&device, &opened.open);
+    let info = FlowInfo {
+        incarnations: shared.later_incarnations(&mut opened.tunnel),
+        ..opened.info(&device)
+    };
+    let connected = connect(shared, &service, &info, &mut opened, &admitted.guard).await;
+    let recording = Recording {
+        info,
+        taps: &*shared.taps,
+        core: None,
+        side: LocalSide::Upstream,
+    };
+    serve_opened(admitted, opened, connected, recording, &mut resumable).await
+}
+
+/// Whose flow it is, says the certificate of the tunnel. That must still be valid at every OPEN;
+/// flows that are already open outlive it.
+fn admit(
+    shared: &CoreContext,
+    certificate: &CertificateInfo,
+    opened: &mut OpenedFlow,
+) -> Result<(DeviceId, AdmittedFlow, ResolvedService), RejectReason> {
+    let device = device_of(certificate).ok_or(RejectReason::Denied)?;
+    if certificate.is_expired(sys::clock::wall_ms()) {
+        return Err(RejectReason::CertificateExpired);
+    }
+    let open = &opened.open;
+    let find_service = || shared.services.find(&device, open);
+    let admission = &shared.admission;
+    let admitted = admission.admit(&device, &open.service, open.protocol, find_service);
+    let (admitted, service) = admitted?;
+    opened.tunnel.admit(&admitted.guard)?;
+    Ok((device, admitted, service))
+}
+
+/// Connects to the service. If that is down, the data of a device that has left waits for it.
+async fn connect(
+    shared: &CoreContext,
+    service: &ResolvedService,
+    info: &FlowInfo,
+    opened: &mut OpenedFlow,
+    guard: &FlowGuard,
+) -> Result<LocalConnection, ConnectError> {
+    let OpenedFlow { tunnel, open, .. } = opened;
+    let target = || service.target(open);
+    let mut connected = connect_for_peer(target(), tunnel, guard).await;
+    if let Err(ConnectError::Rejected(reason)) = connected
+        && may_hold(reason, open.protocol)
+    {
+        let held = Held {
+            taps: &*shared.taps,
+            info: info.clone(),
+            number: opened.number,
+            reached: &service.reached,
+        };
+        // Boxed: every flow's task has room for this call, and few make it.
+        connected = Box::pin(held.connect(target, tunnel, guard, reason)).await;
+        opened.is_answered = connected.is_ok();
+    }
+    if connected.is_ok() {
+        service.reached.notify_waiters();
+    }
+    connected
+}
+
+/// Whether a device may have left before it learns of this rejection. One that always waits for an
+/// answer learns of it at once.
+fn may_hold(reason: RejectReason, protocol: Protocol) -> bool {
+    let is_down = matches!(
+        reason,
+        RejectReason::UpstreamRefused | RejectReason::UpstreamUnreachable
+    );
+    is_down && !protocol.awaits_answer()
+}
+
+/// Hands the tunnel to the flow that resumes on it; returns the tunnel when there is none.
 fn hand_over(
-    shared: &CoreShared,
-    certificate: &CertificateFacts,
+    shared: &CoreContext,
+    certificate: &CertificateInfo,
     tunnel: Box<Tunnel>,
     number: FlowNumber,
     resume: Resume,
 ) -> Result<Option<Box<Tunnel>>, TunnelError> {
-    let came = Box::new(Came {
+    let arrived = Box::new(ArrivedTunnel {
         tunnel,
         number,
         delivered: resume.offset,
     });
-    match call(
+    match command_flow(
         shared,
         certificate,
         resume.flow,
         &resume.key,
-        Call::GoOn(came),
+        ResumeCommand::Resume(arrived),
     ) {
-        Ok(()) | Err((Call::End, _)) => Ok(None),
-        Err((Call::GoOn(came), reason)) => {
-            let mut tunnel = came.tunnel;
+        Ok(()) | Err((ResumeCommand::End, _)) => Ok(None),
+        Err((ResumeCommand::Resume(arrived), reason)) => {
+            let mut tunnel = arrived.tunnel;
             reject(&mut tunnel, number, reason)?;
             Ok(Some(tunnel))
         }
     }
 }
 
-fn call(
-    shared: &CoreShared,
-    certificate: &CertificateFacts,
+/// Hands a command of the edge to the flow that it is for.
+fn command_flow(
+    shared: &CoreContext,
+    certificate: &CertificateInfo,
     flow: FlowId,
     key: &ResumeKey,
-    call: Call,
-) -> Result<(), (Call, Refusal)> {
-    match certificate.id.id().parse::<DeviceId>() {
-        Ok(device) if certificate.id.role() == Role::Device => {
-            let device = &device;
-            shared.calls.call(&Caller { device, flow, key }, call)
+    command: ResumeCommand,
+) -> Result<(), (ResumeCommand, RejectReason)> {
+    match &device_of(certificate) {
+        Some(device) => {
+            let request = ResumeRequest { device, flow, key };
+            shared.resumable.send(&request, command)
         }
-        Ok(_) | Err(_) => Err((call, Refusal::FlowUnknown)),
+        None => Err((command, RejectReason::FlowUnknown)),
     }
-}
-
-/// The certificate says whose flow it is, and must still be valid at every OPEN; flows that are
-/// already open outlive it.
-fn identify(opened: Box<Opened>) -> Result<Arrival<Box<Opened>>, Refused<Box<Opened>>> {
-    let expired = opened.certificate.is_expired(sys::clock::wall_ms());
-    let is_device = opened.certificate.id.role() == Role::Device;
-    let device = opened.certificate.id.id().parse::<DeviceId>();
-    match device {
-        Ok(device) if is_device && !expired => {
-            let (service, protocol) = (opened.open.service.clone(), opened.open.protocol);
-            Ok(Arrival {
-                device,
-                service,
-                protocol,
-                carrier: opened,
-                pass: None,
-                permit: None,
-            })
-        }
-        Ok(_) if is_device => Err(Refused {
-            reason: Refusal::CertificateExpired,
-            carrier: opened,
-        }),
-        Ok(_) | Err(_) => Err(Refused {
-            reason: Refusal::Denied,
-            carrier: opened,
-        }),
-    }
-}
-
-/// Tells the edge, and gives the tunnel back for the next flow.
-fn refuse(refused: Refused<Box<Opened>>) -> Result<Box<Tunnel>, TunnelError> {
-    let Refused { reason, carrier } = refused;
-    let Opened {
-        mut tunnel,
-        number,
-        open,
-        certificate,
-        ..
-    } = *carrier;
-    let device = certificate.id.id();
-    if let Some(Line { left_out }) = refusal_line(device, reason) {
-        tracing::info!(flow = %open.flow, device, service = %open.service, %reason, left_out,
-            "a flow was refused");
-    }
-    reject(&mut tunnel, number, reason)?;
-    Ok(tunnel)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn room<A, B, C, D, F>(_function: impl Fn(A, B, C, D) -> F) -> usize {
+    fn future_size<A, B, C, D, F>(_function: impl Fn(A, B, C, D) -> F) -> usize {
         size_of::<F>()
     }
 
     /// Every tunnel holds it, for as long as its flows last.
     #[test]
     fn a_tunnel_s_task_needs_little_room() {
-        assert!(room(serve) <= 1_280, "{} bytes", room(serve));
+        assert!(future_size(serve) <= 1_280, "{} bytes", future_size(serve));
     }
 }

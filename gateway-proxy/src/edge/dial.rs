@@ -9,11 +9,11 @@ use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 
 use super::credentials::DeviceTls;
-use crate::config::HostPort;
-use crate::shortage;
 use crate::socket;
+use crate::socket::fd_pressure;
 use crate::tunnel::Tunnel;
 use crate::tunnel::handshake::{self, HandshakeError};
+use common::address::HostPort;
 
 /// Why there is no tunnel.
 #[derive(Debug, thiserror::Error)]
@@ -23,9 +23,9 @@ pub(super) enum DialError {
     NoCertificate,
     /// The device's other connections had no end of tunnels to make before this one.
     #[error("too many tunnels of the device were being made before this one")]
-    Crowded,
+    Congested,
     /// The core is not reached.
-    #[error("the core gateway is not reached")]
+    #[error("the core gateway is unreachable")]
     Connect(#[from] io::Error),
     /// The core did not answer in time.
     #[error("the core gateway did not answer in time")]
@@ -35,24 +35,24 @@ pub(super) enum DialError {
     Handshake(#[from] HandshakeError),
 }
 
-/// Connects and shakes hands, within this time.
+/// Connects and makes the handshake, within this time.
 pub(super) async fn dial(
     core: &HostPort,
     tls: &DeviceTls,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Box<Tunnel>, DialError> {
     let dialled = async {
         let tcp = connect(core).await?;
         Ok::<_, DialError>(handshake::connect(tcp, Arc::clone(&tls.config)).await?)
     };
-    tokio::time::timeout(patience, dialled).await?
+    tokio::time::timeout(timeout, dialled).await?
 }
 
 async fn connect(core: &HostPort) -> io::Result<TcpStream> {
     let addresses = resolve(core.host(), core.port()).await?;
     first(addresses, async |address| {
         let connected = socket::connect_tunnel(address).await;
-        connected.inspect_err(shortage::note)
+        connected.inspect_err(fd_pressure::record)
     })
     .await
 }

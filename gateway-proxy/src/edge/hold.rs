@@ -1,27 +1,27 @@
-//! A core or a server that is down while the device has left already: it wrote, closed and reads no
-//! answer, so that a reset would tell nobody. What it has sent is still in the kernel, none of it
-//! was read, and the flow is opened again. A device that is still there is refused at once.
+//! Holds what a device has sent while every core, or its server, is down and the device has already
+//! left: it wrote, closed and reads no answer, so a reset would reach nobody. What it has sent is
+//! still in the kernel, none of it was read, and the flow is opened again. A device that is still
+//! connected is rejected at once.
 //!
-//! What a core has taken already waits there.
+//! What a core has accepted already waits there.
 
 use std::time::Duration;
 
+use archive::tap::FlowInfo;
 use tokio::time::{Instant, sleep};
 
-use super::choice::Choice;
-use super::plain;
-use crate::capture::FlowInfo;
-use crate::contain::Pass;
-use crate::flow::{Ending, Report};
-use crate::limits::{HOLD_LOOK_TIME, HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX, HOLD_TIME};
-use crate::shortage;
-use crate::socket::Leg;
-use crate::stack::Refusal;
+use super::core_selector::CoreSelector;
+use super::plaintext;
+use crate::admission::FlowGuard;
+use crate::admission::refusal::RejectReason;
+use crate::flow::{FlowEnd, FlowResult};
+use crate::limits::{HOLD_CHECK_TIMEOUT, HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX, HOLD_TIME};
+use crate::socket::{LocalConnection, fd_pressure};
 
-/// A device's connection that nobody took yet.
+/// A device's connection that no core has accepted yet.
 pub(super) struct Hold<'a> {
     info: &'a FlowInfo,
-    pass: &'a Pass,
+    guard: &'a FlowGuard,
     /// Since when, and how many bytes.
     left: Option<(Instant, u64)>,
     /// Until the next try.
@@ -29,34 +29,36 @@ pub(super) struct Hold<'a> {
 }
 
 impl<'a> Hold<'a> {
-    pub(super) fn new(info: &'a FlowInfo, pass: &'a Pass) -> Self {
+    pub(super) fn new(info: &'a FlowInfo, guard: &'a FlowGuard) -> Self {
         Self {
             info,
-            pass,
+            guard,
             left: None,
             pause: HOLD_RETRY_INTERVAL,
         }
     }
 
     /// Whether the flow was refused for now, by the time that its device may have left.
-    pub(super) fn concerns(&self, opened: &Result<Report, Refusal>) -> bool {
-        !self.info.protocol.awaits_answer() && temporary(opened).is_some() && !shortage::is_there()
+    pub(super) fn concerns(&self, opened: &Result<FlowResult, RejectReason>) -> bool {
+        !self.info.protocol.awaits_answer()
+            && temporary(opened).is_some()
+            && !fd_pressure::is_active()
     }
 
     /// Whether the flow is to be opened again, once it is time for that.
     pub(super) async fn again(
         &mut self,
-        opened: &Result<Report, Refusal>,
-        leg: &mut Leg,
-        cores: &Choice,
+        opened: &Result<FlowResult, RejectReason>,
+        local: &mut LocalConnection,
+        cores: &CoreSelector,
     ) -> bool {
         if self.left.is_none() {
-            let Some(bytes) = left(leg).await else {
+            let Some(bytes) = left(local).await else {
                 return false;
             };
             let reason = temporary(opened);
             tracing::info!(flow = %self.info.flow, device = %self.info.device, reason, bytes,
-                "the flow is refused, and the device has left: what it sent waits");
+                "flow rejected and the device has closed the connection; holding what it sent");
             self.left = Some((Instant::now(), bytes));
         }
         let is_late = self
@@ -73,9 +75,9 @@ impl<'a> Hold<'a> {
         };
         let is_wanted = tokio::select! {
             biased;
-            _ = self.pass.stopped() => false,
+            _ = self.guard.stopped() => false,
             // Each holds a descriptor that a device needs which is there.
-            () = shortage::begins() => false,
+            () = fd_pressure::begins() => false,
             () = waited => true,
         };
         self.pause = (2 * self.pause).min(HOLD_RETRY_MAX);
@@ -83,16 +85,20 @@ impl<'a> Hold<'a> {
     }
 
     /// The flow was opened after all, or is not offered again.
-    pub(super) fn over(mut self, opened: &Result<Report, Refusal>, leg: &mut Leg) {
+    pub(super) fn over(
+        mut self,
+        opened: &Result<FlowResult, RejectReason>,
+        local: &mut LocalConnection,
+    ) {
         if temporary(opened).is_none() {
             self.left = None;
         }
-        // The core had some of it, and nobody could keep all: it is too long.
+        // The core had some of it, and neither side could buffer all: it is too long.
         if let Ok(report) = opened
-            && matches!(report.ending, Ending::Rejected { retryable, .. } if retryable)
+            && matches!(report.ending, FlowEnd::Rejected { retryable, .. } if retryable)
             && report.sent > 0
             && !self.info.protocol.awaits_answer()
-            && let Some(rest) = leg.left()
+            && let Some(rest) = local.left()
         {
             self.left = Some((Instant::now(), report.sent + rest));
         }
@@ -108,44 +114,44 @@ impl Drop for Hold<'_> {
                 service,
                 ..
             } = self.info;
-            tracing::warn!(%flow, %device, %service, bytes, "what a device sent is lost: no core \
-                gateway took it in time, and the device had closed the connection without waiting \
-                for an answer");
+            tracing::warn!(%flow, %device, %service, bytes, "data of the device lost: no core \
+                gateway accepted it in time, and the device had closed the connection without \
+                waiting for an answer");
         }
     }
 }
 
-/// Why a flow was not opened that may be later, and of which nothing was sent.
-fn temporary(opened: &Result<Report, Refusal>) -> Option<&str> {
+/// The reason why a flow was not opened, if it may be opened later and nothing of it was sent.
+fn temporary(opened: &Result<FlowResult, RejectReason>) -> Option<&str> {
     match opened {
         Err(reason) => reason.is_retryable().then(|| reason.as_str()),
         Ok(report) if report.sent > 0 => None,
         Ok(report) => match &report.ending {
-            Ending::Rejected { reason, retryable } => retryable.then_some(reason.as_str()),
-            Ending::TunnelLost(_) | Ending::NoAnswer => {
-                let is_unheard = plain::is_unheard(report);
-                is_unheard.then(|| Refusal::CoreUnreachable.as_str())
+            FlowEnd::Rejected { reason, retryable } => retryable.then_some(reason.as_str()),
+            FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer => {
+                let is_unheard = plaintext::was_never_sent(report);
+                is_unheard.then(|| RejectReason::CoreUnreachable.as_str())
             }
-            Ending::Finished
-            | Ending::LegLost(_)
-            | Ending::Refused(_)
-            | Ending::Aborted(_)
-            | Ending::Cut(_) => None,
+            FlowEnd::Finished
+            | FlowEnd::LocalLost(_)
+            | FlowEnd::Refused(_)
+            | FlowEnd::Aborted(_)
+            | FlowEnd::Revoked(_) => None,
         },
     }
 }
 
 /// Whether the device has sent something and left, and how much. One that is about to has a moment:
 /// the refusal may be quicker than its first bytes.
-async fn left(leg: &mut Leg) -> Option<u64> {
-    let until = Instant::now() + HOLD_LOOK_TIME;
+async fn left(local: &mut LocalConnection) -> Option<u64> {
+    let until = Instant::now() + HOLD_CHECK_TIMEOUT;
     loop {
-        if let Some(bytes) = leg.left() {
+        if let Some(bytes) = local.left() {
             return Some(bytes).filter(|bytes| *bytes > 0);
         }
         if Instant::now() >= until {
             return None;
         }
-        sleep(HOLD_LOOK_TIME / 10).await;
+        sleep(HOLD_CHECK_TIMEOUT / 10).await;
     }
 }

@@ -1,106 +1,101 @@
-//! The edge gateway: accepts devices on their routes and carries each connection through a tunnel
-//! made under that device's own identity. `run` starts the same routes on every data thread.
+//! The edge gateway: accepts devices on their routes and forwards each connection through a tunnel
+//! made under that device's own identity. `process` starts the same routes on every data thread.
 
-mod carry;
-mod choice;
+pub mod core_health;
+mod core_selector;
 mod credentials;
-mod devices;
+mod device_certificates;
+mod device_tls;
 mod dial;
-mod entrance;
-mod health;
+mod forward;
+mod health_check;
 mod hold;
-mod introduce;
-mod places;
-mod plain;
+mod listener;
+mod offer_slots;
+mod plaintext;
 mod pool;
-mod presence;
-mod pulse;
+mod proxy_header;
 mod resume;
 mod reverse;
-mod secure;
-mod segments;
-mod standby;
+mod reverse_status;
+mod routes;
+mod tls_profiles;
 mod unserved;
-mod watch;
-mod ways;
-
-pub use credentials::{Credentials, DeviceTls};
-pub use devices::DeviceStores;
-pub use pool::Reach;
-pub use pulse::Pulse;
-pub use reverse::ReverseShared;
-pub use standby::Standby;
-pub(crate) use unserved::NoWay;
-pub use watch::CoreWatch;
-pub use ways::Ways;
+mod worker;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::accept::Listener;
+pub use core_health::CoreHealth;
+pub use credentials::{Credentials, DeviceTls};
+pub use device_certificates::DeviceCertificates;
+pub use health_check::HealthChecker;
+pub use pool::CoreConnector;
+use protocols::protocol::Protocol;
+pub use reverse::ReverseContext;
+pub use routes::EdgeRoutes;
+pub(crate) use unserved::UnservedReason;
+pub use worker::EdgeWorker;
+
+use self::proxy_header::HeaderReader;
+use crate::admission::{Admission, DeviceTable};
 use crate::config::Route;
-use crate::contain::Gates;
-use crate::drain::Watcher;
-use crate::ids::Protocol;
-use crate::leg_tls::device::Segment;
-use crate::refuse::{Opening, Refusals};
-use crate::socket::Leg;
-use crate::stack::Limits;
-use introduce::Introductions;
+use crate::drain::Drain;
+use crate::flow::reject::{FirstBytes, Rejecter};
+use crate::socket::LocalConnection;
+use crate::socket::listener::Listener;
+use crate::socket::tls::device::DeviceTlsAcceptor;
 
 /// What every data thread of an edge shares.
 #[derive(Clone)]
-pub struct EdgeShared {
-    gates: Gates,
-    limits: Limits,
-    refusals: Refusals,
-    introductions: Introductions,
+pub struct EdgeContext {
+    admission: Admission,
+    rejecter: Rejecter,
+    header_reader: HeaderReader,
 }
 
 /// A route with what it needs, shared by every data thread.
 #[derive(Clone)]
-pub struct RouteShared {
+pub struct RouteContext {
     route: Arc<Route>,
     /// One for each core, in the route's order.
-    reaches: Vec<Arc<Reach>>,
+    connectors: Vec<Arc<CoreConnector>>,
     /// Where the device's TLS ends here.
-    segment: Option<Arc<Segment>>,
+    acceptor: Option<Arc<DeviceTlsAcceptor>>,
 }
 
 /// A device's connection.
 pub(crate) struct DeviceConnection {
-    leg: Leg,
+    local: LocalConnection,
     source: SocketAddr,
     destination: Option<SocketAddr>,
-    /// What is carried: what the route says, or TLS that is left as it is.
+    /// What is forwarded: what the route says, or TLS that is left as it is.
     protocol: Protocol,
-    opening: Opening,
+    first_bytes: FirstBytes,
 }
 
-impl EdgeShared {
-    /// Its flows enter through these gates.
-    pub fn new(gates: Gates) -> Self {
+impl EdgeContext {
+    /// Its flows enter through this table.
+    pub fn new(device_table: DeviceTable) -> Self {
         Self {
-            gates,
-            limits: Limits::default(),
-            refusals: Refusals::default(),
-            introductions: Introductions::default(),
+            admission: Admission::new(device_table),
+            rejecter: Rejecter::default(),
+            header_reader: HeaderReader::default(),
         }
     }
-
-    /// The flows there are now.
-    pub fn limits(&self) -> &Limits {
-        &self.limits
-    }
 }
 
-impl RouteShared {
+impl RouteContext {
     /// A route, how it reaches each of its cores, and its segment's certificates.
-    pub fn new(route: Route, reaches: Vec<Arc<Reach>>, segment: Option<Arc<Segment>>) -> Self {
+    pub fn new(
+        route: Route,
+        connectors: Vec<Arc<CoreConnector>>,
+        acceptor: Option<Arc<DeviceTlsAcceptor>>,
+    ) -> Self {
         Self {
             route: Arc::new(route),
-            reaches,
-            segment,
+            connectors,
+            acceptor,
         }
     }
 
@@ -111,15 +106,15 @@ impl RouteShared {
 }
 
 /// Serves routes on one data thread until the gateway drains: each listener with the routes that
-/// share it. What shall change its routes meanwhile has a [`Standby`] of its own.
+/// share it. What shall change its routes meanwhile has an [`EdgeWorker`] of its own.
 pub async fn serve(
-    shared: EdgeShared,
-    routes: Vec<(Vec<RouteShared>, Listener)>,
-    reverse: Vec<ReverseShared>,
-    drain: Watcher,
+    shared: EdgeContext,
+    routes: Vec<(Vec<RouteContext>, Listener)>,
+    reverse: Vec<ReverseContext>,
+    drain: Drain,
 ) {
-    let mut standby = Standby::new(shared, drain.clone());
-    let accepting = standby.turn_to(routes, reverse);
+    let mut worker = EdgeWorker::new(shared, drain.clone());
+    let accepting = worker.apply_routes(routes, reverse);
     futures::future::join_all(accepting).await;
-    drain.draining().await;
+    drain.started().await;
 }

@@ -6,28 +6,26 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::ids::DeviceId;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
+use super::core_health::{CoreHealth, HealthRank, Ping, recovery_delay_of};
 use super::credentials::{Credentials, DeviceTls};
 use super::dial::{DialError, dial};
-use super::presence::{Rank, turn_of};
-use super::pulse::{Ping, Pulse};
 use crate::config::Core;
-use crate::drain::Watcher;
-use crate::ids::DeviceId;
+use crate::drain::Drain;
 use crate::limits::{
     CORE_REFUSAL_TIME, DIALS_PER_DEVICE_MAX, HANDSHAKE_TIMEOUT, IDLE_TUNNEL_AGE_MAX,
     IDLE_TUNNELS_PER_DEVICE_MAX, POOL_SWEEP_INTERVAL, WARM_SPARE_AGE_MAX,
 };
-use crate::measure;
-use crate::shortage;
+use crate::socket::fd_pressure;
 use crate::tunnel::{Tunnel, TunnelError};
 
 /// How one device reaches one core; shared by its routes and by every data thread.
-pub struct Reach {
+pub struct CoreConnector {
     credentials: Credentials,
-    pulse: Arc<Pulse>,
+    health: Arc<CoreHealth>,
     /// When the device returns to the core, as a part of the time for that.
     turn: f64,
     /// When the core last refused a flow of the device, which it may take later.
@@ -39,56 +37,56 @@ pub struct Reach {
 }
 
 /// See the module.
-pub(super) struct Pool {
-    reach: Arc<Reach>,
+pub(super) struct TunnelPool {
+    connector: Arc<CoreConnector>,
     state: Mutex<State>,
     warming: AtomicBool,
 }
 
 #[derive(Default)]
 struct State {
-    /// Youngest last: the warmest is used first, the others grow old and are closed.
+    /// Youngest last: that one is used first, and the others grow old and are closed.
     idle: Vec<Idle>,
     last_flow: Option<Instant>,
-    /// Nobody looks through it any more: nothing is idle in it again.
+    /// The pool is not swept any more: no tunnel is put into it again.
     is_over: bool,
 }
 
 struct Idle {
     tunnel: Box<Tunnel>,
-    made: Made,
+    made: TunnelGeneration,
     since: Instant,
     /// Counts down when the tunnel is idle no more.
-    place: Counted,
+    slot: IdleSlot,
 }
 
 /// Under what a tunnel was made. It is not used again when either has moved on.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Made {
+pub(super) struct TunnelGeneration {
     /// Of the certificate.
     generation: u64,
     /// How often the core had been found not to answer.
-    doubts: u64,
+    failures: u64,
 }
 
-/// A tunnel taken out of the pool.
-pub(super) struct Taken {
+/// A tunnel from the pool.
+pub(super) struct PooledTunnel {
     pub(super) tunnel: Box<Tunnel>,
-    pub(super) made: Made,
-    /// It was idle, so that the core may have gone without our knowing.
+    pub(super) made: TunnelGeneration,
+    /// It was idle, so that the core may be gone unnoticed.
     pub(super) reused: bool,
 }
 
-struct Counted(Arc<Reach>);
+struct IdleSlot(Arc<CoreConnector>);
 
-impl Reach {
+impl CoreConnector {
     /// To the core of this pulse, which is shared by everything that reaches it, with these
     /// certificates.
-    pub fn new(device: &DeviceId, credentials: Credentials, pulse: Arc<Pulse>) -> Arc<Self> {
+    pub fn new(device: &DeviceId, credentials: Credentials, health: Arc<CoreHealth>) -> Arc<Self> {
         Arc::new(Self {
             credentials,
-            pulse,
-            turn: turn_of(device),
+            health,
+            turn: recovery_delay_of(device),
             refused: Mutex::default(),
             idle: AtomicUsize::new(0),
             dials: Semaphore::new(DIALS_PER_DEVICE_MAX),
@@ -96,22 +94,23 @@ impl Reach {
     }
 
     /// What is known of its core.
-    pub(super) fn pulse(&self) -> &Arc<Pulse> {
-        &self.pulse
+    pub(super) fn health(&self) -> &Arc<CoreHealth> {
+        &self.health
     }
 
     /// How good the core is for the device's next flow.
-    pub(super) fn rank(&self) -> Rank {
-        let rank = self.pulse.rank(self.turn);
+    pub(super) fn rank(&self) -> HealthRank {
+        let rank = self.health.rank(self.turn);
         let refused = *self.refused();
         let is_refusing = refused.is_some_and(|refused| refused.elapsed() < CORE_REFUSAL_TIME);
         match is_refusing {
-            true => rank.max(Rank::Refusing),
+            true => rank.max(HealthRank::Rejecting),
             false => rank,
         }
     }
 
-    /// The core has refused a flow of the device that it may take later, or has taken one.
+    /// Records whether the core has accepted a flow of the device, or rejected one that it may
+    /// accept later.
     pub(super) fn takes_flows(&self, takes: bool) {
         *self.refused() = (!takes).then(sys::clock::monotonic);
     }
@@ -130,26 +129,27 @@ impl Reach {
         self.credentials.current().is_some()
     }
 
-    /// Makes a tunnel within this time, once it is its turn, which may take as long.
-    pub(super) async fn dial(&self, patience: Duration) -> Result<Taken, DialError> {
-        // Before the core is asked anything: it is not to blame for this wait.
-        let place = tokio::time::timeout(patience, self.dials.acquire()).await;
-        let _place = place.map_err(|_| DialError::Crowded)?;
+    /// Makes a tunnel within this time, after a wait for a permit that may take as long.
+    pub(super) async fn dial(&self, timeout: Duration) -> Result<PooledTunnel, DialError> {
+        // Before the probe begins: the core is not the cause of this wait.
+        let slot = tokio::time::timeout(timeout, self.dials.acquire()).await;
+        let _permit = slot.map_err(|_| DialError::Congested)?;
         let tls = self.tls()?;
         let made = self.made(&tls);
-        let question = self.pulse.question();
-        // Boxed: a flow's task would keep the room of a handshake for as long as the flow lasts.
-        match Box::pin(dial(&self.pulse.core().address, &tls, patience)).await {
+        let probe = self.health.begin_probe();
+        // Boxed: a flow's task would otherwise reserve the memory of a handshake for as long as the
+        // flow lasts.
+        match Box::pin(dial(&self.health.core().address, &tls, timeout)).await {
             Ok(tunnel) => {
-                question.answered();
-                Ok(Taken {
+                probe.answered();
+                Ok(PooledTunnel {
                     tunnel,
                     made,
                     reused: false,
                 })
             }
             Err(error) => {
-                question.failed(&error);
+                probe.failed(&error);
                 Err(error)
             }
         }
@@ -159,107 +159,110 @@ impl Reach {
         self.credentials.current().ok_or(DialError::NoCertificate)
     }
 
-    fn made(&self, tls: &DeviceTls) -> Made {
-        Made {
+    fn made(&self, tls: &DeviceTls) -> TunnelGeneration {
+        TunnelGeneration {
             generation: tls.generation,
-            doubts: self.pulse.doubts(),
+            failures: self.health.failures(),
         }
     }
 
-    fn count(self: &Arc<Self>) -> Option<Counted> {
+    fn count(self: &Arc<Self>) -> Option<IdleSlot> {
         let below = |count| (count < IDLE_TUNNELS_PER_DEVICE_MAX).then_some(count + 1);
         self.idle
             .fetch_update(Ordering::AcqRel, Ordering::Acquire, below)
             .ok()?;
-        Some(Counted(Arc::clone(self)))
+        Some(IdleSlot(Arc::clone(self)))
     }
 }
 
-impl Drop for Counted {
+impl Drop for IdleSlot {
     fn drop(&mut self) {
         self.0.idle.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
-impl Pool {
-    pub(super) fn new(reach: Arc<Reach>) -> Self {
+impl TunnelPool {
+    pub(super) fn new(connector: Arc<CoreConnector>) -> Self {
         Self {
-            reach,
+            connector,
             state: Mutex::default(),
             warming: AtomicBool::new(false),
         }
     }
 
     /// Whether this is the pool of that way.
-    pub(super) fn reaches(&self, reach: &Arc<Reach>) -> bool {
-        Arc::ptr_eq(&self.reach, reach)
+    pub(super) fn uses(&self, connector: &Arc<CoreConnector>) -> bool {
+        Arc::ptr_eq(&self.connector, connector)
     }
 
     /// How its core is reached.
-    pub(super) fn reach(&self) -> &Arc<Reach> {
-        &self.reach
+    pub(super) fn connector(&self) -> &Arc<CoreConnector> {
+        &self.connector
     }
 
     /// Its core.
     pub(super) fn core(&self) -> &Core {
-        self.reach.pulse.core()
+        self.connector.health.core()
     }
 
-    /// An idle tunnel that still stands, or a fresh one that is made within this time.
-    pub(super) async fn take(self: &Arc<Self>, patience: Duration) -> Result<Taken, DialError> {
-        let tls = self.reach.tls()?;
+    /// An idle tunnel that is still usable, or a new one that is made within this time.
+    pub(super) async fn check_out(
+        self: &Arc<Self>,
+        timeout: Duration,
+    ) -> Result<PooledTunnel, DialError> {
+        let tls = self.connector.tls()?;
         let taken = self.take_idle(&tls);
         match taken {
             Some(taken) => Ok(taken),
-            None => self.reach.dial(patience).await,
+            None => self.connector.dial(timeout).await,
         }
     }
 
-    /// A fresh tunnel, whatever is idle.
-    pub(super) async fn fresh(&self) -> Result<Taken, DialError> {
-        self.reach.dial(HANDSHAKE_TIMEOUT).await
+    /// A new tunnel, whether or not others are idle.
+    pub(super) async fn connect_new(&self) -> Result<PooledTunnel, DialError> {
+        self.connector.dial(HANDSHAKE_TIMEOUT).await
     }
 
     /// Whether a tunnel made so may still be used.
-    pub(super) fn is_current(&self, made: Made) -> bool {
-        let tls = self.reach.credentials.current();
-        tls.is_some_and(|tls| self.reach.made(&tls) == made)
+    pub(super) fn is_current(&self, made: TunnelGeneration) -> bool {
+        let tls = self.connector.credentials.current();
+        tls.is_some_and(|tls| self.connector.made(&tls) == made)
     }
 
     /// The core did not answer on a tunnel of this pool that was idle.
     pub(super) fn lost(&self) {
-        self.reach.pulse.lost();
+        self.connector.health.lost();
     }
 
     /// Asks the core on a tunnel of this pool.
     pub(super) fn ping(&self, tunnel: &mut Tunnel) -> Result<Ping, TunnelError> {
-        self.reach.pulse.ping(tunnel)
+        self.connector.health.ping(tunnel)
     }
 
     /// The core has answered a PING on a tunnel of this pool.
     pub(super) fn answered(&self) {
-        self.reach.pulse.heard();
+        self.connector.health.record_answer();
     }
 
     /// The core did not answer a PING on a tunnel of this pool.
     pub(super) fn unanswered(&self, ping: &Ping) {
-        self.reach.pulse.unanswered(ping);
+        self.connector.health.record_timeout(ping);
     }
 
     /// Keeps a tunnel whose flow has finished; in the place of the oldest when there are too many,
     /// or too few descriptors for others.
-    pub(super) fn keep(&self, tunnel: Box<Tunnel>, made: Made) {
-        let place = match shortage::is_there() {
-            true => self.give_up_oldest().or_else(|| self.reach.count()),
-            false => self.reach.count().or_else(|| self.give_up_oldest()),
+    pub(super) fn check_in(&self, tunnel: Box<Tunnel>, made: TunnelGeneration) {
+        let slot = match fd_pressure::is_active() {
+            true => self.evict_oldest().or_else(|| self.connector.count()),
+            false => self.connector.count().or_else(|| self.evict_oldest()),
         };
-        match place {
-            Some(counted) if tunnel.is_quiet() => {
+        match slot {
+            Some(counted) if tunnel.is_idle() => {
                 let idle = Idle {
                     tunnel,
                     made,
                     since: sys::clock::monotonic(),
-                    place: counted,
+                    slot: counted,
                 };
                 self.put(idle, usize::MAX);
             }
@@ -267,7 +270,7 @@ impl Pool {
         }
     }
 
-    /// Puts one behind so many others, unless the pool is over.
+    /// Inserts one after so many others, unless the pool is closed.
     fn put(&self, idle: Idle, others: usize) {
         let mut state = self.state();
         if state.is_over {
@@ -278,24 +281,24 @@ impl Pool {
         state.idle.insert(at, idle);
     }
 
-    fn give_up_oldest(&self) -> Option<Counted> {
+    fn evict_oldest(&self) -> Option<IdleSlot> {
         let mut state = self.state();
         let oldest = (!state.idle.is_empty()).then(|| state.idle.remove(0))?;
         drop(state);
         oldest.tunnel.close();
-        Some(oldest.place)
+        Some(oldest.slot)
     }
 
-    fn take_idle(self: &Arc<Self>, tls: &DeviceTls) -> Option<Taken> {
+    fn take_idle(self: &Arc<Self>, tls: &DeviceTls) -> Option<PooledTunnel> {
         let mut state = self.state();
         state.last_flow = Some(sys::clock::monotonic());
         let taken = loop {
             let Some(idle) = state.idle.pop() else {
                 break None;
             };
-            if idle.made == self.reach.made(tls) && idle.tunnel.is_quiet() {
+            if idle.made == self.connector.made(tls) && idle.tunnel.is_idle() {
                 let Idle { tunnel, made, .. } = idle;
-                break Some(Taken {
+                break Some(PooledTunnel {
                     tunnel,
                     made,
                     reused: true,
@@ -303,35 +306,36 @@ impl Pool {
             }
             idle.tunnel.close();
         };
-        let spare_wanted = state.idle.is_empty() && !state.is_over;
+        let needs_spare = state.idle.is_empty() && !state.is_over;
         drop(state);
-        if spare_wanted {
-            self.warm();
+        if needs_spare {
+            self.prewarm();
         }
         taken
     }
 
     /// Makes a spare in the background, one at a time; not while the device has another core, so
-    /// that the devices of one that is there again do not all shake hands with it at once.
-    fn warm(self: &Arc<Self>) {
-        if self.reach.rank() > Rank::Here || self.warming.swap(true, Ordering::AcqRel) {
+    /// that the devices of one that is there again do not all make handshakes with it at once.
+    fn prewarm(self: &Arc<Self>) {
+        if self.connector.rank() > HealthRank::Healthy || self.warming.swap(true, Ordering::AcqRel)
+        {
             return;
         }
         let pool = Arc::clone(self);
         // Owned by the runtime; ends with its one handshake, which has a timeout.
         sys::task::spawn("warm spare", async move {
-            match pool.fresh().await {
-                Ok(spare) => pool.keep(spare.tunnel, spare.made),
+            match pool.connect_new().await {
+                Ok(spare) => pool.check_in(spare.tunnel, spare.made),
                 Err(error) => {
-                    tracing::debug!(error = %measure::chain(&error), "no spare tunnel");
+                    tracing::debug!(error = %common::error::with_causes(&error), "no spare tunnel");
                 }
             }
             pool.warming.store(false, Ordering::Release);
         });
     }
 
-    /// Closes what is dead or old, and keeps a spare warm for an active device.
-    pub(super) fn start_sweeper(self: &Arc<Self>, drain: Watcher) -> JoinHandle<()> {
+    /// Closes what is dead or old, and keeps a spare tunnel for an active device.
+    pub(super) fn start_sweeper(self: &Arc<Self>, drain: Drain) -> JoinHandle<()> {
         let pool = Arc::clone(self);
         sys::task::spawn("pool sweeper", async move {
             let mut tick = tokio::time::interval(POOL_SWEEP_INTERVAL);
@@ -339,7 +343,7 @@ impl Pool {
             loop {
                 tokio::select! {
                     _ = tick.tick() => pool.sweep(),
-                    () = drain.draining() => return pool.close(),
+                    () = drain.started() => return pool.close(),
                 }
             }
         })
@@ -347,47 +351,47 @@ impl Pool {
 
     fn sweep(self: &Arc<Self>) {
         let now = sys::clock::monotonic();
-        let tls = self.reach.credentials.current();
-        let current = tls.map(|tls| self.reach.made(&tls));
+        let tls = self.connector.credentials.current();
+        let current = tls.map(|tls| self.connector.made(&tls));
         // Each tunnel keeps descriptors here and at the core from others.
-        let age_max = match shortage::is_there() {
+        let age_max = match fd_pressure::is_active() {
             true => Duration::ZERO,
             false => IDLE_TUNNEL_AGE_MAX,
         };
         let mut state = self.state();
         let since_flow = state.last_flow.map(|last| now.duration_since(last));
         let active = since_flow.is_some_and(|age: Duration| age <= WARM_SPARE_AGE_MAX);
-        let mut kept: Vec<Idle> = Vec::with_capacity(state.idle.len());
+        let mut retained: Vec<Idle> = Vec::with_capacity(state.idle.len());
         // From the youngest: it is the one that stays as the spare.
         for idle in std::mem::take(&mut state.idle).into_iter().rev() {
             let young = now.duration_since(idle.since) <= age_max;
-            let is_spare = active && kept.is_empty();
-            let usable = Some(idle.made) == current && idle.tunnel.is_quiet();
+            let is_spare = active && retained.is_empty();
+            let usable = Some(idle.made) == current && idle.tunnel.is_idle();
             if usable && (young || is_spare) {
-                kept.push(idle);
+                retained.push(idle);
             } else {
                 idle.tunnel.close();
             }
         }
-        // The oldest is asked: it is the one that waits longest for its next flow.
-        let asked = match kept.last() {
-            Some(_) if self.reach.pulse.take_turn(now) => kept.pop(),
+        // The core is probed on the oldest: it waits longest for its next flow.
+        let due_for_ping = match retained.last() {
+            Some(_) if self.connector.health.take_turn(now) => retained.pop(),
             Some(_) | None => None,
         };
-        kept.reverse();
-        let spare_wanted = active && kept.is_empty() && asked.is_none();
-        state.idle = kept;
+        retained.reverse();
+        let needs_spare = active && retained.is_empty() && due_for_ping.is_none();
+        state.idle = retained;
         drop(state);
-        if let Some(idle) = asked {
-            self.ask(idle);
+        if let Some(idle) = due_for_ping {
+            self.probe(idle);
         }
-        if spare_wanted {
-            self.warm();
+        if needs_spare {
+            self.prewarm();
         }
     }
 
-    /// Asks the core on an idle tunnel, which then goes on being idle.
-    fn ask(self: &Arc<Self>, idle: Idle) {
+    /// Probes the core on an idle tunnel, which stays idle.
+    fn probe(self: &Arc<Self>, idle: Idle) {
         let pool = Arc::clone(self);
         // Owned by the runtime; ends with the answer, which has a timeout.
         sys::task::spawn("ping", async move {
@@ -395,14 +399,14 @@ impl Pool {
                 tunnel,
                 made,
                 since,
-                place,
+                slot,
             } = idle;
-            if let Some(tunnel) = pool.reach.pulse.ask(tunnel).await {
+            if let Some(tunnel) = pool.connector.health.probe(tunnel).await {
                 let idle = Idle {
                     tunnel,
                     made,
                     since,
-                    place,
+                    slot,
                 };
                 // In front: the youngest stays the next one to be used.
                 pool.put(idle, 0);

@@ -1,49 +1,49 @@
-//! Goes on with a flow whose tunnel was lost: dials another and asks the core (ADR 0032). One is
-//! kept beside each flow of an edge, whoever opened it.
+//! Resumes a flow whose tunnel was lost: makes another and sends RESUME to the core (ADR 0032).
+//! Each flow of an edge has one, whoever opened it.
 
 use std::io::ErrorKind;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use common::ids::FlowId;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::choice::Choice;
+use super::core_selector::CoreSelector;
 use super::dial::DialError;
-use super::pool::{Pool, Taken};
-use crate::flow::{Joined, NextTunnel, NotResumed, Rejoin};
-use crate::frame::{Control, Open, Resume, ResumeKey};
-use crate::ids::{FlowId, GatewayId};
+use super::pool::{PooledTunnel, TunnelPool};
+use crate::flow::{NextTunnel, ResumedTunnel, TunnelSource};
 use crate::limits::{
-    HANDSHAKE_TIMEOUT, RESUME_HOLD, RESUME_PATIENCE, RESUME_PATIENCE_BESIDE, RESUME_RETRY_INTERVAL,
-    RESUME_RETRY_MAX, RESUME_TRY_TIMEOUT,
+    HANDSHAKE_TIMEOUT, RESUME_HOLD, RESUME_RETRY_INTERVAL, RESUME_RETRY_MAX, RESUME_TIMEOUT,
+    RESUME_TIMEOUT_WITH_ALTERNATIVE, RESUME_TRY_TIMEOUT,
 };
 use crate::socket;
-use crate::tunnel::inbox::Answer;
-use crate::tunnel::{Tunnel, TunnelError};
+use crate::tunnel::frame::{ControlFrame, Open, Resume, ResumeKey};
+use crate::tunnel::receive::OpenResponse;
+use crate::tunnel::{ResumeError, Tunnel, TunnelError};
 
 /// See the module.
-pub(super) struct Redial {
-    pool: Arc<Pool>,
+pub(super) struct ResumeClient {
+    pool: Arc<TunnelPool>,
     /// The cores that its device can connect through, if it connects.
-    cores: Option<Choice>,
+    cores: Option<CoreSelector>,
     flow: FlowId,
     key: ResumeKey,
     /// The next try is not made before.
     not_before: Instant,
 }
 
-/// Why one try came to nothing.
+/// Why one attempt has failed.
 enum Failed {
     /// Another may succeed.
     Once,
     /// Nobody listens there. That is also what a firewall says that restarts.
     Refused,
-    ForGood(NotResumed),
+    ForGood(ResumeError),
 }
 
-impl Redial {
-    pub(super) fn new(pool: &Arc<Pool>, open: &Open) -> Self {
+impl ResumeClient {
+    pub(super) fn new(pool: &Arc<TunnelPool>, open: &Open) -> Self {
         Self {
             pool: Arc::clone(pool),
             cores: None,
@@ -54,7 +54,7 @@ impl Redial {
     }
 
     /// The same for a flow whose device can connect again, through any of these cores.
-    pub(super) fn beside(self, cores: &Choice) -> Self {
+    pub(super) fn with_alternatives(self, cores: &CoreSelector) -> Self {
         let cores = Some(cores.clone());
         Self { cores, ..self }
     }
@@ -65,76 +65,73 @@ impl Redial {
         cores.is_some_and(|cores| cores.has_another(&self.pool, since.into_std()))
     }
 
-    /// The core that has the flow.
-    pub(super) fn core(&self) -> &GatewayId {
-        &self.pool.core().id
-    }
-
-    /// Asks the core on a fresh tunnel: those that are idle may have been lost with the last one.
-    async fn ask(&self, delivered: u64) -> Result<Joined, Failed> {
-        let Taken { mut tunnel, .. } = self.pool.fresh().await?;
+    /// Sends RESUME to the core on a new tunnel: those that are idle may have been lost with the
+    /// last one.
+    async fn request_resume(&self, delivered: u64) -> Result<ResumedTunnel, Failed> {
+        let PooledTunnel { mut tunnel, .. } = self.pool.connect_new().await?;
         let number = tunnel.inbox.begin().ok_or(Failed::Once)?;
         let flow = tunnel.inbox.flow().ok_or(Failed::Once)?;
-        flow.go_on(delivered).map_err(TunnelError::from)?;
-        let resume = Control::Resume(Resume {
+        flow.resume_at(delivered).map_err(TunnelError::from)?;
+        let resume = ControlFrame::Resume(Resume {
             flow: self.flow,
             key: self.key.clone(),
             offset: delivered,
         });
         tunnel.queue(number, &resume)?;
-        // A try that is given up is not to arrive when the flow has gone on.
+        // An attempt that is given up must not arrive after the flow has resumed elsewhere.
         socket::reset(tunnel.tcp());
         let delivered = loop {
             if let Some(delivered) = answer(&mut tunnel)? {
                 break delivered;
             }
-            tunnel.hear().await?;
+            tunnel.read_more().await?;
         };
         socket::end_cleanly(tunnel.tcp()).map_err(TunnelError::from)?;
-        Ok(Joined {
+        Ok(ResumedTunnel {
             tunnel,
             number,
             delivered,
-            is_asked: false,
+            needs_answer: false,
         })
     }
 
-    /// Tells the core that the flow is over, since the tunnel's reset may look like a lost path.
-    pub(super) fn tell_end(self) {
+    /// Informs the core that the flow is over, since the reset of the tunnel may look like a lost
+    /// path.
+    pub(super) fn send_end(self) {
         // Owned by the runtime; ends with its two tries, which have a timeout.
         sys::task::spawn("flow's end", async move {
-            let told = async {
+            let sent = async {
                 if self
-                    .end_on(self.pool.take(HANDSHAKE_TIMEOUT).await)
+                    .end_on(self.pool.check_out(HANDSHAKE_TIMEOUT).await)
                     .await
                     .is_err()
                 {
-                    // That one was idle, and may have been dead.
-                    drop(self.end_on(self.pool.fresh().await).await);
+                    // That tunnel was idle, and may have been dead.
+                    drop(self.end_on(self.pool.connect_new().await).await);
                 }
             };
-            // A core that hears nothing does not wait long for the flow.
-            drop(timeout(RESUME_PATIENCE, told).await);
+            // A core that is not informed does not wait long for the flow.
+            drop(timeout(RESUME_TIMEOUT, sent).await);
         });
     }
 
-    async fn end_on(&self, taken: Result<Taken, DialError>) -> Result<(), Failed> {
-        let Taken {
+    async fn end_on(&self, taken: Result<PooledTunnel, DialError>) -> Result<(), Failed> {
+        let PooledTunnel {
             mut tunnel, made, ..
         } = taken?;
         let number = tunnel.inbox.begin().ok_or(Failed::Once)?;
         let (flow, key) = (self.flow, self.key.clone());
-        tunnel.queue(number, &Control::Over { flow, key })?;
+        tunnel.queue(number, &ControlFrame::Over { flow, key })?;
         let answered = async {
             while tunnel.inbox.flow().is_some_and(|it| it.answer.is_none()) {
-                tunnel.hear().await?;
+                tunnel.read_more().await?;
             }
             Ok::<_, TunnelError>(())
         };
         let answered = timeout(HANDSHAKE_TIMEOUT, answered).await;
         answered.map_err(|_| Failed::Once)??;
         tunnel.inbox.end();
-        self.pool.keep(tunnel, made);
+        self.pool.check_in(tunnel, made);
         Ok(())
     }
 }
@@ -145,19 +142,19 @@ fn answer(tunnel: &mut Tunnel) -> Result<Option<u64>, Failed> {
         return Err(Failed::Once);
     };
     if flow.aborted.is_some() {
-        return Err(Failed::ForGood(NotResumed::BytesLost));
+        return Err(Failed::ForGood(ResumeError::BytesLost));
     }
     match flow.answer {
-        Some(Answer::Accepted) => Ok(flow.delivered.take()),
-        Some(Answer::Rejected {
+        Some(OpenResponse::Accepted) => Ok(flow.delivered.take()),
+        Some(OpenResponse::Rejected {
             retryable: true, ..
         }) => Err(Failed::Once),
-        Some(Answer::Rejected { .. }) => Err(Failed::ForGood(NotResumed::Unknown)),
+        Some(OpenResponse::Rejected { .. }) => Err(Failed::ForGood(ResumeError::Unknown)),
         None => Ok(None),
     }
 }
 
-impl Rejoin for Redial {
+impl TunnelSource for ResumeClient {
     fn poll_called(
         &mut self,
         _context: &mut Context<'_>,
@@ -169,40 +166,41 @@ impl Rejoin for Redial {
 
     fn next(&mut self, delivered: u64, _resumable: RangeInclusive<u64>) -> NextTunnel<'_> {
         let begun = Instant::now();
-        let until = begun + RESUME_PATIENCE;
+        let until = begun + RESUME_TIMEOUT;
         if let Some(cores) = &self.cores {
-            cores.ask_others(&self.pool, begun.into_std());
+            cores.probe_others(&self.pool, begun.into_std());
         }
         Box::pin(async move {
             let mut pause = RESUME_RETRY_INTERVAL;
             while self.not_before < until {
-                // Also behind a try that succeeded: tunnels that are lost as soon as they are there
-                // do not keep two gateways busy.
+                // Also after a successful attempt: tunnels that are lost at once must not keep two
+                // gateways busy.
                 sleep_until(self.not_before).await;
                 self.not_before = Instant::now() + pause;
                 pause = (2 * pause).min(RESUME_RETRY_MAX);
-                // Asked before the try: when both cores are back, after a pause of the edge's own
-                // network, the one that has the flow is still to be asked.
+                // Evaluated before the attempt: when both cores are reachable again, after an
+                // interruption of the edge's own network, the one that has the flow still gets its
+                // request.
                 let has_another = self.has_another(begun);
                 let is_held = begun.elapsed() < RESUME_HOLD;
-                let patience = match is_held {
+                let limit = match is_held {
                     true => RESUME_TRY_TIMEOUT,
                     false => HANDSHAKE_TIMEOUT,
                 };
-                match timeout(patience, self.ask(delivered)).await {
+                match timeout(limit, self.request_resume(delivered)).await {
                     Ok(Ok(joined)) => {
-                        tracing::info!(flow = %self.flow, "a flow goes on over another tunnel");
+                        tracing::info!(flow = %self.flow, "flow resumed on another tunnel");
                         return Ok(joined);
                     }
                     Ok(Err(Failed::ForGood(why))) => return Err(why),
-                    Ok(Err(Failed::Refused)) if !is_held => return Err(NotResumed::CoreGone),
+                    Ok(Err(Failed::Refused)) if !is_held => return Err(ResumeError::CoreStopped),
                     Ok(Err(Failed::Refused | Failed::Once)) | Err(_) => {}
                 }
-                if has_another && begun.elapsed() >= RESUME_PATIENCE_BESIDE {
-                    return Err(NotResumed::Elsewhere);
+                if has_another && begun.elapsed() >= RESUME_TIMEOUT_WITH_ALTERNATIVE {
+                    return Err(ResumeError::Elsewhere);
                 }
             }
-            Err(NotResumed::TooLate)
+            Err(ResumeError::TooLate)
         })
     }
 }
@@ -221,7 +219,7 @@ impl From<DialError> for Failed {
             }
             DialError::Connect(_)
             | DialError::NoCertificate
-            | DialError::Crowded
+            | DialError::Congested
             | DialError::TooSlow(_)
             | DialError::Handshake(_) => Self::Once,
         }

@@ -1,91 +1,80 @@
 //! Flows towards devices, at the edge: keeps tunnels on offer to the core, and connects the flows
 //! that the core opens on them to the device's own server.
 //!
-//! Each route has a few idle tunnels on offer, over all data threads. When one is taken and too few
-//! are left, another is made at once; when its flow has ended, it stays on offer for a while, as
-//! other idle tunnels do.
+//! Each route offers a few idle tunnels, over all data threads. When one is used and too few are
+//! left, another is made at once; when its flow has ended, it is offered again for a while, as
+//! other idle tunnels are.
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use sys::log::Line;
+use archive::tap::NullTap;
+use common::identity::CertificateInfo;
 use tokio::time::Instant;
-use tower::{Service, ServiceBuilder};
 
-use super::EdgeShared;
-use super::health::Health;
-use super::places::{Place, Places};
-use super::pool::{Made, Pool, Reach, Taken};
-use super::pulse::Ping;
-use super::resume::Redial;
-use crate::capture::{CaptureSink, FlowInfo, NoCapture};
+use super::EdgeContext;
+use super::core_health::Ping;
+use super::offer_slots::{OfferSlot, OfferSlots};
+use super::pool::{CoreConnector, PooledTunnel, TunnelGeneration, TunnelPool};
+use super::resume::ResumeClient;
+use super::reverse_status::ReverseRouteStatus;
+use crate::admission::AdmittedFlow;
+use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::config::ReverseRoute;
-use crate::contain::Pass;
-use crate::drain::Watcher;
-use crate::flow::{self, Carriage, Ending, Left, LegLost, Report};
-use crate::flows::Record;
-use crate::frame::{Control, FlowNumber, Open};
+use crate::drain::Drain;
+use crate::flow::serve::{
+    ConnectTarget, OpenedFlow, Recording, answer_rejected, connect_for_peer, serve_opened,
+};
+use crate::flow::{LocalSide, TunnelReuse};
 use crate::limits::{
     DEVICE_CONNECT_TIMEOUT, IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL,
 };
-use crate::measure::{self, refusal_line};
-use crate::reach::{Carried, NoLeg, Way, reach, reject};
-use crate::socket::{Leg, LegOptions};
-use crate::stack::{Arrival, ContainLayer, IdentifyLayer, LimitLayer, Refusal, Refused};
-use crate::tunnel::{Tunnel, TunnelError, Wish};
+use crate::socket::LocalOptions;
+use crate::tunnel::frame::{ControlFrame, FlowNumber, Open};
+use crate::tunnel::{Tunnel, TunnelError, TunnelRequest};
 
 /// A reverse route with what it needs, shared by every data thread.
 #[derive(Clone)]
-pub struct ReverseShared {
+pub struct ReverseContext {
     pub(super) route: Arc<ReverseRoute>,
-    pub(super) reach: Arc<Reach>,
+    pub(super) connector: Arc<CoreConnector>,
     /// Of its idle tunnels.
-    places: Arc<Places>,
-    health: Arc<Health>,
+    slots: Arc<OfferSlots>,
+    health: Arc<ReverseRouteStatus>,
 }
 
-/// A flow that the core has opened, with the tunnel it came on.
-pub(super) struct Reversed {
-    tunnel: Box<Tunnel>,
-    number: FlowNumber,
-    open: Open,
-}
-
-impl ReverseShared {
+impl ReverseContext {
     /// A reverse route, and how it reaches its core.
-    pub fn new(route: ReverseRoute, reach: Arc<Reach>) -> Self {
+    pub fn new(route: ReverseRoute, connector: Arc<CoreConnector>) -> Self {
         Self {
             route: Arc::new(route),
-            reach,
-            places: Arc::default(),
+            connector,
+            slots: Arc::default(),
             health: Arc::default(),
         }
     }
 
     /// Whether both are the same one, and not only alike.
     pub(super) fn is(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.places, &other.places)
+        Arc::ptr_eq(&self.slots, &other.slots)
     }
 }
 
 /// Keeps tunnels on offer, from one data thread, until the gateway drains.
 pub(super) async fn offer(
-    shared: EdgeShared,
-    reverse: ReverseShared,
-    pool: Arc<Pool>,
-    drain: Watcher,
+    shared: EdgeContext,
+    reverse: ReverseContext,
+    pool: Arc<TunnelPool>,
+    drain: Drain,
 ) {
     loop {
-        let place = tokio::select! {
-            place = reverse.places.missing() => place,
-            () = drain.draining() => return,
+        let slot = tokio::select! {
+            slot = reverse.slots.needed() => slot,
+            () = drain.started() => return,
         };
-        match pool.fresh().await {
-            Ok(Taken { tunnel, made, .. }) => {
-                let offered = Offered {
+        match pool.connect_new().await {
+            Ok(PooledTunnel { tunnel, made, .. }) => {
+                let offered = OfferedTunnel {
                     shared: shared.clone(),
                     reverse: reverse.clone(),
                     pool: Arc::clone(&pool),
@@ -94,49 +83,49 @@ pub(super) async fn offer(
                     works: false,
                 };
                 // Owned by the runtime; ends with its tunnel, and a pause when that has failed.
-                sys::task::spawn("offered tunnel", offered.run(tunnel, place));
+                sys::task::spawn("offered tunnel", offered.run(tunnel, slot));
             }
             Err(error) => {
-                // The place is kept meanwhile: no other thread tries any sooner.
-                let pause = reverse.health.not_dialled(&reverse.route, &error);
+                // The slot stays in use meanwhile: no other thread tries any sooner.
+                let pause = reverse.health.dial_failed(&reverse.route, &error);
                 rest(pause, &drain).await;
-                drop(place);
+                drop(slot);
             }
         }
     }
 }
 
-async fn rest(pause: Duration, drain: &Watcher) {
+async fn rest(pause: Duration, drain: &Drain) {
     tokio::select! {
         () = tokio::time::sleep(pause) => {}
-        () = drain.draining() => {}
+        () = drain.started() => {}
     }
 }
 
 /// One tunnel on offer.
-struct Offered {
-    shared: EdgeShared,
-    reverse: ReverseShared,
-    pool: Arc<Pool>,
-    made: Made,
-    drain: Watcher,
+struct OfferedTunnel {
+    shared: EdgeContext,
+    reverse: ReverseContext,
+    pool: Arc<TunnelPool>,
+    made: TunnelGeneration,
+    drain: Drain,
     /// The core has shown that it keeps the tunnel.
     works: bool,
 }
 
-impl Offered {
-    async fn run(mut self, tunnel: Box<Tunnel>, place: Place) {
-        let mut place = Some(place);
-        let Err(error) = self.serve(tunnel, &mut place).await else {
+impl OfferedTunnel {
+    async fn run(mut self, tunnel: Box<Tunnel>, slot: OfferSlot) {
+        let mut slot = Some(slot);
+        let Err(error) = self.serve(tunnel, &mut slot).await else {
             return;
         };
-        tracing::debug!(error = %measure::chain(&error), "an offered tunnel ended");
-        // A core that does not want the offer is not asked again at once.
+        tracing::debug!(error = %common::error::with_causes(&error), "offered tunnel ended");
+        // A core that does not accept the offer gets the next one after a pause.
         let pause = match self.works {
             true => OFFER_RETRY_INTERVAL,
-            false => self.reverse.health.not_kept(&self.reverse.route, &error),
+            false => self.reverse.health.offer_ended(&self.reverse.route, &error),
         };
-        if place.is_some() {
+        if slot.is_some() {
             rest(pause, &self.drain).await;
         }
     }
@@ -144,24 +133,11 @@ impl Offered {
     async fn serve(
         &mut self,
         mut tunnel: Box<Tunnel>,
-        place: &mut Option<Place>,
+        slot: &mut Option<OfferSlot>,
     ) -> Result<(), TunnelError> {
-        let core = Arc::new(tunnel.peer()?);
-        let route = Arc::clone(&self.reverse.route);
-        // In reading order: each layer may refuse, only the last one connects.
-        let mut stack = ServiceBuilder::new()
-            .layer(IdentifyLayer(move |opened| {
-                let expired = core.is_expired(sys::clock::wall_ms());
-                identify(&route, expired, opened)
-            }))
-            .layer(ContainLayer(self.shared.gates.clone()))
-            .layer(LimitLayer(self.shared.limits.clone()))
-            .service(ConnectDevice {
-                route: Arc::clone(&self.reverse.route),
-                pool: Arc::clone(&self.pool),
-            });
+        let core = tunnel.peer()?;
         let service = self.reverse.route.service.clone();
-        tunnel.queue(FlowNumber::CONNECTION, &Control::Offer { service })?;
+        tunnel.queue(FlowNumber::CONNECTION, &ControlFrame::Offer { service })?;
         tunnel.inbox.offer();
         loop {
             let Some((number, open)) = self.wait(&mut tunnel).await? else {
@@ -169,24 +145,20 @@ impl Offered {
                 return Ok(());
             };
             self.works();
-            // Another one is offered in its place, when it is missing.
-            drop(place.take());
-            let guard = self.drain.guard();
-            let opened = Box::new(Reversed {
-                tunnel,
-                number,
-                open,
-            });
-            tunnel = match stack.call(opened).await {
-                Ok(usable) => match usable {
-                    Some(tunnel) => tunnel,
-                    None => return Ok(()),
-                },
-                Err(refused) => refuse(refused, &self.reverse.route)?,
+            // Another one is offered instead, if too few are left.
+            drop(slot.take());
+            let task = self.drain.track();
+            let opened = OpenedFlow::new(tunnel, number, open);
+            // Boxed: an idle tunnel has no flow.
+            let served = Box::pin(self.serve_flow(&core, opened)).await;
+            tunnel = match served {
+                Ok(Some(tunnel)) => tunnel,
+                Ok(None) => return Ok(()),
+                Err(rejected) => answer_rejected(rejected, self.reverse.route.device.as_str())?,
             };
-            drop(guard);
-            *place = self.reverse.places.keep();
-            if place.is_none() {
+            drop(task);
+            *slot = self.reverse.slots.take_spare();
+            if slot.is_none() {
                 // Still to be sent: an ACK, or a refusal.
                 std::future::poll_fn(|context| tunnel.poll_flush(context)).await?;
                 tunnel.close();
@@ -195,27 +167,81 @@ impl Offered {
         }
     }
 
+    /// Connects to the device and serves a flow to its end; returns the tunnel when it can carry
+    /// the next one.
+    async fn serve_flow(
+        &self,
+        core: &CertificateInfo,
+        mut opened: Box<OpenedFlow>,
+    ) -> Result<Option<Box<Tunnel>>, RejectedFlow<Box<OpenedFlow>>> {
+        let route = &self.reverse.route;
+        let admitted = match self.admit(core, &mut opened) {
+            Ok(admitted) => admitted,
+            Err(reason) => {
+                let connection = opened;
+                return Err(RejectedFlow { reason, connection });
+            }
+        };
+        let options = LocalOptions::new(route.protocol, route.user_timeout);
+        let target = ConnectTarget::to(&route.target, options, DEVICE_CONNECT_TIMEOUT);
+        let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard).await;
+        let _active = self.pool.connector().health().count_flow();
+        let mut resume = ResumeClient::new(&self.pool, &opened.open);
+        let recording = Recording {
+            info: opened.info(&route.device),
+            taps: &NullTap,
+            core: Some(&self.pool.core().id),
+            side: LocalSide::Device,
+        };
+        let served = serve_opened(admitted, opened, connected, recording, &mut resume).await;
+        Ok(match served?.leave(LocalSide::Device) {
+            TunnelReuse::Usable(tunnel) => Some(tunnel),
+            TunnelReuse::Closed => None,
+            TunnelReuse::Unreported => {
+                resume.send_end();
+                None
+            }
+        })
+    }
+
+    fn admit(
+        &self,
+        core: &CertificateInfo,
+        opened: &mut OpenedFlow,
+    ) -> Result<AdmittedFlow, RejectReason> {
+        let (route, admission) = (&self.reverse.route, &self.shared.admission);
+        check(route, core, &opened.open)?;
+        let admitted = admission.admit(&route.device, &route.service, route.protocol, || Ok(()));
+        let (admitted, ()) = admitted?;
+        opened.tunnel.admit(&admitted.guard)?;
+        Ok(admitted)
+    }
+
     /// Waits for the core to open a flow, asking now and then whether it is there. `None` when the
     /// tunnel is not to be used any more.
     async fn wait(
         &mut self,
         tunnel: &mut Tunnel,
     ) -> Result<Option<(FlowNumber, Open)>, TunnelError> {
-        // Not at once: where the offer is refused there is no answer either, so that the first one
-        // shows that it was taken.
+        // Not at once: a refused offer has no answer either, so that the first answer shows that it
+        // was accepted.
         let mut tick = tokio::time::interval_at(Instant::now() + PING_INTERVAL, PING_INTERVAL);
         let since = sys::clock::monotonic();
-        let mut asked: Option<Ping> = None;
+        let mut pinged: Option<Ping> = None;
         loop {
             tokio::select! {
-                wish = tunnel.next_wish() => match wish {
-                    Ok(Wish::Flow(number, open)) => return Ok(Some((number, *open))),
-                    Ok(Wish::Offer(_) | Wish::Resume(..) | Wish::End(..)) => return Ok(None),
-                    // A core that drains says so and closes right behind it.
+                request = tunnel.next_request() => match request {
+                    Ok(TunnelRequest::Flow(number, open)) => return Ok(Some((number, *open))),
+                    Ok(
+                        TunnelRequest::Offer(_)
+                        | TunnelRequest::Resume(..)
+                        | TunnelRequest::End(..),
+                    ) => return Ok(None),
+                    // A core that drains reports so and closes right after it.
                     Err(_) if tunnel.inbox.going_away => return Ok(None),
                     Err(error) => return Err(error),
                 },
-                () = self.drain.draining() => return Ok(None),
+                () = self.drain.started() => return Ok(None),
                 _ = tick.tick() => {}
             }
             if tunnel.inbox.going_away || !self.pool.is_current(self.made) {
@@ -223,10 +249,10 @@ impl Offered {
             }
             let now = sys::clock::monotonic();
             let is_old = now.duration_since(since) >= IDLE_TUNNEL_AGE_MAX;
-            if is_old && self.reverse.places.has_spare() {
+            if is_old && self.reverse.slots.has_spare() {
                 return Ok(None);
             }
-            match &asked {
+            match &pinged {
                 Some(ping) if ping.is_answered(tunnel) => {
                     self.pool.answered();
                     self.works();
@@ -238,190 +264,29 @@ impl Offered {
                 Some(_) => continue,
                 None => {}
             }
-            asked = Some(self.pool.ping(tunnel)?);
+            pinged = Some(self.pool.ping(tunnel)?);
         }
     }
 
     fn works(&mut self) {
         if !std::mem::replace(&mut self.works, true) {
-            self.reverse.health.works(&self.reverse.route);
+            self.reverse.health.record_success(&self.reverse.route);
         }
     }
 }
 
-/// The route says whose flow it is and what may be asked for; the core's certificate must still be
+/// Whose flow it is, and where it may go, says the route. The core's certificate must still be
 /// valid at every OPEN.
-fn identify(
-    route: &ReverseRoute,
-    expired: bool,
-    opened: Box<Reversed>,
-) -> Result<Arrival<Box<Reversed>>, Refused<Box<Reversed>>> {
-    let reason = if expired {
-        Some(Refusal::CertificateExpired)
-    } else if opened.open.service != route.service {
-        Some(Refusal::ServiceUnknown)
-    } else if opened.open.protocol != route.protocol {
-        Some(Refusal::Denied)
+fn check(route: &ReverseRoute, core: &CertificateInfo, open: &Open) -> Result<(), RejectReason> {
+    if core.is_expired(sys::clock::wall_ms()) {
+        Err(RejectReason::CertificateExpired)
+    } else if open.service != route.service {
+        Err(RejectReason::ServiceUnknown)
+    } else if open.protocol != route.protocol {
+        Err(RejectReason::Denied)
     } else {
-        None
-    };
-    match reason {
-        Some(reason) => Err(Refused {
-            reason,
-            carrier: opened,
-        }),
-        None => Ok(Arrival {
-            device: route.device.clone(),
-            service: route.service.clone(),
-            protocol: route.protocol,
-            carrier: opened,
-            pass: None,
-            permit: None,
-        }),
+        Ok(())
     }
-}
-
-/// Connects an allowed flow to the device and pumps it: the innermost service.
-#[derive(Clone)]
-struct ConnectDevice {
-    route: Arc<ReverseRoute>,
-    /// Where the next tunnel of a flow comes from that has lost its own.
-    pool: Arc<Pool>,
-}
-
-impl ConnectDevice {
-    /// Answers the tunnel, when it can carry the next flow.
-    async fn carry(
-        self,
-        arrival: Arrival<Box<Reversed>>,
-    ) -> Result<Option<Box<Tunnel>>, Refused<Box<Reversed>>> {
-        let Arrival {
-            device,
-            carrier,
-            pass,
-            permit,
-            ..
-        } = arrival;
-        let refused = |reason, carrier| Err(Refused { reason, carrier });
-        let Some(pass) = pass else {
-            return refused(Refusal::NoLease, carrier);
-        };
-        let mut carrier = carrier;
-        if let Err(closed) = carrier.tunnel.admit(&pass) {
-            return refused(closed.into(), carrier);
-        }
-        let options = LegOptions::new(self.route.protocol, self.route.user_timeout);
-        let way = Way::to(&self.route.target, options, DEVICE_CONNECT_TIMEOUT);
-        let reached = match reach(way, &mut carrier.tunnel, &pass).await {
-            Ok(leg) => Ok(leg),
-            Err(NoLeg::Unwanted(ending)) => Err(ending),
-            Err(NoLeg::Refused(reason)) => return refused(reason, carrier),
-        };
-        let info = FlowInfo {
-            flow: carrier.open.flow,
-            device,
-            protocol: carrier.open.protocol,
-            service: carrier.open.service.clone(),
-            incarnations: None,
-        };
-        let record = Record::new(&info, &carrier.open, None);
-        let mut redial = Redial::new(&self.pool, &carrier.open);
-        let report = match reached {
-            Ok(leg) => {
-                let _carrying = self.pool.reach().pulse().carry();
-                pump(leg, &mut carrier, &record, &pass, &mut redial).await
-            }
-            Err(ending) => {
-                measure::flow_ended(&ending);
-                Report::not_opened(carrier.number, ending)
-            }
-        };
-        record.end(&report);
-        drop(permit);
-        let tunnel = carrier.tunnel;
-        let carried = Carried {
-            tunnel,
-            report,
-            pass,
-        };
-        Ok(match carried.leave(LegLost::Device) {
-            Left::Usable(tunnel) => Some(tunnel),
-            Left::Gone => None,
-            Left::Untold => {
-                redial.tell_end();
-                None
-            }
-        })
-    }
-}
-
-/// Tells the core that its flow is connected, and carries it to its end.
-async fn pump(
-    mut leg: Leg,
-    reversed: &mut Reversed,
-    record: &Record,
-    pass: &Pass,
-    redial: &mut Redial,
-) -> Report {
-    let Reversed {
-        tunnel,
-        number,
-        open,
-    } = reversed;
-    let measured = measure::FlowOpen::new();
-    let taps = record.carry(NoCapture.flow_opened(record.info()), Some(redial.core()));
-    let report = match tunnel.queue(*number, &Control::OpenOk) {
-        Ok(()) => {
-            let carried = flow::carry_to_device(Carriage {
-                leg: &mut leg,
-                tunnel,
-                number: *number,
-                taps,
-                pass,
-                replay_kib: open.replay_kib,
-                rejoin: redial,
-            });
-            carried.await
-        }
-        Err(error) => Report::not_opened(*number, Ending::TunnelLost(error)),
-    };
-    measured.ended(&report);
-    report.end(leg);
-    report
-}
-
-impl Service<Arrival<Box<Reversed>>> for ConnectDevice {
-    type Response = Option<Box<Tunnel>>;
-    type Error = Refused<Box<Reversed>>;
-    type Future =
-        Pin<Box<dyn Future<Output = Result<Option<Box<Tunnel>>, Refused<Box<Reversed>>>> + Send>>;
-
-    fn poll_ready(&mut self, _context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, arrival: Arrival<Box<Reversed>>) -> Self::Future {
-        Box::pin(self.clone().carry(arrival))
-    }
-}
-
-/// Tells the core, and gives the tunnel back for the next flow.
-fn refuse(
-    refused: Refused<Box<Reversed>>,
-    route: &ReverseRoute,
-) -> Result<Box<Tunnel>, TunnelError> {
-    let Refused { reason, carrier } = refused;
-    let Reversed {
-        mut tunnel,
-        number,
-        open,
-    } = *carrier;
-    if let Some(Line { left_out }) = refusal_line(route.device.as_str(), reason) {
-        tracing::info!(flow = %open.flow, device = %route.device, service = %open.service, %reason,
-            left_out, "a flow was refused");
-    }
-    reject(&mut tunnel, number, reason)?;
-    Ok(tunnel)
 }
 
 #[cfg(test)]

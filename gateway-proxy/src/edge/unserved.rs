@@ -1,15 +1,16 @@
-//! Which devices an edge cannot carry to any core now. Asked by [`crate::health`].
+//! Which devices an edge cannot serve through any core now. Called by [`crate::process::health`].
 
 use std::collections::HashMap;
 
-use super::Ways;
-use super::presence::Rank;
-use crate::contain::Gates;
-use crate::ids::DeviceId;
+use common::ids::DeviceId;
+
+use super::EdgeRoutes;
+use super::core_health::HealthRank;
+use crate::admission::DeviceTable;
 
 /// What is wrong with a device's ways to its cores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NoWay {
+pub(crate) enum UnservedReason {
     /// It has no certificate that is still valid.
     NoCertificate,
     /// No core answers that one of its routes leads to.
@@ -18,21 +19,27 @@ pub(crate) enum NoWay {
     SomeCores,
 }
 
-impl Ways {
-    /// The devices that cannot be carried on each of their routes now. Those that an order lets go
-    /// in plain text meanwhile are carried.
-    pub(crate) fn without_way(&self, gates: &Gates) -> HashMap<DeviceId, NoWay> {
+impl EdgeRoutes {
+    /// The devices that cannot be forwarded on each of their routes now. Those that an order lets
+    /// go in plain text meanwhile are forwarded.
+    pub(crate) fn unserved_devices(
+        &self,
+        device_table: &DeviceTable,
+    ) -> HashMap<DeviceId, UnservedReason> {
         let forward = self.routes.iter().map(|shared| {
             let route = &shared.route;
-            let is_away = shared.reaches.iter().all(|it| it.rank() == Rank::Away);
+            let is_away = shared
+                .connectors
+                .iter()
+                .all(|it| it.rank() == HealthRank::Away);
             let goes_in_plain = || {
                 route.plain.is_some()
-                    && gates.permits_plain(&route.device, &route.service, route.protocol)
+                    && device_table.permits_plain(&route.device, &route.service, route.protocol)
             };
             (&route.device, is_away && !goes_in_plain())
         });
         let reverse = self.reverse.iter().map(|shared| {
-            let is_away = shared.reach.rank() == Rank::Away;
+            let is_away = shared.connector.rank() == HealthRank::Away;
             (&shared.route.device, is_away)
         });
         // How many routes each device has, and how many of them lead nowhere.
@@ -43,15 +50,15 @@ impl Ways {
             *away += usize::from(is_away);
         }
         let without = routes.into_iter().filter_map(|(device, [all, away])| {
-            let no_way = match away {
+            let reason = match away {
                 0 => return None,
-                _ if away == all => NoWay::NoCore,
-                _ => NoWay::SomeCores,
+                _ if away == all => UnservedReason::NoCore,
+                _ => UnservedReason::SomeCores,
             };
-            Some((device.clone(), no_way))
+            Some((device.clone(), reason))
         });
         let uncertified = self.devices.uncertified();
-        let uncertified = uncertified.map(|device| (device.clone(), NoWay::NoCertificate));
+        let uncertified = uncertified.map(|device| (device.clone(), UnservedReason::NoCertificate));
         without.chain(uncertified).collect()
     }
 }

@@ -3,70 +3,73 @@
 //!
 //! | lost | delivered first | then reset |
 //! |---|---|---|
-//! | our leg | what is left of it, into the tunnel | the tunnel |
-//! | the peer's leg, or the tunnel | what came out of the tunnel, to our leg | our leg |
+//! | the local connection | what it still holds, into the tunnel | the tunnel |
+//! | the peer's, or the tunnel | what came out of the tunnel | the local connection |
 
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use super::ending::TRUNCATED;
-use super::{Ending, Flow, Turn};
-use crate::frame::Control;
-use crate::limits::TURN_STEPS_MAX;
-use crate::socket::linger::{Patience, acknowledged, stalled};
-use crate::socket::{self, Ask};
+use super::{CopyState, Flow, FlowEnd};
+use crate::limits::POLL_STEPS_MAX;
+use crate::socket::linger::{StallLimit, acknowledged, stalled};
+use crate::socket::{self, ReadMode};
+use crate::tunnel::frame::ControlFrame;
 
-impl Ending {
+impl FlowEnd {
     /// Whether something may be left to deliver.
     pub(super) fn may_linger(&self) -> bool {
         match self {
-            Self::LegLost(_) | Self::Refused(_) | Self::Aborted(_) | Self::TunnelLost(_) => true,
-            // An order cuts whatever waits; otherwise nothing does.
-            Self::Finished | Self::Rejected { .. } | Self::NoAnswer | Self::Cut(_) => false,
+            Self::LocalLost(_) | Self::Refused(_) | Self::Aborted(_) | Self::TunnelLost(_) => true,
+            // An order cuts what waits; in the other cases nothing waits.
+            Self::Finished | Self::Rejected { .. } | Self::NoAnswer | Self::Revoked(_) => false,
         }
     }
 }
 
 impl Flow<'_> {
-    /// Delivers what is left, unless an order comes. Answers how the flow has ended.
-    pub(super) async fn linger(&mut self, ending: Ending) -> Ending {
-        let pass = self.pass;
+    /// Delivers what is left, unless an order comes. Returns how the flow has ended.
+    pub(super) async fn linger(&mut self, ending: FlowEnd) -> FlowEnd {
+        let guard = self.guard;
         tokio::select! {
             biased;
-            closed = pass.stopped() => Ending::Cut(closed),
+            denied = guard.stopped() => FlowEnd::Revoked(denied),
             ending = self.deliver_rest(ending) => ending,
         }
     }
 
-    async fn deliver_rest(&mut self, ending: Ending) -> Ending {
+    async fn deliver_rest(&mut self, ending: FlowEnd) -> FlowEnd {
         match &ending {
-            Ending::LegLost(error) => {
+            FlowEnd::LocalLost(error) => {
                 self.note_reset(error);
-                self.send_rest(ending.patience()).await;
+                self.send_rest(ending.stall_limit()).await;
             }
-            Ending::Refused(_) => self.send_rest(Patience::Short).await,
-            Ending::Aborted(_) | Ending::TunnelLost(_) => return self.write_rest(ending).await,
-            Ending::Finished | Ending::Rejected { .. } | Ending::NoAnswer | Ending::Cut(_) => {}
+            FlowEnd::Refused(_) => self.send_rest(StallLimit::Short).await,
+            FlowEnd::Aborted(_) | FlowEnd::TunnelLost(_) => return self.write_rest(ending).await,
+            FlowEnd::Finished
+            | FlowEnd::Rejected { .. }
+            | FlowEnd::NoAnswer
+            | FlowEnd::Revoked(_) => {}
         }
         ending
     }
 
-    /// Sends what the lost leg still holds, and waits until the peer has it.
-    async fn send_rest(&mut self, patience: Patience) {
+    /// Sends what the lost local connection still holds, and waits until the peer has it.
+    async fn send_rest(&mut self, stall_limit: StallLimit) {
         let tcp = Arc::clone(self.tunnel.tcp());
-        let stall = match patience {
-            Patience::WhileAlive => patience,
-            Patience::Short | Patience::Core => self.tunnel_patience,
+        let stall = match stall_limit {
+            StallLimit::WhileAlive => stall_limit,
+            StallLimit::Short | StallLimit::Core => self.tunnel_stall_limit,
         };
-        let (keeps, mut is_held) = (self.keeps, self.outbound.is_held());
+        let (replays, mut is_held) = (self.replays, self.outbound.is_held());
         loop {
             let changed = tokio::select! {
                 changed = poll_fn(|context| self.poll_send_rest(context, is_held)) => changed,
-                // A peer takes nothing, too, while the archive lets nothing be sent.
+                // The peer also takes nothing while the archive lets nothing be sent.
                 () = stalled(&tcp, stall), if !is_held => return,
                 // No read of the tunnel finds this then.
-                _ = socket::failed(&tcp), if is_held && !keeps => return,
+                _ = socket::failed(&tcp), if is_held && !replays => return,
             };
             match changed {
                 Some(now) => is_held = now,
@@ -74,9 +77,9 @@ impl Flow<'_> {
             }
         }
         let taken = async {
-            match patience {
-                Patience::WhileAlive => self.send_truncated().await,
-                Patience::Short | Patience::Core => acknowledged(&tcp).await,
+            match stall_limit {
+                StallLimit::WhileAlive => self.send_truncated().await,
+                StallLimit::Short | StallLimit::Core => acknowledged(&tcp).await,
             }
         };
         tokio::select! {
@@ -85,22 +88,22 @@ impl Flow<'_> {
         }
     }
 
-    /// Ready when everything was sent, or nothing more can be; and with whether the archive holds
-    /// the rest up, when that has changed.
+    /// Ready when everything was sent, or nothing more can be; and with whether the archive blocks
+    /// the rest, when that has changed.
     fn poll_send_rest(&mut self, context: &mut Context<'_>, was_held: bool) -> Poll<Option<bool>> {
         // What is read is dropped, and without replay only TCP's flow control limits how much that
-        // is: nothing is read while the archive has no room.
-        let is_heard = self.keeps || !was_held;
+        // is: nothing is read while the archive has no capacity.
+        let is_heard = self.replays || !was_held;
         if is_heard && self.poll_receipts(context).is_err() {
             return Poll::Ready(None);
         }
-        let is_read = match self.poll_outbound(context, Ask::Now) {
-            Ok(Turn::Again) => {
+        let is_read = match self.poll_outbound(context, ReadMode::Now) {
+            Ok(CopyState::Again) => {
                 context.waker().wake_by_ref();
                 return Poll::Pending;
             }
-            Ok(Turn::Waits) => !self.leg.has_unread(),
-            Err(Ending::LegLost(_) | Ending::Refused(_)) => true,
+            Ok(CopyState::Waits) => !self.local.has_unread(),
+            Err(FlowEnd::LocalLost(_) | FlowEnd::Refused(_)) => true,
             Err(_) => return Poll::Ready(None),
         };
         let is_held = !is_read && self.outbound.is_held();
@@ -117,19 +120,19 @@ impl Flow<'_> {
         }
     }
 
-    /// Hears what the peer has delivered, which makes room for more. What it still sends has
-    /// nowhere to go.
-    fn poll_receipts(&mut self, context: &mut Context<'_>) -> Result<(), Ending> {
-        for _ in 0..TURN_STEPS_MAX {
+    /// Reads what the peer has delivered, which allows more to be sent. What it still sends is
+    /// dropped.
+    fn poll_receipts(&mut self, context: &mut Context<'_>) -> Result<(), FlowEnd> {
+        for _ in 0..POLL_STEPS_MAX {
             self.check_answer()?;
             self.check_delivered()?;
             self.check_abort()?;
             if let Some(flow) = self.tunnel.inbox.flow() {
                 flow.data.consume(flow.data.len());
             }
-            match self.tunnel.poll_fill(context, Ask::WhenReady) {
+            match self.tunnel.poll_fill(context, ReadMode::WhenReady) {
                 Poll::Pending => return Ok(()),
-                Poll::Ready(heard) => heard.map_err(Ending::TunnelLost)?,
+                Poll::Ready(received) => received.map_err(FlowEnd::TunnelLost)?,
             }
         }
         context.waker().wake_by_ref();
@@ -140,7 +143,9 @@ impl Flow<'_> {
     /// delivered everything.
     async fn send_truncated(&mut self) {
         let reason = TRUNCATED.to_owned();
-        let queued = self.tunnel.queue(self.number, &Control::Abort { reason });
+        let queued = self
+            .tunnel
+            .queue(self.number, &ControlFrame::Abort { reason });
         if queued.is_ok() {
             poll_fn(|context| {
                 match self.flush(context).is_err() || self.poll_receipts(context).is_err() {
@@ -152,36 +157,36 @@ impl Flow<'_> {
         }
     }
 
-    /// Writes what came out of the tunnel, and waits until the leg's peer has it.
-    async fn write_rest(&mut self, ending: Ending) -> Ending {
-        let (tcp, patience) = (self.leg.tcp(), ending.patience());
-        let delivered = self.deliver_received(ending.reads_on(), patience).await;
+    /// Writes what came out of the tunnel, and waits until the local peer has it.
+    async fn write_rest(&mut self, ending: FlowEnd) -> FlowEnd {
+        let (tcp, stall_limit) = (self.local.tcp(), ending.stall_limit());
+        let delivered = self.deliver_received(ending.reads_on(), stall_limit).await;
         if let Ok(Delivery::Stalled) = delivered {
             return ending;
         }
         tokio::select! {
             () = acknowledged(tcp) => {}
-            () = stalled(tcp, patience) => {}
+            () = stalled(tcp, stall_limit) => {}
         }
         match delivered {
-            Ok(Delivery::Aborted(reason)) => Ending::Aborted(reason),
+            Ok(Delivery::Aborted(reason)) => FlowEnd::Aborted(reason),
             Ok(Delivery::Complete | Delivery::Stalled) | Err(_) => ending,
         }
     }
 
-    /// Writes what came out of the tunnel and, where that is lost, what it still holds. The time
-    /// that the archive takes to make room is none in which the leg's peer stalls.
+    /// Writes what came out of the tunnel and, where that is lost, what it still holds. Time in
+    /// which the archive has no capacity does not count as a stall of the local peer.
     pub(super) async fn deliver_received(
         &mut self,
         reads_on: bool,
-        patience: Patience,
-    ) -> Result<Delivery, Ending> {
-        let tcp = self.leg.tcp();
+        stall_limit: StallLimit,
+    ) -> Result<Delivery, FlowEnd> {
+        let tcp = self.local.tcp();
         loop {
             tokio::select! {
                 biased;
-                () = poll_fn(|context| self.poll_room(context)) => {}
-                error = socket::failed(tcp) => return Err(Ending::LegLost(error)),
+                () = poll_fn(|context| self.poll_capacity(context)) => {}
+                error = socket::failed(tcp) => return Err(FlowEnd::LocalLost(error)),
             }
             let written = poll_fn(|context| match self.write_waiting(context) {
                 Ok(written) => written.map(Ok),
@@ -190,16 +195,16 @@ impl Flow<'_> {
             tokio::select! {
                 biased;
                 written = written => written?,
-                () = stalled(tcp, patience) => return Ok(Delivery::Stalled),
+                () = stalled(tcp, stall_limit) => return Ok(Delivery::Stalled),
             }
-            if let Err(Ending::Aborted(reason)) = self.check_abort() {
+            if let Err(FlowEnd::Aborted(reason)) = self.check_abort() {
                 return Ok(Delivery::Aborted(reason));
             }
             // Bounded by the kernel's buffer: nothing more can come.
             let mut context = Context::from_waker(Waker::noop());
             let is_more = reads_on
                 && matches!(
-                    self.tunnel.poll_fill(&mut context, Ask::Now),
+                    self.tunnel.poll_fill(&mut context, ReadMode::Now),
                     Poll::Ready(Ok(()))
                 );
             if !is_more {
@@ -212,10 +217,10 @@ impl Flow<'_> {
 
 /// What became of the bytes that had come out of a tunnel.
 pub(super) enum Delivery {
-    /// The leg has taken them.
+    /// The local connection has taken them.
     Complete,
-    /// It has, and the peer's ABORT was behind them.
+    /// It has, and the peer's ABORT came after them.
     Aborted(String),
-    /// The leg's peer takes no more.
+    /// The local peer takes no more.
     Stalled,
 }

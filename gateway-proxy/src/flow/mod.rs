@@ -1,33 +1,32 @@
-//! One flow: a leg on one side, a tunnel on the other, two independent pumps between them,
-//! and the endings. Run by the edge for a device and by the core for a service; both do the same.
+//! One flow: a local connection on one side, a tunnel on the other, a pump in each direction, and
+//! the endings. The edge runs it for a device, the core for a service; both do the same.
 //!
 //! ```text
-//!            outbound: read leg ─▶ seal ─▶ send
-//!   leg  ◀──────────────────────────────────────▶  tunnel
-//!            inbound:  write leg ◀─ open ◀─ read
+//!            outbound: read local ─▶ seal ─▶ send
+//!   local  ◀───────────────────────────────────────▶  tunnel
+//!            inbound:  write local ◀─ open ◀─ read
 //! ```
 //!
-//! | this side sees | the other side's leg gets |
+//! | this side sees | the local connection of the other side gets |
 //! |---|---|
 //! | FIN | FIN, after every byte before it |
-//! | a reset, a dead connection | a reset, behind what was received before it (`linger`) |
+//! | a reset, a dead connection | a reset, after what was received before it (`linger`) |
 //! | in TLS, an end without close_notify | a reset, after every byte before it |
-//! | the tunnel lost, and no other to go on over (`rejoin`) | a reset |
-//! | the tunnel talking nonsense | a reset |
-//! | an order against the device, or the end of its lease | a reset, and so does this one |
+//! | the tunnel lost, and no other to resume on (`resume`) | a reset |
+//! | a protocol violation on the tunnel | a reset |
+//! | an order against the device, or the end of its lease | a reset, as on this side |
 
+pub(crate) mod access_log;
 mod ending;
-mod inbound;
 mod linger;
-mod outbound;
-mod rejoin;
+mod liveness;
+mod receive;
+pub(crate) mod registry;
+pub(crate) mod reject;
 mod replay;
-mod silence;
-
-pub use ending::{Ending, Report};
-pub(crate) use ending::{Left, LegLost};
-pub use rejoin::NotResumed;
-pub(crate) use rejoin::{Joined, NextTunnel, Rejoin};
+pub(crate) mod resume;
+mod send;
+pub(crate) mod serve;
 
 use std::future::Future;
 use std::io;
@@ -36,128 +35,133 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+pub use access_log::FlowState;
+use archive::tap::FlowTaps;
+pub use ending::{FlowEnd, FlowResult};
+pub(crate) use ending::{LocalSide, TunnelReuse};
+use replay::ReplayBuffer;
+pub(crate) use resume::{NextTunnel, ResumedTunnel, TunnelSource};
 use sys::tcp::Progress;
 use tokio::time::{Instant, Sleep};
 
-use crate::capture::{DirectionTap, FlowTaps};
-use crate::contain::Pass;
-use crate::frame::FlowNumber;
+use self::liveness::Heartbeat;
+use self::receive::ReceiveHalf;
+use self::send::SendHalf;
+use crate::admission::FlowGuard;
 use crate::limits::{
-    CORE_PATIENCE, MEMORY_LOOK_INTERVAL, OPEN_LOOK_TIMEOUT, OPEN_TIMEOUT, PEER_SILENCE_MIN,
+    CORE_TIMEOUT, MEMORY_RETRY_INTERVAL, OPEN_CHECK_TIMEOUT, OPEN_TIMEOUT, PEER_TIMEOUT_MIN,
     TUNNEL_USER_TIMEOUT,
 };
-use crate::measure;
-use crate::memory::Share;
-use crate::socket::linger::Patience;
-use crate::socket::{self, Ask, Leg, LegStream};
-use crate::tunnel::inbox::{Answer, Misbehaved};
+use crate::memory::MemoryReservation;
+use crate::socket::linger::StallLimit;
+use crate::socket::{self, LocalConnection, LocalStream, ReadMode};
+use crate::telemetry;
+use crate::tunnel::frame::FlowNumber;
+use crate::tunnel::receive::{OpenResponse, ProtocolViolation};
 use crate::tunnel::{Tunnel, TunnelError};
-use inbound::Inbound;
-use outbound::Outbound;
-use replay::Replay;
-use silence::Heartbeat;
 
-/// Whether a pump has to wait, or only gives the others a turn.
+/// Whether a direction has to wait, or only lets other tasks run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Turn {
+enum CopyState {
     Waits,
     Again,
 }
 
-/// What a flow is carried with.
-pub(crate) struct Carriage<'a> {
-    pub(crate) leg: &'a mut Leg,
+/// What a flow is forwarded with.
+pub(crate) struct FlowParts<'a> {
+    pub(crate) local: &'a mut LocalConnection,
     pub(crate) tunnel: &'a mut Tunnel,
     /// The flow's number on the tunnel.
     pub(crate) number: FlowNumber,
-    pub(crate) taps: FlowTaps,
     /// Asked right before each write.
-    pub(crate) pass: &'a Pass,
+    pub(crate) guard: &'a FlowGuard,
     /// As OPEN says.
     pub(crate) replay_kib: u16,
-    /// What comes after this tunnel.
-    pub(crate) rejoin: &'a mut dyn Rejoin,
+    /// Where the next tunnel comes from.
+    pub(crate) next_tunnel: &'a mut dyn TunnelSource,
 }
 
 /// How an edge opens a flow at a core.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Terms {
-    /// The core may refuse the flow while another would take it: nothing is read from the device
+pub(crate) struct OpenOptions {
+    /// The core may reject the flow while another would accept it: nothing is read from the device
     /// before the answer, since it would be lost with that.
-    pub(crate) is_feared: bool,
+    pub(crate) may_be_rejected: bool,
     /// There are other cores: a device that is reset soon is served sooner than one that waits for
     /// a core that is not reached any more.
     pub(crate) has_others: bool,
 }
 
 struct Flow<'a> {
-    leg: LegStream<'a>,
+    local: LocalStream<'a>,
     tunnel: &'a mut Tunnel,
     number: FlowNumber,
-    pass: &'a Pass,
-    outbound: Outbound,
-    inbound: Inbound,
+    guard: &'a FlowGuard,
+    outbound: SendHalf,
+    inbound: ReceiveHalf,
     /// Both sides keep what they send until it is delivered.
-    keeps: bool,
+    replays: bool,
     /// It is not on the tunnel any more that it began on.
     moved: bool,
     /// Edge: until the core has answered.
     unanswered: Option<Pin<Box<Sleep>>>,
-    terms: Terms,
-    /// Edge: asks whether a silent core is still reached, where another tunnel may do better.
+    options: OpenOptions,
+    /// Edge: checks whether an idle core is still reachable, where another tunnel may be better.
     heartbeat: Option<Heartbeat>,
-    /// How long the other gateway may be silent while it owes an acknowledgement.
+    /// How long the other gateway may send nothing while an acknowledgement of it is due.
     tunnel_user_timeout: Duration,
-    /// How long it may take nothing of what a leg that was reset has left.
-    tunnel_patience: Patience,
-    /// Until it is looked at whether both peers have taken what was moved.
-    silence: Option<Pin<Box<Sleep>>>,
+    /// How long it may take nothing of what a reset local connection has left.
+    tunnel_stall_limit: StallLimit,
+    /// Until the next check whether both peers have taken what was forwarded.
+    liveness_timer: Option<Pin<Box<Sleep>>>,
     /// Bytes moved when that was last decided.
     watched: u64,
-    /// Something was not read for want of memory.
+    /// Something was not read for lack of memory.
     is_short: bool,
-    /// Until it is looked for memory again.
+    /// Until memory is requested again.
     memory: Option<Pin<Box<Sleep>>>,
-    /// Writing to the leg found it reset, so that the end of what is read from it is no FIN.
-    leg_reset: bool,
+    /// Writing to the local connection found it reset, so that the end of what is read from it is
+    /// no FIN.
+    local_reset: bool,
     /// The peer has ended the flow, too.
     peer_aborted: bool,
 }
 
-/// Carries a flow that this edge has just opened: its OPEN is queued in the tunnel. The device's
-/// bytes follow it without waiting for the answer, unless a refusal is feared.
-pub(crate) async fn carry_opened(carriage: Carriage<'_>, terms: Terms) -> Report {
-    let (mut flow, rejoin) = Flow::beside_device(carriage);
-    let patience = match terms.has_others {
-        true => OPEN_LOOK_TIMEOUT,
+/// Forwards a flow that this edge has just opened: its OPEN is queued in the tunnel. The device's
+/// bytes follow it without waiting for the answer, unless the flow may be rejected.
+pub(crate) async fn run_opening(
+    parts: FlowParts<'_>,
+    taps: FlowTaps,
+    options: OpenOptions,
+) -> FlowResult {
+    let (mut flow, next_tunnel) = Flow::new(parts, taps, LocalSide::Device);
+    let timeout = match options.has_others {
+        true => OPEN_CHECK_TIMEOUT,
         false => OPEN_TIMEOUT,
     };
-    flow.unanswered = Some(Box::pin(tokio::time::sleep(patience)));
-    flow.terms = terms;
-    carry(flow, rejoin).await
+    flow.unanswered = Some(Box::pin(tokio::time::sleep(timeout)));
+    flow.options = options;
+    run(flow, next_tunnel).await
 }
 
-/// Carries a flow towards this edge's device: our OPEN_OK is queued in the tunnel.
-pub(crate) async fn carry_to_device(carriage: Carriage<'_>) -> Report {
-    let (flow, rejoin) = Flow::beside_device(carriage);
-    carry(flow, rejoin).await
+/// Forwards a flow whose OPEN was answered by OPEN_OK: ours, queued in the tunnel, or the peer's.
+pub(crate) async fn run_answered(
+    parts: FlowParts<'_>,
+    taps: FlowTaps,
+    side: LocalSide,
+) -> FlowResult {
+    let (flow, next_tunnel) = Flow::new(parts, taps, side);
+    run(flow, next_tunnel).await
 }
 
-/// Carries a flow at the core, between its service and a tunnel where OPEN was answered by OPEN_OK:
-/// ours, queued in the tunnel, or the edge's.
-pub(crate) async fn carry_accepted(carriage: Carriage<'_>) -> Report {
-    let (flow, rejoin) = Flow::new(carriage, |taps| (taps.to_device, taps.to_service));
-    carry(flow, rejoin).await
-}
-
-async fn carry(mut flow: Box<Flow<'_>>, rejoin: &mut dyn Rejoin) -> Report {
+async fn run(mut flow: Box<Flow<'_>>, next_tunnel: &mut dyn TunnelSource) -> FlowResult {
     let ending = loop {
-        let ending = flow.pump(rejoin).await;
-        let Ending::TunnelLost(lost) = ending else {
+        let ending = flow.pump(next_tunnel).await;
+        let FlowEnd::TunnelLost(lost) = ending else {
             break ending;
         };
-        // Boxed: a flow's task would keep the room for it as long as the flow lasts.
-        if let Err(ending) = Box::pin(flow.rejoin(rejoin, lost)).await {
+        // Boxed: a flow's task would otherwise reserve memory for it as long as the flow lasts.
+        if let Err(ending) = Box::pin(flow.rejoin(next_tunnel, lost)).await {
             break ending;
         }
     };
@@ -169,77 +173,74 @@ async fn carry(mut flow: Box<Flow<'_>>, rejoin: &mut dyn Rejoin) -> Report {
     flow.report(ending)
 }
 
-/// The taps of what goes out, from the leg into the tunnel, and of what comes in.
-type Taps = (Box<dyn DirectionTap>, Box<dyn DirectionTap>);
-
 impl<'a> Flow<'a> {
     /// Boxed: a future that is given it would have room for it twice.
     fn new(
-        carriage: Carriage<'a>,
-        sides: impl FnOnce(FlowTaps) -> Taps,
-    ) -> (Box<Self>, &'a mut dyn Rejoin) {
-        let (outbound, inbound) = sides(carriage.taps);
-        let replay_bytes = usize::from(carriage.replay_kib) * 1024;
-        let [sending, waiting] = [(); 2].map(|()| Share::of(carriage.pass.memory()));
-        carriage.tunnel.carry(carriage.number);
+        parts: FlowParts<'a>,
+        taps: FlowTaps,
+        side: LocalSide,
+    ) -> (Box<Self>, &'a mut dyn TunnelSource) {
+        let is_edge = side == LocalSide::Device;
+        let (outbound, inbound) = match is_edge {
+            true => (taps.to_service, taps.to_device),
+            false => (taps.to_device, taps.to_service),
+        };
+        let replay_bytes = usize::from(parts.replay_kib) * 1024;
+        let [sending, waiting] = [(); 2].map(|()| MemoryReservation::of(parts.guard.memory()));
+        parts.tunnel.begin_flow(parts.number);
         let flow = Self {
-            leg: carriage.leg.stream(),
-            tunnel: carriage.tunnel,
-            number: carriage.number,
-            pass: carriage.pass,
-            outbound: Outbound::new(outbound, Replay::new(replay_bytes), sending),
-            inbound: Inbound::new(inbound, replay_bytes, waiting),
-            keeps: replay_bytes > 0,
+            local: parts.local.stream(),
+            tunnel: parts.tunnel,
+            number: parts.number,
+            guard: parts.guard,
+            outbound: SendHalf::new(outbound, ReplayBuffer::new(replay_bytes), sending),
+            inbound: ReceiveHalf::new(inbound, replay_bytes, waiting),
+            replays: replay_bytes > 0,
             moved: false,
             unanswered: None,
-            terms: Terms::default(),
-            heartbeat: None,
+            options: OpenOptions::default(),
+            heartbeat: (is_edge && replay_bytes > 0).then(Heartbeat::new),
             tunnel_user_timeout: match replay_bytes {
-                0 => PEER_SILENCE_MIN,
-                // The edge may go on with the flow over another tunnel.
-                _ => TUNNEL_USER_TIMEOUT,
+                // The edge may resume the flow over another tunnel.
+                1.. if !is_edge => TUNNEL_USER_TIMEOUT,
+                // A device that is reset can connect again, over another core.
+                _ => PEER_TIMEOUT_MIN,
             },
-            tunnel_patience: Patience::Short,
-            silence: None,
+            tunnel_stall_limit: match is_edge {
+                true => StallLimit::Core,
+                false => StallLimit::Short,
+            },
+            liveness_timer: None,
             watched: 0,
             is_short: false,
             memory: None,
-            leg_reset: false,
+            local_reset: false,
             peer_aborted: false,
         };
-        (Box::new(flow), carriage.rejoin)
-    }
-
-    /// At the edge, whose leg is the device's.
-    fn beside_device(carriage: Carriage<'a>) -> (Box<Self>, &'a mut dyn Rejoin) {
-        let (mut flow, rejoin) = Self::new(carriage, |taps| (taps.to_service, taps.to_device));
-        flow.heartbeat = flow.keeps.then(Heartbeat::new);
-        // A device that is reset can connect anew, over another core.
-        flow.tunnel_user_timeout = PEER_SILENCE_MIN;
-        flow.tunnel_patience = Patience::Core;
-        (flow, rejoin)
+        (Box::new(flow), parts.next_tunnel)
     }
 }
 
 impl Flow<'_> {
     /// Moves bytes until the flow ends, or its tunnel does.
-    async fn pump(&mut self, rejoin: &mut dyn Rejoin) -> Ending {
-        let (leg_tcp, tunnel_tcp) = (self.leg.tcp(), Arc::clone(self.tunnel.tcp()));
-        // Resets must be seen also while a pump does not read, because its other side is stalled.
-        let mut leg_fails = pin!(socket::failed(leg_tcp));
+    async fn pump(&mut self, next_tunnel: &mut dyn TunnelSource) -> FlowEnd {
+        let (local_tcp, tunnel_tcp) = (self.local.tcp(), Arc::clone(self.tunnel.tcp()));
+        // Resets must be noticed also while a direction does not read, because its other side is
+        // stalled.
+        let mut local_fails = pin!(socket::failed(local_tcp));
         let mut tunnel_fails = pin!(socket::failed(&tunnel_tcp));
         std::future::poll_fn(|context| {
-            // Before anything is moved: an order does not wait for a pump that has work.
-            if let Poll::Ready(closed) = self.pass.poll_stopped(context) {
-                return Poll::Ready(Ending::Cut(closed));
+            // Before anything is forwarded: an order does not wait for a flow that is busy.
+            if let Poll::Ready(denied) = self.guard.poll_stopped(context) {
+                return Poll::Ready(FlowEnd::Revoked(denied));
             }
             let resumable = self.outbound.replay.resumable();
-            if rejoin.poll_called(context, &resumable).is_ready() {
+            if next_tunnel.poll_called(context, &resumable).is_ready() {
                 return Poll::Ready(self.tunnel_lost(context, TunnelError::Ended));
             }
             match self.poll(context) {
-                Ok(Turn::Waits) => self.poll_memory(context),
-                Ok(Turn::Again) => {
+                Ok(CopyState::Waits) => self.poll_memory(context),
+                Ok(CopyState::Again) => {
                     context.waker().wake_by_ref();
                     return Poll::Pending;
                 }
@@ -247,17 +248,17 @@ impl Flow<'_> {
             }
             // What could be moved was moved above, so that bytes sent just before a reset still
             // arrive, as they would on a direct connection.
-            if !self.leg.is_over()
+            if !self.local.is_over()
                 && !self.has_unread_before_answer()
-                && let Poll::Ready(error) = leg_fails.as_mut().poll(context)
+                && let Poll::Ready(error) = local_fails.as_mut().poll(context)
             {
-                return Poll::Ready(Ending::LegLost(error));
+                return Poll::Ready(FlowEnd::LocalLost(error));
             }
             if let Poll::Ready(error) = tunnel_fails.as_mut().poll(context) {
                 let lost = TunnelError::Connection(error);
                 return Poll::Ready(self.tunnel_lost(context, lost));
             }
-            if let Poll::Ready(ending) = self.poll_silence(context) {
+            if let Poll::Ready(ending) = self.poll_liveness(context) {
                 return Poll::Ready(ending);
             }
             self.poll_answer_timeout(context)
@@ -266,35 +267,35 @@ impl Flow<'_> {
     }
 
     /// Moves what can be moved. An ending is an `Err`, so that `?` ends the flow.
-    fn poll(&mut self, context: &mut Context<'_>) -> Result<Turn, Ending> {
-        let inbound = match self.poll_inbound(context, Ask::WhenReady) {
-            Err(Ending::LegLost(error)) => {
+    fn poll(&mut self, context: &mut Context<'_>) -> Result<CopyState, FlowEnd> {
+        let inbound = match self.poll_inbound(context, ReadMode::WhenReady) {
+            Err(FlowEnd::LocalLost(error)) => {
                 self.note_reset(&error);
-                // Whatever the tunnel says of it: the leg is lost.
-                drop(self.last_words(context, Self::poll_outbound));
-                return Err(Ending::LegLost(error));
+                // Whatever the tunnel says of it: the local connection is lost.
+                drop(self.drain_received(context, Self::poll_outbound));
+                return Err(FlowEnd::LocalLost(error));
             }
             other => other?,
         };
         self.poll_heartbeat(context)?;
         self.poll_receipt(context)?;
-        // After all that may have queued something, which the outbound pump sends.
-        let outbound = match self.poll_outbound(context, Ask::WhenReady) {
-            Err(Ending::TunnelLost(lost)) => return Err(self.tunnel_lost(context, lost)),
+        // After everything that may have queued a frame, which this sends.
+        let outbound = match self.poll_outbound(context, ReadMode::WhenReady) {
+            Err(FlowEnd::TunnelLost(lost)) => return Err(self.tunnel_lost(context, lost)),
             other => other?,
         };
         if self.is_finished()? {
-            return Err(Ending::Finished);
+            return Err(FlowEnd::Finished);
         }
-        Ok(if [inbound, outbound].contains(&Turn::Again) {
-            Turn::Again
+        Ok(if [inbound, outbound].contains(&CopyState::Again) {
+            CopyState::Again
         } else {
-            Turn::Waits
+            CopyState::Waits
         })
     }
 
-    /// Counts what the flow holds while it waits. One that was short of memory looks again after a
-    /// while: it is others who make room.
+    /// Counts what the flow holds while it waits. One that was short of memory tries again after a
+    /// while: other flows release it.
     fn poll_memory(&mut self, context: &mut Context<'_>) {
         self.hold_inbound();
         self.hold_outbound();
@@ -303,8 +304,8 @@ impl Flow<'_> {
             return;
         }
         let timer = self.memory.get_or_insert_with(|| {
-            measure::memory_short();
-            Box::pin(tokio::time::sleep(MEMORY_LOOK_INTERVAL))
+            telemetry::memory_short();
+            Box::pin(tokio::time::sleep(MEMORY_RETRY_INTERVAL))
         });
         if timer.as_mut().poll(context).is_ready() {
             self.memory = None;
@@ -312,106 +313,106 @@ impl Flow<'_> {
         }
     }
 
-    /// Writing to the leg gave its error away, which the kernel tells once.
+    /// The write to the local connection has consumed its error, which the kernel reports once.
     fn note_reset(&mut self, error: &io::Error) {
         // EPIPE is how it says that a FIN had come before the reset.
-        self.leg_reset |= error.kind() != io::ErrorKind::BrokenPipe;
+        self.local_reset |= error.kind() != io::ErrorKind::BrokenPipe;
     }
 
     /// Edge: whether the device has sent something that is not read before the core has answered.
-    /// Its reset comes behind that, and stays in the socket for whoever reads it.
+    /// Its reset comes after that, and stays in the socket until the bytes are read.
     fn has_unread_before_answer(&self) -> bool {
-        self.holds_back() && self.leg.has_unread()
+        self.holds_back() && self.local.has_unread()
     }
 
-    /// Whether the device may still communicate; asked right before each write.
-    fn may_write(&self) -> Result<(), Ending> {
-        self.pass.check().map_err(Ending::Cut)
+    /// Whether the device may still communicate; called right before each write.
+    fn may_write(&self) -> Result<(), FlowEnd> {
+        self.guard.check().map_err(FlowEnd::Revoked)
     }
 
     /// Writing to a connection found it reset. What its peer had sent before is still in the
     /// kernel, and is passed on as it would be read on a direct connection.
-    fn last_words(
+    fn drain_received(
         &mut self,
         context: &mut Context<'_>,
-        pump: fn(&mut Self, &mut Context<'_>, Ask) -> Result<Turn, Ending>,
-    ) -> Result<Turn, Ending> {
+        pump: fn(&mut Self, &mut Context<'_>, ReadMode) -> Result<CopyState, FlowEnd>,
+    ) -> Result<CopyState, FlowEnd> {
         // Bounded by the kernel's buffer: nothing more can come.
         loop {
-            match pump(self, context, Ask::Now) {
-                Ok(Turn::Again) => {}
+            match pump(self, context, ReadMode::Now) {
+                Ok(CopyState::Again) => {}
                 last => return last,
             }
         }
     }
 
-    /// The tunnel is of no use any more. What came before that is delivered, as far as the leg
-    /// takes it; when the last of it is ABORT, the peer has ended the flow, and otherwise the path
-    /// was lost.
-    fn tunnel_lost(&mut self, context: &mut Context<'_>, lost: TunnelError) -> Ending {
-        match self.last_words(context, Self::poll_inbound) {
-            Err(aborted @ Ending::Aborted(_)) => aborted,
-            // The peer's alert says more than the reset behind it.
-            Err(refused @ Ending::TunnelLost(TunnelError::Tls(_))) => refused,
-            Err(Ending::LegLost(error)) => {
+    /// The tunnel cannot be used any more. What came before that is delivered, as far as the local
+    /// connection takes it; when the last of it is ABORT, the peer has ended the flow, and
+    /// otherwise the path was lost.
+    fn tunnel_lost(&mut self, context: &mut Context<'_>, lost: TunnelError) -> FlowEnd {
+        match self.drain_received(context, Self::poll_inbound) {
+            Err(aborted @ FlowEnd::Aborted(_)) => aborted,
+            // The peer's alert is more specific than the reset after it.
+            Err(refused @ FlowEnd::TunnelLost(TunnelError::Tls(_))) => refused,
+            Err(FlowEnd::LocalLost(error)) => {
                 self.note_reset(&error);
-                Ending::TunnelLost(lost)
+                FlowEnd::TunnelLost(lost)
             }
-            Ok(_) | Err(_) => Ending::TunnelLost(lost),
+            Ok(_) | Err(_) => FlowEnd::TunnelLost(lost),
         }
     }
 
     /// Both streams have ended, both were delivered, and both sides know.
-    fn is_finished(&mut self) -> Result<bool, Ending> {
+    fn is_finished(&mut self) -> Result<bool, FlowEnd> {
         let sent = self.outbound.ended().then_some(self.outbound.sent());
         let Some(acknowledged) = self.tunnel.inbox.flow().and_then(|flow| flow.acknowledged) else {
             return Ok(false);
         };
         if sent != Some(acknowledged) {
-            return Err(Ending::TunnelLost(Misbehaved::BadStream.into()));
+            return Err(FlowEnd::TunnelLost(ProtocolViolation::BadStream.into()));
         }
-        Ok(self.inbound.told_end() && self.tunnel.is_flushed())
+        Ok(self.inbound.reported_end() && self.tunnel.is_flushed())
     }
 
-    fn poll_answer_timeout(&mut self, context: &mut Context<'_>) -> Poll<Ending> {
+    fn poll_answer_timeout(&mut self, context: &mut Context<'_>) -> Poll<FlowEnd> {
         let Some(deadline) = &mut self.unanswered else {
             return Poll::Pending;
         };
         while deadline.as_mut().poll(context).is_ready() {
-            let is_last_look = !std::mem::take(&mut self.terms.has_others);
+            let is_last_look = !std::mem::take(&mut self.options.has_others);
             let progress = sys::tcp::progress(self.tunnel.tcp());
-            let is_unreached = |it: Progress| it.in_flight && it.silent_for >= CORE_PATIENCE;
+            let is_unreached = |it: Progress| it.in_flight && it.silent_for >= CORE_TIMEOUT;
             if is_last_look || progress.is_ok_and(is_unreached) {
-                return Poll::Ready(Ending::NoAnswer);
+                return Poll::Ready(FlowEnd::NoAnswer);
             }
-            // It has heard the question, and may still connect to its service.
-            let next = Instant::now() + OPEN_TIMEOUT - OPEN_LOOK_TIMEOUT;
+            // It has received the OPEN, and may still be connecting to its service.
+            let next = Instant::now() + OPEN_TIMEOUT - OPEN_CHECK_TIMEOUT;
             deadline.as_mut().reset(next);
         }
         Poll::Pending
     }
 
     /// The peer's ABORT, if it has sent one.
-    fn check_abort(&mut self) -> Result<(), Ending> {
+    fn check_abort(&mut self) -> Result<(), FlowEnd> {
         let flow = self.tunnel.inbox.flow();
         match flow.and_then(|flow| flow.aborted.take()) {
             Some(reason) => {
                 self.peer_aborted = true;
-                Err(Ending::Aborted(reason))
+                Err(FlowEnd::Aborted(reason))
             }
             None => Ok(()),
         }
     }
 
     /// Edge: the core's answer to OPEN, once it is there.
-    fn check_answer(&mut self) -> Result<(), Ending> {
+    fn check_answer(&mut self) -> Result<(), FlowEnd> {
         let Some(flow) = self.tunnel.inbox.flow() else {
             return Ok(());
         };
         match &flow.answer {
-            Some(Answer::Accepted) => self.unanswered = None,
-            Some(Answer::Rejected { reason, retryable }) => {
-                return Err(Ending::Rejected {
+            Some(OpenResponse::Accepted) => self.unanswered = None,
+            Some(OpenResponse::Rejected { reason, retryable }) => {
+                return Err(FlowEnd::Rejected {
                     reason: reason.clone(),
                     retryable: *retryable,
                 });
@@ -421,21 +422,21 @@ impl Flow<'_> {
         Ok(())
     }
 
-    fn report(mut self, ending: Ending) -> Report {
-        if !matches!(ending, Ending::Finished) {
+    fn report(mut self, ending: FlowEnd) -> FlowResult {
+        if !matches!(ending, FlowEnd::Finished) {
             self.outbound.aborted();
             self.inbound.aborted();
         }
         self.tunnel.inbox.end();
-        self.tunnel.put_down();
-        Report {
+        self.tunnel.finish_flow();
+        FlowResult {
             ending,
             answered: self.unanswered.is_none(),
             sent: self.outbound.sent(),
             delivered: self.inbound.delivered(),
             number: self.number,
             moved: self.moved,
-            leg_over: self.outbound.ended() && self.inbound.ended(),
+            local_finished: self.outbound.ended() && self.inbound.ended(),
             peer_aborted: self.peer_aborted,
         }
     }

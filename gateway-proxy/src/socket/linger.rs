@@ -1,6 +1,6 @@
 //! What a connection still has to send when it is about to be reset. The reset drops it (SO_LINGER
-//! with 0 seconds, socket(7)), so whoever resets waits here first. Used by flows whose other side
-//! was lost.
+//! with 0 seconds, socket(7)), so the caller waits here first. Used by flows whose other side was
+//! lost.
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use tokio::io::Interest;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 
-use super::{Sent, sent};
-use crate::limits::{CORE_STALL_MAX, LINGER_STALL_MAX, PEER_SILENCE_MIN};
+use super::{DeliveryState, sent};
+use crate::limits::{CORE_STALL_MAX, LINGER_STALL_MAX, PEER_TIMEOUT_MIN};
 
 /// How long a peer may take nothing before it is reset with bytes still on their way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Patience {
+pub enum StallLimit {
     /// [`LINGER_STALL_MAX`]: the other side was reset, and directly that would overtake them.
     Short,
     /// [`CORE_STALL_MAX`]: the same of a core, whose archive may slow the flow.
@@ -29,7 +29,7 @@ pub async fn acknowledged(tcp: &TcpStream) {
         let mut pause = Duration::from_millis(1);
         while sys::tcp::progress(tcp).is_ok_and(|it| it.in_flight || it.waiting) {
             sleep(pause).await;
-            pause = (2 * pause).min(LOOK_INTERVAL / 4);
+            pause = (2 * pause).min(CHECK_INTERVAL / 4);
         }
     };
     tokio::select! {
@@ -39,23 +39,23 @@ pub async fn acknowledged(tcp: &TcpStream) {
 }
 
 /// Returns when the peer has taken nothing for longer than `patience`.
-pub async fn stalled(tcp: &TcpStream, patience: Patience) {
+pub async fn stalled(tcp: &TcpStream, stall_limit: StallLimit) {
     let acknowledged = || sys::tcp::progress(tcp).map(|it| it.acknowledged).ok();
     let (mut before, mut stalled) = (acknowledged(), Duration::ZERO);
     loop {
-        sleep(LOOK_INTERVAL).await;
+        sleep(CHECK_INTERVAL).await;
         let now = acknowledged();
         stalled = match now == before {
-            true => stalled + LOOK_INTERVAL,
+            true => stalled + CHECK_INTERVAL,
             false => Duration::ZERO,
         };
         before = now;
-        let is_over = match patience {
-            Patience::Short => stalled >= LINGER_STALL_MAX,
-            Patience::Core => stalled >= CORE_STALL_MAX,
-            Patience::WhileAlive => !matches!(
-                sent(tcp, PEER_SILENCE_MIN),
-                Ok(Sent::Taken | Sent::InFlight)
+        let is_over = match stall_limit {
+            StallLimit::Short => stalled >= LINGER_STALL_MAX,
+            StallLimit::Core => stalled >= CORE_STALL_MAX,
+            StallLimit::WhileAlive => !matches!(
+                sent(tcp, PEER_TIMEOUT_MIN),
+                Ok(DeliveryState::Taken | DeliveryState::InFlight)
             ),
         };
         if is_over {
@@ -64,4 +64,4 @@ pub async fn stalled(tcp: &TcpStream, patience: Patience) {
     }
 }
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);

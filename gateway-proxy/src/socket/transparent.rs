@@ -1,6 +1,6 @@
-//! Sockets with an address that is another host's (`IP_TRANSPARENT` of ip(7)): listeners that take
-//! connections on their way to a server, and connections in a device's own name. What the kernel
-//! needs to be told besides is printed by `ward gateway rules`.
+//! Sockets with an address of another host (`IP_TRANSPARENT` of ip(7)): listeners that take
+//! connections on their way to a server, and connections from a device's own address. The firewall
+//! rules that they need are printed by `ward gateway firewall-rules`.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -9,8 +9,8 @@ use std::os::fd::AsFd;
 use socket2::{Domain, SockRef, Socket, Type};
 use tokio::net::TcpSocket;
 
-/// Lets a socket have any address. Where this process may not say so, the service manager that has
-/// made the socket may have said it already.
+/// Allows a socket to have any address. Where this process may not set that, the service manager
+/// that has made the socket may have set it already.
 pub(super) fn allow(socket: &SockRef<'_>, is_ipv4: bool) -> io::Result<()> {
     let allowed = match is_ipv4 {
         true => socket.set_ip_transparent_v4(true),
@@ -52,16 +52,16 @@ mod tests {
 
     use super::*;
 
-    /// Mutation: `allow` that does not look whether it was said already.
+    /// Mutation: `allow` that does not check whether it was set already.
     #[test]
-    fn a_socket_that_a_service_manager_made_transparent_takes_no_capability() {
+    fn a_transparent_socket_of_a_service_manager_needs_no_capability() {
         // Capabilities are each thread's own.
         let tried = std::thread::spawn(|| {
             for (domain, is_ipv4) in [(Domain::IPV4, true), (Domain::IPV6, false)] {
                 let [made, own] =
                     [(); 2].map(|()| Socket::new(domain, Type::STREAM, None).unwrap());
                 if allow(&SockRef::from(&made), is_ipv4).is_err() {
-                    // Only who has the capability can play the service manager.
+                    // Only a process with the capability can act as the service manager.
                     return;
                 }
                 let all = capabilities(None).unwrap();

@@ -1,20 +1,20 @@
-//! Makes a tunnel: the TLS handshake over a fresh connection, at either end. Called by the edge
-//! when it connects and by the core when it accepts.
+//! Makes a tunnel: the TLS handshake over a new connection, at either end. Called by the edge when
+//! it connects and by the core when it accepts.
 
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use kms_client::identity::CertificateFacts;
+use common::identity::CertificateInfo;
 use rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 
-use super::inbox::End;
+use super::receive::TunnelSide;
 use super::{Tunnel, TunnelError};
 use crate::limits::HANDSHAKE_TIMEOUT;
-use crate::socket::Ask;
-use crate::tls::Session;
+use crate::socket::ReadMode;
+use crate::socket::tls::session::TlsSession;
 
 /// Why a handshake made no tunnel.
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +27,7 @@ pub enum HandshakeError {
     TooSlow(#[from] Elapsed),
 }
 
-/// Shakes hands as the edge. The session's verifier has checked who the core is.
+/// Makes the handshake as the edge. The session's verifier has checked the identity of the core.
 ///
 /// # Errors
 /// The core is not the one it must be, or refused us, or did not answer.
@@ -35,26 +35,26 @@ pub async fn connect(
     tcp: TcpStream,
     tls: Arc<ClientConfig>,
 ) -> Result<Box<Tunnel>, HandshakeError> {
-    let session = Session::edge(tls).map_err(TunnelError::from)?;
-    let (tunnel, _core) = run(Box::new(Tunnel::new(tcp, session, End::Edge))).await?;
+    let session = TlsSession::edge(tls).map_err(TunnelError::from)?;
+    let (tunnel, _core) = run(Box::new(Tunnel::new(tcp, session, TunnelSide::Edge))).await?;
     Ok(tunnel)
 }
 
-/// Shakes hands as the core, and says whose device certificate the edge has shown.
+/// Makes the handshake as the core, and says whose device certificate the edge has shown.
 ///
 /// # Errors
-/// The peer has no certificate of ours, or did not come to the end.
+/// The peer has no certificate of this cluster, or did not finish the handshake.
 pub async fn accept(
     tcp: TcpStream,
     tls: Arc<ServerConfig>,
-) -> Result<(Box<Tunnel>, CertificateFacts), HandshakeError> {
-    let session = Session::core(tls).map_err(TunnelError::from)?;
-    run(Box::new(Tunnel::new(tcp, session, End::Core))).await
+) -> Result<(Box<Tunnel>, CertificateInfo), HandshakeError> {
+    let session = TlsSession::core(tls).map_err(TunnelError::from)?;
+    run(Box::new(Tunnel::new(tcp, session, TunnelSide::Core))).await
 }
 
-async fn run(mut tunnel: Box<Tunnel>) -> Result<(Box<Tunnel>, CertificateFacts), HandshakeError> {
-    // The connecting end speaks first: given nothing, its session writes the ClientHello. Once: it
-    // would take the part of a record that has come since for nothing, too.
+async fn run(mut tunnel: Box<Tunnel>) -> Result<(Box<Tunnel>, CertificateInfo), HandshakeError> {
+    // The connecting end sends first: without input, its session writes the ClientHello. Only once:
+    // a second call would drop the part of a record that has come since.
     tunnel.open(&mut [])?;
     let work = poll_fn(|context| poll(&mut tunnel, context));
     tokio::time::timeout(HANDSHAKE_TIMEOUT, work).await??;
@@ -68,7 +68,7 @@ fn poll(tunnel: &mut Tunnel, context: &mut Context<'_>) -> Poll<Result<(), Tunne
         if !tunnel.session.is_handshaking() {
             return Poll::Ready(Ok(()));
         }
-        if let Err(error) = ready!(tunnel.poll_read(context, Ask::WhenReady)) {
+        if let Err(error) = ready!(tunnel.poll_read(context, ReadMode::WhenReady)) {
             // There is something to send also then: the alert that says why.
             let _sent: Poll<_> = tunnel.poll_flush(context);
             return Poll::Ready(Err(error));

@@ -1,54 +1,54 @@
-//! One connection between an edge and a core: TCP, TLS and frames, one flow at a time.
-//! Made by [`handshake`], kept by the edge's pool and the core's sessions, driven by the flow.
+//! One connection between an edge and a core: TLS frames over TCP, one flow at a time. Made by
+//! [`handshake`], owned by the edge's pool and the core's sessions, driven by the flow.
 
+pub mod frame;
 pub mod handshake;
-pub mod inbox;
+pub mod receive;
 
 use std::future::poll_fn;
-use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::{fmt, io};
 
-use kms_client::identity::{CertificateFacts, Lineage};
+use common::identity::{CertificateInfo, Lineage};
+use common::ids::{FlowId, ServiceName};
 use tokio::net::TcpStream;
 
+use self::frame::{ControlFrame, FlowNumber, FrameError, Open, Resume, ResumeKey};
+use self::receive::{Parser, PeerRequest, ProtocolViolation, ReceiveState, TunnelSide};
+use crate::admission::{DenyReason, FlowGuard};
 use crate::buffers::{self, Buffer};
-use crate::contain::{Closed, Pass};
-use crate::flow::NotResumed;
-use crate::frame::{self, Control, FlowNumber, FrameError, Open, Parser, Resume, ResumeKey};
-use crate::ids::{FlowId, ServiceName};
 use crate::limits::{DRAIN_TIMEOUT, TUNNEL_READ_BYTES};
-use crate::socket::{self, Ask};
-use crate::tls::{Progress, Session, TlsError};
-use inbox::{Asked, End, Inbox, Misbehaved};
+use crate::socket::tls::session::{Progress, TlsError, TlsSession};
+use crate::socket::{self, ReadMode};
 
 /// A connection; outside of [`handshake`] one whose handshake is done. Whoever has one has it
 /// boxed: it goes from task to task, and each would have room for it several times.
 pub struct Tunnel {
     /// Shared with the flow's watch for errors.
     tcp: Arc<TcpStream>,
-    session: Session,
+    session: TlsSession,
     parser: Parser,
-    /// Part of a record, waiting for its rest.
+    /// The received part of an incomplete record.
     unread: Vec<u8>,
     /// Sealed and not yet sent.
     out: Buffer,
-    /// What was received and not yet taken.
-    pub inbox: Inbox,
-    /// Whether anything came since that was last asked.
-    heard: bool,
-    /// The flow that it carries, which ends with it unless it says otherwise.
-    carries: Option<FlowNumber>,
+    /// What was received and not yet processed.
+    pub inbox: ReceiveState,
+    /// Whether anything was received since the last check.
+    has_received: bool,
+    /// The flow on it, which ends with it unless a later frame says otherwise.
+    current_flow: Option<FlowNumber>,
     /// Whom the peer's certificate speaks for, read with the first flow.
     lineage: Option<Arc<Lineage>>,
 }
 
 /// What the peer wants of an idle tunnel.
 #[derive(Debug)]
-pub enum Wish {
+pub enum TunnelRequest {
     /// To open a flow.
     Flow(FlowNumber, Box<Open>),
-    /// Core: to go on with a flow of a tunnel that was lost.
+    /// Core: to resume a flow of a tunnel that was lost.
     Resume(FlowNumber, Resume),
     /// Core: to end such a flow.
     End(FlowNumber, FlowId, ResumeKey),
@@ -56,7 +56,7 @@ pub enum Wish {
     Offer(ServiceName),
 }
 
-/// Why a tunnel cannot carry anything any more.
+/// Why a tunnel cannot be used any more.
 #[derive(Debug, thiserror::Error)]
 pub enum TunnelError {
     /// The connection was reset, or died.
@@ -65,7 +65,7 @@ pub enum TunnelError {
     /// The connection ended; inside a flow that is an abort.
     #[error("the tunnel ended")]
     Ended,
-    /// The connection stands, and nothing is heard on it; another may do better.
+    /// The connection is open, but its peer does not answer; another tunnel may be better.
     #[error("the peer does not answer")]
     Silent,
     /// The peer does not want it, and says why.
@@ -78,19 +78,19 @@ pub enum TunnelError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The peer's bytes are not frames.
-    #[error("the peer broke the framing")]
+    #[error("the peer's bytes are not valid frames")]
     Frame(#[from] FrameError),
-    /// It was lost, and its flow could not go on over another.
-    #[error("the tunnel was lost, and its flow did not go on: {why}")]
+    /// It was lost, and its flow could not continue on another.
+    #[error("the tunnel was lost, and its flow was not resumed: {why}")]
     NotResumed {
         /// Why not.
-        why: NotResumed,
+        why: ResumeError,
         /// How it was lost.
         source: Box<Self>,
     },
     /// The peer's frames break the rules.
-    #[error("the peer broke the rules of a flow")]
-    Misbehaved(#[from] Misbehaved),
+    #[error("the peer violated the protocol of a flow")]
+    Misbehaved(#[from] ProtocolViolation),
 }
 
 impl TunnelError {
@@ -109,9 +109,49 @@ impl TunnelError {
     }
 }
 
+/// Why a flow whose tunnel was lost is not resumed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ResumeError {
+    /// The peer says that the flow is over.
+    Over,
+    /// The peer does not know the flow: it has ended there, or its gateway was restarted.
+    Unknown,
+    /// Bytes were on their way and were not buffered.
+    BytesLost,
+    /// No gateway listens where the core was.
+    CoreStopped,
+    /// There was no other tunnel in time.
+    TooLate,
+    /// The core is not reached, and another one is.
+    Elsewhere,
+}
+
+impl ResumeError {
+    /// The reason as logs and metrics say it.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Over => "OVER",
+            Self::Unknown => "FLOW_UNKNOWN",
+            Self::BytesLost => BYTES_LOST,
+            Self::CoreStopped => "CORE_GONE",
+            Self::TooLate => "TOO_LATE",
+            Self::Elsewhere => "CORE_AWAY",
+        }
+    }
+}
+
+impl fmt::Display for ResumeError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(self.as_str())
+    }
+}
+
+/// The reason in the ABORT of a flow that cannot be resumed.
+pub(crate) const BYTES_LOST: &str = "BYTES_LOST";
+
 impl Tunnel {
-    fn new(tcp: TcpStream, session: Session, end: End) -> Self {
-        let inbox = Inbox::new(end);
+    fn new(tcp: TcpStream, session: TlsSession, end: TunnelSide) -> Self {
+        let inbox = ReceiveState::new(end);
         let (parser, unread, out) = Default::default();
         Self {
             tcp: Arc::new(tcp),
@@ -120,8 +160,8 @@ impl Tunnel {
             unread,
             out,
             inbox,
-            heard: false,
-            carries: None,
+            has_received: false,
+            current_flow: None,
             lineage: None,
         }
     }
@@ -130,39 +170,39 @@ impl Tunnel {
     ///
     /// # Errors
     /// The runtime does not take it.
-    pub fn rehome(&mut self) -> io::Result<()> {
+    pub fn move_to_current_runtime(&mut self) -> io::Result<()> {
         self.tcp = Arc::new(socket::rehomed(&self.tcp)?);
         Ok(())
     }
 
-    /// A flow is carried from here on. A tunnel that is dropped meanwhile, because its gateway
-    /// stops, tells the peer that the flow is over.
-    pub fn carry(&mut self, flow: FlowNumber) {
-        self.carries = Some(flow);
+    /// A flow begins on it. If the tunnel is dropped before the flow has ended, because its gateway
+    /// stops, the peer is informed that the flow is over.
+    pub fn begin_flow(&mut self, flow: FlowNumber) {
+        self.current_flow = Some(flow);
     }
 
-    /// Whether anything came since that was last asked.
-    pub fn has_heard(&mut self) -> bool {
-        std::mem::take(&mut self.heard)
+    /// Whether anything was received since the last check.
+    pub fn take_received(&mut self) -> bool {
+        std::mem::take(&mut self.has_received)
     }
 
     /// The flow has ended.
-    pub fn put_down(&mut self) {
-        self.carries = None;
+    pub fn finish_flow(&mut self) {
+        self.current_flow = None;
     }
 
-    /// The flow goes on over another tunnel: this one is of no use, and says nothing more.
-    pub fn leave(&mut self) {
-        self.carries = None;
+    /// The flow continues on another tunnel: this one is shut down, and sends nothing more.
+    pub fn abandon(&mut self) {
+        self.current_flow = None;
         self.out = Buffer::default();
-        socket::leave(&self.tcp);
+        socket::shut_down(&self.tcp);
     }
 
-    /// Returns when something has come that was not read yet. An end or an error is nothing.
-    pub fn speaks(&self) -> impl Future<Output = ()> + Send + use<> {
+    /// Returns when unread bytes have arrived. An end or an error does not count.
+    pub fn readable(&self) -> impl Future<Output = ()> + Send + use<> {
         let tcp = Arc::clone(&self.tcp);
         poll_fn(
-            move |context| match socket::poll_unread(&tcp, context, Ask::WhenReady) {
+            move |context| match socket::poll_unread(&tcp, context, ReadMode::WhenReady) {
                 Poll::Ready(Ok(1..)) => Poll::Ready(()),
                 Poll::Ready(Ok(0) | Err(_)) | Poll::Pending => Poll::Pending,
             },
@@ -178,7 +218,7 @@ impl Tunnel {
     ///
     /// # Errors
     /// It has no identity of ours.
-    pub fn peer(&self) -> Result<CertificateFacts, TunnelError> {
+    pub fn peer(&self) -> Result<CertificateInfo, TunnelError> {
         Ok(self.session.peer()?)
     }
 
@@ -199,11 +239,11 @@ impl Tunnel {
     ///
     /// # Errors
     /// The peer's certificate is refused by now.
-    pub fn admit(&mut self, pass: &Pass) -> Result<(), Closed> {
+    pub fn admit(&mut self, guard: &FlowGuard) -> Result<(), DenyReason> {
         match self.lineage() {
-            Ok(lineage) => pass.over(&lineage),
+            Ok(lineage) => guard.over(&lineage),
             // Whoever shook hands has one.
-            Err(_) => Err(Closed::Denied),
+            Err(_) => Err(DenyReason::Denied),
         }
     }
 
@@ -211,18 +251,24 @@ impl Tunnel {
     ///
     /// # Errors
     /// The tunnel cannot be used any more.
-    pub async fn next_wish(&mut self) -> Result<Wish, TunnelError> {
+    pub async fn next_request(&mut self) -> Result<TunnelRequest, TunnelError> {
         loop {
             match self.inbox.accept() {
-                Some((number, Asked::Open(open))) => return Ok(Wish::Flow(number, open)),
-                Some((number, Asked::Resume(resume))) => return Ok(Wish::Resume(number, resume)),
-                Some((number, Asked::Over(flow, key))) => return Ok(Wish::End(number, flow, key)),
+                Some((number, PeerRequest::Open(open))) => {
+                    return Ok(TunnelRequest::Flow(number, open));
+                }
+                Some((number, PeerRequest::Resume(resume))) => {
+                    return Ok(TunnelRequest::Resume(number, resume));
+                }
+                Some((number, PeerRequest::Over(flow, key))) => {
+                    return Ok(TunnelRequest::End(number, flow, key));
+                }
                 None => {}
             }
             if let Some(service) = self.inbox.offered.take() {
-                return Ok(Wish::Offer(service));
+                return Ok(TunnelRequest::Offer(service));
             }
-            self.hear().await?;
+            self.read_more().await?;
         }
     }
 
@@ -230,23 +276,23 @@ impl Tunnel {
     ///
     /// # Errors
     /// The tunnel cannot be used any more.
-    pub async fn hear(&mut self) -> Result<(), TunnelError> {
+    pub async fn read_more(&mut self) -> Result<(), TunnelError> {
         poll_fn(|context: &mut Context<'_>| {
-            // Waits for the kernel on its own: a peer that does not read is not waited for.
+            // The kernel is waited for separately: a peer that does not read does not block this.
             if let Poll::Ready(Err(error)) = self.poll_flush(context) {
                 return Poll::Ready(Err(error));
             }
-            self.poll_fill(context, Ask::WhenReady)
+            self.poll_fill(context, ReadMode::WhenReady)
         })
         .await
     }
 
     /// Whether an idle tunnel can still be used.
-    pub fn is_quiet(&self) -> bool {
-        !self.inbox.going_away && self.unread.is_empty() && socket::is_quiet(&self.tcp)
+    pub fn is_idle(&self) -> bool {
+        !self.inbox.going_away && self.unread.is_empty() && socket::is_idle(&self.tcp)
     }
 
-    /// Whether the peer can be told which byte is urgent.
+    /// Whether the peer knows URGENT frames.
     pub fn knows_urgent(&self) -> bool {
         self.session.knows_urgent()
     }
@@ -265,7 +311,7 @@ impl Tunnel {
     ///
     /// # Errors
     /// The session is over.
-    pub fn queue(&mut self, flow: FlowNumber, control: &Control) -> Result<(), TunnelError> {
+    pub fn queue(&mut self, flow: FlowNumber, control: &ControlFrame) -> Result<(), TunnelError> {
         let mut bytes = Vec::with_capacity(128);
         frame::write(flow, control, &mut bytes);
         self.queue_plain(&bytes)
@@ -290,27 +336,27 @@ impl Tunnel {
         Poll::Ready(Ok(()))
     }
 
-    /// Sends once, of what was sealed, as much as the kernel takes.
+    /// Sends once, as much as the kernel takes of what was encrypted.
     ///
     /// # Errors
     /// The connection failed.
     pub fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<Result<(), TunnelError>> {
         let sent = ready!(socket::poll_send(&self.tcp, context, self.out.filled()))?;
         self.out.consume(sent);
-        self.out.give_back_if_empty();
+        self.out.release_if_empty();
         Poll::Ready(Ok(()))
     }
 
-    /// Reads once and puts what came into the inbox.
+    /// Reads once and puts the frames into the inbox.
     ///
     /// # Errors
     /// The connection, the session or the peer failed; the end of the connection is an error too.
     pub fn poll_fill(
         &mut self,
         context: &mut Context<'_>,
-        ask: Ask,
+        mode: ReadMode,
     ) -> Poll<Result<(), TunnelError>> {
-        match ready!(self.poll_read(context, ask))? {
+        match ready!(self.poll_read(context, mode))? {
             Progress::Established => Poll::Ready(self.answer()),
             Progress::Handshaking | Progress::Closed => Poll::Ready(Err(TunnelError::Ended)),
         }
@@ -319,24 +365,24 @@ impl Tunnel {
     fn poll_read(
         &mut self,
         context: &mut Context<'_>,
-        ask: Ask,
+        mode: ReadMode,
     ) -> Poll<Result<Progress, TunnelError>> {
-        buffers::with_sealed(|place| {
+        buffers::with_sealed(|buffer| {
             let held = self.unread.len();
-            let Some(room) = place.get_mut(held..held + TUNNEL_READ_BYTES) else {
+            let Some(room) = buffer.get_mut(held..held + TUNNEL_READ_BYTES) else {
                 return Poll::Ready(Err(TunnelError::Oversized));
             };
-            let count = ready!(socket::poll_receive(&self.tcp, context, room, ask))?;
+            let count = ready!(socket::poll_receive(&self.tcp, context, room, mode))?;
             if count == 0 {
                 return Poll::Ready(Err(TunnelError::Ended));
             }
-            self.heard = true;
-            place[..held].copy_from_slice(&self.unread);
-            Poll::Ready(self.open(&mut place[..held + count]))
+            self.has_received = true;
+            buffer[..held].copy_from_slice(&self.unread);
+            Poll::Ready(self.open(&mut buffer[..held + count]))
         })
     }
 
-    /// Opens the records in `sealed` into the inbox; keeps the part of a record behind them.
+    /// Decrypts the records in `sealed` into the inbox; stores the part of a record after them.
     fn open(&mut self, sealed: &mut [u8]) -> Result<Progress, TunnelError> {
         let Self {
             session,
@@ -352,11 +398,11 @@ impl Tunnel {
             }
             Ok::<(), TunnelError>(())
         })?;
-        keep(unread, &sealed[received.used..]);
+        store_rest(unread, &sealed[received.used..]);
         Ok(received.progress)
     }
 
-    /// Answers what needs no flow.
+    /// Returns what needs no flow.
     fn answer(&mut self) -> Result<(), TunnelError> {
         if let Some(reason) = self.inbox.aborted.take() {
             return Err(TunnelError::Aborted(reason));
@@ -365,7 +411,7 @@ impl Tunnel {
         if let Some(token) = self.inbox.ping.take()
             && self.out.is_empty()
         {
-            self.queue(FlowNumber::CONNECTION, &Control::Pong { token })?;
+            self.queue(FlowNumber::CONNECTION, &ControlFrame::Pong { token })?;
         }
         Ok(())
     }
@@ -376,28 +422,31 @@ impl Tunnel {
     /// The session is over.
     pub fn go_away(&mut self) -> Result<(), TunnelError> {
         let deadline_ms = DRAIN_TIMEOUT.as_millis() as u32;
-        self.queue(FlowNumber::CONNECTION, &Control::GoAway { deadline_ms })
+        self.queue(
+            FlowNumber::CONNECTION,
+            &ControlFrame::GoAway { deadline_ms },
+        )
     }
 
-    /// Resets the connection, so that the news overtakes everything queued. The ABORT frame before
-    /// it says that this is no lost path, where there is room for it. Answers whether the peer is
-    /// sure to be told so.
+    /// Resets the connection, so that the reset overtakes everything queued. The ABORT frame before
+    /// it shows that the path is not lost, if the kernel takes it. Returns whether the peer is sure
+    /// to receive it.
     pub fn abort(mut self, flow: FlowNumber, reason: &str) -> bool {
-        self.carries = None;
-        self.say_abort(flow, reason)
+        self.current_flow = None;
+        self.send_abort(flow, reason)
     }
 
-    fn say_abort(&mut self, flow: FlowNumber, reason: &str) -> bool {
-        let frame = Control::Abort {
+    fn send_abort(&mut self, flow: FlowNumber, reason: &str) -> bool {
+        let frame = ControlFrame::Abort {
             reason: reason.to_owned(),
         };
-        let said = self.out.is_empty()
+        let is_sent = self.out.is_empty()
             && self.queue(flow, &frame).is_ok()
             && socket::send_now(&self.tcp, self.out.filled())
             // The reset drops what the kernel has not sent yet.
             && sys::tcp::progress(&self.tcp).is_ok_and(|it| !it.waiting);
         socket::reset(&self.tcp);
-        said
+        is_sent
     }
 
     /// Closes an idle tunnel.
@@ -412,19 +461,19 @@ impl Tunnel {
 
 impl Drop for Tunnel {
     fn drop(&mut self) {
-        if let Some(flow) = self.carries.take() {
-            self.say_abort(flow, "GATEWAY_STOPPED");
+        if let Some(flow) = self.current_flow.take() {
+            self.send_abort(flow, "GATEWAY_STOPPED");
         }
     }
 }
 
-/// Keeps what is left. The memory stays while bytes move, and goes when nothing is left, so that an
-/// idle tunnel has none.
-fn keep(place: &mut Vec<u8>, left: &[u8]) {
+/// Stores the rest. The memory stays while bytes move, and is freed when nothing is left, so that
+/// an idle tunnel has none.
+fn store_rest(buffer: &mut Vec<u8>, left: &[u8]) {
     if left.is_empty() {
-        *place = Vec::new();
+        *buffer = Vec::new();
     } else {
-        place.clear();
-        place.extend_from_slice(left);
+        buffer.clear();
+        buffer.extend_from_slice(left);
     }
 }

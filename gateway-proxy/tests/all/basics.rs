@@ -1,11 +1,11 @@
-//! Bytes go both ways, whoever speaks first.
+//! Bytes arrive in both directions, whichever side sends first.
 
 use std::io::Read;
 
 use crate::pair::{Pair, pass};
 
 #[test]
-fn bytes_go_both_ways() {
+fn bytes_arrive_in_both_directions() {
     let pair = Pair::new();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"MSH|^~\\&|");

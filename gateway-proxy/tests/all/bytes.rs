@@ -58,7 +58,11 @@ fn read_pieces(mut tcp: TcpStream, mut dice: Dice, largest: usize) -> Vec<u8> {
 }
 
 /// Both ways at once, each in pieces of its own.
-pub(crate) fn both_ways((device, server): (TcpStream, TcpStream), size: usize, largest: usize) {
+pub(crate) fn both_directions(
+    (device, server): (TcpStream, TcpStream),
+    size: usize,
+    largest: usize,
+) {
     let mut dice = Dice::new("both ways");
     let (up, down) = (dice.bytes(size), dice.bytes(size + 1));
     let dice = |number: u64| Dice(dice.0.wrapping_add(2 * number) | 1);
@@ -79,16 +83,16 @@ pub(crate) fn both_ways((device, server): (TcpStream, TcpStream), size: usize, l
 }
 
 #[test]
-fn random_pieces_both_ways() {
+fn random_pieces_arrive_in_both_directions() {
     let pair = Pair::new();
     for largest in [3, 100, 5_000, 40_000, 300_000] {
-        both_ways(pair.connect(), 20 * largest, largest);
+        both_directions(pair.connect(), 20 * largest, largest);
     }
 }
 
 #[test]
-fn bulk_both_ways() {
-    both_ways(Pair::new().connect(), 32 << 20, 1 << 20);
+fn bulk_arrives_in_both_directions() {
+    both_directions(Pair::new().connect(), 32 << 20, 1 << 20);
 }
 
 #[test]

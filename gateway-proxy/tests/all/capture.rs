@@ -6,14 +6,14 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use gateway_proxy::capture::{CaptureSink, DirectionTap, FlowInfo, FlowTaps};
-use gateway_proxy::ids::FlowId;
+use archive::tap::{FlowInfo, FlowTaps, Tap, TapFactory};
+use common::ids::FlowId;
 use gateway_proxy::limits::LINGER_STALL_MAX;
 
 use crate::contain::fill;
-use crate::pair::{PATIENCE, Setup, accept, pass, reset, until};
+use crate::pair::{Setup, TIMEOUT, accept, pass, reset, until};
 
-/// Has no room until it is told so.
+/// Has no capacity until it is opened.
 #[derive(Clone, Default)]
 struct Shut(Arc<Mutex<State>>);
 
@@ -47,7 +47,7 @@ impl Shut {
     }
 }
 
-impl CaptureSink for Shut {
+impl TapFactory for Shut {
     fn flow_opened(&self, _flow: &FlowInfo) -> FlowTaps {
         FlowTaps {
             to_service: Box::new(self.clone()),
@@ -58,8 +58,8 @@ impl CaptureSink for Shut {
     fn flow_closed(&self, _flow: FlowId, _complete: bool) {}
 }
 
-impl DirectionTap for Shut {
-    fn poll_room(&mut self, context: &mut Context<'_>) -> Poll<()> {
+impl Tap for Shut {
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let mut state = self.0.lock().unwrap();
         if state.open {
             return Poll::Ready(());
@@ -78,9 +78,9 @@ impl DirectionTap for Shut {
     fn aborted(&mut self) {}
 }
 
-// Mutation: what came with the OPEN is passed on before anybody asks.
+// Mutation: what came with the OPEN is forwarded before the tap is checked.
 #[test]
-fn without_room_not_even_the_first_bytes_are_passed_on() {
+fn without_archive_capacity_not_even_the_first_bytes_are_forwarded() {
     let shut = Shut::default();
     let pair = Setup {
         capture: Arc::new(shut.clone()),
@@ -108,36 +108,36 @@ const ANSWER: &[u8] = b"answer";
 
 /// Who speaks, through which listener, and what both gateways keep.
 #[derive(Clone, Copy, Debug)]
-struct Way {
+struct Case {
     replay_kib: u16,
     is_reverse: bool,
     from_device: bool,
 }
 
 /// Without room for longer than a peer may stall, one end sends as much as is taken of it and
-/// resets. Answers how much that was, and how much has arrived.
-fn reset_without_room(way: Way) -> (u64, u64) {
+/// resets. Returns how much that was, and how much has arrived.
+fn reset_without_capacity(case: Case) -> (u64, u64) {
     let shut = Shut::default();
     shut.open();
     let pair = Setup {
-        replay_kib: way.replay_kib,
+        replay_kib: case.replay_kib,
         reverse: Some(None),
         capture: Arc::new(shut.clone()),
         ..Setup::default()
     }
     .start();
-    let (mut device, mut server) = match way.is_reverse {
+    let (mut device, mut server) = match case.is_reverse {
         false => pair.connect(),
         true => {
             let server = TcpStream::connect(pair.reverse).unwrap();
             (accept(&pair.device_server), server)
         }
     };
-    server.set_read_timeout(Some(PATIENCE)).unwrap();
+    server.set_read_timeout(Some(TIMEOUT)).unwrap();
     pass(&mut device, &mut server, QUESTION);
     pass(&mut server, &mut device, ANSWER);
     shut.shut_behind(QUESTION.len() + ANSWER.len());
-    let (mut from, mut to, said) = match way.from_device {
+    let (mut from, mut to, said) = match case.from_device {
         true => (device, server, QUESTION.len()),
         false => (server, device, ANSWER.len()),
     };
@@ -151,26 +151,26 @@ fn reset_without_room(way: Way) -> (u64, u64) {
     shut.open();
     let mut arrived = Vec::new();
     let end = to.read_to_end(&mut arrived).unwrap_err();
-    assert_eq!(end.kind(), ErrorKind::ConnectionReset, "{way:?}");
-    // The kernel counts the SYN of who connects, and what was said before.
+    assert_eq!(end.kind(), ErrorKind::ConnectionReset, "{case:?}");
+    // The kernel counts the SYN of the connection, and what was sent before.
     (taken - said as u64 - 1, arrived.len() as u64)
 }
 
 // Mutations: a tunnel that was lost while the archive had no room is left as it is; the wait for
 // the archive is taken for a peer's stall.
 #[test]
-fn what_came_before_a_reset_waits_for_room() {
+fn bytes_before_a_reset_wait_for_archive_capacity() {
     std::thread::scope(|scope| {
         for at in 0..8 {
-            let way = Way {
+            let case = Case {
                 replay_kib: [0, 1024][at % 2],
                 is_reverse: at & 2 != 0,
                 from_device: at & 4 != 0,
             };
             scope.spawn(move || {
-                let (taken, arrived) = reset_without_room(way);
-                assert!(taken > 0, "{way:?}");
-                assert!(arrived >= taken, "{arrived} of {taken} bytes, {way:?}");
+                let (taken, arrived) = reset_without_capacity(case);
+                assert!(taken > 0, "{case:?}");
+                assert!(arrived >= taken, "{arrived} of {taken} bytes, {case:?}");
             });
         }
     });
@@ -179,7 +179,7 @@ fn what_came_before_a_reset_waits_for_room() {
 /// Without replay, TCP's flow control holds the device up as before its server's reset.
 // Mutation: the core reads the tunnel, and drops what the device sends.
 #[test]
-fn a_device_is_held_up_while_what_its_server_sent_waits_for_room() {
+fn a_device_is_slowed_while_bytes_of_its_server_wait_for_archive_capacity() {
     const MORE: usize = 16 << 20;
     let shut = Shut::default();
     shut.open();

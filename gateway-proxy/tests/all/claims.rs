@@ -1,11 +1,11 @@
-//! Who asks for a flow on another tunnel, and must not have it there. The edge is played by hand.
+//! Requests for a flow on another tunnel that must not get it. The test plays the edge.
 
 use std::io::{Read, Write};
 
-use gateway_proxy::frame::{self, Control, FlowNumber, Open, Resume, ResumeKey};
-use gateway_proxy::ids::FlowId;
+use common::ids::FlowId;
 use gateway_proxy::tunnel::Tunnel;
-use gateway_proxy::tunnel::inbox::Answer;
+use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber, Open, Resume, ResumeKey};
+use gateway_proxy::tunnel::receive::OpenResponse;
 
 use crate::authority::Authority;
 use crate::pair::{Pair, Setup, accept, device_tls};
@@ -37,17 +37,19 @@ fn pair() -> (Pair, std::sync::Arc<rustls::ClientConfig>) {
 
 async fn open(tunnel: &mut Tunnel, open: &Open) -> FlowNumber {
     let number = tunnel.inbox.begin().unwrap();
-    tunnel.queue(number, &Control::Open(open.clone())).unwrap();
+    tunnel
+        .queue(number, &ControlFrame::Open(open.clone()))
+        .unwrap();
     let answered = |tunnel: &mut Tunnel| tunnel.inbox.flow().unwrap().answer.is_some();
     fill_until(tunnel, answered).await.unwrap();
     number
 }
 
 /// What the core says to a RESUME: its answer, or why it aborts.
-async fn resume(tunnel: &mut Tunnel, open: &Open, offset: u64) -> Result<Answer, String> {
+async fn resume(tunnel: &mut Tunnel, open: &Open, offset: u64) -> Result<OpenResponse, String> {
     let number = tunnel.inbox.begin().unwrap();
     let (flow, key) = (open.flow, open.key.clone());
-    let resume = Control::Resume(Resume { flow, key, offset });
+    let resume = ControlFrame::Resume(Resume { flow, key, offset });
     tunnel.queue(number, &resume).unwrap();
     let over = |tunnel: &mut Tunnel| {
         let flow = tunnel.inbox.flow().unwrap();
@@ -62,10 +64,10 @@ async fn resume(tunnel: &mut Tunnel, open: &Open, offset: u64) -> Result<Answer,
     }
 }
 
-/// It was on its way while the edge had gone on with the flow elsewhere.
+/// It was on its way while the edge had resumed the flow elsewhere.
 // Mutation: the core leaves the tunnel that the flow is on, and ends the flow.
 #[test]
-fn a_late_resume_does_not_harm_a_flow_that_has_gone_on() {
+fn a_late_resume_does_not_affect_a_flow_that_was_resumed_already() {
     let (pair, tls) = pair();
     block_on(async {
         let wanted = new_open();
@@ -76,11 +78,11 @@ fn a_late_resume_does_not_harm_a_flow_that_has_gone_on() {
         let heard = |tunnel: &mut Tunnel| tunnel.inbox.flow().unwrap().data.len() == 5;
         fill_until(&mut current, heard).await.unwrap();
         current
-            .queue(number, &Control::Delivered { offset: 5 })
+            .queue(number, &ControlFrame::Delivered { offset: 5 })
             .unwrap();
         let token = [1; 8];
         current
-            .queue(FlowNumber::CONNECTION, &Control::Ping { token })
+            .queue(FlowNumber::CONNECTION, &ControlFrame::Ping { token })
             .unwrap();
         let answered = |tunnel: &mut Tunnel| tunnel.inbox.pong == Some(token);
         fill_until(&mut current, answered).await.unwrap();
@@ -102,7 +104,7 @@ fn a_late_resume_does_not_harm_a_flow_that_has_gone_on() {
 /// The first try got no answer in time, and may have reached the server all the same.
 // Mutation: the flow is found by its id alone.
 #[test]
-fn a_flow_that_was_opened_twice_goes_on_where_it_was_answered() {
+fn a_flow_that_was_opened_twice_is_resumed_where_it_was_answered() {
     let (pair, tls) = pair();
     block_on(async {
         let first = new_open();
@@ -120,7 +122,10 @@ fn a_flow_that_was_opened_twice_goes_on_where_it_was_answered() {
         }
         for (wanted, server) in [&first, &second].into_iter().zip(&mut servers) {
             let mut next = tunnel(&pair, tls.clone()).await;
-            assert_eq!(resume(&mut next, wanted, 0).await, Ok(Answer::Accepted));
+            assert_eq!(
+                resume(&mut next, wanted, 0).await,
+                Ok(OpenResponse::Accepted)
+            );
             server.write_all(b"x").unwrap();
             let heard = |tunnel: &mut Tunnel| !tunnel.inbox.flow().unwrap().data.is_empty();
             fill_until(&mut next, heard).await.unwrap();

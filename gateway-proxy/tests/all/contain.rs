@@ -5,25 +5,37 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-use gateway_proxy::contain::{Gates, Standing};
+use gateway_proxy::admission::{ContainmentState, DeviceTable};
 use gateway_proxy::limits::{HANDSHAKE_TIMEOUT, UPSTREAM_CONNECT_TIMEOUT};
 use kms_client::model::ContainLevel;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{Domain, Socket, Type};
 
-use crate::pair::{PATIENCE, Pair, Setup, accept, pass, reset, until};
+use crate::pair::{Pair, Setup, TIMEOUT, accept, pass, reset, until};
 
-pub(crate) fn order(gates: &Gates, epoch: u64, level: ContainLevel) {
-    stand(gates, epoch, level, "lab", 3600);
+pub(crate) fn order(device_table: &DeviceTable, epoch: u64, level: ContainLevel) {
+    stand(device_table, epoch, level, "lab", 3600);
 }
 
 /// Nothing is ordered, and the device may be served for so long beyond its lease.
-pub(crate) fn allow(gates: &Gates, epoch: u64, allowance: Duration) {
-    stand(gates, epoch, ContainLevel::None, "lab", allowance.as_secs());
+pub(crate) fn allow(device_table: &DeviceTable, epoch: u64, allowance: Duration) {
+    stand(
+        device_table,
+        epoch,
+        ContainLevel::None,
+        "lab",
+        allowance.as_secs(),
+    );
 }
 
-fn stand(gates: &Gates, epoch: u64, level: ContainLevel, service: &str, allowance_s: u64) {
-    let standing = Standing {
+fn stand(
+    device_table: &DeviceTable,
+    epoch: u64,
+    level: ContainLevel,
+    service: &str,
+    allowance_s: u64,
+) {
+    let containment = ContainmentState {
         revision: epoch,
         epoch,
         level,
@@ -32,21 +44,21 @@ fn stand(gates: &Gates, epoch: u64, level: ContainLevel, service: &str, allowanc
         settled: false,
         gateway: None,
     };
-    gates.apply(&"mon-1".parse().unwrap(), standing);
-    gates.kept(&gates.standings());
+    device_table.apply(&"mon-1".parse().unwrap(), containment);
+    device_table.mark_saved(&device_table.containments());
 }
 
 /// Waits until the order can be acknowledged.
-pub(crate) fn due(gates: &Gates) {
+pub(crate) fn due(device_table: &DeviceTable) {
     until("the order is carried out", || {
-        (!gates.due().is_empty()).then_some(())
+        (!device_table.due().is_empty()).then_some(())
     });
 }
 
 /// One end of a flow learns of a reset, also without reading.
 pub(crate) fn hears_reset(name: &str, tcp: &TcpStream) {
     let patience = Timespec {
-        tv_sec: PATIENCE.as_secs() as i64,
+        tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
     };
     let mut fds = [PollFd::new(tcp, PollFlags::empty())];
@@ -81,10 +93,10 @@ pub(crate) fn fill(tcp: &mut TcpStream) {
 fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
     for at_edge in [true, false] {
         let pair = Pair::new();
-        let gates = if at_edge {
-            &pair.edge_gates
+        let device_table = if at_edge {
+            &pair.edge_devices
         } else {
-            &pair.core_gates
+            &pair.core_devices
         };
         let mut idle = pair.connect();
         pass(&mut idle.0, &mut idle.1, b"half a message");
@@ -106,8 +118,8 @@ fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
         for _ in 0..64 {
             streaming.1.read_exact(&mut place).unwrap();
         }
-        order(gates, 1, ContainLevel::Isolate);
-        due(gates);
+        order(device_table, 1, ContainLevel::Isolate);
+        due(device_table);
         for (device, server) in [&mut idle, &mut stalled_server, &mut stalled_device] {
             hears_reset("device", device);
             hears_reset("server", server);
@@ -115,7 +127,7 @@ fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
         hears_reset("server", &streaming.1);
         assert_eq!(stream.join().unwrap(), ErrorKind::ConnectionReset);
         refused(&pair);
-        order(gates, 2, ContainLevel::None);
+        order(device_table, 2, ContainLevel::None);
         let mut again = pair.connect();
         pass(&mut again.0, &mut again.1, b"question");
         pass(&mut again.1, &mut again.0, b"answer");
@@ -123,26 +135,26 @@ fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
 }
 
 #[test]
-fn a_restricted_device_reaches_what_the_order_names_and_nothing_else() {
+fn a_restricted_device_reaches_only_the_services_of_the_order() {
     let pair = Pair::new();
     let mut live = pair.connect();
     pass(&mut live.0, &mut live.1, b"before");
-    stand(&pair.core_gates, 1, ContainLevel::Restrict, "pacs", 3600);
+    stand(&pair.core_devices, 1, ContainLevel::Restrict, "pacs", 3600);
     hears_reset("device", &live.0);
     hears_reset("server", &live.1);
     refused(&pair);
-    stand(&pair.core_gates, 2, ContainLevel::Restrict, "lab", 3600);
+    stand(&pair.core_devices, 2, ContainLevel::Restrict, "lab", 3600);
     let mut named = pair.connect();
     pass(&mut named.0, &mut named.1, b"the one that is named");
 }
 
 #[test]
-fn an_observed_device_goes_on() {
+fn flows_of_an_observed_device_continue() {
     let pair = Pair::new();
     let mut live = pair.connect();
-    for gates in [&pair.edge_gates, &pair.core_gates] {
-        order(gates, 1, ContainLevel::Observe);
-        due(gates);
+    for device_table in [&pair.edge_devices, &pair.core_devices] {
+        order(device_table, 1, ContainLevel::Observe);
+        due(device_table);
     }
     pass(&mut live.0, &mut live.1, b"watched");
     let mut later = pair.connect();
@@ -150,18 +162,18 @@ fn an_observed_device_goes_on() {
 }
 
 #[test]
-fn when_its_time_is_over_a_flow_forwards_nothing() {
+fn after_the_lease_a_flow_forwards_nothing() {
     for at_edge in [true, false] {
         let pair = Pair::new();
-        let gates = if at_edge {
-            &pair.edge_gates
+        let device_table = if at_edge {
+            &pair.edge_devices
         } else {
-            &pair.core_gates
+            &pair.core_devices
         };
         let (mut device, mut server) = pair.connect();
         pass(&mut device, &mut server, b"in time");
         // The lease was over before; no sweep runs here, so it is the pump that finds it.
-        stand(gates, 1, ContainLevel::None, "lab", 0);
+        stand(device_table, 1, ContainLevel::None, "lab", 0);
         device.write_all(b"too late").unwrap();
         let mut heard = Vec::new();
         let end = server.read_to_end(&mut heard).unwrap_err();
@@ -172,11 +184,15 @@ fn when_its_time_is_over_a_flow_forwards_nothing() {
 }
 
 /// An order that comes while something on the way does not answer.
-fn order_while_opening(pair: &Pair, gates: &Gates, opening: impl FnMut() -> Option<()>) {
+fn order_while_opening(
+    pair: &Pair,
+    device_table: &DeviceTable,
+    opening: impl FnMut() -> Option<()>,
+) {
     let mut device = pair.device();
     until("the flow is being opened", opening);
-    order(gates, 1, ContainLevel::Isolate);
-    due(gates);
+    order(device_table, 1, ContainLevel::Isolate);
+    due(device_table);
     let error = device.read(&mut [0]).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
 }
@@ -191,7 +207,7 @@ fn a_flow_whose_tunnel_is_still_being_made_is_cut() {
     .start();
     silent.set_nonblocking(true).unwrap();
     let mut dialled = Vec::new();
-    order_while_opening(&pair, &pair.edge_gates, || {
+    order_while_opening(&pair, &pair.edge_devices, || {
         silent.accept().ok().map(|accepted| dialled.push(accepted))
     });
 }
@@ -204,12 +220,14 @@ fn a_flow_whose_service_is_still_connected_to_is_cut() {
         ..Setup::default()
     }
     .start();
-    let gates = &pair.core_gates;
-    order_while_opening(&pair, gates, || (gates.live_flows() > 0).then_some(()));
+    let device_table = &pair.core_devices;
+    order_while_opening(&pair, device_table, || {
+        (device_table.live_flows() > 0).then_some(())
+    });
 }
 
 #[test]
-fn nobody_dials_for_a_device_that_has_gone() {
+fn no_tunnel_is_made_for_a_departed_device() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let pair = Setup {
         dialled: Some(silent.local_addr().unwrap()),
@@ -217,11 +235,11 @@ fn nobody_dials_for_a_device_that_has_gone() {
     }
     .start();
     let device = pair.device();
-    over_before(HANDSHAKE_TIMEOUT / 2, device, &pair.edge_gates);
+    over_before(HANDSHAKE_TIMEOUT / 2, device, &pair.edge_devices);
 }
 
 #[test]
-fn nobody_connects_for_a_device_that_has_gone() {
+fn no_service_is_connected_for_a_departed_device() {
     let full = Full::new();
     let pair = Setup {
         upstream: Some(full.address),
@@ -229,18 +247,19 @@ fn nobody_connects_for_a_device_that_has_gone() {
     }
     .start();
     let device = pair.device();
-    over_before(UPSTREAM_CONNECT_TIMEOUT / 2, device, &pair.core_gates);
+    over_before(UPSTREAM_CONNECT_TIMEOUT / 2, device, &pair.core_devices);
 }
 
-/// The device resets while its flow is being opened: that does not go on until it times out.
-fn over_before(limit: Duration, device: TcpStream, gates: &Gates) {
+/// The device resets while its flow is being opened: the attempt must not continue until its
+/// timeout.
+fn over_before(limit: Duration, device: TcpStream, device_table: &DeviceTable) {
     until("the flow is being opened", || {
-        (gates.live_flows() > 0).then_some(())
+        (device_table.live_flows() > 0).then_some(())
     });
     let begun = sys::clock::monotonic();
     reset(device);
     until("the flow is over", || {
-        (gates.live_flows() == 0).then_some(())
+        (device_table.live_flows() == 0).then_some(())
     });
     assert!(begun.elapsed() < limit, "{:?}", begun.elapsed());
 }
@@ -254,19 +273,23 @@ fn what_a_device_sent_before_it_reset_arrives_though_the_core_was_still_connecti
     }
     .start();
     let mut device = pair.device();
-    device.write_all(LAST_WORDS).unwrap();
-    let gates = &pair.core_gates;
+    device.write_all(LAST_BYTES).unwrap();
+    let device_table = &pair.core_devices;
     until("the core connects", || {
-        (gates.live_flows() > 0).then_some(())
+        (device_table.live_flows() > 0).then_some(())
     });
     reset(device);
-    let edge = &pair.edge_gates;
+    let edge = &pair.edge_devices;
     until("the edge has seen the reset", || {
         (edge.live_flows() == 0).then_some(())
     });
-    assert_eq!(gates.live_flows(), 1, "the core has something to deliver");
-    let service = full.make_room();
-    last_words_of(|| accept(&service));
+    assert_eq!(
+        device_table.live_flows(),
+        1,
+        "the core has something to deliver"
+    );
+    let service = full.free_capacity();
+    expect_last_bytes(|| accept(&service));
 }
 
 #[test]
@@ -278,26 +301,26 @@ fn what_a_device_sent_before_it_reset_arrives_though_the_edge_was_still_dialling
     }
     .start();
     let mut device = pair.device();
-    device.write_all(LAST_WORDS).unwrap();
+    device.write_all(LAST_BYTES).unwrap();
     let (edge, _) = between.accept().unwrap();
     reset(device);
     // The handshake was held up until now.
     let core = TcpStream::connect(pair.core).unwrap();
     splice(edge, core);
-    last_words_of(|| accept(&pair.server));
+    expect_last_bytes(|| accept(&pair.server));
 }
 
-const LAST_WORDS: &[u8] = b"fire and forget";
+const LAST_BYTES: &[u8] = b"fire and forget";
 
-/// One of the connections to a service carries the device's last bytes, and then its reset.
-fn last_words_of(mut next: impl FnMut() -> TcpStream) {
+/// One of the connections to a service forwards the device's last bytes, and then its reset.
+fn expect_last_bytes(mut next: impl FnMut() -> TcpStream) {
     loop {
         let (mut server, mut heard) = (next(), Vec::new());
         let end = server.read_to_end(&mut heard);
         if heard.is_empty() {
             continue;
         }
-        assert_eq!(heard, LAST_WORDS);
+        assert_eq!(heard, LAST_BYTES);
         assert_eq!(end.unwrap_err().kind(), ErrorKind::ConnectionReset);
         return;
     }
@@ -351,9 +374,9 @@ impl Full {
         }
     }
 
-    /// The listener, once those that fill its queue have gone: none of them takes the place of a
-    /// connection that matters, and none is left that would be read until patience ends.
-    fn make_room(self) -> TcpListener {
+    /// The listener, once the connections that fill its queue are closed: none of them takes the
+    /// place of a connection that matters, and none is left that would be read until the timeout.
+    fn free_capacity(self) -> TcpListener {
         drop(self.queue);
         self.listener
     }

@@ -1,15 +1,17 @@
-//! An edge with two core gateways, as real processes: one dies, drains, comes back, or is silent.
+//! An edge with two core gateways, as real processes: one dies, drains, comes back, or does not
+//! answer.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use gateway_proxy::FlowState;
-use gateway_proxy::admin::{CoreState, Request, Status};
-use gateway_proxy::limits::{CORE_PATIENCE, CORE_RETURN_TIME, RESUME_PATIENCE_BESIDE};
+use gateway_proxy::admin::{Request, Status};
+use gateway_proxy::edge::core_health::CoreState;
+use gateway_proxy::flow::FlowState;
+use gateway_proxy::limits::{CORE_RETURN_TIME, CORE_TIMEOUT, RESUME_TIMEOUT_WITH_ALTERNATIVE};
 
 use crate::house::{Gateway, House, get, start};
-use crate::pair::{PATIENCE, accept, nobody, pass, until};
+use crate::pair::{TIMEOUT, accept, nobody, pass, until};
 use crate::relay::Relay;
 use crate::reload::Knocking;
 
@@ -63,7 +65,7 @@ impl Two {
         gateway
     }
 
-    /// Connects; answers both ends and the core that carries the flow, and how long that took.
+    /// Connects; returns both ends and the core that forwards the flow, and how long that took.
     fn connect(&self) -> (TcpStream, TcpStream, String, Duration) {
         let begun = sys::clock::monotonic();
         let (mut device, mut server) = self.house.connect();
@@ -86,7 +88,7 @@ impl Two {
     }
 }
 
-/// The device's end hears a reset within this time.
+/// The device receives a reset within this time.
 fn is_reset_within(device: &mut TcpStream, time: Duration) {
     let begun = sys::clock::monotonic();
     let error = device.read(&mut [0]).unwrap_err();
@@ -113,19 +115,19 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
         page.contains("ward_core_up{core=\"core-2\"} 1")
             .then_some(())
     });
-    // Its server's connection was in the process that is gone.
-    is_reset_within(&mut old, RESUME_PATIENCE_BESIDE + 2 * AT_ONCE);
+    // Its server's connection belonged to the process that has ended.
+    is_reset_within(&mut old, RESUME_TIMEOUT_WITH_ALTERNATIVE + 2 * AT_ONCE);
     let _core = two.start("core");
     let begun = sys::clock::monotonic();
     while two.connect().2 != "core" {
-        assert!(begun.elapsed() < CORE_RETURN_TIME + PATIENCE);
+        assert!(begun.elapsed() < CORE_RETURN_TIME + TIMEOUT);
         std::thread::yield_now();
     }
 }
 
 /// Devices that connect for each message, while the cores are killed and started in turn.
 #[test]
-fn who_connects_while_a_core_is_killed_loses_what_was_under_way_at_most() {
+fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
     let two = Two::new();
     let (mut core, mut second) = (two.start("core"), two.start("core-2"));
     let _edge = two.start_edge();
@@ -176,9 +178,9 @@ fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_ther
     assert!(took < AT_ONCE, "{took:?}");
 }
 
-// Mutation: the next core is asked when the first has had all the time of a handshake.
+// Mutation: the next core is tried when the first has had the whole time of a handshake.
 #[test]
-fn a_core_that_takes_connections_and_never_answers_is_waited_for_once() {
+fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     let two = Two::new();
     // The kernel takes them.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -186,7 +188,7 @@ fn a_core_that_takes_connections_and_never_answers_is_waited_for_once() {
     let (_second, _edge) = (two.start("core-2"), two.start_edge());
     let (_device, _server, carries, took) = two.connect();
     assert_eq!(carries, "core-2");
-    assert!(took < CORE_PATIENCE + AT_ONCE, "{took:?}");
+    assert!(took < CORE_TIMEOUT + AT_ONCE, "{took:?}");
     until("it is known", || two.is_away("core").then_some(()));
     let (.., took) = two.connect();
     assert!(took < AT_ONCE, "{took:?}");
@@ -208,7 +210,7 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
     for _ in 0..20 {
         assert_eq!(two.connect().2, "core-2");
     }
-    assert!(begun.elapsed() < PATIENCE / 2);
+    assert!(begun.elapsed() < TIMEOUT / 2);
     assert!(!two.is_away("core"));
 }
 
@@ -220,7 +222,7 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     let speaks_at_once = || {
         let mut device = TcpStream::connect(two.house.route).unwrap();
-        device.set_read_timeout(Some(PATIENCE)).unwrap();
+        device.set_read_timeout(Some(TIMEOUT)).unwrap();
         device.write_all(b"it is on its way already").unwrap();
         device
     };
@@ -232,9 +234,10 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
     }
 }
 
-// Mutation: whether another core has answered is asked when a try has failed that began before.
+// Mutation: an answer of another core is checked for only after an attempt that began before has
+// failed.
 #[test]
-fn after_a_pause_of_the_edge_s_network_a_flow_goes_on_whichever_core_is_back_first() {
+fn after_a_network_failure_of_the_edge_a_flow_resumes_whichever_core_returns_first() {
     // Where a try begins between the two, it fails and the flow is reset, rightly: then once more.
     assert!((0..5).any(|_| goes_on_after_a_pause()));
 }

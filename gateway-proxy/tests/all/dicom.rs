@@ -1,5 +1,5 @@
-//! What a DICOM device sees when what is behind cannot be reached: DICOM's own "not now", once it
-//! has asked; in every other case the reset that all devices see.
+//! What a DICOM device sees when the server cannot be reached: DICOM's own transient rejection,
+//! once it has requested an association; in every other case the reset that all devices see.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -27,7 +27,7 @@ fn without_server() -> Pair {
 }
 
 #[track_caller]
-fn is_told(device: &mut TcpStream) {
+fn expect_rejection(device: &mut TcpStream) {
     let mut answer = Vec::new();
     device.read_to_end(&mut answer).unwrap();
     assert_eq!(answer, NOT_NOW);
@@ -40,12 +40,12 @@ fn is_reset(device: &mut TcpStream) {
 }
 
 #[test]
-fn a_device_that_has_asked_is_told_to_try_again() {
+fn a_device_that_requested_an_association_may_try_again() {
     let pair = without_server();
     for _ in 0..3 {
         let mut device = pair.device();
         device.write_all(&request()).unwrap();
-        is_told(&mut device);
+        expect_rejection(&mut device);
     }
 }
 
@@ -57,11 +57,11 @@ fn a_request_in_pieces_is_waited_for() {
         device.write_all(piece).unwrap();
         std::thread::yield_now();
     }
-    is_told(&mut device);
+    expect_rejection(&mut device);
 }
 
 #[test]
-fn a_core_that_is_not_there_is_told_in_the_same_words() {
+fn an_unreachable_core_gives_the_same_rejection() {
     let pair = Setup {
         protocol: "dicom",
         dialled: Some(nobody()),
@@ -70,11 +70,11 @@ fn a_core_that_is_not_there_is_told_in_the_same_words() {
     .start();
     let mut device = pair.device();
     device.write_all(&request()).unwrap();
-    is_told(&mut device);
+    expect_rejection(&mut device);
 }
 
 #[test]
-fn who_has_not_asked_is_reset() {
+fn a_device_without_a_request_is_reset() {
     let pair = without_server();
     let mut device = pair.device();
     device.write_all(b"GET / HTTP/1.0\r\n\r\n").unwrap();
@@ -85,7 +85,7 @@ fn who_has_not_asked_is_reset() {
 }
 
 #[test]
-fn what_will_not_be_allowed_later_either_is_reset() {
+fn a_permanently_forbidden_device_is_reset() {
     let pair = Setup {
         protocol: "dicom",
         allowed: "mon-2",
@@ -99,7 +99,7 @@ fn what_will_not_be_allowed_later_either_is_reset() {
 }
 
 #[test]
-fn other_protocols_are_reset_whatever_they_say() {
+fn other_protocols_are_reset_whatever_they_send() {
     let pair = Setup {
         upstream: Some(nobody()),
         ..Setup::default()
@@ -111,7 +111,7 @@ fn other_protocols_are_reset_whatever_they_say() {
 }
 
 #[test]
-fn a_server_that_answers_is_passed_on_and_never_spoken_for() {
+fn an_answer_of_the_server_is_passed_on_and_never_invented() {
     let pair = Setup {
         protocol: "dicom",
         ..Setup::default()
@@ -123,7 +123,7 @@ fn a_server_that_answers_is_passed_on_and_never_spoken_for() {
     let mut asked = vec![0; request().len()];
     server.read_exact(&mut asked).unwrap();
     assert_eq!(asked, request());
-    // The server goes without a word, as it would directly.
+    // The server closes without a message, as it would directly.
     socket2::SockRef::from(&server)
         .set_linger(Some(std::time::Duration::ZERO))
         .unwrap();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::pair::{PATIENCE, Pair, Setup, accept, nobody, reset};
+use crate::pair::{Pair, Setup, TIMEOUT, accept, nobody, reset};
 
 /// What one end saw, in order.
 #[derive(Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ fn same(expected: &[Saw], scenario: impl Fn(Ends) -> Vec<Saw>) {
 fn direct() -> Ends {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let device = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    device.set_read_timeout(Some(PATIENCE)).unwrap();
+    device.set_read_timeout(Some(TIMEOUT)).unwrap();
     Ends {
         device,
         server: accept(&listener),
@@ -73,7 +73,7 @@ fn drain(tcp: &mut TcpStream) -> Vec<Saw> {
     }
 }
 
-/// Writes until nobody takes any more: every buffer of the way is full.
+/// Writes until nothing is taken any more: every buffer on the path is full.
 fn fill(tcp: &mut TcpStream) {
     tcp.set_write_timeout(Some(Duration::from_millis(300)))
         .unwrap();
@@ -91,7 +91,7 @@ fn fill(tcp: &mut TcpStream) {
 fn await_error(tcp: &TcpStream) -> Saw {
     let mut fds = [PollFd::new(tcp, PollFlags::empty())];
     let patience = Timespec {
-        tv_sec: PATIENCE.as_secs() as i64,
+        tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
     };
     assert_eq!(poll(&mut fds, Some(&patience)).unwrap(), 1, "no error came");
@@ -122,7 +122,7 @@ fn fin_arrives_after_every_byte() {
 }
 
 #[test]
-fn a_half_closed_device_still_hears_the_answer() {
+fn a_half_closed_device_still_receives_the_answer() {
     same(
         &[bytes("question"), Saw::Fin, bytes("answer"), Saw::Fin],
         |mut ends| {
@@ -138,7 +138,7 @@ fn a_half_closed_device_still_hears_the_answer() {
 }
 
 #[test]
-fn a_half_closed_server_still_hears_the_device() {
+fn a_half_closed_server_still_receives_from_the_device() {
     same(
         &[bytes("banner"), Saw::Fin, bytes("afterwards"), Saw::Fin],
         |mut ends| {
@@ -177,7 +177,7 @@ fn bytes_before_a_reset_still_arrive() {
             ends.device.write_all(b"fire and forget").unwrap();
             reset(ends.device);
             let mut saw = vec![await_error(&ends.server)];
-            // The error was taken by nobody: reading gives the bytes, then the reset.
+            // The error was not read yet: reading returns the bytes, then the reset.
             saw.extend(drain(&mut ends.server));
             saw
         },
@@ -264,7 +264,7 @@ fn a_reset_found_by_writing_is_never_an_end() {
             } else {
                 (server, device)
             };
-            // Each gateway holds bytes that it will try to write when it hears of the reset.
+            // Each gateway holds bytes that it will try to write when it receives the reset.
             fill(&mut other);
             who.write_all(b"half a message").unwrap();
             reset(who);

@@ -1,4 +1,5 @@
-//! What systemd is to a gateway: it holds the listeners while there is none, and hears how it is.
+//! A gateway under systemd, which holds the listeners while no gateway runs, and receives its
+//! notifications.
 
 use std::net::{TcpListener, TcpStream};
 use std::os::fd::OwnedFd;
@@ -9,7 +10,7 @@ use std::process::{Command, Stdio};
 use rustix::process::Signal;
 
 use crate::house::{Gateway, House, get, start};
-use crate::pair::{PATIENCE, accept, pass, until};
+use crate::pair::{TIMEOUT, accept, pass, until};
 use crate::upgrade::Successor;
 
 /// Starts a gateway as systemd does, with a listener as descriptor 3 and variables that name the
@@ -28,11 +29,11 @@ pub(crate) fn start_with(listener: Option<TcpListener>, notify: &Path, config: &
 }
 
 #[test]
-fn who_connects_before_the_gateway_is_there_is_served_by_it() {
+fn connections_from_before_the_start_are_served() {
     let house = House::new();
     let held = TcpListener::bind(house.route).unwrap();
     let mut device = TcpStream::connect(house.route).unwrap();
-    device.set_read_timeout(Some(PATIENCE)).unwrap();
+    device.set_read_timeout(Some(TIMEOUT)).unwrap();
     let _core = start(&house.config("core"), &[]);
     let nobody = house.dir.path().join("nobody");
     let mut edge = start_with(Some(held), &nobody, &house.config("edge"));
@@ -45,10 +46,10 @@ fn who_connects_before_the_gateway_is_there_is_served_by_it() {
     assert_eq!(cut.kind(), std::io::ErrorKind::ConnectionReset);
 }
 
-/// Mutations: a start, or an upgrade, that refuses what a reload has taken up; one that lets go of
-/// the port.
+/// Mutations: a start, or an upgrade, that refuses what a reload has accepted; one that closes the
+/// port.
 #[test]
-fn a_port_that_only_the_service_manager_has_stops_no_gateway_and_may_be_named_again() {
+fn an_unused_port_of_the_service_manager_prevents_no_start_and_may_be_configured_again() {
     let house = House::new();
     let held = TcpListener::bind(house.route).unwrap();
     let managers = held.try_clone().unwrap();
@@ -63,17 +64,17 @@ fn a_port_that_only_the_service_manager_has_stops_no_gateway_and_may_be_named_ag
     let route = house.route_at(house.route, "");
     house.write("edge", "edge", house.edge_ops, &route);
     house.reload("edge");
-    // Nobody has said yet that the device may communicate: it is reset, and does not wait.
+    // It is not known yet whether the device may communicate: it is reset, and does not wait.
     house.refused();
     drop(managers);
 }
 
 #[test]
-fn the_service_manager_hears_that_it_is_ready_alive_and_stopping() {
+fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
     let house = House::new();
     let path = house.dir.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     let hear = || {
         let mut word = [0; 64];
         let count = socket.recv(&mut word).unwrap();

@@ -1,18 +1,18 @@
 //! Devices that write a message, close, and read no answer: what they have sent waits while a
-//! server or a core is down for a moment, since nobody could tell them.
+//! server or a core is down for a moment, since a rejection would reach nobody.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use gateway_proxy::capture::{CaptureSink, DirectionTap, FlowInfo, FlowTaps, NoCapture};
-use gateway_proxy::ids::FlowId;
-use gateway_proxy::limits::HOLD_LOOK_TIME;
+use archive::tap::{FlowInfo, FlowTaps, NullTap, Tap, TapFactory};
+use common::ids::FlowId;
+use gateway_proxy::limits::HOLD_CHECK_TIMEOUT;
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
 use crate::contain::{due, order};
-use crate::pair::{PATIENCE, Pair, Setup, accept, nobody, outlast_refusal, reset, until};
+use crate::pair::{Pair, Setup, TIMEOUT, accept, nobody, outlast_refusal, reset, until};
 
 const MESSAGES: usize = 5;
 
@@ -44,9 +44,9 @@ pub(crate) fn listen(at: SocketAddr) -> TcpListener {
     until("the server's port is free", || TcpListener::bind(at).ok())
 }
 
-// Mutation: the core refuses what it has taken from a device that is gone.
+// Mutation: the core rejects what it has accepted from a device that has left.
 #[test]
-fn what_a_device_left_behind_waits_for_its_server() {
+fn data_of_a_departed_device_waits_for_its_server() {
     for replay_kib in [0, 1024] {
         let upstream = nobody();
         let pair = Setup {
@@ -57,13 +57,13 @@ fn what_a_device_left_behind_waits_for_its_server() {
         }
         .start();
         write_and_leave(&pair);
-        // One that is still there is told at once, as by the server's own port.
+        // A device that is still connected is rejected at once, as by the server's own port.
         let begun = sys::clock::monotonic();
         let mut device = pair.device();
         device.write_all(b"and waits").unwrap();
         let refused = device.read(&mut [0]).unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
-        assert!(begun.elapsed() < HOLD_LOOK_TIME + PATIENCE / 10);
+        assert!(begun.elapsed() < HOLD_CHECK_TIMEOUT + TIMEOUT / 10);
         let server = listen(upstream);
         assert_eq!(
             arrived(&server),
@@ -72,9 +72,9 @@ fn what_a_device_left_behind_waits_for_its_server() {
     }
 }
 
-// Mutation: the edge resets whoever it finds no core for.
+// Mutation: the edge resets every device for which it finds no core.
 #[test]
-fn what_a_device_left_behind_waits_for_a_core() {
+fn data_of_a_departed_device_waits_for_a_core() {
     let (relay, pair) = Setup {
         protocol: "hl7",
         ..Setup::default()
@@ -92,7 +92,7 @@ fn what_a_device_left_behind_waits_for_a_core() {
     );
 }
 
-/// How many bytes were taken and never delivered, and whose incarnations the archive is told of.
+/// How many bytes were accepted and never delivered, and whose incarnations the archive records.
 type Gap = (u64, Option<Arc<str>>);
 
 /// Keeps the gaps of all flows.
@@ -103,21 +103,21 @@ struct Missed {
     incarnations: Option<Arc<str>>,
 }
 
-impl CaptureSink for Missed {
+impl TapFactory for Missed {
     fn flow_opened(&self, flow: &FlowInfo) -> FlowTaps {
         FlowTaps {
             to_service: Box::new(Self {
                 gaps: Arc::clone(&self.gaps),
                 incarnations: flow.incarnations.clone(),
             }),
-            to_device: Box::new(NoCapture),
+            to_device: Box::new(NullTap),
         }
     }
 
     fn flow_closed(&self, _flow: FlowId, _complete: bool) {}
 }
 
-impl DirectionTap for Missed {
+impl Tap for Missed {
     fn record(&mut self, _bytes: &[u8]) {}
 
     fn missed(&mut self, bytes: u64) {
@@ -131,7 +131,7 @@ impl DirectionTap for Missed {
 
 // Mutation: what is dropped leaves no trace, or one without the gateway's incarnation.
 #[test]
-fn what_is_dropped_in_the_end_is_a_gap() {
+fn data_that_is_dropped_in_the_end_is_a_gap_in_the_archive() {
     let missed = Missed::default();
     let authority = Authority::new();
     let pair = Setup {
@@ -147,9 +147,9 @@ fn what_is_dropped_in_the_end_is_a_gap() {
     device.write_all(&message(1)).unwrap();
     drop(device);
     outlast_refusal();
-    assert_eq!(pair.core_gates.live_flows(), 1, "it waits");
-    order(&pair.core_gates, 1, ContainLevel::Isolate);
-    due(&pair.core_gates);
+    assert_eq!(pair.core_devices.live_flows(), 1, "it waits");
+    order(&pair.core_devices, 1, ContainLevel::Isolate);
+    due(&pair.core_devices);
     let gap = until("the gap", || missed.gaps.lock().unwrap().pop());
     let core: Arc<str> = "gateway/core#2".into();
     assert_eq!(gap, (message(1).len() as u64, Some(core)));

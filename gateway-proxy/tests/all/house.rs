@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use gateway_proxy::contain::{Kept, Standing, Store};
+use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use kms_client::model::ContainLevel;
 use rustix::process::{Pid, Signal, kill_process};
-use sys::port::KeptPort;
+use sys::port::ReservedPort;
 
 use crate::authority::Authority;
-use crate::pair::{PATIENCE, accept, until};
+use crate::pair::{TIMEOUT, accept, until};
 
 /// A folder with the identities of an edge, a core and a device.
 pub(crate) struct House {
@@ -66,7 +66,7 @@ impl House {
             authority,
         };
         for gateway in ["edge", "core"] {
-            house.keep(
+            house.save_state(
                 gateway,
                 Some(sys::clock::boottime()),
                 ContainLevel::None,
@@ -117,7 +117,7 @@ impl House {
         let [tunnel, ops, ..] = free_ports();
         let identity = self.dir.path().join(id).join("identity");
         self.authority.write_identity(&identity, "gateway", id);
-        self.keep(id, Some(sys::clock::boottime()), ContainLevel::None, HOUR);
+        self.save_state(id, Some(sys::clock::boottime()), ContainLevel::None, HOUR);
         let first = std::fs::read_to_string(self.config("core")).unwrap();
         let (_, services) = first.split_once("[[service]]").unwrap();
         let rest = format!("[tunnel]\nlisten = \"{tunnel}\"\n[[service]]{services}");
@@ -133,8 +133,8 @@ impl House {
         std::fs::copy(stranger.join("ca.pem"), identity.join("ca.pem")).unwrap();
     }
 
-    /// What a gateway has kept of a time when the KMS was there.
-    pub(crate) fn keep(
+    /// The state that a gateway has saved while the KMS was reachable.
+    pub(crate) fn save_state(
         &self,
         id: &str,
         until: Option<Duration>,
@@ -142,24 +142,24 @@ impl House {
         allowance: Duration,
     ) {
         let device = "mon-1".parse().unwrap();
-        let standing = Standing {
+        let containment = ContainmentState {
             level,
             allowance,
-            ..Standing::default()
+            ..ContainmentState::default()
         };
-        let kept = Kept {
+        let kept = SavedState {
             until,
-            standings: vec![(device, standing)],
+            containments: vec![(device, containment)],
             policies: None,
             former: Vec::new(),
         };
-        let store = Store::new(&self.dir.path().join(id));
-        store.keep(&kept).unwrap();
+        let store = SavedStateFile::new(&self.dir.path().join(id));
+        store.save(&kept).unwrap();
     }
 
     pub(crate) fn refused(&self) {
         let mut device = TcpStream::connect(self.route).unwrap();
-        device.set_read_timeout(Some(PATIENCE)).unwrap();
+        device.set_read_timeout(Some(TIMEOUT)).unwrap();
         let error = device.read(&mut [0]).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::ConnectionReset);
         self.server.set_nonblocking(true).unwrap();
@@ -188,7 +188,7 @@ impl House {
 
     pub(crate) fn connect(&self) -> (TcpStream, TcpStream) {
         let device = TcpStream::connect(self.route).unwrap();
-        device.set_read_timeout(Some(PATIENCE)).unwrap();
+        device.set_read_timeout(Some(TIMEOUT)).unwrap();
         (device, accept(&self.server))
     }
 }
@@ -197,9 +197,9 @@ pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_gateway-proxy");
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 
-/// Ports that no other test is given: a process cannot tell which one it was given itself.
+/// Ports that no other test gets: a process cannot find out which one the system has given to it.
 fn free_ports() -> [SocketAddr; 4] {
-    [(); 4].map(|()| KeptPort::take_for_good().unwrap())
+    [(); 4].map(|()| ReservedPort::take_for_good().unwrap())
 }
 
 pub(crate) fn start(config: &Path, arguments: &[&str]) -> Gateway {
@@ -216,11 +216,11 @@ pub(crate) fn start_by(program: &Path, config: &Path, arguments: &[&str]) -> Gat
 
 /// Runs a gateway that cannot start, and answers the last line it says.
 pub(crate) fn complaint(config: &Path) -> String {
-    last_words(start(config, &[]))
+    last_line(start(config, &[]))
 }
 
 /// The last line of a gateway that cannot start.
-pub(crate) fn last_words(mut gateway: Gateway) -> String {
+pub(crate) fn last_line(mut gateway: Gateway) -> String {
     assert_eq!(gateway.exit_code(), Some(1));
     let mut text = String::new();
     gateway

@@ -1,5 +1,5 @@
-//! Gateways as real processes that never hear of the KMS again: they obey the orders they know, and
-//! forward nothing once the time is over up to which they may, whatever they are doing then.
+//! Gateways as real processes without a KMS: they enforce the orders that they know, and forward
+//! nothing after the end of their lease and allowance, whatever they are doing then.
 
 use std::io::{ErrorKind, Read, Write};
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use crate::pair::until;
 const A_WHILE: Duration = Duration::from_secs(5);
 
 #[test]
-fn without_the_kms_nothing_is_carried_against_an_order_that_was_kept() {
+fn without_the_kms_a_saved_order_stays_in_force() {
     let house = House::new();
     let lease = Some(sys::clock::boottime());
-    house.keep("core", lease, ContainLevel::Isolate, HOUR);
+    house.save_state("core", lease, ContainLevel::Isolate, HOUR);
     let (_edge, _core) = house.start_both();
     house.refused();
     let metrics = get(house.core_ops, "/metrics").unwrap();
@@ -31,9 +31,9 @@ fn without_the_kms_nothing_is_carried_against_an_order_that_was_kept() {
 }
 
 #[test]
-fn who_has_never_had_a_lease_carries_nothing_and_is_not_ready() {
+fn without_a_first_lease_nothing_is_forwarded_and_the_gateway_is_not_ready() {
     let house = House::new();
-    house.keep("edge", None, ContainLevel::None, HOUR);
+    house.save_state("edge", None, ContainLevel::None, HOUR);
     let _edge = start(&house.config("edge"), &[]);
     until("the edge lives", || {
         get(house.edge_ops, "/live").filter(|page| page.contains("200"))
@@ -48,10 +48,10 @@ fn who_has_never_had_a_lease_carries_nothing_and_is_not_ready() {
 }
 
 #[test]
-fn cut_off_from_the_kms_a_gateway_goes_on_for_the_allowance_and_then_stops() {
+fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
     let house = House::new();
     let lease = sys::clock::boottime();
-    house.keep("edge", Some(lease), ContainLevel::None, A_WHILE);
+    house.save_state("edge", Some(lease), ContainLevel::None, A_WHILE);
     let (_edge, _core) = house.start_both();
     let (mut idle, mut idle_server) = house.connect();
     let (mut device, mut server) = house.connect();
@@ -81,7 +81,7 @@ fn cut_off_from_the_kms_a_gateway_goes_on_for_the_allowance_and_then_stops() {
         );
     }
     house.refused();
-    // Mutation: a page that tells of the process alone.
+    // Mutation: a page that reports the process alone.
     let page = get(house.edge_ops, "/ready").unwrap();
     assert!(page.contains("503"), "{page}");
     let told = "not_ready\nNO_LEASE: 1 of 1 devices not served for ";
@@ -91,14 +91,14 @@ fn cut_off_from_the_kms_a_gateway_goes_on_for_the_allowance_and_then_stops() {
     assert_eq!(status.faults[0].names, ["mon-1"]);
 }
 
-/// A paused process cannot look at a timer; what it forwards after the pause is looked at when it
-/// is written.
+/// A paused process cannot check a timer; what it forwards after the pause is checked when it is
+/// written.
 #[test]
-fn paused_beyond_its_time_a_gateway_forwards_nothing() {
+fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
     for victim in ["edge", "core"] {
         let house = House::new();
         let lease = sys::clock::boottime() + A_WHILE;
-        house.keep(victim, Some(lease), ContainLevel::None, Duration::ZERO);
+        house.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
         let (edge, core) = house.start_both();
         let flows: Vec<_> = (0..8).map(|_| house.connect()).collect();
         let paused = if victim == "edge" { &edge } else { &core };
@@ -135,7 +135,7 @@ fn paused_while_it_streams_a_gateway_completes_one_write_at_most() {
     for victim in ["edge", "core"] {
         let house = House::new();
         let lease = sys::clock::boottime() + A_WHILE;
-        house.keep(victim, Some(lease), ContainLevel::None, Duration::ZERO);
+        house.save_state(victim, Some(lease), ContainLevel::None, Duration::ZERO);
         let (edge, core) = house.start_both();
         let (mut device, mut server) = house.connect();
         let sender = std::thread::spawn(move || while device.write_all(&[1; 1 << 16]).is_ok() {});
@@ -159,7 +159,7 @@ fn paused_while_it_streams_a_gateway_completes_one_write_at_most() {
             sys::clock::boottime() < lease,
             "the machine is too slow for this test"
         );
-        // What it had written before goes on arriving.
+        // What it had written before still arrives.
         let mut before = (now(), sys::clock::boottime());
         until("its time is over and nothing arrives", || {
             if now() != before.0 {

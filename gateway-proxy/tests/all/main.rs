@@ -22,7 +22,7 @@ mod handed;
 mod hold;
 mod house;
 mod leases;
-mod leg_tls;
+mod local_tls;
 mod memory;
 mod orders;
 mod origin;

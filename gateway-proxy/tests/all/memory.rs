@@ -22,7 +22,7 @@ fn status(house: &House, id: &str) -> Status {
 
 // Mutations: what waits is not counted; one device may have all of it.
 #[test]
-fn a_device_that_does_not_read_takes_nothing_from_another() {
+fn a_device_that_does_not_read_takes_no_memory_from_another() {
     let servers = servers();
     let house = shared(&servers, "replay_kib = 16384\n", "127.0.0.0/8");
     for id in ["edge", "core"] {
@@ -70,7 +70,8 @@ fn a_device_that_does_not_read_takes_nothing_from_another() {
 }
 
 /// The core keeps everything that the device lacks, and the flow for 15 s.
-// Mutation: the edge asks the core when the device has taken all that the lost tunnel still holds.
+// Mutation: the edge requests to resume only when the device has taken all that the lost tunnel
+// still holds.
 #[test]
 fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
     let (house, relay) = (House::new(), Relay::start());
@@ -84,7 +85,7 @@ fn a_flow_to_a_slow_device_is_resumed_in_time_without_memory() {
     }
     let _both = house.start_both();
     let (mut device, mut server) = house.connect();
-    // A larger one would be emptied in steps that look like a device that has stalled.
+    // A larger one would be emptied in steps that look like a stalled device.
     SockRef::from(&device)
         .set_recv_buffer_size(128 << 10)
         .unwrap();

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use gateway_proxy::admin::{self, Answer, Request, SOCKET};
-use gateway_proxy::config::Changes;
+use gateway_proxy::admin::{self, AdminResponse, Request, SOCKET};
+use gateway_proxy::config::ConfigDiff;
 use serde::de::DeserializeOwned;
 
 use crate::house::House;
@@ -14,23 +14,27 @@ impl House {
         self.dir.path().join(id).join(SOCKET)
     }
 
-    pub(crate) fn ask<T: DeserializeOwned>(&self, id: &str, request: &Request) -> Answer<T> {
-        admin::ask(&self.socket(id), request).unwrap()
+    pub(crate) fn send<T: DeserializeOwned>(
+        &self,
+        id: &str,
+        request: &Request,
+    ) -> AdminResponse<T> {
+        admin::send_request(&self.socket(id), request).unwrap()
     }
 
     /// Asks for something that must be done.
     pub(crate) fn order<T: DeserializeOwned>(&self, id: &str, request: &Request) -> T {
-        match self.ask(id, request) {
-            Answer::Done(value) => value,
-            Answer::Refused { reason, sentence } => panic!("{reason}: {sentence}"),
+        match self.send(id, request) {
+            AdminResponse::Done(value) => value,
+            AdminResponse::Refused { reason, sentence } => panic!("{reason}: {sentence}"),
         }
     }
 
     /// Asks for something that must be refused.
     pub(crate) fn refusal(&self, id: &str, request: &Request) -> (String, String) {
-        match self.ask::<serde_json::Value>(id, request) {
-            Answer::Done(value) => panic!("it was done: {value}"),
-            Answer::Refused { reason, sentence } => (reason, sentence),
+        match self.send::<serde_json::Value>(id, request) {
+            AdminResponse::Done(value) => panic!("it was done: {value}"),
+            AdminResponse::Refused { reason, sentence } => (reason, sentence),
         }
     }
 
@@ -39,9 +43,9 @@ impl House {
         Request::Reload { file }
     }
 
-    /// Lets a gateway take up its file, and answers what has changed, a line each.
+    /// Has a gateway reload its file, and returns what has changed, a line each.
     pub(crate) fn reload(&self, id: &str) -> Vec<String> {
-        let changes: Changes = self.order(id, &self.reloading(id));
+        let changes: ConfigDiff = self.order(id, &self.reloading(id));
         changes.iter().map(ToString::to_string).collect()
     }
 

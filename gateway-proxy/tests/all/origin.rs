@@ -1,14 +1,14 @@
-//! Where connections may come from, and who is told where they came from.
+//! Where connections may come from, and how the device's address is passed on.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 
-use gateway_proxy::config::written::ProxyVersion;
+use gateway_proxy::config::file::ProxyVersion;
 use gateway_proxy::limits::PROXY_HEADER_TIMEOUT;
 use kms_client::model::ContainLevel;
 
 use crate::contain::{due, hears_reset, order};
-use crate::pair::{PATIENCE, Pair, Setup, accept, pass};
+use crate::pair::{Pair, Setup, TIMEOUT, accept, pass};
 
 const VERSIONS: [ProxyVersion; 2] = [ProxyVersion::V1, ProxyVersion::V2];
 const MARK: &[u8] = b"\r\n\r\n\0\r\nQUIT\n";
@@ -55,7 +55,7 @@ pub(crate) fn hears_nothing(server: &std::net::TcpListener) {
 }
 
 #[test]
-fn a_server_is_told_the_device_s_address() {
+fn a_server_receives_the_device_s_address() {
     for version in VERSIONS {
         let pair = Setup {
             send_proxy: Some(version),
@@ -84,7 +84,7 @@ fn proxied() -> Pair {
 }
 
 #[test]
-fn what_a_proxy_says_of_the_device_reaches_the_server() {
+fn the_device_address_from_a_proxy_reaches_the_server() {
     let pair = proxied();
     let (source, destination) = ("192.0.2.7:50000", "198.51.100.9:104");
     let [source, destination] = [source, destination].map(|it| it.parse().unwrap());
@@ -99,7 +99,7 @@ fn what_a_proxy_says_of_the_device_reaches_the_server() {
         read(&mut server, b"question");
         pass(&mut server, &mut device, b"answer");
     }
-    // Whom no proxy passes on has the address that the kernel tells.
+    // A device that connects without a proxy has the address that the kernel reports.
     let mut device = connect_from("127.0.0.2", pair.edge);
     device.write_all(b"question").unwrap();
     let told = header(ProxyVersion::V1, device.local_addr().unwrap(), pair.edge);
@@ -110,7 +110,7 @@ fn what_a_proxy_says_of_the_device_reaches_the_server() {
 
 /// Mutation: `from` held against the proxy's address.
 #[test]
-fn a_sibling_behind_the_same_proxy_is_not_taken_for_the_device() {
+fn another_device_behind_the_same_proxy_is_not_taken_for_the_device() {
     let pair = proxied();
     for (version, source) in VERSIONS
         .into_iter()
@@ -126,7 +126,7 @@ fn a_sibling_behind_the_same_proxy_is_not_taken_for_the_device() {
 
 /// Mutation: a flow for every header.
 #[test]
-fn a_proxy_that_looks_whether_the_gateway_is_there_opens_no_flow() {
+fn a_health_check_of_a_proxy_opens_no_flow() {
     let pair = proxied();
     let local = [MARK, &[0x20, 0, 0, 0]].concat();
     for check in [&local[..], b"PROXY UNKNOWN\r\n"] {
@@ -151,7 +151,7 @@ fn a_proxy_that_looks_whether_the_gateway_is_there_opens_no_flow() {
 
 /// Mutation: a header that is held as a whole, or cut where the place for it ends.
 #[test]
-fn a_header_may_say_as_much_as_the_format_allows() {
+fn a_header_may_be_as_long_as_the_format_allows() {
     let pair = proxied();
     let [source, destination] =
         ["192.0.2.7:50000", "198.51.100.9:104"].map(|it| it.parse().unwrap());
@@ -200,10 +200,10 @@ fn a_connection_without_its_header_is_reset() {
 fn an_order_does_not_wait_for_a_header() {
     let pair = proxied();
     let mut silent = pair.device();
-    let gates = &pair.edge_gates;
+    let device_table = &pair.edge_devices;
     let begun = sys::clock::monotonic();
-    order(gates, 1, ContainLevel::Isolate);
-    due(gates);
+    order(device_table, 1, ContainLevel::Isolate);
+    due(device_table);
     // Only now it says whose it is.
     let source = "192.0.2.7:50000".parse().unwrap();
     silent
@@ -214,9 +214,9 @@ fn an_order_does_not_wait_for_a_header() {
     hears_nothing(&pair.server);
 }
 
-/// Mutation: `Networks::have` that is always true.
+/// Mutation: `AllowedSources::have` that is always true.
 #[test]
-fn who_is_elsewhere_is_reset_on_both_ways() {
+fn a_connection_from_another_address_is_reset_on_both_gateways() {
     let pair = Setup {
         from: &["127.0.0.2", "192.0.2.0/24"],
         reverse: Some(None),
@@ -226,11 +226,11 @@ fn who_is_elsewhere_is_reset_on_both_ways() {
     let mut neighbour = pair.device();
     is_reset(&mut neighbour);
     let mut server = TcpStream::connect(pair.reverse).unwrap();
-    server.set_read_timeout(Some(PATIENCE)).unwrap();
+    server.set_read_timeout(Some(TIMEOUT)).unwrap();
     is_reset(&mut server);
     hears_nothing(&pair.server);
     hears_nothing(&pair.device_server);
-    // From where it may, it is carried.
+    // From where it may, it is forwarded.
     let mut device = connect_from("127.0.0.2", pair.edge);
     pass(&mut device, &mut accept(&pair.server), b"question");
     let mut server = connect_from("127.0.0.2", pair.reverse);
@@ -249,6 +249,6 @@ pub(crate) fn connect_from(source: &str, to: SocketAddr) -> TcpStream {
     socket.bind(&source.into()).unwrap();
     socket.connect(&to.into()).unwrap();
     let tcp = TcpStream::from(socket);
-    tcp.set_read_timeout(Some(PATIENCE)).unwrap();
+    tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
     tcp
 }

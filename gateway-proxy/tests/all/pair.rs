@@ -7,33 +7,33 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
-use gateway_proxy::accept::Listener;
-use gateway_proxy::capture::{CaptureSink, NoCapture};
-use gateway_proxy::config::written::ProxyVersion;
+use archive::tap::{NullTap, TapFactory};
+use common::identity::{Identity, Lineage, Role};
+use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
+use gateway_proxy::admission::{ContainmentState, DeviceTable};
+use gateway_proxy::config::file::ProxyVersion;
 use gateway_proxy::config::{
-    self, Core, CoreConfig, Networks, ReverseListener, ReverseRoute, Route, SegmentTls, ServerTls,
-    Service,
+    self, AllowedSources, Core, CoreConfig, ReverseListener, ReverseRoute, Route, ServerTls,
+    Service, TlsProfile,
 };
-use gateway_proxy::contain::{Gates, Standing};
-use gateway_proxy::core::{self, CoreShared};
-use gateway_proxy::drain;
+use gateway_proxy::core::{self, CoreContext};
+use gateway_proxy::drain::Drain;
 use gateway_proxy::edge::{
-    self, Credentials, EdgeShared, Pulse, Reach, ReverseShared, RouteShared,
+    self, CoreConnector, CoreHealth, Credentials, EdgeContext, ReverseContext, RouteContext,
 };
-use gateway_proxy::enforce::Rules;
-use gateway_proxy::leg_tls::device::Segment;
-use gateway_proxy::limits::{HOLD_LOOK_TIME, LEG_USER_TIMEOUT};
+use gateway_proxy::limits::{HOLD_CHECK_TIMEOUT, LOCAL_USER_TIMEOUT};
 use gateway_proxy::socket;
-use gateway_proxy::tls::TUNNEL_PROTOCOLS;
-use kms_client::identity::{Identity, Lineage, Role};
-use kms_client::tls::{ALPN_TUNNEL, Dates, ExpectedPeer, client_config, server_config};
+use gateway_proxy::socket::listener::Listener;
+use gateway_proxy::socket::tls::device::DeviceTlsAcceptor;
+use gateway_proxy::socket::tls::session::TUNNEL_PROTOCOLS;
+use protocols::rules::Rules;
 use socket2::SockRef;
 
 use crate::authority::{Authority, TRUST_DOMAIN};
 use crate::relay::{Relay, RelayHandle};
 
 /// Everything waits at most this long; nothing is expected to take a hundredth of it.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// See the module.
 pub(crate) struct Pair {
@@ -50,9 +50,9 @@ pub(crate) struct Pair {
     /// The device's certificate at the edge.
     pub(crate) credentials: Credentials,
     /// What the edge holds flows to; open for the device.
-    pub(crate) edge_gates: Gates,
+    pub(crate) edge_devices: DeviceTable,
     /// What the core holds flows to; open for the device.
-    pub(crate) core_gates: Gates,
+    pub(crate) core_devices: DeviceTable,
     edge_half: Half,
     core_half: Half,
     /// A data thread of its own, so that servers' connections are handed over.
@@ -71,31 +71,31 @@ pub(crate) struct Setup {
     pub(crate) protocol: &'static str,
     pub(crate) upstream: Option<SocketAddr>,
     pub(crate) through: Option<RelayHandle>,
-    /// What stands in the core's place.
+    /// The address of a replacement for the core.
     pub(crate) dialled: Option<SocketAddr>,
     /// Whether the edge offers tunnels for flows towards the device, and where that is, when not
     /// where it listens.
     pub(crate) reverse: Option<Option<SocketAddr>>,
-    /// Whose flows the core's reverse listener carries.
+    /// The device of the core's reverse listener.
     pub(crate) reverse_device: &'static str,
     /// Where devices and servers may connect from.
     pub(crate) from: &'static [&'static str],
     /// Proxies that say whose connection it is.
     pub(crate) accept_proxy: &'static [&'static str],
-    /// How the server is told whose connection it is.
+    /// How the device's address is passed to the server.
     pub(crate) send_proxy: Option<ProxyVersion>,
     /// What either side of a flow keeps of what it sends.
     pub(crate) replay_kib: u16,
     /// How the device's own TLS ends at the edge.
-    pub(crate) segment: Option<SegmentTls>,
+    pub(crate) segment: Option<TlsProfile>,
     /// How the server is verified.
     pub(crate) server_tls: Option<ServerTls>,
-    /// What the device may say, as it stands in `[route.allow]`.
+    /// The rules of the route, as in `[route.allow]`.
     pub(crate) allow: Option<&'static str>,
     /// Whether the device's route names the server, and an order lets it go there in plain text.
     pub(crate) plain: bool,
     /// What keeps copies at the core.
-    pub(crate) capture: Arc<dyn CaptureSink>,
+    pub(crate) capture: Arc<dyn TapFactory>,
     /// Whether either half is of a release that knows no urgent data: the edge, the core.
     pub(crate) old: [bool; 2],
 }
@@ -123,7 +123,7 @@ impl Default for Setup {
             server_tls: None,
             allow: None,
             plain: false,
-            capture: Arc::new(NoCapture),
+            capture: Arc::new(NullTap),
             old: [false; 2],
         }
     }
@@ -162,7 +162,7 @@ impl Pair {
 
     /// A device's connection.
     pub(crate) fn device(&self) -> TcpStream {
-        patient(TcpStream::connect(self.edge).unwrap())
+        with_timeout(TcpStream::connect(self.edge).unwrap())
     }
 }
 
@@ -184,9 +184,9 @@ impl Setup {
             .core
             .take()
             .unwrap_or_else(|| self.authority.identity("gateway", "core"));
-        let [edge_gates, core_gates] = [(); 2].map(|()| open_gates());
+        let [edge_devices, core_devices] = [(); 2].map(|()| open_gates());
         let (core_half, listening, core, reverse) =
-            start_core(&core_identity, &self, upstream, core_gates.clone());
+            start_core(&core_identity, &self, upstream, core_devices.clone());
         let device = self
             .device
             .take()
@@ -205,7 +205,7 @@ impl Setup {
             .map_or(core, |relay| relay.relay_to(core));
         let towards = self.dialled.unwrap_or(towards);
         if self.plain {
-            edge_gates.take_up_policies(order()).unwrap();
+            edge_devices.set_policies(order()).unwrap();
         }
         self.upstream = Some(upstream);
         let device_server = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -217,7 +217,7 @@ impl Setup {
             &self,
             target,
             credentials.clone(),
-            edge_gates.clone(),
+            edge_devices.clone(),
         );
         Pair {
             edge,
@@ -226,8 +226,8 @@ impl Setup {
             reverse,
             device_server,
             credentials,
-            edge_gates,
-            core_gates,
+            edge_devices,
+            core_devices,
             edge_half,
             core_half,
             listening,
@@ -247,7 +247,7 @@ fn newest(mut tls: Arc<rustls::ClientConfig>) -> Arc<rustls::ClientConfig> {
     tls
 }
 
-/// An address where nobody listens.
+/// An address where no process listens.
 pub(crate) fn nobody() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap()
@@ -267,7 +267,7 @@ pub(crate) fn reset_when_dropped(tcp: &TcpStream) {
 pub(crate) fn outlast_refusal() {
     let begun = sys::clock::monotonic();
     until("a refusal would be over", || {
-        (begun.elapsed() > 3 * HOLD_LOOK_TIME).then_some(())
+        (begun.elapsed() > 3 * HOLD_CHECK_TIMEOUT).then_some(())
     });
 }
 
@@ -276,7 +276,7 @@ pub(crate) fn accept(server: &TcpListener) -> TcpStream {
     server.set_nonblocking(true).unwrap();
     let accepted = until("the server is connected to", || server.accept().ok());
     accepted.0.set_nonblocking(false).unwrap();
-    patient(accepted.0)
+    with_timeout(accepted.0)
 }
 
 /// Waits for a condition.
@@ -286,10 +286,7 @@ pub(crate) fn until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> 
         if let Some(value) = condition() {
             return value;
         }
-        assert!(
-            start.elapsed() < PATIENCE,
-            "not within {PATIENCE:?}: {what}"
-        );
+        assert!(start.elapsed() < TIMEOUT, "not within {TIMEOUT:?}: {what}");
         std::thread::yield_now();
     }
 }
@@ -306,9 +303,9 @@ pub(crate) fn pass(from: &mut TcpStream, to: &mut TcpStream, bytes: &[u8]) {
     );
 }
 
-fn patient(tcp: TcpStream) -> TcpStream {
-    tcp.set_read_timeout(Some(PATIENCE)).unwrap();
-    tcp.set_write_timeout(Some(PATIENCE)).unwrap();
+fn with_timeout(tcp: TcpStream) -> TcpStream {
+    tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
+    tcp.set_write_timeout(Some(TIMEOUT)).unwrap();
     tcp.set_nodelay(true).unwrap();
     tcp
 }
@@ -316,21 +313,19 @@ fn patient(tcp: TcpStream) -> TcpStream {
 /// One half on its thread.
 struct Half {
     runtime: Option<tokio::runtime::Runtime>,
-    trigger: Option<drain::Trigger>,
+    drain: Drain,
 }
 
 impl Half {
-    fn start<F: Future<Output = ()> + Send + 'static>(
-        serve: impl FnOnce(drain::Watcher) -> F,
-    ) -> Self {
-        let (trigger, watcher) = drain::new();
-        let mut half = Self::beside(serve(watcher));
-        half.trigger = Some(trigger);
+    fn start<F: Future<Output = ()> + Send + 'static>(serve: impl FnOnce(Drain) -> F) -> Self {
+        let drain = Drain::default();
+        let mut half = Self::on_own_runtime(serve(drain.clone()));
+        half.drain = drain;
         half
     }
 
     /// Another thread of a half, which drains with it.
-    fn beside(serve: impl Future<Output = ()> + Send + 'static) -> Self {
+    fn on_own_runtime(serve: impl Future<Output = ()> + Send + 'static) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("half")
@@ -342,24 +337,25 @@ impl Half {
         drop(guard);
         Self {
             runtime: Some(runtime),
-            trigger: None,
+            drain: Drain::default(),
         }
     }
 
     /// Ends the thread, and with it everything that it drives.
     fn stop(&mut self) {
-        self.runtime.take().unwrap().shutdown_timeout(PATIENCE);
+        self.runtime.take().unwrap().shutdown_timeout(TIMEOUT);
     }
 
     fn drain(&mut self) -> usize {
-        let (runtime, trigger) = (self.runtime.as_ref().unwrap(), self.trigger.take());
-        runtime.block_on(trigger.unwrap().drain(PATIENCE))
+        self.drain.start();
+        let runtime = self.runtime.as_ref().unwrap();
+        runtime.block_on(self.drain.finished(TIMEOUT))
     }
 }
 
 impl Drop for Half {
     fn drop(&mut self) {
-        drop(self.trigger.take());
+        self.drain.start();
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
@@ -368,25 +364,25 @@ impl Drop for Half {
 
 /// Gates that let the device through: its lease is over, and its allowance lasts as long as any
 /// test.
-fn open_gates() -> Gates {
-    let gates = Gates::default();
-    gates.lease().extend(sys::clock::boottime());
-    let standing = Standing {
+fn open_gates() -> DeviceTable {
+    let device_table = DeviceTable::default();
+    device_table.lease().extend(sys::clock::boottime());
+    let containment = ContainmentState {
         allowance: Duration::from_secs(3600),
-        ..Standing::default()
+        ..ContainmentState::default()
     };
-    gates.apply(&"mon-1".parse().unwrap(), standing);
-    gates
+    device_table.apply(&"mon-1".parse().unwrap(), containment);
+    device_table
 }
 
-/// What the KMS tells while mon-1 may go in plain text.
+/// The policies of the KMS while mon-1 may go in plain text.
 pub(crate) fn order() -> Arc<[String]> {
     let order = r#"@id("plain-mon-1") permit (principal == Ward::Device::"mon-1",
         action == Ward::Action::"ConnectPlain", resource);"#;
     [usual(), [order.to_owned()].into()].concat().into()
 }
 
-/// What it tells otherwise.
+/// Its policies otherwise.
 pub(crate) fn usual() -> Arc<[String]> {
     let connects = r#"@id("ward:device-connects") permit (principal is Ward::Device,
         action == Ward::Action::"Connect", resource);"#;
@@ -399,26 +395,29 @@ fn rules(allow: &str, protocol: &str) -> Arc<Rules> {
     Arc::new(config::rules(&written, protocol.parse().unwrap(), field).unwrap())
 }
 
-fn networks(written: &[&str]) -> Networks {
-    written.iter().map(|text| text.parse().unwrap()).collect()
+fn networks(written: &[&str]) -> AllowedSources {
+    written
+        .iter()
+        .map(|text| config::parse_network(text).unwrap())
+        .collect()
 }
 
 fn start_core(
     identity: &Identity,
     setup: &Setup,
     upstream: SocketAddr,
-    gates: Gates,
+    device_table: DeviceTable,
 ) -> (Half, Half, SocketAddr, SocketAddr) {
     let service = Service {
         name: "lab".parse().unwrap(),
         protocol: setup.protocol.parse().unwrap(),
         upstream: upstream.to_string().parse().unwrap(),
         devices: [setup.allowed.parse().unwrap()].into(),
-        from: Networks::default(),
+        from: AllowedSources::default(),
         send_proxy: setup.send_proxy,
-        keep_source: false,
+        preserve_source: false,
         tls: setup.server_tls.clone(),
-        user_timeout: LEG_USER_TIMEOUT,
+        user_timeout: LOCAL_USER_TIMEOUT,
     };
     let reverse = Arc::new(ReverseListener {
         device: setup.reverse_device.parse().unwrap(),
@@ -427,7 +426,7 @@ fn start_core(
         from: networks(setup.from),
         service: "back".parse().unwrap(),
         replay_kib: setup.replay_kib,
-        user_timeout: LEG_USER_TIMEOUT,
+        user_timeout: LOCAL_USER_TIMEOUT,
     });
     let config = CoreConfig {
         tunnel_listen: "127.0.0.1:0".parse().unwrap(),
@@ -436,31 +435,31 @@ fn start_core(
         archive: None,
     };
     let devices = ExpectedPeer::of(TRUST_DOMAIN, &[Role::Device]);
-    let mut tls = server_config(identity, devices, Dates::Checked, ALPN_TUNNEL).unwrap();
+    let mut tls = server_config(identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
     if !setup.old[1] {
         tls.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
     }
-    let shared = CoreShared::new(
+    let shared = CoreContext::new(
         &config,
         Arc::new(ArcSwap::from_pointee(tls)),
         Arc::clone(&setup.capture),
-        gates,
+        device_table,
         Lineage::read(identity.certificate()).unwrap(),
     );
-    let listener = socket::listen_for_tunnels(config.tunnel_listen).unwrap();
+    let listener = socket::listen_tunnels(config.tunnel_listen).unwrap();
     let address = listener.local_addr().unwrap();
-    let beside = socket::listen_for_legs(reverse.listen).unwrap();
+    let beside = socket::listen_local(reverse.listen).unwrap();
     let beside_address = beside.local_addr().unwrap();
     let mut listening = None;
-    let half = Half::start(|watcher| {
-        let (shared_too, watcher_too) = (shared.clone(), watcher.clone());
-        listening = Some(Half::beside(async move {
+    let half = Half::start(|drain| {
+        let (shared_too, drain_too) = (shared.clone(), drain.clone());
+        listening = Some(Half::on_own_runtime(async move {
             let beside = Listener::new(beside.into()).unwrap();
-            core::listen(shared_too, reverse, beside, watcher_too).await;
+            core::listen(shared_too, reverse, beside, drain_too).await;
         }));
         async move {
             let listener = Listener::new(listener.into()).unwrap();
-            core::serve(shared, listener, watcher).await;
+            core::serve(shared, listener, drain).await;
         }
     });
     (half, listening.unwrap(), address, beside_address)
@@ -471,7 +470,7 @@ fn start_edge(
     setup: &Setup,
     target: Option<SocketAddr>,
     credentials: Credentials,
-    gates: Gates,
+    device_table: DeviceTable,
 ) -> (Half, SocketAddr) {
     let core = Core {
         id: "core".parse().unwrap(),
@@ -493,27 +492,27 @@ fn start_edge(
             .map(|server| server.to_string().parse().unwrap()),
         replay_kib: setup.replay_kib,
         rules: setup.allow.map(|allow| rules(allow, setup.protocol)),
-        user_timeout: LEG_USER_TIMEOUT,
+        user_timeout: LOCAL_USER_TIMEOUT,
     };
-    let listener = socket::listen_for_legs(route.listen).unwrap();
+    let listener = socket::listen_local(route.listen).unwrap();
     let address = listener.local_addr().unwrap();
-    let reach = Reach::new(&route.device, credentials, Pulse::new(core.clone()));
+    let reach = CoreConnector::new(&route.device, credentials, CoreHealth::new(core.clone()));
     let reverse = target.map(|target| ReverseRoute {
         device: route.device.clone(),
         protocol: route.protocol,
         target: target.to_string().parse().unwrap(),
         core,
         service: "back".parse().unwrap(),
-        user_timeout: LEG_USER_TIMEOUT,
+        user_timeout: LOCAL_USER_TIMEOUT,
     });
-    let reverse = reverse.map(|reverse| ReverseShared::new(reverse, Arc::clone(&reach)));
-    let segment = route.tls.clone().map(Segment::open);
-    let route = RouteShared::new(route, vec![reach], segment);
-    let half = Half::start(async move |watcher| {
+    let reverse = reverse.map(|reverse| ReverseContext::new(reverse, Arc::clone(&reach)));
+    let segment = route.tls.clone().map(DeviceTlsAcceptor::open);
+    let route = RouteContext::new(route, vec![reach], segment);
+    let half = Half::start(async move |drain| {
         let listener = Listener::new(listener.into()).unwrap();
         let routes = vec![(vec![route], listener)];
         let reverse = reverse.into_iter().collect();
-        edge::serve(EdgeShared::new(gates), routes, reverse, watcher).await;
+        edge::serve(EdgeContext::new(device_table), routes, reverse, drain).await;
     });
     (half, address)
 }

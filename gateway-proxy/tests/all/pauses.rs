@@ -6,25 +6,25 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use crate::authority::Authority;
-use crate::pair::{PATIENCE, Setup, until};
-use crate::resume::{exchange, finish, is_reset, kept};
+use crate::pair::{Setup, TIMEOUT, until};
+use crate::resume::{exchange, finish, is_reset, resumable};
 
 /// It is not reset, and does not end.
 fn hears_nothing(tcp: &mut TcpStream) {
     tcp.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
     let error = tcp.read(&mut [0]).expect_err("something was heard");
     assert_eq!(error.kind(), ErrorKind::WouldBlock);
-    tcp.set_read_timeout(Some(PATIENCE)).unwrap();
+    tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
 }
 
-// Mutation: the edge leaves a tunnel that is only silent, and the server's word is lost with it.
+// Mutation: the edge leaves a tunnel that is only idle, and the server's message is lost with it.
 #[test]
-fn a_flow_that_keeps_nothing_outlasts_a_pause_of_its_path() {
+fn a_flow_without_replay_survives_a_pause_of_its_path() {
     let (relay, pair) = Setup::default().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     // A flow that keeps what it sends, and began later, shows when an edge has had enough.
-    let (other_relay, other_pair) = kept().relayed();
+    let (other_relay, other_pair) = resumable().relayed();
     let (mut other_device, mut other_server) = other_pair.connect();
     exchange(&mut other_device, &mut other_server, 1);
     if !relay.lose_packets() || !other_relay.lose_packets() {
@@ -41,9 +41,9 @@ fn a_flow_that_keeps_nothing_outlasts_a_pause_of_its_path() {
 }
 
 /// After an upgrade the core's listener belongs to another process, which does not know the flow.
-// Mutation: the edge has left the tunnel before it asks.
+// Mutation: the edge has left the tunnel before it requests to resume.
 #[test]
-fn a_flow_of_a_former_core_outlasts_a_pause_of_its_path() {
+fn a_flow_of_a_former_core_process_survives_a_pause_of_its_path() {
     let authority = Authority::new();
     let next = Setup {
         core: Some(authority.identity("gateway", "core")),
@@ -52,7 +52,7 @@ fn a_flow_of_a_former_core_outlasts_a_pause_of_its_path() {
     .start();
     let (relay, pair) = Setup {
         authority,
-        ..kept()
+        ..resumable()
     }
     .relayed();
     let (mut device, mut server) = pair.connect();
@@ -75,10 +75,10 @@ fn a_flow_of_a_former_core_outlasts_a_pause_of_its_path() {
 }
 
 /// As a firewall does that restarts.
-// Mutation: a refused connection means that the core is gone.
+// Mutation: a refused connection counts as the end of the core.
 #[test]
-fn a_flow_outlasts_a_path_that_refuses_for_a_moment() {
-    let (relay, pair) = kept().relayed();
+fn a_flow_survives_a_path_that_refuses_for_a_moment() {
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     relay.refuse();
@@ -90,8 +90,8 @@ fn a_flow_outlasts_a_path_that_refuses_for_a_moment() {
 }
 
 #[test]
-fn a_flow_ends_when_nobody_listens_any_more() {
-    let (relay, pair) = kept().relayed();
+fn a_flow_ends_when_no_core_listens_any_more() {
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     relay.refuse();

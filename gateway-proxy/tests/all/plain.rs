@@ -1,4 +1,4 @@
-//! Plain text, past a core that is gone: only under an order, and no longer than that. How such
+//! Plain text, past an unreachable core: only under an order, and no longer than that. How such
 //! flows end is compared in `endings`.
 
 use std::io::{ErrorKind, Read, Write};
@@ -6,17 +6,17 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gateway_proxy::contain::Standing;
-use kms_client::identity::{Identity, Role};
+use common::identity::{Identity, Role};
+use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
+use gateway_proxy::admission::ContainmentState;
 use kms_client::model::ContainLevel;
-use kms_client::tls::{ALPN_TUNNEL, Dates, ExpectedPeer, server_config};
 use rustls::{ServerConnection, StreamOwned};
 
 use crate::authority::{Authority, TRUST_DOMAIN};
 use crate::enforce::until_reset;
 use crate::pair::{Pair, Setup, accept, nobody, order, pass, reset, usual};
 
-/// A pair whose core is gone.
+/// A pair whose core has ended.
 fn in_plain() -> Pair {
     let setup = Setup {
         plain: true,
@@ -31,7 +31,7 @@ fn is_reset(mut tcp: &TcpStream) -> bool {
     read.is_err_and(|error| error.kind() == ErrorKind::ConnectionReset)
 }
 
-/// Has the device connect, which must be reset, and nobody reach the server.
+/// Has the device connect, which must be reset, while the server gets no connection.
 fn refused(pair: &Pair) {
     assert!(is_reset(&pair.device()));
     pair.server.set_nonblocking(true).unwrap();
@@ -47,34 +47,34 @@ fn a_flow_goes_in_plain_text_for_as_long_as_the_order_stands() {
     pass(&mut device, &mut server, b"\x0bMSH|\x1c\r");
     pass(&mut server, &mut device, &[7; 300_000]);
     let begun = sys::clock::monotonic();
-    pair.edge_gates.take_up_policies(usual()).unwrap();
+    pair.edge_devices.set_policies(usual()).unwrap();
     assert!(is_reset(&device) && is_reset(&server));
     assert!(begun.elapsed() < Duration::from_secs(1));
     refused(&pair);
-    pair.edge_gates.take_up_policies(order()).unwrap();
+    pair.edge_devices.set_policies(order()).unwrap();
     drop(pair.connect());
 }
 
-// Mutation: the order opens the gate of a contained device.
+// Mutation: the order admits flows of a contained device.
 #[test]
 fn a_contained_device_never_goes_in_plain_text() {
     let pair = in_plain();
     let (device, server) = pair.connect();
-    let isolated = Standing {
+    let isolated = ContainmentState {
         revision: 1,
         epoch: 1,
         level: ContainLevel::Isolate,
         allowance: Duration::from_secs(3_600),
-        ..Standing::default()
+        ..ContainmentState::default()
     };
-    pair.edge_gates.apply(&"mon-1".parse().unwrap(), isolated);
+    pair.edge_devices.apply(&"mon-1".parse().unwrap(), isolated);
     assert!(is_reset(&device) && is_reset(&server));
     refused(&pair);
 }
 
-// Mutation: plain text whenever an order stands.
+// Mutation: plain text whenever there is an order.
 #[test]
-fn a_core_that_is_there_carries_everything() {
+fn a_reachable_core_forwards_everything() {
     let setup = Setup {
         plain: true,
         ..Setup::default()
@@ -82,13 +82,17 @@ fn a_core_that_is_there_carries_everything() {
     let pair = setup.start();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"sealed");
-    assert_eq!(pair.core_gates.live_flows(), 1, "it went through the core");
+    assert_eq!(
+        pair.core_devices.live_flows(),
+        1,
+        "it went through the core"
+    );
 }
 
 /// A core that resets each tunnel when the first frame has come, until the process ends.
 fn resetting_core(identity: &Identity) -> SocketAddr {
     let devices = ExpectedPeer::of(TRUST_DOMAIN, &[Role::Device]);
-    let tls = server_config(identity, devices, Dates::Checked, ALPN_TUNNEL).unwrap();
+    let tls = server_config(identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
     let (tls, core) = (Arc::new(tls), TcpListener::bind("127.0.0.1:0").unwrap());
     let address = core.local_addr().unwrap();
     std::thread::spawn(move || {
@@ -105,7 +109,7 @@ fn resetting_core(identity: &Identity) -> SocketAddr {
     address
 }
 
-/// The device has reset before the tunnel is lost, and the flow goes on in plain text.
+/// The device has reset before the tunnel is lost, and the flow continues in plain text.
 // Mutation: the wait for the device's acknowledgement takes the error out of its socket. It does so
 // in half of the cases.
 #[test]

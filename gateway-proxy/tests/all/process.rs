@@ -1,5 +1,5 @@
-//! Gateways as real processes, with a KMS that is never there: they start with what is on disk,
-//! say why when they cannot, drain when told, and reset what they carried when they are killed.
+//! Gateways as real processes, without a KMS: they start with what is on disk, report why when they
+//! cannot, drain when they are stopped, and reset their flows when they are killed.
 
 use std::io::{ErrorKind, Read};
 use std::net::{TcpListener, TcpStream};
@@ -7,7 +7,7 @@ use std::net::{TcpListener, TcpStream};
 use rustix::process::Signal;
 
 use crate::house::{House, complaint, get, start};
-use crate::pair::{PATIENCE, pass, until};
+use crate::pair::{TIMEOUT, pass, until};
 
 #[test]
 fn without_the_kms_they_serve_what_is_on_disk() {
@@ -76,7 +76,7 @@ fn a_supervised_gateway_ends_with_its_supervisor() {
 }
 
 #[test]
-fn a_killed_gateway_resets_what_it_carried() {
+fn a_killed_gateway_resets_its_flows() {
     for victim in ["edge", "core"] {
         let house = House::new();
         let (mut edge, mut core) = house.start_both();
@@ -100,7 +100,7 @@ fn a_killed_gateway_resets_what_it_carried() {
 }
 
 #[test]
-fn what_keeps_it_from_starting_is_one_line() {
+fn a_failed_start_is_explained_in_one_line() {
     let house = House::new();
     let config = house.config("edge");
     let taken = TcpListener::bind(house.route).unwrap();
@@ -130,7 +130,7 @@ fn a_broken_certificate_keeps_only_its_own_device_waiting() {
     let live = || get(house.edge_ops, "/live").filter(|page| page.contains("200"));
     until("the edge lives", live);
     let mut device = TcpStream::connect(house.route).unwrap();
-    device.set_read_timeout(Some(PATIENCE)).unwrap();
+    device.set_read_timeout(Some(TIMEOUT)).unwrap();
     let refused = device.read(&mut [0]).unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
     let ready = get(house.edge_ops, "/ready").unwrap();

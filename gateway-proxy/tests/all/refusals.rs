@@ -6,24 +6,23 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 
-use gateway_proxy::frame::{self, Control, FlowNumber, Open, ResumeKey};
-use gateway_proxy::ids::FlowId;
+use common::crypto_provider::provider;
+use common::identity::Role;
+use common::ids::FlowId;
+use common::tls::{ALPN_H2, ExpectedPeer, client_config, server_name};
 use gateway_proxy::limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX};
-use gateway_proxy::socket::Ask;
-use gateway_proxy::tunnel::Tunnel;
-use gateway_proxy::tunnel::handshake;
-use gateway_proxy::tunnel::inbox::Answer;
-use kms_client::identity::Role;
-use kms_client::tls::{ALPN_H2, ExpectedPeer, client_config, provider, server_name};
-
+use gateway_proxy::socket::ReadMode;
+use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber, Open, ResumeKey};
+use gateway_proxy::tunnel::receive::OpenResponse;
+use gateway_proxy::tunnel::{Tunnel, handshake};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use socket2::{Domain, Socket, Type};
 
 use crate::authority::{Authority, TRUST_DOMAIN};
-use crate::pair::{PATIENCE, Pair, Setup, device_tls, nobody, pass, until};
+use crate::pair::{Pair, Setup, TIMEOUT, device_tls, nobody, pass, until};
 
-/// The device is reset and the server hears nothing, also when the device speaks at once: that is
-/// on its way by the time that the core says no.
+/// The device is reset and the server receives nothing, also when the device sends at once: its
+/// bytes are on their way by the time that the core rejects the flow.
 #[track_caller]
 fn refused(pair: &Pair) {
     for words in ["", "a message"] {
@@ -51,27 +50,27 @@ fn a_refusing_server_is_a_reset_connection() {
     refused(&pair);
 }
 
-/// Those who connect and say nothing, and those who begin to speak and never come to the end.
-// Mutation: a silent one takes a place, or one address takes all of them.
+/// Clients that connect and send nothing, and those that begin a message and never finish it.
+// Mutation: an idle client takes a permit, or one address takes all of them.
 #[test]
-fn strangers_keep_nobody_out() {
+fn idle_connections_block_no_gateway() {
     for words in ["", "\x16"] {
-        no_stranger_is_in_the_way(words);
+        idle_clients_block_nobody(words);
     }
 }
 
-fn no_stranger_is_in_the_way(words: &str) {
+fn idle_clients_block_nobody(words: &str) {
     // Both ends of each are in this process.
     let files = 4 * HANDSHAKES_MAX as u64;
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.current.map(|now| now.max(files));
     setrlimit(Resource::Nofile, limit).unwrap();
     let pair = Pair::new();
-    let strangers: Vec<_> = (0..HANDSHAKES_MAX + 8)
+    let clients: Vec<_> = (0..HANDSHAKES_MAX + 8)
         .map(|_| {
-            let mut stranger = connect_from([127, 0, 0, 66], pair.core);
-            stranger.write_all(words.as_bytes()).unwrap();
-            stranger
+            let mut client = connect_from([127, 0, 0, 66], pair.core);
+            client.write_all(words.as_bytes()).unwrap();
+            client
         })
         .collect();
     let begun = sys::clock::monotonic();
@@ -81,7 +80,7 @@ fn no_stranger_is_in_the_way(words: &str) {
         begun.elapsed() < HANDSHAKE_TIMEOUT / 2,
         "it waited until the strangers were given up"
     );
-    drop(strangers);
+    drop(clients);
 }
 
 /// Connects from an address that the pair's own connections do not come from.
@@ -93,7 +92,7 @@ fn connect_from(address: [u8; 4], to: SocketAddr) -> TcpStream {
 }
 
 #[test]
-fn an_unknown_service_and_a_device_that_may_not_are_refused() {
+fn an_unknown_service_and_a_forbidden_device_are_refused() {
     refused(
         &Setup {
             service: "elsewhere",
@@ -110,7 +109,7 @@ fn an_unknown_service_and_a_device_that_may_not_are_refused() {
     );
 }
 
-// Mutation: a flow is to go on that the core has refused without a word of its own, for a minute.
+// Mutation: a flow that the core has rejected without a reason is tried again for a minute.
 #[test]
 fn a_device_certificate_must_be_of_this_cluster_and_in_time() {
     let foreign = Authority::new().identity("device", "mon-1");
@@ -144,7 +143,7 @@ fn a_device_certificate_must_be_of_this_cluster_and_in_time() {
 }
 
 #[test]
-fn a_core_must_be_the_one_it_is_taken_for() {
+fn a_core_must_have_the_configured_identity() {
     let authority = Authority::new();
     let other = authority.identity("gateway", "core-2");
     refused(
@@ -186,17 +185,17 @@ fn a_core_must_be_the_one_it_is_taken_for() {
 }
 
 #[test]
-fn nobody_is_connected_to_without_a_flow() {
+fn no_connection_is_made_without_a_flow() {
     let pair = Pair::new();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"the only flow");
-    // The warm spare stands by now or will: it must not show here.
+    // The warm spare exists by now or will: it must not affect the count.
     drop((device, server));
     not_connected(&pair.server);
 }
 
 #[test]
-fn without_a_certificate_the_core_says_nothing() {
+fn without_a_certificate_the_core_sends_nothing() {
     let authority = Authority::new();
     let known = authority.identity("device", "mon-1");
     let pair = Setup {
@@ -213,14 +212,14 @@ fn without_a_certificate_the_core_says_nothing() {
     assert_eq!(bytes_from_core(&pair, Arc::new(other_protocol)), 0);
     // The positive control: with the certificate, the same core answers.
     let answer = open_flow(&pair, with_certificate, "lab");
-    assert_eq!(answer, Answer::Accepted);
+    assert_eq!(answer, OpenResponse::Accepted);
 }
 
 #[test]
-fn what_is_not_tls_gets_at_most_an_alert() {
+fn bytes_that_are_not_tls_get_at_most_an_alert() {
     let pair = Pair::new();
     let mut tcp = TcpStream::connect(pair.core).unwrap();
-    tcp.set_read_timeout(Some(PATIENCE)).unwrap();
+    tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
     tcp.write_all(b"GET / HTTP/1.1\r\nHost: core\r\n\r\n")
         .unwrap();
     let mut answer = Vec::new();
@@ -230,7 +229,7 @@ fn what_is_not_tls_gets_at_most_an_alert() {
 }
 
 #[test]
-fn a_refusal_says_why_and_leaves_the_tunnel_usable() {
+fn a_rejection_has_a_reason_and_leaves_the_tunnel_usable() {
     let authority = Authority::new();
     let tls = device_tls(&authority.identity("device", "mon-1"));
     let pair = Setup {
@@ -244,7 +243,7 @@ fn a_refusal_says_why_and_leaves_the_tunnel_usable() {
         let reason = "SERVICE_UNKNOWN".to_owned();
         assert_eq!(
             answer,
-            Answer::Rejected {
+            OpenResponse::Rejected {
                 reason,
                 retryable: false
             }
@@ -255,7 +254,7 @@ fn a_refusal_says_why_and_leaves_the_tunnel_usable() {
         tunnel.queue_plain(&stale).unwrap();
         tunnel.inbox.end();
         let (_, answer) = open(&mut tunnel, "lab").await;
-        assert_eq!(answer, Answer::Accepted);
+        assert_eq!(answer, OpenResponse::Accepted);
         drop(tunnel);
     });
     let mut received = Vec::new();
@@ -274,11 +273,14 @@ fn an_edge_that_breaks_the_rules_loses_its_tunnel() {
     }
     .start();
     for bytes in [
-        // A second OPEN_OK is the core's to say; a type nobody knows; bytes after FIN.
-        wire(&[Control::OpenOk]),
+        // A second OPEN_OK, which only the core sends; an unknown type; bytes after FIN.
+        wire(&[ControlFrame::OpenOk]),
         vec![99, 0, 0, 0, 0, 0, 0, 1],
-        wire(&[Control::Fin { offset: 0 }, Control::Fin { offset: 0 }]),
-        wire(&[Control::Ack { offset: 77 }]),
+        wire(&[
+            ControlFrame::Fin { offset: 0 },
+            ControlFrame::Fin { offset: 0 },
+        ]),
+        wire(&[ControlFrame::Ack { offset: 77 }]),
     ] {
         let tls = Arc::clone(&tls);
         let lost = block_on(async {
@@ -305,7 +307,10 @@ fn an_edge_that_acknowledges_what_was_never_sent_has_not_finished_its_flow() {
         ..Setup::default()
     }
     .start();
-    let bytes = wire(&[Control::Fin { offset: 0 }, Control::Ack { offset: 77 }]);
+    let bytes = wire(&[
+        ControlFrame::Fin { offset: 0 },
+        ControlFrame::Ack { offset: 77 },
+    ]);
     block_on(async {
         let mut tunnel = tunnel(&pair, tls).await;
         open(&mut tunnel, "lab").await;
@@ -317,7 +322,7 @@ fn an_edge_that_acknowledges_what_was_never_sent_has_not_finished_its_flow() {
     until("the server is reset", || server.take_error().unwrap());
 }
 
-fn wire(controls: &[Control]) -> Vec<u8> {
+fn wire(controls: &[ControlFrame]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for control in controls {
         frame::write(FlowNumber(1), control, &mut bytes);
@@ -330,7 +335,7 @@ pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
         .enable_all()
         .build()
         .unwrap()
-        .block_on(async { tokio::time::timeout(PATIENCE, work).await.unwrap() })
+        .block_on(async { tokio::time::timeout(TIMEOUT, work).await.unwrap() })
 }
 
 pub(crate) async fn tunnel(pair: &Pair, tls: Arc<rustls::ClientConfig>) -> Box<Tunnel> {
@@ -338,14 +343,14 @@ pub(crate) async fn tunnel(pair: &Pair, tls: Arc<rustls::ClientConfig>) -> Box<T
     handshake::connect(tcp, tls).await.unwrap()
 }
 
-fn open_flow(pair: &Pair, tls: Arc<rustls::ClientConfig>, service: &str) -> Answer {
+fn open_flow(pair: &Pair, tls: Arc<rustls::ClientConfig>, service: &str) -> OpenResponse {
     block_on(async {
         let mut tunnel = tunnel(pair, tls).await;
         open(&mut tunnel, service).await.1
     })
 }
 
-async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, Answer) {
+async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, OpenResponse) {
     let number = tunnel.inbox.begin().unwrap();
     let open = Open {
         flow: FlowId::random(),
@@ -356,7 +361,7 @@ async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, Answer) {
         key: ResumeKey::random(),
         replay_kib: 0,
     };
-    tunnel.queue(number, &Control::Open(open)).unwrap();
+    tunnel.queue(number, &ControlFrame::Open(open)).unwrap();
     fill_until(tunnel, |tunnel| {
         tunnel.inbox.flow().unwrap().answer.is_some()
     })
@@ -371,7 +376,7 @@ pub(crate) async fn fill_until(
 ) -> Result<(), gateway_proxy::tunnel::TunnelError> {
     poll_fn(|context| tunnel.poll_flush(context)).await?;
     while !done(tunnel) {
-        poll_fn(|context| tunnel.poll_fill(context, Ask::WhenReady)).await?;
+        poll_fn(|context| tunnel.poll_fill(context, ReadMode::WhenReady)).await?;
     }
     Ok(())
 }
@@ -380,7 +385,7 @@ pub(crate) async fn fill_until(
 fn bytes_from_core(pair: &Pair, tls: Arc<rustls::ClientConfig>) -> usize {
     let mut connection = rustls::ClientConnection::new(tls, server_name()).unwrap();
     let mut tcp = TcpStream::connect(pair.core).unwrap();
-    tcp.set_read_timeout(Some(PATIENCE)).unwrap();
+    tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut stream = rustls::Stream::new(&mut connection, &mut tcp);
     let mut place = [0; 64];
     until("the core gives up", || match stream.read(&mut place) {

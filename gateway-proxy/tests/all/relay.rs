@@ -1,4 +1,4 @@
-//! A plain TCP relay between edge and core, so that tests can count, look into, cut and reset the
+//! A plain TCP relay between edge and core, so that tests can count, read, cut and reset the
 //! tunnels.
 
 use std::io::{ErrorKind, Read, Write};
@@ -32,7 +32,7 @@ struct State {
     /// Threads that hold an end of a tunnel.
     passing: usize,
     seen: Vec<u8>,
-    /// Of so many tunnels, from the first on, nothing is passed on, and nobody is told.
+    /// Of this many tunnels, from the first on, nothing is forwarded, and neither end is informed.
     silent: usize,
 }
 
@@ -71,7 +71,8 @@ impl Relay {
         self.0.state.lock().unwrap().seen.len()
     }
 
-    /// Resets every tunnel at both ends; afterwards they are gone, whether or not anybody looked.
+    /// Resets every tunnel at both ends; afterwards they are closed, whether or not an end has
+    /// noticed.
     pub(crate) fn reset_all(&self) {
         self.reset();
         until("the resets are out", || {
@@ -88,7 +89,7 @@ impl Relay {
         }
     }
 
-    /// Lets every tunnel look open and swallows what is sent on it, as a path does that is gone.
+    /// Keeps every tunnel open and drops what is sent on it, as a dead path does.
     pub(crate) fn fall_silent(&self) {
         self.0.state.lock().unwrap().silent = usize::MAX;
     }
@@ -105,7 +106,7 @@ impl Relay {
     /// skipped, where the kernel lets only root filter packets.
     #[must_use]
     pub(crate) fn lose_packets(&self) -> bool {
-        // RET 0: of each packet that comes in, nothing is kept.
+        // RET 0: every incoming packet is dropped.
         let nothing = [SockFilter::new(0x06, 0, 0, 0)];
         let mut state = self.0.state.lock().unwrap();
         let live = state.live.iter();
@@ -130,7 +131,7 @@ impl Relay {
         }
     }
 
-    /// Refuses tunnels, as a port does where nobody listens. Those that there are stand.
+    /// Refuses new tunnels, as a port without a listener does. Existing ones stay.
     pub(crate) fn refuse(&self) {
         rustix::net::shutdown(&self.0.listener, Ways::Both).unwrap();
     }
@@ -145,7 +146,7 @@ impl Relay {
         self.0.state.lock().unwrap().core = Some(core);
     }
 
-    /// Ends every tunnel with a FIN at both ends, in the middle of whatever it carries.
+    /// Ends every tunnel with a FIN at both ends, in the middle of whatever it forwards.
     pub(crate) fn cut_all(&self) {
         for tcp in self.0.state.lock().unwrap().live.drain(..) {
             tcp.shutdown(Shutdown::Both).unwrap_or_default();
@@ -154,7 +155,7 @@ impl Relay {
 }
 
 impl RelayHandle {
-    /// Relays from here on, in the background, until the process ends.
+    /// Relays from now on, in the background, until the process ends.
     pub(crate) fn relay_to(&self, core: SocketAddr) -> SocketAddr {
         let (listener, state) = (Arc::clone(&self.listener), Arc::clone(&self.state));
         let address = listener.local_addr().unwrap();

@@ -1,5 +1,5 @@
-//! Settings that change while the gateways run: flows go on, whoever connects is served, and what
-//! cannot be taken up changes nothing.
+//! Settings that change while the gateways run: flows continue, new connections are served, and a
+//! rejected file changes nothing.
 
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -9,13 +9,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use gateway_proxy::FlowState;
-use gateway_proxy::admin::{self, Answer, Request, Status};
+use gateway_proxy::admin::{self, AdminResponse, Request, Status};
+use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::ACCEPT_PAUSE;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
 use crate::house::{House, get};
-use crate::pair::{PATIENCE, accept, nobody, pass, until};
+use crate::pair::{TIMEOUT, accept, nobody, pass, until};
 
 /// Connects again and again, and has a byte sent back each time. Whatever goes wrong is counted.
 pub(crate) struct Knocking {
@@ -69,7 +69,7 @@ impl Knocking {
         });
     }
 
-    /// Nobody was refused, and nobody reset.
+    /// No connection was refused or reset.
     pub(crate) fn all_were_served(self) {
         assert_eq!(self.end(), Vec::<String>::new());
     }
@@ -84,7 +84,7 @@ impl Knocking {
 
 fn knock(at: SocketAddr, byte: u8) -> std::io::Result<()> {
     let mut tcp = TcpStream::connect(at)?;
-    tcp.set_read_timeout(Some(PATIENCE))?;
+    tcp.set_read_timeout(Some(TIMEOUT))?;
     tcp.write_all(&[byte])?;
     let mut back = [!byte];
     tcp.read_exact(&mut back)?;
@@ -101,7 +101,7 @@ fn is_refused(at: SocketAddr) {
 
 /// Mutations: a reload that ends the data threads' tasks; one that leaves the old listener open.
 #[test]
-fn a_flow_outlives_what_becomes_of_its_route() {
+fn a_flow_outlives_changes_of_its_route() {
     let house = House::new();
     let _both = house.start_both();
     let (mut device, mut server) = house.connect();
@@ -156,7 +156,7 @@ fn new_flows_reach_the_new_server_on_the_same_tunnel() {
 
 /// Mutation: accept loops that are ended before the new ones have the listener.
 #[test]
-fn whoever_connects_while_settings_change_is_served() {
+fn connections_during_a_reload_are_served() {
     let house = House::new();
     let _both = house.start_both();
     let knocking = Knocking::start(house.route, &house.server);
@@ -179,7 +179,7 @@ fn whoever_connects_while_settings_change_is_served() {
 }
 
 #[test]
-fn what_cannot_be_taken_up_changes_nothing_and_is_said() {
+fn a_rejected_reload_changes_nothing_and_is_reported() {
     let house = House::new();
     let (edge, _core) = house.start_both();
     let good = std::fs::read_to_string(house.config("edge")).unwrap();
@@ -229,7 +229,7 @@ fn what_cannot_be_taken_up_changes_nothing_and_is_said() {
         file: house.config("core"),
     };
     let (_, sentence) = house.refusal("edge", &other);
-    assert!(sentence.contains("this gateway runs by"), "{sentence}");
+    assert!(sentence.contains("this gateway uses"), "{sentence}");
     // Mended; a signal is an order as well.
     std::fs::write(house.config("edge"), good + "# mended\n").unwrap();
     edge.signal(Signal::HUP);
@@ -239,9 +239,9 @@ fn what_cannot_be_taken_up_changes_nothing_and_is_said() {
     });
 }
 
-/// Mutations: a mode that is left to the umask; a peer whose user is not looked at.
+/// Mutations: a mode that depends on the umask; a peer whose user is not checked.
 #[test]
-fn orders_come_from_the_gateway_s_user_alone() {
+fn only_the_gateway_s_user_may_use_the_admin_socket() {
     let house = House::new();
     let _both = house.start_both();
     let socket = house.socket("edge");
@@ -263,7 +263,7 @@ fn orders_come_from_the_gateway_s_user_alone() {
     let stranger = std::thread::spawn(move || {
         let nobody = rustix::process::Uid::from_raw(65_534);
         rustix::thread::set_thread_res_uid(nobody, nobody, nobody).unwrap();
-        admin::ask::<Status>(&socket, &Request::Status).unwrap_err()
+        admin::send_request::<Status>(&socket, &Request::Status).unwrap_err()
     });
     let refused = stranger.join().unwrap();
     let gone = [
@@ -274,11 +274,11 @@ fn orders_come_from_the_gateway_s_user_alone() {
     assert!(gone.contains(&refused.kind()), "{refused:?}");
 }
 
-/// The thread that would be busy also asks for leases.
+/// The thread that would be busy also requests leases.
 ///
 /// Mutation: a call that is tried again at once.
 #[test]
-fn a_call_that_finds_no_descriptor_keeps_nobody_busy() {
+fn accepting_without_descriptors_does_not_spin() {
     let house = House::new();
     let (mut edge, _core) = house.start_both();
     let status: Status = house.order("edge", &Request::Status);
@@ -293,11 +293,11 @@ fn a_call_that_finds_no_descriptor_keeps_nobody_busy() {
     let before = limit_to(Some(0));
     let waiting = std::thread::spawn({
         let socket = house.socket("edge");
-        move || admin::ask::<Status>(&socket, &Request::Status).unwrap()
+        move || admin::send_request::<Status>(&socket, &Request::Status).unwrap()
     });
     let log = BufReader::new(edge.0.stderr.take().unwrap()).lines();
     let mut log = log.map(Result::unwrap);
-    let has_failed = |line: &String| line.contains("could not be accepted");
+    let has_failed = |line: &String| line.contains("not accepted");
     assert!(log.any(|line| has_failed(&line)));
     let (begun, busy) = (sys::clock::monotonic(), cpu_time(process));
     until("it has tried again and again", || {
@@ -306,7 +306,7 @@ fn a_call_that_finds_no_descriptor_keeps_nobody_busy() {
     let busy = cpu_time(process) - busy;
     assert!(busy < begun.elapsed() / 2, "{busy:?}");
     limit_to(before.current);
-    let Answer::Done(answered) = waiting.join().unwrap() else {
+    let AdminResponse::Done(answered) = waiting.join().unwrap() else {
         panic!("it was refused");
     };
     assert_eq!(answered.process, status.process);

@@ -1,25 +1,25 @@
-//! Flows whose tunnel is lost go on over the next one, with nothing lost, twice or out of order;
-//! where they cannot, both ends are reset. The path is cut, reset and blackholed by the relay.
+//! Flows whose tunnel is lost continue on the next one, with nothing lost, repeated or out of
+//! order; where they cannot, both ends are reset. The relay cuts, resets and blackholes the path.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use gateway_proxy::contain::Gates;
+use gateway_proxy::admission::DeviceTable;
 use gateway_proxy::limits::{
     FLOW_PING_INTERVAL, MEMORY_DEFAULT_BYTES, REPLAY_KIB_MAX, RESUME_HOLD,
 };
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
-use crate::bytes::both_ways;
+use crate::bytes::both_directions;
 use crate::contain::{allow, due, fill, hears_reset, order};
 use crate::pair::{Pair, Setup, accept, device_tls, pass, reset_when_dropped, until};
 use crate::relay::Relay;
 
 /// A pair whose flows keep what they send, as those of HL7 and DICOM do.
-pub(crate) fn kept() -> Setup {
+pub(crate) fn resumable() -> Setup {
     Setup {
         replay_kib: 1024,
         ..Setup::default()
@@ -54,7 +54,7 @@ pub(crate) fn is_reset(tcp: &mut TcpStream) {
 #[test]
 fn a_flow_outlives_its_tunnels() {
     for cut in CUTS {
-        let (relay, pair) = kept().relayed();
+        let (relay, pair) = resumable().relayed();
         let (mut device, mut server) = pair.connect();
         for number in 0..20 {
             exchange(&mut device, &mut server, number);
@@ -68,7 +68,7 @@ fn a_flow_outlives_its_tunnels() {
 fn a_flow_towards_the_device_outlives_its_tunnels() {
     let (relay, pair) = Setup {
         reverse: Some(None),
-        ..kept()
+        ..resumable()
     }
     .relayed();
     let mut server = TcpStream::connect(pair.reverse).unwrap();
@@ -83,11 +83,11 @@ fn a_flow_towards_the_device_outlives_its_tunnels() {
 /// Messages, images either way and endings, while the path is cut all the time.
 #[test]
 fn nothing_is_lost_on_a_path_that_is_cut_all_the_time() {
-    let (relay, pair) = kept().relayed();
+    let (relay, pair) = resumable().relayed();
     let [messages, images] = [(); 2].map(|()| {
         let (mut device, mut server) = pair.connect();
-        // A flow that the edge has heard nothing of yet would begin anew, at another connection of
-        // the server's.
+        // A flow without any answer for the edge yet would start again, with another connection to
+        // the server.
         exchange(&mut device, &mut server, 0);
         (device, server)
     });
@@ -111,7 +111,7 @@ fn nothing_is_lost_on_a_path_that_is_cut_all_the_time() {
             }
             finish(device, server);
         });
-        let images = scope.spawn(|| both_ways(images, 8 << 20, 300_000));
+        let images = scope.spawn(|| both_directions(images, 8 << 20, 300_000));
         let done = (messages.join(), images.join());
         is_over.store(true, Ordering::Relaxed);
         done.0.unwrap();
@@ -120,7 +120,7 @@ fn nothing_is_lost_on_a_path_that_is_cut_all_the_time() {
 }
 
 #[test]
-fn a_flow_that_keeps_nothing_goes_on_when_nothing_was_on_its_way() {
+fn a_flow_without_replay_resumes_if_nothing_was_in_flight() {
     for cut in CUTS {
         let (relay, pair) = Setup::default().relayed();
         let (mut device, mut server) = pair.connect();
@@ -140,10 +140,10 @@ fn a_flow_that_keeps_nothing_goes_on_when_nothing_was_on_its_way() {
     }
 }
 
-/// A truncated stream never looks like one that has ended.
-// Mutation: a flow goes on behind a hole.
+/// A truncated stream never looks like a finished one.
+// Mutation: a flow continues after a gap.
 #[test]
-fn a_flow_that_keeps_nothing_is_reset_at_both_ends_when_something_was() {
+fn a_flow_without_replay_is_reset_at_both_ends_if_bytes_were_in_flight() {
     let ways = CUTS.into_iter().flat_map(|cut| [(cut, true), (cut, false)]);
     for (cut, from_device) in ways {
         let (relay, pair) = Setup::default().relayed();
@@ -166,10 +166,10 @@ fn a_flow_that_keeps_nothing_is_reset_at_both_ends_when_something_was() {
     }
 }
 
-// Mutation: nobody asks while a flow has the tunnel.
+// Mutation: nothing is requested while a flow has the tunnel.
 #[test]
-fn a_path_that_is_gone_without_a_word_is_left_in_time() {
-    let (relay, pair) = kept().relayed();
+fn a_silently_dead_path_is_left_in_time() {
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     let before = relay.connections();
@@ -187,7 +187,7 @@ fn a_path_that_is_gone_without_a_word_is_left_in_time() {
 
 /// A flow without a tunnel, and no way to another.
 fn between_tunnels() -> (Relay, Pair, TcpStream, TcpStream) {
-    let (relay, pair) = kept().relayed();
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     let before = relay.connections();
@@ -202,41 +202,42 @@ fn between_tunnels() -> (Relay, Pair, TcpStream, TcpStream) {
 #[test]
 fn an_order_cuts_a_flow_between_its_tunnels_at_either_half() {
     // An order, and the end of the time that the device may be served.
-    let ends: [fn(&Gates); 2] = [
-        |gates| order(gates, 1, ContainLevel::Isolate),
-        |gates| {
-            allow(gates, 1, Duration::ZERO);
-            gates.sweep();
+    let ends: [fn(&DeviceTable); 2] = [
+        |device_table| order(device_table, 1, ContainLevel::Isolate),
+        |device_table| {
+            allow(device_table, 1, Duration::ZERO);
+            device_table.sweep();
         },
     ];
     for end in ends {
         let (_relay, pair, device, server) = between_tunnels();
         let begun = sys::clock::monotonic();
-        for (gates, leg) in [(&pair.edge_gates, &device), (&pair.core_gates, &server)] {
-            end(gates);
-            due(gates);
+        for (device_table, leg) in [(&pair.edge_devices, &device), (&pair.core_devices, &server)] {
+            end(device_table);
+            due(device_table);
             hears_reset("leg", leg);
         }
         assert!(begun.elapsed() < RESUME_HOLD / 2);
     }
 }
 
-/// The core was told first, and the edge finds out when it asks.
+/// The end was reported to the core first, and the edge learns of it from the answer.
 #[test]
-fn a_flow_that_is_over_at_the_core_is_not_gone_on_with() {
-    let (relay, pair) = kept().relayed();
+fn a_flow_that_has_ended_at_the_core_is_not_resumed() {
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     // Nothing that the core says reaches the edge on this tunnel.
     relay.forget();
-    order(&pair.core_gates, 1, ContainLevel::Isolate);
-    due(&pair.core_gates);
+    order(&pair.core_devices, 1, ContainLevel::Isolate);
+    due(&pair.core_devices);
     relay.reset();
     is_reset(&mut device);
     is_reset(&mut server);
 }
 
-/// With bytes in front of it there is no room for the word that tells a reset from a lost path.
+/// With bytes in front of it the kernel does not take the frame that distinguishes a reset from a
+/// lost path.
 // Mutation: the edge says nothing more, and the core waits for it.
 #[test]
 fn a_reset_in_the_middle_of_a_stream_is_passed_on_at_once() {
@@ -263,7 +264,7 @@ fn a_reset_in_the_middle_of_a_stream_is_passed_on_at_once() {
 
 #[test]
 fn a_gateway_that_ends_aborts_its_flows_at_once() {
-    let (_relay, mut pair) = kept().relayed();
+    let (_relay, mut pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     let begun = sys::clock::monotonic();
@@ -274,12 +275,12 @@ fn a_gateway_that_ends_aborts_its_flows_at_once() {
 }
 
 #[test]
-fn a_renewed_certificate_goes_on_with_the_flows_of_the_last() {
+fn flows_resume_under_a_renewed_certificate() {
     let authority = Authority::new();
     let renewed = device_tls(&authority.identity("device", "mon-1"));
     let (relay, pair) = Setup {
         authority,
-        ..kept()
+        ..resumable()
     }
     .relayed();
     let (mut device, mut server) = pair.connect();
@@ -306,7 +307,7 @@ fn records(seen: &[u8]) -> Option<usize> {
 #[test]
 fn a_message_and_its_answer_are_a_record_each() {
     const EXCHANGES: usize = 50;
-    let (relay, pair) = kept().relayed();
+    let (relay, pair) = resumable().relayed();
     let (mut device, mut server) = pair.connect();
     until("nothing but messages passes", || {
         let before = relay.passed();
@@ -314,7 +315,7 @@ fn a_message_and_its_answer_are_a_record_each() {
             exchange(&mut device, &mut server, number as u8);
         }
         let made = records(&relay.seen()[before..])?;
-        // Once a second either side says what it has not said with a message.
+        // Once a second either side reports what it has not reported with a message.
         (made <= 2 * EXCHANGES + 2).then_some(())
     });
 }
@@ -328,16 +329,16 @@ fn bulk_passes_whole_through_small_buffers() {
             ..Setup::default()
         }
         .start();
-        both_ways(pair.connect(), 16 << 20, 1 << 20);
+        both_directions(pair.connect(), 16 << 20, 1 << 20);
     }
 }
 
-/// What says that its bytes were delivered stands behind bytes that it does not read.
-// Mutation: the tunnel is not read while the leg stalls.
+/// The report that its bytes were delivered comes after bytes that it does not read.
+// Mutation: the tunnel is not read while the local connection stalls.
 #[test]
-fn who_does_not_read_may_still_send() {
+fn a_device_that_does_not_read_may_still_send() {
     for from_device in [true, false] {
-        let pair = kept().start();
+        let pair = resumable().start();
         let (device, server) = pair.connect();
         let (mut sender, mut other) = match from_device {
             true => (device, server),
@@ -357,9 +358,9 @@ fn who_does_not_read_may_still_send() {
 }
 
 /// One device's flows have used up the memory that they may have at either gateway.
-// Mutation: who cannot hear what was delivered waits for it.
+// Mutation: a side that cannot read the report of delivery waits for it.
 #[test]
-fn flows_without_memory_go_on_as_plain_tcp_does() {
+fn flows_without_memory_continue_as_plain_tcp_does() {
     const SENT: usize = 4 << 20;
     let pair = Setup {
         replay_kib: REPLAY_KIB_MAX,

@@ -67,7 +67,7 @@ fn a_tunnel_that_died_unseen_is_replaced() {
 }
 
 #[test]
-fn a_core_is_asked_whether_it_is_there_and_the_tunnel_stays_usable() {
+fn a_core_is_pinged_and_the_tunnel_stays_usable() {
     let (relay, pair) = Setup::default().relayed();
     exchange(&pair, 1);
     // The exchange had a FIN and an ACK each way. Nothing else is so short.
@@ -141,9 +141,9 @@ fn a_slow_reader_of_the_last_flow_does_not_hold_up_the_next() {
 }
 
 /// As for a route that was removed: its last flows outlive the pool.
-// Mutation: their tunnels come back into it, and nobody ever closes them.
+// Mutation: their tunnels return to it, and are never closed.
 #[test]
-fn nothing_stays_idle_in_a_pool_that_is_over() {
+fn no_tunnel_stays_idle_in_a_closed_pool() {
     let (relay, mut pair) = Setup::default().relayed();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"x");

@@ -7,18 +7,18 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gateway_proxy::contain::Gates;
-use gateway_proxy::frame::{self, Control, FlowNumber};
+use gateway_proxy::admission::DeviceTable;
 use gateway_proxy::limits::{
-    DEVICE_CONNECT_TIMEOUT, OFFER_ANSWER_TIMEOUT, OFFER_PATIENCE, OFFERS_IDLE_MAX, OFFERS_KEPT_MAX,
-    OFFERS_PER_ROUTE_MAX, REFUSAL_PATIENCE,
+    DEVICE_CONNECT_TIMEOUT, OFFER_ANSWER_TIMEOUT, OFFER_TIMEOUT, OFFERS_IDLE_MAX,
+    OFFERS_PER_ROUTE_MAX, OFFERS_SPARE_MAX, REFUSAL_TIMEOUT,
 };
-use gateway_proxy::tunnel::{Tunnel, TunnelError, Wish, handshake};
+use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber};
+use gateway_proxy::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
 use crate::contain::{Full, allow, due, hears_reset, order};
-use crate::pair::{PATIENCE, Pair, Setup, accept, device_tls, nobody, pass, reset, until};
+use crate::pair::{Pair, Setup, TIMEOUT, accept, device_tls, nobody, pass, reset, until};
 
 fn reversed() -> Setup {
     Setup {
@@ -38,7 +38,7 @@ fn towards(device: SocketAddr) -> Setup {
 /// A server's connection.
 fn server(pair: &Pair) -> TcpStream {
     let server = TcpStream::connect(pair.reverse).unwrap();
-    server.set_read_timeout(Some(PATIENCE)).unwrap();
+    server.set_read_timeout(Some(TIMEOUT)).unwrap();
     server.set_nodelay(true).unwrap();
     server
 }
@@ -50,7 +50,7 @@ fn connect(pair: &Pair) -> (TcpStream, TcpStream) {
 
 /// The most that an edge keeps, and one on its way: the next flow may be quicker than the tunnel
 /// that the last one gives back.
-const FEW: RangeInclusive<usize> = 1..=OFFERS_IDLE_MAX + OFFERS_KEPT_MAX + 1;
+const FEW: RangeInclusive<usize> = 1..=OFFERS_IDLE_MAX + OFFERS_SPARE_MAX + 1;
 
 fn exchange(pair: &Pair, number: u8) {
     let (mut server, mut device) = connect(pair);
@@ -81,7 +81,7 @@ fn flow_after_flow_reaches_the_device_over_few_tunnels() {
 }
 
 #[test]
-fn more_flows_at_a_time_than_tunnels_on_offer_are_carried() {
+fn more_flows_at_a_time_than_offered_tunnels_are_forwarded() {
     let pair = reversed().start();
     let mut open: Vec<_> = (0..20).map(|_| connect(&pair)).collect();
     for (number, (server, device)) in open.iter_mut().enumerate() {
@@ -91,7 +91,7 @@ fn more_flows_at_a_time_than_tunnels_on_offer_are_carried() {
 }
 
 #[test]
-fn both_ways_work_beside_each_other() {
+fn flows_in_both_directions_work_at_the_same_time() {
     let pair = reversed().start();
     let (mut device, mut behind) = pair.connect();
     let (mut server, mut device_server) = connect(&pair);
@@ -140,7 +140,7 @@ fn a_reset_is_a_reset_from_both_sides() {
 }
 
 #[test]
-fn a_device_that_is_not_there_is_a_reset_and_the_tunnel_stays() {
+fn an_unreachable_device_is_a_reset_and_the_tunnel_stays() {
     let (relay, pair) = towards(nobody()).relayed();
     for _ in 0..30 {
         is_reset(server(&pair));
@@ -158,8 +158,8 @@ fn dicom_without_device() -> Pair {
     .start()
 }
 
-/// A DICOM server asks for an association, and is told to try again.
-fn is_told(pair: &Pair) {
+/// A DICOM server requests an association, and gets a transient rejection.
+fn expect_rejection(pair: &Pair) {
     let mut server = server(pair);
     let mut request = vec![1, 0, 0, 0, 0, 68];
     request.resize(6 + 68, b' ');
@@ -170,20 +170,20 @@ fn is_told(pair: &Pair) {
 }
 
 #[test]
-fn a_dicom_server_is_told_to_try_again() {
-    is_told(&dicom_without_device());
+fn a_dicom_server_may_try_again() {
+    expect_rejection(&dicom_without_device());
 }
 
 #[test]
-fn servers_that_say_nothing_keep_no_tunnel_from_the_next() {
+fn idle_servers_block_no_tunnel() {
     let pair = dicom_without_device();
     let begun = sys::clock::monotonic();
     let mut silent = Vec::new();
-    for _ in 0..2 * (OFFERS_IDLE_MAX + OFFERS_KEPT_MAX) {
+    for _ in 0..2 * (OFFERS_IDLE_MAX + OFFERS_SPARE_MAX) {
         silent.push(server(&pair));
-        is_told(&pair);
+        expect_rejection(&pair);
     }
-    assert!(begun.elapsed() < REFUSAL_PATIENCE / 2);
+    assert!(begun.elapsed() < REFUSAL_TIMEOUT / 2);
 }
 
 #[test]
@@ -214,7 +214,7 @@ async fn offer(pair: &Pair, device: &Arc<rustls::ClientConfig>, service: &str) -
     let tcp = tokio::net::TcpStream::connect(pair.core).await.unwrap();
     let mut tunnel = handshake::connect(tcp, Arc::clone(device)).await.unwrap();
     let service = service.parse().unwrap();
-    let offer = Control::Offer { service };
+    let offer = ControlFrame::Offer { service };
     tunnel.queue(FlowNumber::CONNECTION, &offer).unwrap();
     tunnel.inbox.offer();
     flush(&mut tunnel).await;
@@ -228,9 +228,9 @@ async fn flush(tunnel: &mut Tunnel) {
 }
 
 /// What the core wants of a tunnel on offer.
-async fn wish(tunnel: &mut Tunnel) -> Result<Wish, TunnelError> {
-    let wish = tokio::time::timeout(PATIENCE, tunnel.next_wish());
-    wish.await.unwrap()
+async fn next_request(tunnel: &mut Tunnel) -> Result<TunnelRequest, TunnelError> {
+    let request = tokio::time::timeout(TIMEOUT, tunnel.next_request());
+    request.await.unwrap()
 }
 
 /// Offers tunnels as the device; answers why the core refuses one of them.
@@ -242,9 +242,11 @@ fn offered(pair: &Pair, device: &Arc<rustls::ClientConfig>, service: &str, count
             tunnels.push(offer(pair, device, service).await);
         }
         // The core takes them in any order: whichever it refuses is the one too many.
-        let heard = tunnels.iter_mut().map(|tunnel| Box::pin(tunnel.hear()));
+        let heard = tunnels
+            .iter_mut()
+            .map(|tunnel| Box::pin(tunnel.read_more()));
         let heard = futures::future::select_all(heard);
-        let (heard, _, _) = tokio::time::timeout(PATIENCE, heard).await.unwrap();
+        let (heard, _, _) = tokio::time::timeout(TIMEOUT, heard).await.unwrap();
         let error = heard.unwrap_err();
         let TunnelError::Aborted(reason) = error else {
             panic!("the core said {error:?}");
@@ -254,7 +256,7 @@ fn offered(pair: &Pair, device: &Arc<rustls::ClientConfig>, service: &str, count
 }
 
 #[test]
-fn an_edge_is_told_why_its_offer_is_of_no_use() {
+fn an_edge_learns_why_its_offer_is_refused() {
     let (pair, device) = without_certificate();
     assert_eq!(offered(&pair, &device, "bakc", 1), "SERVICE_UNKNOWN");
     let enough = OFFERS_PER_ROUTE_MAX + 1;
@@ -275,7 +277,7 @@ fn an_expired_device_is_not_reached() {
 }
 
 #[test]
-fn a_certificate_that_ends_while_its_tunnel_is_on_offer_reaches_nobody() {
+fn a_tunnel_whose_certificate_expires_while_offered_is_not_used() {
     let authority = Authority::new();
     let life = Duration::from_secs(3);
     let ending = device_tls(&authority.identity_until("device", "mon-1", life));
@@ -287,9 +289,9 @@ fn a_certificate_that_ends_while_its_tunnel_is_on_offer_reaches_nobody() {
         (sys::clock::wall_ms() > ended_ms).then_some(())
     });
     let mut server = server(&pair);
-    let over = runtime.block_on(wish(&mut tunnel));
+    let over = runtime.block_on(next_request(&mut tunnel));
     assert!(matches!(over, Err(TunnelError::Ended)), "{over:?}");
-    // The server's connection goes on another tunnel, under a certificate that is valid.
+    // The server's connection moves to another tunnel, under a valid certificate.
     pair.credentials.replace(device);
     let mut device = accept(&pair.device_server);
     pass(&mut server, &mut device, b"for the device");
@@ -301,27 +303,27 @@ fn a_server_that_waited_long_for_a_tunnel_waits_for_the_answer_too() {
     let (pair, device) = without_certificate();
     let mut server = server(&pair);
     let begun = sys::clock::monotonic();
-    hears_nothing_for(&mut server, OFFER_PATIENCE - OFFER_ANSWER_TIMEOUT / 2);
+    hears_nothing_for(&mut server, OFFER_TIMEOUT - OFFER_ANSWER_TIMEOUT / 2);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut tunnel = runtime.block_on(offer(&pair, &device, "back"));
-    let Ok(Wish::Flow(number, _)) = runtime.block_on(wish(&mut tunnel)) else {
+    let Ok(TunnelRequest::Flow(number, _)) = runtime.block_on(next_request(&mut tunnel)) else {
         panic!("the core opens no flow");
     };
-    let rest = OFFER_PATIENCE.saturating_sub(begun.elapsed());
+    let rest = OFFER_TIMEOUT.saturating_sub(begun.elapsed());
     hears_nothing_for(&mut server, rest + Duration::from_millis(500));
-    tunnel.queue(number, &Control::OpenOk).unwrap();
+    tunnel.queue(number, &ControlFrame::OpenOk).unwrap();
     let mut data = frame::data_header(number, 4).to_vec();
     data.extend_from_slice(b"late");
     tunnel.queue_plain(&data).unwrap();
     runtime.block_on(flush(&mut tunnel));
-    server.set_read_timeout(Some(PATIENCE)).unwrap();
+    server.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut heard = [0; 4];
     server.read_exact(&mut heard).unwrap();
     assert_eq!(&heard, b"late");
 }
 
-/// The edge may have connected to the device already, and be about to go on with that.
-// Mutation: whoever has heard of the flow may go on with it.
+/// The edge may have connected to the device already, and be about to use that connection.
+// Mutation: an edge that has received the flow before may resume it.
 #[test]
 fn a_flow_that_is_opened_again_has_another_key() {
     let (pair, device) = without_certificate();
@@ -330,8 +332,8 @@ fn a_flow_that_is_opened_again_has_another_key() {
     let [first, second] = [(); 2].map(|()| {
         // Dropped, and so lost, before it has answered.
         let mut tunnel = runtime.block_on(offer(&pair, &device, "back"));
-        match runtime.block_on(wish(&mut tunnel)) {
-            Ok(Wish::Flow(_, open)) => open,
+        match runtime.block_on(next_request(&mut tunnel)) {
+            Ok(TunnelRequest::Flow(_, open)) => open,
             other => panic!("the core opens no flow: {other:?}"),
         }
     });
@@ -367,18 +369,18 @@ fn offers_follow_a_renewed_certificate() {
 fn an_order_at_either_half_cuts_the_flow_at_both_ends() {
     for at_edge in [true, false] {
         let pair = reversed().start();
-        let gates = [&pair.core_gates, &pair.edge_gates][usize::from(at_edge)];
+        let device_table = [&pair.core_devices, &pair.edge_devices][usize::from(at_edge)];
         let (mut server_end, mut device) = connect(&pair);
         pass(&mut server_end, &mut device, b"half a picture");
-        order(gates, 1, ContainLevel::Isolate);
-        due(gates);
+        order(device_table, 1, ContainLevel::Isolate);
+        due(device_table);
         hears_reset("server", &server_end);
         hears_reset("device", &device);
         is_reset(server(&pair));
         pair.device_server.set_nonblocking(true).unwrap();
         let error = pair.device_server.accept().unwrap_err();
         assert_eq!(error.kind(), ErrorKind::WouldBlock);
-        order(gates, 2, ContainLevel::None);
+        order(device_table, 2, ContainLevel::None);
         exchange(&pair, 3);
     }
 }
@@ -391,12 +393,12 @@ fn an_order_at_either_half_cuts_a_flow_that_is_being_opened() {
         let pair = towards(full.address).start();
         let server = server(&pair);
         until("the edge connects", || {
-            (pair.edge_gates.live_flows() > 0).then_some(())
+            (pair.edge_devices.live_flows() > 0).then_some(())
         });
-        let gates = [&pair.core_gates, &pair.edge_gates][usize::from(at_edge)];
-        is_cut(&server, gates, DEVICE_CONNECT_TIMEOUT / 2);
+        let device_table = [&pair.core_devices, &pair.edge_devices][usize::from(at_edge)];
+        is_cut(&server, device_table, DEVICE_CONNECT_TIMEOUT / 2);
         until("both halves are done with it", || {
-            let live = pair.edge_gates.live_flows() + pair.core_gates.live_flows();
+            let live = pair.edge_devices.live_flows() + pair.core_devices.live_flows();
             (live == 0).then_some(())
         });
     }
@@ -406,9 +408,11 @@ fn an_order_at_either_half_cuts_a_flow_that_is_being_opened() {
 fn an_order_cuts_a_connection_that_waits_for_a_tunnel() {
     let pair = Setup::default().start();
     let server = server(&pair);
-    let gates = &pair.core_gates;
-    until("the core waits", || (gates.live_flows() > 0).then_some(()));
-    is_cut(&server, gates, OFFER_PATIENCE / 2);
+    let device_table = &pair.core_devices;
+    until("the core waits", || {
+        (device_table.live_flows() > 0).then_some(())
+    });
+    is_cut(&server, device_table, OFFER_TIMEOUT / 2);
 }
 
 /// Without a certificate the edge offers nothing yet.
@@ -427,28 +431,30 @@ fn without_certificate_of(authority: Authority) -> (Pair, Arc<rustls::ClientConf
 }
 
 #[test]
-fn a_server_that_has_gone_waits_for_no_tunnel() {
+fn a_departed_server_does_not_wait_for_a_tunnel() {
     let (pair, device) = without_certificate();
     let gone = server(&pair);
-    let gates = &pair.core_gates;
-    until("the core waits", || (gates.live_flows() > 0).then_some(()));
+    let device_table = &pair.core_devices;
+    until("the core waits", || {
+        (device_table.live_flows() > 0).then_some(())
+    });
     reset(gone);
     let begun = sys::clock::monotonic();
     until("it waits no more", || {
-        (gates.live_flows() == 0).then_some(())
+        (device_table.live_flows() == 0).then_some(())
     });
-    assert!(begun.elapsed() < OFFER_PATIENCE / 2);
+    assert!(begun.elapsed() < OFFER_TIMEOUT / 2);
     // Nothing is opened for it once there are tunnels: the device sees the next one first.
     pair.credentials.replace(device);
     exchange(&pair, 1);
 }
 
 #[test]
-fn a_server_that_goes_while_its_flow_is_opened_is_not_waited_for() {
+fn a_server_that_leaves_while_its_flow_is_opened_ends_the_flow() {
     let full = Full::new();
     let pair = towards(full.address).start();
     let going = server(&pair);
-    let live = || pair.edge_gates.live_flows() + pair.core_gates.live_flows();
+    let live = || pair.edge_devices.live_flows() + pair.core_devices.live_flows();
     until("both halves have it", || (live() == 2).then_some(()));
     reset(going);
     let begun = sys::clock::monotonic();
@@ -456,60 +462,64 @@ fn a_server_that_goes_while_its_flow_is_opened_is_not_waited_for() {
     assert!(begun.elapsed() < DEVICE_CONNECT_TIMEOUT / 2);
 }
 
-/// Its lease is over, and nobody has looked for flows to cut.
+/// Its lease has ended, and no sweep has cut its flows yet.
 #[test]
-fn a_device_whose_time_is_over_is_not_reached_by_who_waited() {
+fn a_device_whose_lease_has_ended_is_not_reached_by_a_waiting_server() {
     let (pair, device) = without_certificate();
     let late = server(&pair);
-    let gates = &pair.core_gates;
-    until("the core waits", || (gates.live_flows() > 0).then_some(()));
-    allow(gates, 2, Duration::ZERO);
+    let device_table = &pair.core_devices;
+    until("the core waits", || {
+        (device_table.live_flows() > 0).then_some(())
+    });
+    allow(device_table, 2, Duration::ZERO);
     pair.credentials.replace(device);
     is_reset(late);
-    allow(gates, 3, PATIENCE * 10);
+    allow(device_table, 3, TIMEOUT * 10);
     exchange(&pair, 1);
 }
 
 #[test]
-fn a_tunnel_that_died_in_silence_costs_no_more_than_the_wait_for_one() {
+fn a_silently_dead_tunnel_costs_no_more_than_the_wait_for_one() {
     let (relay, pair) = reversed().relayed();
     exchange(&pair, 1);
     relay.fall_silent();
     let begun = sys::clock::monotonic();
     is_reset(server(&pair));
     let took = begun.elapsed();
-    assert!(took < OFFER_PATIENCE * 3 / 2, "{took:?}");
+    assert!(took < OFFER_TIMEOUT * 3 / 2, "{took:?}");
 }
 
 /// The edge says so while the core still listens, and the tunnel stays.
 #[test]
-fn a_device_that_does_not_answer_is_told_of_in_time() {
+fn a_device_that_does_not_answer_is_reported_in_time() {
     let full = Full::new();
     let pair = towards(full.address).start();
     let begun = sys::clock::monotonic();
     is_reset(server(&pair));
     let took = begun.elapsed();
     assert!(took >= DEVICE_CONNECT_TIMEOUT, "{took:?}");
-    assert!(took < OFFER_PATIENCE, "{took:?}");
+    assert!(took < OFFER_TIMEOUT, "{took:?}");
 }
 
 #[test]
 fn a_drain_does_not_wait_for_a_tunnel() {
     let mut pair = Setup::default().start();
     let waiting = server(&pair);
-    let gates = pair.core_gates.clone();
-    until("the core waits", || (gates.live_flows() > 0).then_some(()));
+    let device_table = pair.core_devices.clone();
+    until("the core waits", || {
+        (device_table.live_flows() > 0).then_some(())
+    });
     let begun = sys::clock::monotonic();
     assert_eq!(pair.drain_core(), 0);
-    assert!(begun.elapsed() < OFFER_PATIENCE / 2);
+    assert!(begun.elapsed() < OFFER_TIMEOUT / 2);
     is_reset(waiting);
 }
 
 /// An order cuts the flow at once, not when its opening times out.
-fn is_cut(server: &TcpStream, gates: &Gates, limit: Duration) {
+fn is_cut(server: &TcpStream, device_table: &DeviceTable, limit: Duration) {
     let ordered = sys::clock::monotonic();
-    order(gates, 1, ContainLevel::Isolate);
-    due(gates);
+    order(device_table, 1, ContainLevel::Isolate);
+    due(device_table);
     hears_reset("server", server);
     assert!(ordered.elapsed() < limit, "{:?}", ordered.elapsed());
 }

@@ -3,8 +3,8 @@
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpListener;
 
-use gateway_proxy::config::written::ProxyVersion;
-use gateway_proxy::contain::{Kept, Standing, Store};
+use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
+use gateway_proxy::config::file::ProxyVersion;
 
 use crate::house::{HOUR, House, get};
 use crate::origin::{connect_from, header, hears_nothing, is_reset};
@@ -34,19 +34,20 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, believed: &str) -> 
     house.write("edge", "edge", house.edge_ops, &routes);
     house.write("core", "core", house.core_ops, &services);
     for gateway in ["edge", "core"] {
-        let standing = Standing {
+        let containment = ContainmentState {
             allowance: HOUR,
-            ..Standing::default()
+            ..ContainmentState::default()
         };
-        let standings = DEVICES.map(|(device, _)| (device.parse().unwrap(), standing.clone()));
-        let kept = Kept {
+        let containments =
+            DEVICES.map(|(device, _)| (device.parse().unwrap(), containment.clone()));
+        let kept = SavedState {
             until: Some(sys::clock::boottime()),
-            standings: standings.into(),
+            containments: containments.into(),
             policies: None,
             former: Vec::new(),
         };
-        Store::new(&house.dir.path().join(gateway))
-            .keep(&kept)
+        SavedStateFile::new(&house.dir.path().join(gateway))
+            .save(&kept)
             .unwrap();
     }
     house
@@ -58,7 +59,7 @@ pub(crate) fn servers() -> [TcpListener; 2] {
 
 /// Mutation: the first route for everybody.
 #[test]
-fn each_device_reaches_its_own_server_and_a_third_nobody() {
+fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
     let servers = servers();
     let house = shared(&servers, "", "127.0.0.0/8");
     let _both = house.start_both();
@@ -77,7 +78,7 @@ fn each_device_reaches_its_own_server_and_a_third_nobody() {
 }
 
 #[test]
-fn behind_one_proxy_each_is_known_by_the_address_that_it_tells() {
+fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
     let servers = servers();
     let house = shared(&servers, "accept_proxy = [\"127.0.0.9\"]\n", "127.0.0.0/8");
     let _both = house.start_both();
@@ -90,7 +91,7 @@ fn behind_one_proxy_each_is_known_by_the_address_that_it_tells() {
     }
 }
 
-/// Mutation: `Services::check` without a look at the source.
+/// Mutation: `Services::find` that does not check the source.
 #[test]
 fn a_core_refuses_an_address_that_its_service_does_not_name() {
     let servers = servers();

@@ -1,5 +1,5 @@
-//! One process of a gateway after the other: the new one has the listeners before the old one lets
-//! go of them, flows go on in the old one, and a new one that fails costs nothing.
+//! One process of a gateway after the other: the new one has the listeners before the old one
+//! closes them, flows continue in the old one, and a new one that fails costs nothing.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -10,12 +10,12 @@ use std::sync::mpsc;
 use std::thread;
 
 use gateway_proxy::admin::{self, Request, Status};
-use gateway_proxy::limits::FAREWELL_TIME;
+use gateway_proxy::limits::HANDOFF_DRAIN_MIN;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use crate::handed::start_with;
-use crate::house::{House, PROGRAM, get, last_words, start, start_by};
-use crate::pair::{PATIENCE, accept, pass, until};
+use crate::house::{House, PROGRAM, get, last_line, start, start_by};
+use crate::pair::{TIMEOUT, accept, pass, until};
 use crate::reload::Knocking;
 
 const UPGRADE: Request = Request::Upgrade { within_s: 3_600 };
@@ -39,11 +39,11 @@ impl Successor {
 /// How the gateway is, once it takes orders.
 fn status(house: &House, id: &str) -> Status {
     let status = until("it takes orders", || {
-        admin::ask(&house.socket(id), &Request::Status).ok()
+        admin::send_request(&house.socket(id), &Request::Status).ok()
     });
     match status {
-        admin::Answer::Done(status) => status,
-        admin::Answer::Refused { reason, .. } => panic!("{reason}"),
+        admin::AdminResponse::Done(status) => status,
+        admin::AdminResponse::Refused { reason, .. } => panic!("{reason}"),
     }
 }
 
@@ -56,7 +56,7 @@ impl Drop for Successor {
 /// Mutations: a listener that the old process closes before the new one accepts; a new one that
 /// binds by itself; an old one that ends with the upgrade.
 #[test]
-fn whoever_connects_during_an_upgrade_is_served_and_flows_go_on() {
+fn connections_during_an_upgrade_are_served_and_flows_continue() {
     let house = House::new();
     let (edge, core) = house.start_both();
     let (mut device, mut server) = house.connect();
@@ -76,7 +76,7 @@ fn whoever_connects_during_an_upgrade_is_served_and_flows_go_on() {
         until("the new process is ready", || {
             get(ops, "/ready").filter(|page| page.contains("200"))
         });
-        // The old one is found by the new one, and by whoever asks how it is.
+        // The old one is found by the new one, and by requests for its status.
         let old = admin::predecessors(&house.dir.path().join(id)).unwrap();
         assert_eq!(old.len(), 1);
         successors.push((id, successor, former));
@@ -84,7 +84,7 @@ fn whoever_connects_during_an_upgrade_is_served_and_flows_go_on() {
     knocking.all_were_served();
     // Long enough for an old process that ended with the upgrade.
     let begun = sys::clock::monotonic();
-    while begun.elapsed() < 2 * FAREWELL_TIME {
+    while begun.elapsed() < 2 * HANDOFF_DRAIN_MIN {
         pass(&mut device, &mut server, &[7; 10_000]);
         pass(&mut server, &mut device, &[9; 10_000]);
     }
@@ -103,7 +103,7 @@ fn whoever_connects_during_an_upgrade_is_served_and_flows_go_on() {
 
 /// Mutation: an old process that takes no orders any more.
 #[test]
-fn the_old_process_says_which_orders_it_has_carried_out() {
+fn the_old_process_reports_which_orders_it_has_enforced() {
     let house = House::new();
     let (_edge, _core) = house.start_both();
     let (mut device, mut server) = house.connect();
@@ -113,24 +113,25 @@ fn the_old_process_says_which_orders_it_has_carried_out() {
     let obeys = |epoch| {
         let device = "mon-1".to_owned();
         let request = Request::Obeys { device, epoch };
-        match admin::ask::<bool>(&old[0], &request).unwrap() {
-            admin::Answer::Done(obeyed) => obeyed,
-            admin::Answer::Refused { reason, .. } => panic!("{reason}"),
+        match admin::send_request::<bool>(&old[0], &request).unwrap() {
+            admin::AdminResponse::Done(obeyed) => obeyed,
+            admin::AdminResponse::Refused { reason, .. } => panic!("{reason}"),
         }
     };
     assert!(obeys(0));
-    // It has heard of no such order, and carries a flow that this may forbid.
+    // It has received no such order, and has a flow that this may forbid.
     assert!(!obeys(1));
-    let status: admin::Answer<Status> = admin::ask(&old[0], &Request::Status).unwrap();
-    let admin::Answer::Done(status) = status else {
+    let status: admin::AdminResponse<Status> =
+        admin::send_request(&old[0], &Request::Status).unwrap();
+    let admin::AdminResponse::Done(status) = status else {
         panic!("{status:?}");
     };
     assert_eq!((status.state.as_str(), status.flows), ("stopping", 1));
 }
 
-/// As long as the old one runs, systemd starts no other, and whoever connects is refused.
+/// As long as the old one runs, systemd starts no other, and new connections are refused.
 ///
-/// Mutation: an old process that goes on with its flows.
+/// Mutation: an old process that continues with its flows.
 #[test]
 fn an_old_process_ends_when_the_one_that_took_over_dies() {
     let house = House::new();
@@ -157,8 +158,9 @@ fn flows_outlive_two_upgrades() {
         || test_kill_process(second.0).err(),
     );
     let former = admin::predecessors(&house.dir.path().join("edge")).unwrap();
-    let status: admin::Answer<Status> = admin::ask(&former[0], &Request::Status).unwrap();
-    assert!(matches!(status, admin::Answer::Done(status) if status.flows == 1));
+    let status: admin::AdminResponse<Status> =
+        admin::send_request(&former[0], &Request::Status).unwrap();
+    assert!(matches!(status, admin::AdminResponse::Done(status) if status.flows == 1));
     pass(&mut device, &mut server, b"after");
 }
 
@@ -172,7 +174,7 @@ fn a_new_process_that_fails_costs_nothing() {
     std::fs::rename(&identity, &away).unwrap();
     let (reason, sentence) = house.refusal("edge", &UPGRADE);
     assert_eq!(reason, "UNAVAILABLE", "{sentence}");
-    assert!(sentence.contains("this one goes on"), "{sentence}");
+    assert!(sentence.contains("this one continues"), "{sentence}");
     std::fs::rename(&away, &identity).unwrap();
     pass(&mut device, &mut server, b"as before");
     let (mut new_device, mut new_server) = house.connect();
@@ -186,22 +188,22 @@ fn a_new_process_that_fails_costs_nothing() {
 }
 
 /// A process that takes over, as far as the test lets it: the old one accepts nothing more, and
-/// waits for its word.
+/// waits for its message.
 struct Actor(UnixStream);
 
 impl Actor {
     fn at_the_switch(house: &House, id: &str) -> Self {
         let mut actor = Self(UnixStream::connect(house.socket(id)).unwrap());
-        actor.0.set_read_timeout(Some(PATIENCE)).unwrap();
+        actor.0.set_read_timeout(Some(TIMEOUT)).unwrap();
         actor.0.write_all(b"\"take_over\"\n").unwrap();
-        // The listeners come beside these bytes, and are closed where nobody takes them.
-        while actor.hear() != b'.' {}
+        // The listeners come with these bytes, and are closed where they are not received.
+        while actor.read_byte() != b'.' {}
         actor.0.write_all(b"p").unwrap();
-        assert_eq!(actor.hear(), b'y');
+        assert_eq!(actor.read_byte(), b'y');
         actor
     }
 
-    fn hear(&mut self) -> u8 {
+    fn read_byte(&mut self) -> u8 {
         let mut word = [0];
         self.0.read_exact(&mut word).unwrap();
         word[0]
@@ -229,9 +231,9 @@ fn a_new_process_that_dies_at_the_switch_costs_a_moment() {
     assert_eq!(house.reload("edge"), Vec::<String>::new());
 }
 
-/// Mutation: an edge that has stepped aside once asks its cores nothing any more.
+/// Mutation: an edge that has handed over once does not probe its cores any more.
 #[test]
-fn an_edge_that_goes_on_after_all_still_looks_after_its_cores() {
+fn after_a_failed_upgrade_an_edge_still_checks_its_cores() {
     let house = House::new();
     let _edge = start(&house.config("edge"), &[]);
     let is_away = || status(&house, "edge").cores[0].away_s.is_some();
@@ -251,10 +253,10 @@ fn an_order_that_comes_during_the_switch_is_refused_after_it() {
     let mut actor = Actor::at_the_switch(&house, "edge");
     let old = admin::predecessors(&house.dir.path().join("edge")).unwrap();
     let mut order = UnixStream::connect(&old[0]).unwrap();
-    order.set_read_timeout(Some(PATIENCE)).unwrap();
+    order.set_read_timeout(Some(TIMEOUT)).unwrap();
     order.write_all(b"{\"drain\":{\"within_s\":0}}\n").unwrap();
-    // Whoever asks later is answered later: the order is in the queue by then.
-    admin::ask::<Status>(&old[0], &Request::Status).unwrap();
+    // A later request is answered later: the command is in the queue by then.
+    admin::send_request::<Status>(&old[0], &Request::Status).unwrap();
     actor.0.write_all(b"s").unwrap();
     let mut answer = String::new();
     order.read_to_string(&mut answer).unwrap();
@@ -295,14 +297,14 @@ fn a_core_with_an_archive_changes_over_while_connections_wait() {
 /// short.
 struct Manager {
     path: PathBuf,
-    words: mpsc::Receiver<String>,
+    messages: mpsc::Receiver<String>,
 }
 
 impl Manager {
     fn new(house: &House) -> Self {
         let path = house.dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
-        let (sender, words) = mpsc::channel();
+        let (sender, messages) = mpsc::channel();
         thread::spawn(move || {
             let mut heard = [0; 64];
             while let Ok(count) = socket.recv(&mut heard) {
@@ -312,27 +314,27 @@ impl Manager {
                 }
             }
         });
-        Self { path, words }
+        Self { path, messages }
     }
 
-    /// Waits for this word.
+    /// Waits for this notification.
     fn hears(&self, word: &str) {
-        while self.words.recv_timeout(PATIENCE).expect(word) != word {}
+        while self.messages.recv_timeout(TIMEOUT).expect(word) != word {}
     }
 }
 
 /// Mutation: a watchdog that belongs to the former process.
 #[test]
-fn the_service_manager_hears_which_process_is_the_gateway() {
+fn the_service_manager_is_notified_of_the_main_process() {
     let house = House::new();
     let manager = Manager::new(&house);
     let mut former = start_with(None, &manager.path, &house.config("edge"));
     manager.hears("READY=1");
     let successor = Successor::of(&house, "edge");
     manager.hears(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
-    // Without a flow the old one has ended, so that these words are the new one's.
+    // Without a flow the old one has ended, so that these notifications are the new one's.
     let ended = until("the old process ends", || {
-        while manager.words.try_recv().is_ok() {}
+        while manager.messages.try_recv().is_ok() {}
         former.0.try_wait().unwrap()
     });
     assert!(ended.success());
@@ -366,7 +368,7 @@ fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
 
 /// Mutation: a link that is followed when the gateway starts, as `current_exe` does.
 #[test]
-fn an_upgrade_starts_what_the_program_s_name_means_by_then() {
+fn an_upgrade_starts_the_program_that_its_path_names_then() {
     let house = House::new();
     let name = house.dir.path().join("newest");
     symlink(PROGRAM, &name).unwrap();
@@ -381,8 +383,8 @@ fn an_upgrade_starts_what_the_program_s_name_means_by_then() {
 }
 
 #[test]
-fn nobody_takes_over_from_nobody() {
+fn taking_over_needs_a_running_gateway() {
     let house = House::new();
-    let line = last_words(start(&house.config("edge"), &["--take-over"]));
+    let line = last_line(start(&house.config("edge"), &["--take-over"]));
     assert!(line.starts_with("error[UNAVAILABLE]: "), "{line}");
 }

@@ -1,6 +1,6 @@
 //! TCP's urgent data: a server that reads it in line finds it in its place, and one that reads it
-//! apart sees what it sees on a direct connection. Gateways of a release that does not know it
-//! carry it in line.
+//! separately sees what it sees on a direct connection. Gateways of a release that does not know it
+//! forward it in line.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -18,27 +18,27 @@ fn speak(mut from: TcpStream, to: TcpStream, in_line: bool) -> Saw {
     SockRef::from(&to).set_out_of_band_inline(in_line).unwrap();
     from.set_nodelay(true).unwrap();
     let (mut stream, mut urgent) = (Vec::new(), Vec::new());
-    let mut hear = |stream_bytes: usize, urgent_bytes: usize| {
+    let mut receive = |stream_bytes: usize, urgent_bytes: usize| {
         until("it has arrived", || {
             let awaits_urgent = urgent.len() < urgent_bytes;
-            hear_some(&to, awaits_urgent, &mut stream, &mut urgent);
+            receive_some(&to, awaits_urgent, &mut stream, &mut urgent);
             (stream.len() >= stream_bytes && urgent.len() >= urgent_bytes).then_some(())
         });
     };
     let apart = usize::from(!in_line);
     from.write_all(b"AB").unwrap();
-    hear(2, 0);
+    receive(2, 0);
     send(&from, b"C", SendFlags::OOB).unwrap();
-    hear(3 - apart, apart);
+    receive(3 - apart, apart);
     from.write_all(b"DE").unwrap();
-    hear(5 - apart, apart);
+    receive(5 - apart, apart);
     from.shutdown(Shutdown::Write).unwrap();
     to.set_nonblocking(false).unwrap();
     (&to).read_to_end(&mut stream).unwrap();
     (stream, urgent)
 }
 
-fn hear_some(to: &TcpStream, awaits_urgent: bool, stream: &mut Vec<u8>, urgent: &mut Vec<u8>) {
+fn receive_some(to: &TcpStream, awaits_urgent: bool, stream: &mut Vec<u8>, urgent: &mut Vec<u8>) {
     to.set_nonblocking(true).unwrap();
     if awaits_urgent {
         let mut byte = [0];
@@ -93,7 +93,7 @@ fn an_urgent_byte_is_read_as_on_a_direct_connection() {
 
 // Mutation: a frame that an older gateway does not know ends the tunnel.
 #[test]
-fn an_older_gateway_carries_it_in_line() {
+fn an_older_gateway_forwards_it_in_line() {
     for old in [[true, false], [false, true], [true, true]] {
         let pair = Setup {
             old,
@@ -105,9 +105,9 @@ fn an_older_gateway_carries_it_in_line() {
     }
 }
 
-/// All of it is there before anybody reads, so that no event tells of the rest.
+/// All of it is there before anything is read, so that no event reports the rest.
 #[test]
-fn what_stands_behind_an_urgent_byte_is_not_forgotten() {
+fn bytes_after_an_urgent_byte_are_forwarded() {
     for protocol in ["tcp", "hl7"] {
         let pair = Setup {
             protocol,

@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use ring::rand::{SecureRandom, SystemRandom};
+use common::backoff::jitter;
 
 use crate::limits::{BACKOFF_ELECTION_MAX, BACKOFF_FIRST, BACKOFF_MAX, ELECTION_MAX};
 
 /// The pauses of one call or one watch.
 pub(crate) struct Backoff {
-    longest: Duration,
+    spans: common::backoff::Backoff,
     /// How long all of them took.
     paused: Duration,
 }
@@ -18,34 +18,22 @@ pub(crate) struct Backoff {
 impl Default for Backoff {
     fn default() -> Self {
         Self {
-            longest: BACKOFF_FIRST,
+            spans: common::backoff::Backoff::new(BACKOFF_FIRST, BACKOFF_ELECTION_MAX),
             paused: Duration::ZERO,
         }
     }
 }
 
 impl Backoff {
-    /// Answers the next pause: between half and all of a span that doubles up to its limit.
+    /// Returns the next pause: between half and all of a span that doubles up to its limit.
     pub(crate) fn next(&mut self) -> Duration {
-        let span = self.longest;
-        let pause = span / 2 + (span / 2).mul_f64(random_fraction());
+        if self.paused >= ELECTION_MAX {
+            self.spans.set_max(BACKOFF_MAX);
+        }
+        let span = self.spans.next_pause();
+        let pause = span / 2 + (span / 2).mul_f64(jitter());
         self.paused += pause;
-        let limit = match self.paused < ELECTION_MAX {
-            true => BACKOFF_ELECTION_MAX,
-            false => BACKOFF_MAX,
-        };
-        self.longest = (span * 2).min(limit);
         pause
-    }
-}
-
-/// Answers a number from 0 to 1; 1 when the system has no randomness to give, since a pause
-/// without jitter is no danger.
-fn random_fraction() -> f64 {
-    let mut bytes = [0; 4];
-    match SystemRandom::new().fill(&mut bytes) {
-        Ok(()) => f64::from(u32::from_be_bytes(bytes)) / f64::from(u32::MAX),
-        Err(ring::error::Unspecified) => 1.0,
     }
 }
 

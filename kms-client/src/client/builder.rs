@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, NodeId};
+use common::reason::Reason;
+
 use super::nodes::Nodes;
 use super::{Client, Inner};
-use crate::error::Error;
-use crate::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, NodeId};
 use crate::limits::DEADLINE_DEFAULT;
-use crate::reason::Reason;
 
 /// Settings of a client to be opened. See [`Client::builder`].
 #[derive(Clone)]

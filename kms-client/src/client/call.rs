@@ -1,24 +1,31 @@
-//! The call loop: asks node after node until one answers, a refusal is final, or time is up.
+//! A verb's request on its way: options, then one node after the other until one answers, a refusal
+//! is final, or the deadline passes.
 //!
-//! Everything sent through here may be sent twice: reads change nothing, and a write carries one
-//! idempotency key for all its attempts.
+//! Every request may be sent twice: reads change nothing, and a write carries one idempotency key
+//! for all its attempts.
 
 use std::error::Error as StdError;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
+use common::error::Error;
+use common::identity::Identity;
+use common::reason::Reason;
+use futures::future::BoxFuture;
+use prost::Message;
+use ring::rand::{SecureRandom, SystemRandom};
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
+use ward_proto::{Rpc, v1};
 
-use super::Inner;
 use super::backoff::Backoff;
-use super::nodes::{Route, Target};
-use super::status::{Failure, Remedy};
-use crate::error::Error;
-use crate::identity::Identity;
+use super::nodes::{Route, Target, unary, unary_encoded};
+use super::status::{AttemptFailure, RetryTarget};
+use super::{Client, Inner};
 use crate::limits::{ATTEMPT_MAX, LEADER_HOPS_MAX};
-use crate::reason::Reason;
 
 /// One attempt: where to, and for how long.
 pub(super) struct Attempt {
@@ -29,59 +36,108 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    /// Wraps a message; the node is told how long its answer is waited for.
-    pub(super) fn request<T>(&self, message: T) -> Request<T> {
-        let mut request = Request::new(message);
+    /// Sends a request with the time that is left, so that the node gives up when this side does.
+    pub(super) async fn send<R: Rpc>(self, request: R) -> Result<Response<R::Response>, Status> {
+        let mut request = Request::new(request);
         request.set_timeout(self.time);
-        request
+        unary(self.channel, request).await
+    }
+}
+
+impl Client {
+    /// Sends the request of a verb until it is answered. Verbs leave `write` and `read` empty: both
+    /// are set here.
+    pub(super) async fn call<R: Rpc>(&self, request: R) -> Result<R::Response, Error> {
+        // Operators' services are served by the leader alone.
+        let route = match R::PATH.starts_with("/ward.admin.") {
+            true => Route::Leader,
+            false => Route::AnyNode,
+        };
+        let request = self.inner.with_options(request)?.encode_to_vec();
+        let sent = self.inner.call_encoded(route, R::PATH, request.into());
+        let response = R::Response::decode(sent.await?).map_err(|error| {
+            let message = "the response cannot be decoded; is the node older than this client?";
+            Error::new(Reason::Internal, message).with_source(error)
+        })?;
+        self.inner.observe(R::applied(&response));
+        Ok(response)
     }
 }
 
 impl Inner {
-    /// Sends a request until it is answered. `send` makes one attempt; it is called again for
-    /// each. A caller that comes back after its certificate's time renews that first.
-    pub(super) async fn call<T, F, Sent>(&self, route: Route, send: F) -> Result<T, Error>
+    /// What is the same for all verbs, as one function: it would otherwise be compiled for each of
+    /// them, in every program that uses them.
+    fn call_encoded(
+        &self,
+        route: Route,
+        path: &'static str,
+        request: Bytes,
+    ) -> BoxFuture<'_, Result<Bytes, Error>> {
+        Box::pin(self.retry(route, move |attempt: Attempt| {
+            let mut request = Request::new(request.clone());
+            request.set_timeout(attempt.time);
+            unary_encoded(attempt.channel, path, request)
+        }))
+    }
+
+    /// Gives a write its idempotency key, and lets a read wait for what this client has seen.
+    pub(super) fn with_options<R: Rpc>(&self, mut request: R) -> Result<R, Error> {
+        if let Some(write) = request.write_options() {
+            *write = Some(v1::WriteOptions {
+                idempotency_key: random_key()?.to_vec().into(),
+            });
+        }
+        if let Some(read) = request.read_options() {
+            *read = Some(v1::ReadOptions {
+                min_index: self.seen_index.load(Ordering::Acquire),
+            });
+        }
+        Ok(request)
+    }
+
+    /// Makes attempts with `send` until one is answered. An expired certificate is renewed first.
+    pub(super) async fn retry<T, F, Sent>(&self, route: Route, send: F) -> Result<T, Error>
     where
         F: Fn(Attempt) -> Sent,
         Sent: Future<Output = Result<Response<T>, Status>>,
     {
         let end = sys::clock::monotonic() + self.deadline;
-        // A certificate that another process has left in the folder may be over as well.
+        // A certificate that another process has stored in the folder may have expired as well.
         for _ in 0..RENEWALS_PER_CALL {
-            let began_as = self.nodes.identity();
-            match self.call_until(route, end, &send).await {
+            let used = self.nodes.identity();
+            match self.retry_until(route, end, &send).await {
                 Err(refused) if refused.reason() == Reason::CertificateExpired => {
-                    self.renew_after(refused, &began_as, end).await?;
+                    self.renew_after(refused, &used, end).await?;
                 }
-                settled => return settled,
+                result => return result,
             }
         }
-        self.call_until(route, end, &send).await
+        self.retry_until(route, end, &send).await
     }
 
     /// Renews this client's certificate where that is what was refused.
     pub(super) async fn renew_after(
         &self,
         refused: Error,
-        began_as: &Arc<Identity>,
+        used: &Arc<Identity>,
         end: Instant,
     ) -> Result<(), Error> {
         let present = self.nodes.identity();
-        // One that was replaced before is not why: then it is the node's certificate.
-        let is_why = |expired: &Arc<Identity>| {
-            self.may_renew() && (Arc::ptr_eq(expired, began_as) || Arc::ptr_eq(expired, &present))
+        // If this certificate was replaced before, the node's has expired.
+        let is_expired = |expired: &Arc<Identity>| {
+            self.may_renew() && (Arc::ptr_eq(expired, used) || Arc::ptr_eq(expired, &present))
         };
-        let Some(with) = self.nodes.last_expired().filter(is_why) else {
+        let Some(with) = self.nodes.last_expired().filter(is_expired) else {
             return Err(refused);
         };
         let Err(error) = self.renew_unless_replaced(&with, end).await else {
             return Ok(());
         };
         if self.nodes.identity().certificate() != with.certificate() {
-            tracing::warn!(reason = %error.reason(), "a renewed certificate is not kept: {error}");
+            tracing::warn!(reason = %error.reason(), "the renewed certificate is used, but not stored: {error}");
             return Ok(());
         }
-        // Who was replaced must be told so; that there was no time for it explains nothing.
+        // A final refusal, such as that of a replaced identity, explains more than "expired".
         Err(if error.reason().may_pass() {
             refused
         } else {
@@ -89,8 +145,8 @@ impl Inner {
         })
     }
 
-    /// As [`Self::call`], with the certificate as it is.
-    pub(super) async fn call_until<T, F, Sent>(
+    /// As [`Self::retry`], until `end` and without renewing the certificate.
+    pub(super) async fn retry_until<T, F, Sent>(
         &self,
         route: Route,
         end: Instant,
@@ -101,7 +157,7 @@ impl Inner {
         Sent: Future<Output = Result<Response<T>, Status>>,
     {
         let mut backoff = Backoff::default();
-        let mut before = None;
+        let mut previous = None;
         loop {
             let failure = match self.round(route, end, send).await {
                 Ok(answer) => {
@@ -112,22 +168,27 @@ impl Inner {
             };
             let reloaded = self.reload().await;
             match failure.remedy {
-                Remedy::None => return Err(failure.error),
-                // Every node said that waiting does not help.
-                Remedy::OtherNodeOnly if !reloaded => return Err(failure.error),
-                Remedy::OtherNodeOnly | Remedy::Elsewhere | Remedy::Leader(_) => {}
+                RetryTarget::None => return Err(failure.error),
+                // No node expects that waiting helps.
+                RetryTarget::OtherNodeOnly if !reloaded => return Err(failure.error),
+                RetryTarget::OtherNodeOnly | RetryTarget::Elsewhere | RetryTarget::Leader(_) => {}
             }
             let pause = backoff.next();
-            if left(end) <= pause {
-                return Err(cut_short(before, failure).error);
+            if remaining(end) <= pause {
+                return Err(at_deadline(previous, failure).error);
             }
-            before = Some(failure);
+            previous = Some(failure);
             sleep(pause).await;
         }
     }
 
-    /// Asks each node once; follows the leader's address where one is told.
-    async fn round<T, F, Sent>(&self, route: Route, end: Instant, send: &F) -> Result<T, Failure>
+    /// Tries each node once; follows the leader's address where a node answers with it.
+    async fn round<T, F, Sent>(
+        &self,
+        route: Route,
+        end: Instant,
+        send: &F,
+    ) -> Result<T, AttemptFailure>
     where
         F: Fn(Attempt) -> Sent,
         Sent: Future<Output = Result<Response<T>, Status>>,
@@ -135,7 +196,7 @@ impl Inner {
         // The next one to try is last.
         let mut targets = self.nodes.targets(route);
         targets.reverse();
-        let mut worst = self.no_target();
+        let mut reported = self.no_target();
         let mut hops_left = LEADER_HOPS_MAX;
         while let Some(target) = targets.pop() {
             let failure = match self.attempt(&target, end, send).await {
@@ -146,31 +207,33 @@ impl Inner {
                 Err(failure) => failure,
             };
             match &failure.remedy {
-                Remedy::None => return Err(failure),
-                Remedy::Leader(address) if self.may_follow(route) && hops_left > 0 => {
+                RetryTarget::None => return Err(failure),
+                RetryTarget::Leader(address) if self.may_follow(route) && hops_left > 0 => {
                     hops_left -= 1;
                     let leader = self.nodes.target_at(address);
                     targets.retain(|other| other.address != leader.address);
                     targets.push(leader);
                 }
-                Remedy::Leader(_) => {}
-                Remedy::Elsewhere | Remedy::OtherNodeOnly => {
+                RetryTarget::Leader(_) => {}
+                RetryTarget::Elsewhere | RetryTarget::OtherNodeOnly => {
                     self.nodes
                         .failed(&target, blames_connection(failure.error.reason()));
                 }
             }
-            let was_named =
-                matches!(&worst.remedy, Remedy::Leader(address) if *address == target.address);
-            worst = if was_named {
-                more_telling(worst, silent_leader(failure, &target.address))
-            } else {
-                more_telling(worst, failure)
+            let is_named_leader = matches!(
+                &reported.remedy,
+                RetryTarget::Leader(address) if *address == target.address
+            );
+            let failure = match is_named_leader {
+                true => unresponsive_leader(failure, &target.address),
+                false => failure,
             };
-            if left(end).is_zero() {
+            reported = more_specific(reported, failure);
+            if remaining(end).is_zero() {
                 break;
             }
         }
-        Err(worst)
+        Err(reported)
     }
 
     async fn attempt<T, F, Sent>(
@@ -178,15 +241,15 @@ impl Inner {
         target: &Target,
         end: Instant,
         send: &F,
-    ) -> Result<T, Failure>
+    ) -> Result<T, AttemptFailure>
     where
         F: Fn(Attempt) -> Sent,
         Sent: Future<Output = Result<Response<T>, Status>>,
     {
         let time = if self.nodes.is_bound() {
-            left(end)
+            remaining(end)
         } else {
-            left(end).min(ATTEMPT_MAX)
+            remaining(end).min(ATTEMPT_MAX)
         };
         let node = self.nodes.channel(target).map_err(final_failure)?;
         let sent = send(Attempt {
@@ -202,7 +265,11 @@ impl Inner {
                     "{} did not answer within {time:.1?}; is it overloaded or cut off?",
                     target.address
                 );
-                Err(Failure::of(Reason::Deadline, message, Remedy::Elsewhere))
+                Err(AttemptFailure::of(
+                    Reason::Deadline,
+                    message,
+                    RetryTarget::Elsewhere,
+                ))
             }
         }
     }
@@ -212,18 +279,18 @@ impl Inner {
         !self.nodes.is_bound() || route == Route::Leader
     }
 
-    fn no_target(&self) -> Failure {
+    fn no_target(&self) -> AttemptFailure {
         let message = match self.nodes.only() {
             Some(node) => format!("{node} is not in endpoints.toml; choose another node"),
             None => "no node is known; write endpoints.toml or join again".to_owned(),
         };
-        Failure::of(Reason::Unavailable, message, Remedy::OtherNodeOnly)
+        AttemptFailure::of(Reason::Unavailable, message, RetryTarget::OtherNodeOnly)
     }
 }
 
-/// What is told when the node that another names as the leader does not answer: that only the
-/// leader would do it helps nobody then.
-fn silent_leader(failure: Failure, leader: &str) -> Failure {
+/// The failure when the node that another names as the leader does not answer: "only the leader
+/// serves this" would not help then.
+fn unresponsive_leader(failure: AttemptFailure, leader: &str) -> AttemptFailure {
     if !matches!(
         failure.error.reason(),
         Reason::Unavailable | Reason::Deadline
@@ -235,21 +302,20 @@ fn silent_leader(failure: Failure, leader: &str) -> Failure {
          see that most nodes run and reach each other"
     );
     let error = Error::new(Reason::NoLeader, message).with_source(failure.error);
-    Failure::from_error(error, Remedy::Elsewhere)
+    AttemptFailure::from_error(error, RetryTarget::Elsewhere)
 }
 
-/// What is told when the time is over. A last try that was given too little time for an answer says
-/// only that, be it of the leader; what the nodes said in the round before is why there was no
-/// answer so far.
-fn cut_short(before: Option<Failure>, last: Failure) -> Failure {
-    match before {
-        Some(before) if ran_out_of_time(&last.error) => more_telling(last, before),
+/// The failure of a call whose deadline has passed. The last attempt may have had too little time
+/// for an answer; the refusals of the round before explain more then.
+fn at_deadline(previous: Option<AttemptFailure>, last: AttemptFailure) -> AttemptFailure {
+    match previous {
+        Some(previous) if is_timeout(&last.error) => more_specific(last, previous),
         Some(_) | None => last,
     }
 }
 
-/// Whether an error is that of a node that did not answer in time, or tells of one.
-fn ran_out_of_time(error: &Error) -> bool {
+/// Whether a node did not answer in time, by this error or its source.
+fn is_timeout(error: &Error) -> bool {
     let source = StdError::source(error).and_then(|source| source.downcast_ref::<Error>());
     [Some(error), source]
         .into_iter()
@@ -257,13 +323,13 @@ fn ran_out_of_time(error: &Error) -> bool {
         .any(|error| error.reason() == Reason::Deadline)
 }
 
-/// Keeps, of two failures, the one that tells more: a node's own words over a node that was not
-/// reached, and a reason to wait over one that waiting does not mend. A quota that is used up where
-/// it could be asked for is the answer: nodes that are gone do not give theirs back.
-fn more_telling(one: Failure, other: Failure) -> Failure {
-    let rank = |failure: &Failure| match (&failure.remedy, failure.error.reason()) {
+/// Chooses the failure that explains more: a node's refusal over a node that was not reached, and a
+/// reason that may pass over one that does not. A quota that is used up comes first: the shares of
+/// unreachable nodes cannot be used.
+fn more_specific(one: AttemptFailure, other: AttemptFailure) -> AttemptFailure {
+    let rank = |failure: &AttemptFailure| match (&failure.remedy, failure.error.reason()) {
         (_, Reason::Quota) => 3,
-        (Remedy::OtherNodeOnly, _) => 0,
+        (RetryTarget::OtherNodeOnly, _) => 0,
         (_, Reason::Unavailable | Reason::Deadline) => 1,
         _ => 2,
     };
@@ -285,12 +351,22 @@ fn blames_connection(reason: Reason) -> bool {
     .contains(&reason)
 }
 
-fn final_failure(error: Error) -> Failure {
-    Failure::from_error(error, Remedy::None)
+fn final_failure(error: Error) -> AttemptFailure {
+    AttemptFailure::from_error(error, RetryTarget::None)
 }
 
-pub(super) fn left(end: Instant) -> Duration {
+pub(super) fn remaining(end: Instant) -> Duration {
     end.saturating_duration_since(sys::clock::monotonic())
+}
+
+fn random_key() -> Result<[u8; 16], Error> {
+    let mut key = [0; 16];
+    let filled = SystemRandom::new().fill(&mut key);
+    filled.map_err(|ring::error::Unspecified| {
+        let message = "the operating system returns no random bytes";
+        Error::new(Reason::Internal, message)
+    })?;
+    Ok(key)
 }
 
 /// How often one call renews the certificate before it gives up.

@@ -1,12 +1,14 @@
 //! Uses of keys on one stream: what a request by itself costs beside the use is paid once.
 //!
-//! The stream goes to one node at a time. When it ends, or its node does not answer, what was asked
-//! on it is asked again on another, through the same call loop as every verb.
+//! The stream goes to one node at a time. When it ends, or its node does not answer, its open
+//! requests are sent again to another, through the same call loop as every verb.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use common::error::Error;
+use common::reason::{REASON_METADATA, RETRY_AFTER_METADATA, Reason};
 use envelope::context::EncryptionContext;
 use futures::future::try_join_all;
 use futures::stream;
@@ -20,13 +22,11 @@ use ward_proto::v1::batch_service_client::BatchServiceClient;
 use super::call::Attempt;
 use super::nodes::Route;
 use super::{Batch, Client};
-use crate::error::Error;
 use crate::limits::ANSWER_BYTES_MAX;
-use crate::model::{DataKeyKind, DataKeys, KeySelector, Used, malformed_answer};
-use crate::reason::{REASON_METADATA, RETRY_AFTER_METADATA, Reason};
+use crate::model::{BatchResult, DataKeyKind, DataKeys, KeySelector, malformed_answer};
 
-/// Uses keys on one stream, for who asks often. Made by [`Client::key_stream`]; clones share the
-/// stream.
+/// Uses keys on one stream, for callers with many requests. Made by [`Client::key_stream`]; clones
+/// share the stream.
 #[derive(Clone)]
 pub struct KeyStream {
     client: Client,
@@ -42,13 +42,13 @@ struct Slot {
 
 struct Open {
     next: AtomicU64,
-    asked: mpsc::Sender<v1::UseKeysRequest>,
-    answers: Arc<Answers>,
+    requests: mpsc::Sender<v1::UseKeysRequest>,
+    answers: Arc<PendingAnswers>,
     _reader: AbortOnDrop<()>,
 }
 
-/// Who waits for which answer.
-struct Answers(Mutex<State>);
+/// The callers that wait, by the numbers of their requests.
+struct PendingAnswers(Mutex<State>);
 
 enum State {
     Open(HashMap<u64, oneshot::Sender<v1::UseKeysResponse>>),
@@ -68,28 +68,28 @@ impl Client {
 }
 
 impl KeyStream {
-    /// As [`Client::batch`], on the stream: each use leaves by itself and is answered when it is
-    /// done, so a batch here is as long as one likes.
+    /// As [`Client::batch`], on the stream: each use is sent by itself and answered when it is
+    /// done, so a batch has no length limit here.
     ///
     /// # Errors
     ///
-    /// As [`Client::batch`]; `VERSION_NEWER` where no node knows streams.
-    pub async fn batch(&self, batch: Batch) -> Result<Vec<Result<Used, Error>>, Error> {
+    /// As [`Client::batch`].
+    pub async fn batch(&self, batch: Batch) -> Result<Vec<Result<BatchResult, Error>>, Error> {
         let items = batch.into_items();
         if items.is_empty() {
-            let message = "a batch without a use asks for nothing; add one";
+            let message = "the batch is empty; add a use of a key";
             return Err(Error::new(Reason::InvalidArgument, message));
         }
-        let answers = self.client.inner.call(Route::AnyNode, |attempt| {
+        let answers = self.client.inner.retry(Route::AnyNode, |attempt| {
             let (stream, items) = (self.clone(), items.clone());
             async move { stream.exchange(attempt, items).await.map(Response::new) }
         });
         let answers = answers.await?;
         let mut results = Vec::with_capacity(answers.len());
         for answer in answers {
-            self.client.inner.saw(answer.applied);
+            self.client.inner.observe(answer.applied);
             let result = answer.result.ok_or_else(|| malformed_answer("result"))?;
-            results.push(Used::try_from(result));
+            results.push(BatchResult::try_from(result));
         }
         Ok(results)
     }
@@ -98,7 +98,7 @@ impl KeyStream {
     ///
     /// # Errors
     ///
-    /// As [`Client::generate_data_keys`]; `VERSION_NEWER` where no node knows streams.
+    /// As [`Client::generate_data_keys`].
     pub async fn generate_data_keys(
         &self,
         key: impl Into<KeySelector>,
@@ -109,7 +109,7 @@ impl KeyStream {
         let mut batch = Batch::new();
         batch.generate_data_keys(key, context, kind, count);
         match self.batch(batch).await?.pop() {
-            Some(Ok(Used::DataKeys(made))) => Ok(made),
+            Some(Ok(BatchResult::DataKeys(made))) => Ok(made),
             Some(Err(refused)) => Err(refused),
             Some(Ok(_)) | None => Err(malformed_answer("data keys")),
         }
@@ -122,8 +122,8 @@ impl KeyStream {
     ) -> Result<Vec<v1::UseKeysResponse>, Status> {
         let slot = self.slot(attempt.connection);
         let open = slot.open.get_or_try_init(|| Open::on(&attempt)).await?;
-        let answers = try_join_all(items.into_iter().map(|item| open.ask(item))).await?;
-        match passing(&answers) {
+        let answers = try_join_all(items.into_iter().map(|item| open.send(item))).await?;
+        match shared_refusal(&answers) {
             Some(status) => Err(status),
             None => Ok(answers),
         }
@@ -148,29 +148,32 @@ impl KeyStream {
 
 impl Open {
     async fn on(attempt: &Attempt) -> Result<Self, Status> {
-        let (asked, waiting) = mpsc::channel(ASKED_MAX);
+        let (requests, queue) = mpsc::channel(QUEUED_REQUESTS_MAX);
         let service = BatchServiceClient::new(attempt.channel.clone());
         let mut service = service.max_decoding_message_size(ANSWER_BYTES_MAX);
-        let asking = stream::unfold(waiting, async |mut waiting: mpsc::Receiver<_>| {
-            waiting.recv().await.map(|asked| (asked, waiting))
+        let sent = stream::unfold(queue, async |mut queue: mpsc::Receiver<_>| {
+            queue.recv().await.map(|request| (request, queue))
         });
-        let streaming = service.use_keys(asking).await?;
-        let answers = Arc::new(Answers(Mutex::new(State::Open(HashMap::new()))));
+        let streaming = service.use_keys(sent).await?;
+        let answers = Arc::new(PendingAnswers(Mutex::new(State::Open(HashMap::new()))));
         let reading = read(streaming.into_inner(), Arc::clone(&answers));
         Ok(Self {
             next: AtomicU64::new(0),
-            asked,
+            requests,
             answers,
             _reader: AbortOnDrop(sys::task::spawn("key-stream", reading)),
         })
     }
 
-    async fn ask(&self, item: v1::BatchItem) -> Result<v1::UseKeysResponse, Status> {
+    async fn send(&self, item: v1::BatchItem) -> Result<v1::UseKeysResponse, Status> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let answer = self.answers.wait_for(number)?;
         let item = Some(item);
-        // Where nobody takes it any more, the reader knows why and says so.
-        let sent = self.asked.send(v1::UseKeysRequest { number, item }).await;
+        // If the stream has ended, the reader knows the reason.
+        let sent = self
+            .requests
+            .send(v1::UseKeysRequest { number, item })
+            .await;
         match (sent, answer.await) {
             (Ok(()), Ok(answer)) => Ok(answer),
             (Err(_), _) | (_, Err(_)) => Err(self.answers.why()),
@@ -178,20 +181,20 @@ impl Open {
     }
 }
 
-impl Answers {
+impl PendingAnswers {
     fn wait_for(&self, number: u64) -> Result<oneshot::Receiver<v1::UseKeysResponse>, Status> {
         match &mut *self.lock() {
             State::Open(waiting) => {
-                let (give, answer) = oneshot::channel();
-                waiting.insert(number, give);
+                let (sender, answer) = oneshot::channel();
+                waiting.insert(number, sender);
                 Ok(answer)
             }
             State::Over(status) => Err(status.clone()),
         }
     }
 
-    /// Gives an answer to who waits for it; who does so no longer has given up.
-    fn give(&self, answer: v1::UseKeysResponse) {
+    /// Passes an answer to the caller that waits for it, unless that has given up.
+    fn deliver(&self, answer: v1::UseKeysResponse) {
         let waiter = match &mut *self.lock() {
             State::Open(waiting) => waiting.remove(&answer.number),
             State::Over(_) => None,
@@ -222,10 +225,10 @@ impl Answers {
     }
 }
 
-async fn read(mut stream: Streaming<v1::UseKeysResponse>, answers: Arc<Answers>) {
+async fn read(mut stream: Streaming<v1::UseKeysResponse>, answers: Arc<PendingAnswers>) {
     let status = loop {
         match stream.message().await {
-            Ok(Some(answer)) => answers.give(answer),
+            Ok(Some(answer)) => answers.deliver(answer),
             Ok(None) => break ended(),
             Err(status) => break status,
         }
@@ -237,8 +240,9 @@ fn ended() -> Status {
     Status::unavailable("the node has ended the stream")
 }
 
-/// What kept all of them from being done and may pass, or does not count at another node.
-fn passing(answers: &[v1::UseKeysResponse]) -> Option<Status> {
+/// The refusal that all uses have in common, if another attempt may succeed: here later, or at
+/// another node.
+fn shared_refusal(answers: &[v1::UseKeysResponse]) -> Option<Status> {
     let refusal = |answer: &v1::UseKeysResponse| match &answer.result.as_ref()?.result {
         Some(Made::Refused(refusal)) => Some(refusal.clone()),
         Some(_) | None => None,
@@ -262,5 +266,5 @@ fn passing(answers: &[v1::UseKeysResponse]) -> Option<Status> {
     Some(status)
 }
 
-/// Uses that wait to be sent; who asks for more waits.
-const ASKED_MAX: usize = 256;
+/// How many uses may wait to be sent; callers with more wait.
+const QUEUED_REQUESTS_MAX: usize = 256;

@@ -1,22 +1,37 @@
 //! The client: typed verbs over one channel per node.
 //!
-//! A verb goes `verbs` → `call` (node after node, until the deadline) → `nodes` (whom to ask) →
-//! `channel` (our own TLS); a refusal comes back through `status`.
+//! A verb is a method in the file of its noun. It goes through `call` (one node after the other,
+//! until the deadline) and `nodes` (which node first, and the channel to it); `status` reads a
+//! refusal.
 
-pub(crate) mod anonymous;
+mod aliases;
+mod approvals;
+mod archives;
+mod audit;
 mod backoff;
+mod batch;
 mod builder;
 mod call;
-mod channel;
-mod fault;
+mod certificates;
+mod cluster;
+mod crypto;
+mod devices;
+mod gateways;
+mod imports;
+pub(crate) mod join_channel;
 mod key_stream;
+mod keys;
 mod nodes;
+mod policies;
+mod quotas;
 mod refresh;
 mod renew;
+mod rewraps;
 mod status;
 #[cfg(test)]
 mod tests;
-mod verbs;
+mod tls_error;
+mod tokens;
 mod watch;
 
 use std::path::Path;
@@ -24,18 +39,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+pub use archives::SigningKey;
+pub use batch::Batch;
+pub use builder::ClientBuilder;
+use common::error::Error;
+use common::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, SpiffeId};
+pub use key_stream::KeyStream;
+use rustls_pki_types::CertificateDer;
 use sys::task::AbortOnDrop;
 use ward_proto::v1;
-
-pub use builder::ClientBuilder;
-pub use key_stream::KeyStream;
-pub use verbs::Batch;
 pub use watch::Watch;
 
 use self::nodes::Nodes;
-use crate::error::Error;
-use crate::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, SpiffeId};
-use rustls_pki_types::CertificateDer;
 
 /// A client of the cluster. Cheap to clone; clones share connections.
 ///
@@ -61,7 +76,7 @@ struct Inner {
     renewal: tokio::sync::Mutex<()>,
     /// The running refresh of the node list, at most one.
     refresh: Mutex<Option<AbortOnDrop<()>>>,
-    /// What the watches of this client were told.
+    /// The incarnations that the watches of this client have received.
     former: FormerIncarnations,
 }
 
@@ -103,7 +118,7 @@ impl Client {
         ClientBuilder::default()
     }
 
-    /// Tells who this client is to the cluster.
+    /// The identity by which the cluster knows this client.
     #[must_use]
     pub fn id(&self) -> SpiffeId {
         self.inner.nodes.identity().id().clone()
@@ -122,8 +137,8 @@ impl Client {
         &self.inner.former
     }
 
-    /// Tells the greatest log index that an answer to this client stood at; its reads wait for it
-    /// on whichever node they reach.
+    /// The greatest log index of an answer to this client; its reads wait for it on whichever node
+    /// they reach.
     #[must_use]
     pub fn seen_index(&self) -> u64 {
         self.inner.seen_index.load(Ordering::Acquire)
@@ -136,19 +151,10 @@ impl Client {
 }
 
 impl Inner {
-    fn read_options(&self) -> Option<v1::ReadOptions> {
-        Some(v1::ReadOptions {
-            min_index: self.seen_index.load(Ordering::Acquire),
-        })
-    }
-
-    fn saw(&self, applied: Option<v1::Applied>) {
+    /// Makes later reads wait for the index that an answer stood at.
+    fn observe(&self, applied: Option<v1::Applied>) {
         if let Some(applied) = applied {
-            self.saw_index(applied.index);
+            self.seen_index.fetch_max(applied.index, Ordering::AcqRel);
         }
-    }
-
-    fn saw_index(&self, index: u64) {
-        self.seen_index.fetch_max(index, Ordering::AcqRel);
     }
 }

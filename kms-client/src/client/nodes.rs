@@ -1,33 +1,53 @@
-//! Which nodes there are, whom to ask first, and the channels to them.
+//! The known nodes, the order in which they are tried, and a gRPC channel to each over our own TLS
+//! connector.
 
 use std::collections::HashMap;
+use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use bytes::{Buf, BufMut, Bytes};
+use common::error::Error;
+use common::identity::endpoints::ENDPOINTS_MAX;
+use common::identity::{Endpoint, Identity, NodeId, Role};
+use common::reason::Reason;
+use common::tls::{self, ExpectedPeer};
+use futures::future::BoxFuture;
+use hyper_util::rt::TokioIo;
+use prost::Message;
 use rustls::ClientConfig;
-use tonic::Status;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tonic::client::Grpc;
+use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::transport::{self, Channel};
+use tonic::{Request, Response, Status};
+use ward_proto::Rpc;
 
-use super::channel::{self, NodeChannel};
-use super::status::{self, Failure};
-use crate::error::Error;
-use crate::identity::{Endpoint, Identity, NodeId, Role};
-use crate::limits::{ENDPOINTS_AGE_MAX, ENDPOINTS_MAX};
-use crate::tls::{self, ExpectedPeer};
+use super::status::{self, AttemptFailure};
+use super::tls_error::{ErrorTrackingStream, LastTlsError};
+use crate::limits::{
+    ANSWER_BYTES_MAX, CONNECT_MAX, ENDPOINTS_AGE_MAX, PING_INTERVAL, PING_TIMEOUT,
+};
 
-/// Whom a request is for.
+/// Which nodes serve a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Route {
-    /// Any node: it serves, or hands on to the leader.
+    /// Any node: it serves, or forwards to the leader.
     AnyNode,
     /// The leader alone: an operator verb.
     Leader,
 }
 
-/// A place to try.
+/// A node to try.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Target {
     pub(super) address: String,
-    /// Who must answer there; `None` when only a leader's address was told.
+    /// The node that must answer there; `None` when only the leader's address is known.
     pub(super) node: Option<NodeId>,
 }
 
@@ -41,13 +61,13 @@ struct State {
     identity: Arc<Identity>,
     endpoints: Vec<Endpoint>,
     channels: HashMap<Target, NodeChannel>,
-    /// Who answered last.
+    /// The address of the node that answered last.
     preferred: Option<String>,
-    /// Who answered an operator verb last.
+    /// The address of the node that answered an operator verb last.
     leader: Option<String>,
-    /// When the list was last known to be right; `None` asks for a refresh.
+    /// When the list was last known to be right; `None` when it needs a refresh.
     refreshed: Option<Instant>,
-    /// Whose certificate was last found to have expired.
+    /// The identity whose certificate was last found to have expired.
     expired: Option<Arc<Identity>>,
 }
 
@@ -80,7 +100,7 @@ impl Nodes {
         self.lock().endpoints.clone()
     }
 
-    /// Lists whom to try, in order: who is likely right first.
+    /// Lists the nodes to try, the most likely one first.
     pub(super) fn targets(&self, route: Route) -> Vec<Target> {
         let state = self.lock();
         let wanted = |endpoint: &&Endpoint| self.only.is_none_or(|only| only == endpoint.node_id);
@@ -99,7 +119,7 @@ impl Nodes {
         targets
     }
 
-    /// Tells who is at this address, as far as the list says.
+    /// Finds the node with this address in the list.
     pub(super) fn target_at(&self, address: &str) -> Target {
         let mut state = self.lock();
         let known = state
@@ -116,12 +136,12 @@ impl Nodes {
         })
     }
 
-    /// Tells whether the caller bound this client to one node.
+    /// Whether the caller bound this client to one node.
     pub(super) fn is_bound(&self) -> bool {
         self.only.is_some()
     }
 
-    /// Tells whom the caller bound this client to.
+    /// The node that the caller bound this client to.
     pub(super) fn only(&self) -> Option<NodeId> {
         self.only
     }
@@ -137,12 +157,12 @@ impl Nodes {
         }
         let config = Arc::new(client_config(&state.identity, target)?);
         let own = Some(Arc::clone(&state.identity));
-        let made = channel::open(&target.address, config, own)?;
+        let made = open_channel(&target.address, config, own)?;
         state.channels.insert(target.clone(), made.clone());
         Ok(made)
     }
 
-    /// Notes who answered.
+    /// Remembers which node answered.
     pub(super) fn succeeded(&self, target: &Target, route: Route) {
         let mut state = self.lock();
         match route {
@@ -151,8 +171,8 @@ impl Nodes {
         }
     }
 
-    /// Notes who did not serve: others go first, and the list may be old. Where the connection is
-    /// to blame, the next attempt makes a new one.
+    /// Remembers that a node did not serve: others are tried first, and the list may be old. After
+    /// a connection failure the next attempt makes a new connection.
     pub(super) fn failed(&self, target: &Target, connection: bool) {
         let mut state = self.lock();
         let is_it = |remembered: &Option<String>| remembered.as_ref() == Some(&target.address);
@@ -168,7 +188,7 @@ impl Nodes {
         }
     }
 
-    /// Tells whether the list should be asked for anew, and if so, starts its age again.
+    /// Whether the list should be refreshed; if so, it counts as refreshed from now on.
     pub(super) fn take_refresh_due(&self) -> bool {
         let now = sys::clock::monotonic();
         let mut state = self.lock();
@@ -195,7 +215,12 @@ impl Nodes {
 
     /// Reads what came of an attempt by `node`. Where the certificate has expired by which that
     /// connects, remembers whose it is.
-    pub(super) fn read(&self, status: &Status, target: &Target, node: &NodeChannel) -> Failure {
+    pub(super) fn read(
+        &self,
+        status: &Status,
+        target: &Target,
+        node: &NodeChannel,
+    ) -> AttemptFailure {
         let own = node.own.as_deref().map(Identity::facts);
         let failure = status::read(status, &target.address, &node.fault, own);
         if failure.own_expired {
@@ -210,7 +235,7 @@ impl Nodes {
         self.lock().expired.clone()
     }
 
-    /// Takes a new certificate; answers whether it differs. Connections are made anew.
+    /// Takes a new certificate; answers whether it differs. All connections are replaced then.
     pub(super) fn replace_identity(&self, identity: Arc<Identity>) -> bool {
         let mut state = self.lock();
         if state.identity.certificate() == identity.certificate() {
@@ -242,4 +267,136 @@ fn client_config(identity: &Identity, target: &Target) -> Result<ClientConfig, E
         expected = expected.with_id(&number.to_string());
     }
     tls::client_config(identity, expected, tls::ALPN_H2)
+}
+
+/// A channel, and the TLS error of its last failure.
+#[derive(Clone)]
+pub(super) struct NodeChannel {
+    pub(super) channel: Channel,
+    pub(super) fault: LastTlsError,
+    /// The identity that connects, which the client may have replaced since; `None` for joining.
+    pub(super) own: Option<Arc<Identity>>,
+    /// Unique in this process.
+    pub(super) number: u64,
+}
+
+static NEXT_CHANNEL: AtomicU64 = AtomicU64::new(0);
+
+/// Makes a channel that connects on its first use and again whenever the connection is gone.
+pub(super) fn open_channel(
+    address: &str,
+    config: Arc<ClientConfig>,
+    own: Option<Arc<Identity>>,
+) -> Result<NodeChannel, Error> {
+    // `http`, so that gRPC does no TLS of its own: the connector does it.
+    let endpoint =
+        transport::Endpoint::from_shared(format!("http://{address}")).map_err(|error| {
+            let message = format!("{address:?} is not an address; write host:port");
+            Error::new(Reason::InvalidArgument, message).with_source(error)
+        })?;
+    let endpoint = endpoint
+        .http2_keep_alive_interval(PING_INTERVAL)
+        .keep_alive_timeout(PING_TIMEOUT);
+    let fault = LastTlsError::default();
+    let connector = {
+        let (address, fault) = (address.to_owned(), fault.clone());
+        tower::service_fn(move |_| {
+            let (address, fault) = (address.clone(), fault.clone());
+            connect(address, Arc::clone(&config), fault)
+        })
+    };
+    let channel = endpoint.connect_with_connector_lazy(connector);
+    Ok(NodeChannel {
+        channel,
+        fault,
+        own,
+        number: NEXT_CHANNEL.fetch_add(1, Ordering::Relaxed),
+    })
+}
+
+/// Sends one unary request.
+pub(crate) async fn unary<R: Rpc>(
+    channel: Channel,
+    request: Request<R>,
+) -> Result<Response<R::Response>, Status> {
+    let request = request.map(|message| Bytes::from(message.encode_to_vec()));
+    let (metadata, response, extensions) =
+        unary_encoded(channel, R::PATH, request).await?.into_parts();
+    let decoded = R::Response::decode(response)
+        .map_err(|error| Status::internal(format!("the response cannot be decoded: {error}")))?;
+    Ok(Response::from_parts(metadata, decoded, extensions))
+}
+
+/// Sends an encoded request, and returns the encoded response. Its future has one type for all
+/// RPCs, and is compiled in this crate alone.
+pub(crate) fn unary_encoded(
+    channel: Channel,
+    path: &'static str,
+    request: Request<Bytes>,
+) -> BoxFuture<'static, Result<Response<Bytes>, Status>> {
+    Box::pin(async move {
+        let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+        let ready = grpc.ready().await;
+        ready.map_err(|error| Status::unknown(format!("the channel is not ready: {error}")))?;
+        let path = PathAndQuery::from_static(path);
+        grpc.unary(request, path, EncodedMessages).await
+    })
+}
+
+/// Passes messages on as they are encoded.
+#[derive(Clone, Copy, Debug)]
+struct EncodedMessages;
+
+impl Codec for EncodedMessages {
+    type Encode = Bytes;
+    type Decode = Bytes;
+    type Encoder = Self;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Self {
+        *self
+    }
+
+    fn decoder(&mut self) -> Self {
+        *self
+    }
+}
+
+impl Encoder for EncodedMessages {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn encode(&mut self, message: Bytes, out: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        out.put(message);
+        Ok(())
+    }
+}
+
+impl Decoder for EncodedMessages {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(message.copy_to_bytes(message.remaining())))
+    }
+}
+
+async fn connect(
+    address: String,
+    config: Arc<ClientConfig>,
+    fault: LastTlsError,
+) -> io::Result<TokioIo<ErrorTrackingStream<TlsStream<TcpStream>>>> {
+    fault.clear();
+    let attempt = async {
+        let tcp = sys::connect::tcp(&address).await?;
+        tcp.set_nodelay(true)?;
+        TlsConnector::from(config)
+            .connect(tls::server_name(), tcp)
+            .await
+    };
+    let stream = match timeout(CONNECT_MAX, attempt).await {
+        Ok(connected) => connected.inspect_err(|error| fault.record(error))?,
+        Err(_) => return Err(io::ErrorKind::TimedOut.into()),
+    };
+    Ok(TokioIo::new(ErrorTrackingStream::new(stream, fault)))
 }

@@ -1,19 +1,20 @@
-//! Keeps the list of nodes right: from the folder after a failed round, from the cluster now and
-//! then. Called by the call loop and after each status.
+//! Updates the list of nodes: from the identity folder after a failed round, from the cluster's
+//! status once a minute. Called by the call loop and after each status.
 
 use std::sync::{Arc, PoisonError};
 
+use common::identity::endpoints::ENDPOINTS_MAX;
+use common::identity::{Endpoint, Identity, IdentityDir};
 use rustls_pki_types::CertificateDer;
 use sys::task::AbortOnDrop;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use tonic::Request;
 use ward_proto::v1;
-use ward_proto::v1::cluster_service_client::ClusterServiceClient;
 
 use super::Inner;
-use super::nodes::{Nodes, Route};
-use crate::identity::{Endpoint, Identity, IdentityDir};
-use crate::limits::{ATTEMPT_MAX, ENDPOINTS_MAX};
+use super::nodes::{Nodes, Route, unary};
+use crate::limits::ATTEMPT_MAX;
 use crate::model::{ClusterStatus, status_from_wire};
 
 impl Inner {
@@ -46,8 +47,8 @@ impl Inner {
         self.nodes.replace_identity(Arc::new(found))
     }
 
-    /// Takes the folder's list if it was written since it was last read: an old file knows less
-    /// than what the cluster told since, and nothing against what the caller gave.
+    /// Takes the folder's list if it was written since it was last read: an older file never
+    /// replaces what the cluster has answered since, and no file replaces the caller's list.
     fn take_from_folder(&self, found: Vec<Endpoint>) -> bool {
         let mut read = self
             .folder_endpoints
@@ -60,7 +61,7 @@ impl Inner {
         self.nodes.replace_endpoints(found)
     }
 
-    /// Starts a refresh in the background when the list is old or proved wrong.
+    /// Starts a refresh in the background when the list is old or was found to be wrong.
     pub(super) fn refresh_when_due(&self) {
         if !self.nodes.take_refresh_due() {
             return;
@@ -71,8 +72,8 @@ impl Inner {
     }
 
     /// Takes the nodes' addresses out of a status.
-    pub(super) async fn learn(&self, status: &ClusterStatus) {
-        learn(&self.nodes, self.dir.clone(), status).await;
+    pub(super) async fn update_endpoints(&self, status: &ClusterStatus) {
+        update_endpoints(&self.nodes, self.dir.clone(), status).await;
     }
 }
 
@@ -81,20 +82,16 @@ async fn refresh(nodes: Arc<Nodes>, dir: Option<IdentityDir>) {
         let Ok(node) = nodes.channel(&target) else {
             continue;
         };
-        let mut client = ClusterServiceClient::new(node.channel);
-        let answer = timeout(
-            ATTEMPT_MAX,
-            client.get_cluster_status(v1::GetClusterStatusRequest {}),
-        );
-        if let Ok(Ok(answer)) = answer.await
-            && let Ok(status) = status_from_wire(answer.into_inner())
+        let request = Request::new(v1::GetClusterStatusRequest {});
+        if let Ok(Ok(response)) = timeout(ATTEMPT_MAX, unary(node.channel, request)).await
+            && let Ok(status) = status_from_wire(response.into_inner())
         {
-            return learn(&nodes, dir, &status).await;
+            return update_endpoints(&nodes, dir, &status).await;
         }
     }
 }
 
-async fn learn(nodes: &Nodes, dir: Option<IdentityDir>, status: &ClusterStatus) {
+async fn update_endpoints(nodes: &Nodes, dir: Option<IdentityDir>, status: &ClusterStatus) {
     let known = nodes.endpoints();
     let found = merge(&known, status);
     if found.is_empty() || !nodes.replace_endpoints(found.clone()) {
@@ -106,11 +103,11 @@ async fn learn(nodes: &Nodes, dir: Option<IdentityDir>, status: &ClusterStatus) 
     let stored = spawn_blocking(move || dir.store_endpoints(&found)).await;
     if let Ok(Err(error)) = stored {
         // A folder may be read-only; the list in memory is right all the same.
-        tracing::debug!(reason = %error.reason(), "endpoints.toml is not written: {error}");
+        tracing::debug!(reason = %error.reason(), "cannot write endpoints.toml: {error}");
     }
 }
 
-/// Takes every member's addresses from the status; what it does not tell stays as it was.
+/// Takes every member's addresses from the status; those that it lacks stay as they were.
 fn merge(known: &[Endpoint], status: &ClusterStatus) -> Vec<Endpoint> {
     let mut endpoints: Vec<Endpoint> = Vec::with_capacity(status.nodes.len());
     for node in status.nodes.iter().take(ENDPOINTS_MAX) {

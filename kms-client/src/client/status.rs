@@ -3,27 +3,27 @@
 use std::error::Error as _;
 use std::time::Duration;
 
-use tonic::{Code, Status};
-
-use super::fault::{FaultCell, Verdict};
-use crate::error::Error;
-use crate::identity::CertificateFacts;
-use crate::reason::{
+use common::error::Error;
+use common::identity::CertificateInfo;
+use common::reason::{
     IDENTITY_METADATA, LEADER_METADATA, REASON_METADATA, RETRY_AFTER_METADATA, Reason,
 };
+use tonic::{Code, Status};
+
+use super::tls_error::{CertificateProblem, LastTlsError};
 
 /// A failed attempt, and what the call loop is to do about it.
 #[derive(Debug)]
-pub(super) struct Failure {
+pub(super) struct AttemptFailure {
     pub(super) error: Error,
-    pub(super) remedy: Remedy,
+    pub(super) remedy: RetryTarget,
     /// Whether it is this client's own certificate that has expired.
     pub(super) own_expired: bool,
 }
 
 /// Where the answer may be had instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Remedy {
+pub(super) enum RetryTarget {
     /// Nowhere: this is the answer.
     None,
     /// At the leader, whose API address this is.
@@ -34,12 +34,12 @@ pub(super) enum Remedy {
     OtherNodeOnly,
 }
 
-impl Failure {
-    pub(super) fn of(reason: Reason, message: impl Into<String>, remedy: Remedy) -> Self {
+impl AttemptFailure {
+    pub(super) fn of(reason: Reason, message: impl Into<String>, remedy: RetryTarget) -> Self {
         Self::from_error(Error::new(reason, message), remedy)
     }
 
-    pub(super) fn from_error(error: Error, remedy: Remedy) -> Self {
+    pub(super) fn from_error(error: Error, remedy: RetryTarget) -> Self {
         Self {
             error,
             remedy,
@@ -52,9 +52,9 @@ impl Failure {
 pub(super) fn read(
     status: &Status,
     address: &str,
-    fault: &FaultCell,
-    own: Option<&CertificateFacts>,
-) -> Failure {
+    fault: &LastTlsError,
+    own: Option<&CertificateInfo>,
+) -> AttemptFailure {
     if let Some(reason) = sent_reason(status) {
         return refusal(reason, status);
     }
@@ -64,7 +64,7 @@ pub(super) fn read(
         return broken(status, address, fault, own);
     }
     let (reason, remedy) = by_code(status.code());
-    Failure::of(
+    AttemptFailure::of(
         reason,
         format!("{address} answered: {}", status.message()),
         remedy,
@@ -86,17 +86,19 @@ fn retry_after(status: &Status) -> Option<Duration> {
     wait_ms.parse().ok().map(Duration::from_millis)
 }
 
-fn refusal(reason: Reason, status: &Status) -> Failure {
+fn refusal(reason: Reason, status: &Status) -> AttemptFailure {
     let text = |name| status.metadata().get(name)?.to_str().ok();
     let leader = text(LEADER_METADATA);
     let remedy = match (reason, leader) {
-        (Reason::NotLeader, Some(leader)) if !leader.is_empty() => Remedy::Leader(leader.into()),
-        _ if reason.may_pass() => Remedy::Elsewhere,
+        (Reason::NotLeader, Some(leader)) if !leader.is_empty() => {
+            RetryTarget::Leader(leader.into())
+        }
+        _ if reason.may_pass() => RetryTarget::Elsewhere,
         // Each node serves a part of it.
-        (Reason::Quota, _) => Remedy::OtherNodeOnly,
+        (Reason::Quota, _) => RetryTarget::OtherNodeOnly,
         // While nodes are brought up to date, one of them knows a verb before another.
-        (Reason::VersionNewer, _) => Remedy::OtherNodeOnly,
-        _ => Remedy::None,
+        (Reason::VersionNewer, _) => RetryTarget::OtherNodeOnly,
+        _ => RetryTarget::None,
     };
     let message = match status.message() {
         "" => format!("refused with {reason}"),
@@ -106,9 +108,9 @@ fn refusal(reason: Reason, status: &Status) -> Failure {
     let error = Error::new(reason, message)
         .with_retry_after(retry_after(status))
         .with_identity_refusal(identity_refusal);
-    Failure {
+    AttemptFailure {
         own_expired: reason == Reason::CertificateExpired,
-        ..Failure::from_error(error, remedy)
+        ..AttemptFailure::from_error(error, remedy)
     }
 }
 
@@ -116,32 +118,32 @@ fn refusal(reason: Reason, status: &Status) -> Failure {
 fn broken(
     status: &Status,
     address: &str,
-    fault: &FaultCell,
-    own: Option<&CertificateFacts>,
-) -> Failure {
+    fault: &LastTlsError,
+    own: Option<&CertificateInfo>,
+) -> AttemptFailure {
     if let Some(verdict) = fault.verdict(own) {
         let remedy = match verdict.node_may_renew() {
-            true => Remedy::Elsewhere,
-            false => Remedy::OtherNodeOnly,
+            true => RetryTarget::Elsewhere,
+            false => RetryTarget::OtherNodeOnly,
         };
         let message = format!("{address}: {}", verdict.sentence());
-        return Failure {
-            own_expired: verdict == Verdict::OwnExpired,
-            ..Failure::of(verdict.reason(), message, remedy)
+        return AttemptFailure {
+            own_expired: verdict == CertificateProblem::OwnExpired,
+            ..AttemptFailure::of(verdict.reason(), message, remedy)
         };
     }
     if matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled) {
         let message = format!("{address} did not answer in time; is it overloaded or cut off?");
-        return Failure::of(Reason::Deadline, message, Remedy::Elsewhere);
+        return AttemptFailure::of(Reason::Deadline, message, RetryTarget::Elsewhere);
     }
     let message = format!(
         "{address} cannot be reached ({}); is it running?",
         cause(status)
     );
-    Failure::of(Reason::Unavailable, message, Remedy::Elsewhere)
+    AttemptFailure::of(Reason::Unavailable, message, RetryTarget::Elsewhere)
 }
 
-/// Answers the innermost cause, which alone says something: "connection refused".
+/// The innermost cause, such as "connection refused"; those around it say nothing more.
 fn cause(status: &Status) -> String {
     let Some(mut cause) = status.source() else {
         return status.message().to_owned();
@@ -153,22 +155,22 @@ fn cause(status: &Status) -> String {
 }
 
 /// Reads a status of a node that sends a reason this version does not know, or of a proxy.
-fn by_code(code: Code) -> (Reason, Remedy) {
+fn by_code(code: Code) -> (Reason, RetryTarget) {
     match code {
-        Code::DeadlineExceeded | Code::Cancelled => (Reason::Deadline, Remedy::Elsewhere),
-        Code::Unavailable => (Reason::Unavailable, Remedy::Elsewhere),
-        Code::ResourceExhausted => (Reason::Overloaded, Remedy::Elsewhere),
-        Code::Aborted => (Reason::Conflict, Remedy::None),
-        Code::Unauthenticated => (Reason::Unauthenticated, Remedy::None),
-        Code::PermissionDenied => (Reason::Denied, Remedy::None),
-        Code::InvalidArgument | Code::OutOfRange => (Reason::InvalidArgument, Remedy::None),
-        Code::Unimplemented => (Reason::VersionNewer, Remedy::OtherNodeOnly),
+        Code::DeadlineExceeded | Code::Cancelled => (Reason::Deadline, RetryTarget::Elsewhere),
+        Code::Unavailable => (Reason::Unavailable, RetryTarget::Elsewhere),
+        Code::ResourceExhausted => (Reason::Overloaded, RetryTarget::Elsewhere),
+        Code::Aborted => (Reason::Conflict, RetryTarget::None),
+        Code::Unauthenticated => (Reason::Unauthenticated, RetryTarget::None),
+        Code::PermissionDenied => (Reason::Denied, RetryTarget::None),
+        Code::InvalidArgument | Code::OutOfRange => (Reason::InvalidArgument, RetryTarget::None),
+        Code::Unimplemented => (Reason::VersionNewer, RetryTarget::OtherNodeOnly),
         Code::Ok
         | Code::Unknown
         | Code::NotFound
         | Code::AlreadyExists
         | Code::FailedPrecondition
         | Code::Internal
-        | Code::DataLoss => (Reason::Internal, Remedy::None),
+        | Code::DataLoss => (Reason::Internal, RetryTarget::None),
     }
 }

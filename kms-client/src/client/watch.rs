@@ -1,8 +1,11 @@
-//! A watch that does not end: it reconnects by itself, and says so by a Resync.
+//! A watch that does not end: it reconnects by itself, and yields a Resync each time.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::Identity;
+use common::reason::Reason;
 use futures::future::BoxFuture;
 use sys::log::{Line, Repeats};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -13,13 +16,10 @@ use ward_proto::v1::watch_service_client::WatchServiceClient;
 use super::Client;
 use super::backoff::Backoff;
 use super::nodes::{Route, Target};
-use crate::error::Error;
-use crate::identity::Identity;
-use crate::limits::{ATTEMPT_MAX, FAULT_LINE_PERIOD, WATCH_SILENCE_MAX};
+use crate::limits::{ATTEMPT_MAX, FAULT_LINE_PERIOD, WATCH_IDLE_TIMEOUT};
 use crate::model::{WatchEvent, event_from_wire, former_from_wire};
-use crate::reason::Reason;
 
-/// Tells of changes of keys and devices as they are applied. Made by [`Client::watch`].
+/// Yields changes of keys and devices as they are applied. Made by [`Client::watch`].
 pub struct Watch {
     client: Client,
     state: State,
@@ -27,7 +27,7 @@ pub struct Watch {
 }
 
 enum State {
-    /// Kept across calls, so that a caller that gives up waiting does not start it over.
+    /// Stored across calls, so that a caller that gives up waiting does not start it over.
     Opening(BoxFuture<'static, Result<Open, Error>>),
     Open(Box<Open>),
 }
@@ -35,8 +35,8 @@ enum State {
 struct Open {
     target: Target,
     events: Streaming<v1::WatchEvent>,
-    /// A stream that says nothing until then is given up.
-    silent_until: Instant,
+    /// A stream without an event until then is dropped.
+    idle_deadline: Instant,
 }
 
 impl Client {
@@ -97,20 +97,22 @@ impl Watch {
                 self.state = State::Open(Box::new(opening.await?));
                 Ok(None)
             }
-            State::Open(open) => match timeout_at(open.silent_until, open.events.message()).await {
-                Ok(Ok(Some(event))) => {
-                    open.silent_until = silence_end();
-                    // Who reads after an event reads what it tells of.
-                    self.client.inner.saw_index(event.applied_index);
-                    for former in former_from_wire(&event)? {
-                        self.client.inner.former.refuse(&former);
+            State::Open(open) => {
+                match timeout_at(open.idle_deadline, open.events.message()).await {
+                    Ok(Ok(Some(event))) => {
+                        open.idle_deadline = idle_deadline();
+                        // A read after an event sees the change.
+                        self.client.observe_index(event.applied_index);
+                        for former in former_from_wire(&event)? {
+                            self.client.inner.former.refuse(&former);
+                        }
+                        event_from_wire(event).map(Some)
                     }
-                    event_from_wire(event).map(Some)
+                    Ok(Ok(None)) => Err(self.client.lost(&open.target, "the node ended it")),
+                    Ok(Err(status)) => Err(self.client.lost(&open.target, status.message())),
+                    Err(_) => Err(self.client.lost(&open.target, "no heartbeat came")),
                 }
-                Ok(Ok(None)) => Err(self.client.lost(&open.target, "the node ended it")),
-                Ok(Err(status)) => Err(self.client.lost(&open.target, status.message())),
-                Err(_) => Err(self.client.lost(&open.target, "the node fell silent")),
-            },
+            }
         }
     }
 }
@@ -136,7 +138,7 @@ impl Client {
             Ok(events) => Ok(Open {
                 target: target.clone(),
                 events: events.into_inner(),
-                silent_until: silence_end(),
+                idle_deadline: idle_deadline(),
             }),
             Err(status) => {
                 self.inner.nodes.failed(target, true);
@@ -160,16 +162,16 @@ async fn open(client: Client, pause: Duration) -> Result<Open, Error> {
         }
     }
     client.inner.reload().await;
-    // Who only watches asks for nothing else that would renew its certificate. Which of the nodes
-    // said that it is over does not matter.
+    // A client that only watches makes no call that would renew its certificate. One node that
+    // finds it expired is enough.
     let nodes = &client.inner.nodes;
-    let is_over = |expired: Arc<Identity>| Arc::ptr_eq(&expired, &nodes.identity());
-    if nodes.last_expired().is_some_and(is_over) && client.inner.may_renew() {
+    let is_current = |expired: Arc<Identity>| Arc::ptr_eq(&expired, &nodes.identity());
+    if nodes.last_expired().is_some_and(is_current) && client.inner.may_renew() {
         client.renew_certificate().await?;
     }
     Err(last)
 }
 
-fn silence_end() -> Instant {
-    Instant::from_std(sys::clock::monotonic() + WATCH_SILENCE_MAX)
+fn idle_deadline() -> Instant {
+    Instant::from_std(sys::clock::monotonic() + WATCH_IDLE_TIMEOUT)
 }

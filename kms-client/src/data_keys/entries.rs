@@ -5,25 +5,25 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error::Error;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use sys::task::AbortOnDrop;
 use tokio::sync::watch;
 
 use super::lease::Lease;
-use crate::error::Error;
 use crate::limits::{LEASE_RETRY, LEASES_MAX, UNNAMED_CHANGES_MAX};
 use crate::model::{KeyChange, KeySelector, KeyState};
 
-/// What a lease is asked for.
+/// The key and context that a lease is for.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct LeaseFor {
+pub(super) struct LeaseKey {
     pub(super) key: KeySelector,
     /// In canonical form, which is one for equal contexts.
     context: Vec<u8>,
 }
 
-impl LeaseFor {
+impl LeaseKey {
     pub(super) fn new(key: &KeySelector, context: &EncryptionContext) -> Self {
         Self {
             key: key.clone(),
@@ -35,7 +35,7 @@ impl LeaseFor {
         Ok(EncryptionContext::decode(&self.context)?)
     }
 
-    /// Which key an alias means is known once there is a lease.
+    /// The key behind an alias is known once there is a lease.
     fn is_by_alias(&self) -> bool {
         matches!(&self.key, KeySelector::Name(name) if name.starts_with("alias/"))
     }
@@ -49,11 +49,11 @@ impl LeaseFor {
 }
 
 /// How a fetch ended, for all who wait for it; `None` while it runs.
-pub(super) type Ending = Option<Result<(), Arc<Error>>>;
+pub(super) type FetchResult = Option<Result<(), Arc<Error>>>;
 
 /// A fetch under way.
 pub(super) struct Fetch {
-    pub(super) ending: watch::Receiver<Ending>,
+    pub(super) result: watch::Receiver<FetchResult>,
     /// Ends the task with the entry.
     pub(super) _task: AbortOnDrop<()>,
 }
@@ -62,12 +62,12 @@ pub(super) struct Fetch {
 struct Entry {
     lease: Option<Arc<Lease>>,
     /// Whether the key may have changed unseen since the lease was fetched.
-    suspect: bool,
+    stale: bool,
     fetch: Option<Fetch>,
-    /// Moves with each withdrawal and suspicion: a fetch that began before brings nothing of use.
+    /// Grows when the lease is withdrawn or stale: the result of an earlier fetch is not used.
     generation: u64,
-    /// Keys that changed since the fetch under way asked, of which only the id was told, or which
-    /// an alias may mean: the lease that it brings may be of one of them.
+    /// Keys that have changed since the fetch was sent, where the event had no name or the key is
+    /// named by an alias: the fetched lease may be of one of them.
     unnamed: Vec<KeyId>,
     last_used: Duration,
     retry_at: Duration,
@@ -76,14 +76,14 @@ struct Entry {
 /// All entries.
 #[derive(Default)]
 pub(super) struct Entries {
-    map: HashMap<LeaseFor, Entry>,
+    map: HashMap<LeaseKey, Entry>,
 }
 
 impl Entries {
     /// Reserves an object under the lease, if there is one with room for it.
     pub(super) fn reserve(
         &mut self,
-        what: &LeaseFor,
+        what: &LeaseKey,
         now: Duration,
         bytes: u64,
     ) -> Option<Arc<Lease>> {
@@ -95,28 +95,28 @@ impl Entries {
             .map(Arc::clone)
     }
 
-    /// Tells whether a fetch should begin now: none runs, none failed just before, and `bytes`
-    /// have no room, or the lease is suspect or half used up.
-    pub(super) fn wants_fetch(&mut self, what: &LeaseFor, now: Duration, served: bool) -> bool {
+    /// Whether a fetch should begin now: none runs, none has just failed, and the caller was not
+    /// `served`, or the lease is stale or half used up.
+    pub(super) fn needs_fetch(&mut self, what: &LeaseKey, now: Duration, served: bool) -> bool {
         let entry = self.entry(what, now);
         let has_time = entry
             .lease
             .as_ref()
-            .is_some_and(|lease| !entry.suspect && !lease.wants_successor(now));
+            .is_some_and(|lease| !entry.stale && !lease.should_renew(now));
         entry.fetch.is_none() && now >= entry.retry_at && !(served && has_time)
     }
 
-    /// Answers where the running fetch will tell its ending.
-    pub(super) fn running(&self, what: &LeaseFor) -> Option<watch::Receiver<Ending>> {
-        Some(self.map.get(what)?.fetch.as_ref()?.ending.clone())
+    /// The result of the running fetch, once it has one.
+    pub(super) fn running(&self, what: &LeaseKey) -> Option<watch::Receiver<FetchResult>> {
+        Some(self.map.get(what)?.fetch.as_ref()?.result.clone())
     }
 
-    pub(super) fn begin(&mut self, what: &LeaseFor, now: Duration, fetch: Fetch) {
+    pub(super) fn begin(&mut self, what: &LeaseKey, now: Duration, fetch: Fetch) {
         self.entry(what, now).fetch = Some(fetch);
     }
 
-    /// Begins to count what makes the answer to a request that leaves now useless.
-    pub(super) fn ask(&mut self, what: &LeaseFor) -> u64 {
+    /// Starts to track the changes that make the result of a fetch useless which is sent now.
+    pub(super) fn start_attempt(&mut self, what: &LeaseKey) -> u64 {
         self.map.get_mut(what).map_or(0, |entry| {
             entry.unnamed.clear();
             entry.generation
@@ -127,7 +127,7 @@ impl Entries {
     /// meanwhile.
     pub(super) fn install(
         &mut self,
-        what: &LeaseFor,
+        what: &LeaseKey,
         now: Duration,
         generation: u64,
         lease: Lease,
@@ -137,14 +137,14 @@ impl Entries {
             return false;
         }
         entry.lease = Some(Arc::new(lease));
-        entry.suspect = false;
+        entry.stale = false;
         entry.fetch = None;
         true
     }
 
-    /// Notes a failed fetch. A lease goes on while the cluster cannot be reached; a refusal ends
+    /// Records a failed fetch. A lease stays while the cluster cannot be reached; a refusal ends
     /// it.
-    pub(super) fn fail(&mut self, what: &LeaseFor, now: Duration, error: &Error) {
+    pub(super) fn fail(&mut self, what: &LeaseKey, now: Duration, error: &Error) {
         let entry = self.entry(what, now);
         entry.fetch = None;
         entry.retry_at = now + LEASE_RETRY;
@@ -154,7 +154,7 @@ impl Entries {
     }
 
     /// Drops the leases of a changed key; answers which are worth fetching again at once.
-    pub(super) fn withdraw(&mut self, change: &KeyChange) -> Vec<LeaseFor> {
+    pub(super) fn withdraw(&mut self, change: &KeyChange) -> Vec<LeaseKey> {
         let mut dropped = Vec::new();
         for (what, entry) in &mut self.map {
             let named_otherwise = change.name.is_empty() || what.is_by_alias();
@@ -176,16 +176,16 @@ impl Entries {
     }
 
     /// Notes that any key may have changed unseen; answers which leases there are to be checked.
-    pub(super) fn suspect_all(&mut self) -> Vec<LeaseFor> {
+    pub(super) fn mark_all_stale(&mut self) -> Vec<LeaseKey> {
         for entry in self.map.values_mut() {
-            entry.suspect();
+            entry.mark_stale();
         }
-        self.suspects()
+        self.stale_leases()
     }
 
     /// Drops what has outlived its age, and forgets what nobody asks for; answers which leases are
     /// still to be checked.
-    pub(super) fn sweep(&mut self, now: Duration) -> Vec<LeaseFor> {
+    pub(super) fn sweep(&mut self, now: Duration) -> Vec<LeaseKey> {
         for entry in self.map.values_mut() {
             if entry
                 .lease
@@ -197,7 +197,7 @@ impl Entries {
         }
         self.map
             .retain(|_, entry| entry.lease.is_some() || entry.fetch.is_some());
-        self.suspects()
+        self.stale_leases()
     }
 
     /// Whether a lease of this key that is not too old is under an older version than this.
@@ -208,12 +208,12 @@ impl Entries {
         })
     }
 
-    fn suspects(&self) -> Vec<LeaseFor> {
-        let suspects = self
+    fn stale_leases(&self) -> Vec<LeaseKey> {
+        let stale = self
             .map
             .iter()
-            .filter(|(_, entry)| entry.suspect && entry.lease.is_some());
-        suspects.map(|(what, _)| what.clone()).collect()
+            .filter(|(_, entry)| entry.stale && entry.lease.is_some());
+        stale.map(|(what, _)| what.clone()).collect()
     }
 
     #[cfg(test)]
@@ -221,7 +221,7 @@ impl Entries {
         self.map.len()
     }
 
-    fn entry(&mut self, what: &LeaseFor, now: Duration) -> &mut Entry {
+    fn entry(&mut self, what: &LeaseKey, now: Duration) -> &mut Entry {
         if self.map.len() >= LEASES_MAX && !self.map.contains_key(what) {
             self.evict_oldest();
         }
@@ -241,7 +241,7 @@ impl Entries {
 impl Entry {
     /// Answers whether there was a lease.
     fn withdraw(&mut self) -> bool {
-        self.suspect();
+        self.mark_stale();
         self.lease.take().is_some()
     }
 
@@ -255,9 +255,9 @@ impl Entry {
         }
     }
 
-    fn suspect(&mut self) {
+    fn mark_stale(&mut self) {
         self.generation += 1;
         self.retry_at = Duration::ZERO;
-        self.suspect = true;
+        self.stale = true;
     }
 }

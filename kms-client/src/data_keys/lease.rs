@@ -9,8 +9,8 @@ use envelope::secret::SecretKey;
 
 use crate::model::{CacheLimits, DataKey};
 
-/// A data key on lease. Who holds it may finish the object that was begun under it; for the next
-/// object the cache is asked again.
+/// A leased data key. Its holder may finish the object that was begun under it, and gets a lease
+/// from the cache for the next one.
 pub struct Lease {
     key: DataKey,
     key_id: KeyId,
@@ -82,12 +82,18 @@ impl Lease {
     }
 
     /// Gives back what an object did not need of the bytes reserved for it.
-    pub fn give_back(&self, bytes: u64) {
+    pub fn refund(&self, bytes: u64) {
         let mut used = self.lock();
         used.bytes = used.bytes.saturating_sub(bytes);
     }
 
-    /// Reserves one object of at most `bytes`; answers whether the limits leave room for it.
+    /// The name of [`refund`](Self::refund) in the first release.
+    #[doc(hidden)]
+    pub fn give_back(&self, bytes: u64) {
+        self.refund(bytes);
+    }
+
+    /// Reserves one object of at most `bytes`; answers whether the limits leave fits for it.
     pub(super) fn reserve(&self, now: Duration, bytes: u64) -> bool {
         if self.is_too_old(now) {
             return false;
@@ -104,9 +110,9 @@ impl Lease {
         fits
     }
 
-    /// Tells whether a successor should be fetched while this one still serves: half of any limit
+    /// Whether a successor should be fetched while this one can still be used: half of any limit
     /// is used up.
-    pub(super) fn wants_successor(&self, now: Duration) -> bool {
+    pub(super) fn should_renew(&self, now: Duration) -> bool {
         let used = *self.lock();
         now.saturating_sub(self.sent_at) >= self.limits.max_age / 2
             || used.objects >= self.limits.max_objects / 2
@@ -120,6 +126,17 @@ impl Lease {
     fn lock(&self) -> MutexGuard<'_, Used> {
         // Two numbers, changed together: nothing can panic between them.
         self.used.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Gateways seal what they archive under leases of this cache.
+impl archive::kms::Lease for Lease {
+    fn secret(&self) -> &SecretKey {
+        Self::secret(self)
+    }
+
+    fn refund(&self, bytes: u64) {
+        Self::refund(self, bytes);
     }
 }
 
@@ -142,14 +159,14 @@ mod tests {
     #[derive(Debug, Clone)]
     enum Step {
         Reserve(u64),
-        GiveBackOfLast(u64),
+        RefundOfLast(u64),
         Wait(u64),
     }
 
     fn steps() -> impl Strategy<Value = Vec<Step>> {
         let step = prop_oneof![
             (0..400_u64).prop_map(Step::Reserve),
-            (0..400_u64).prop_map(Step::GiveBackOfLast),
+            (0..400_u64).prop_map(Step::RefundOfLast),
             (0..30_u64).prop_map(Step::Wait),
         ];
         prop::collection::vec(step, 0..200)
@@ -171,18 +188,18 @@ mod tests {
             for step in steps {
                 match step {
                     Step::Wait(ms) => now += Duration::from_millis(ms),
-                    Step::GiveBackOfLast(part) => {
+                    Step::RefundOfLast(part) => {
                         let unused = part.min(last);
-                        lease.give_back(unused);
+                        lease.refund(unused);
                         bytes -= unused;
                         last -= unused;
                     }
                     Step::Reserve(want) => {
-                        let room = now < sent_at + limits.max_age
+                        let fits = now < sent_at + limits.max_age
                             && objects < max_objects
                             && bytes + want <= max_bytes;
-                        prop_assert_eq!(lease.reserve(now, want), room);
-                        if room {
+                        prop_assert_eq!(lease.reserve(now, want), fits);
+                        if fits {
                             (objects, bytes, last) = (objects + 1, bytes + want, want);
                         }
                     }
@@ -201,13 +218,13 @@ mod tests {
         };
         let sent_at = Duration::from_secs(50);
         let fresh = lease(limits, sent_at);
-        assert!(!fresh.wants_successor(sent_at + Duration::from_secs(4)));
-        assert!(fresh.wants_successor(sent_at + Duration::from_secs(5)));
+        assert!(!fresh.should_renew(sent_at + Duration::from_secs(4)));
+        assert!(fresh.should_renew(sent_at + Duration::from_secs(5)));
         assert!(fresh.reserve(sent_at, 50));
-        assert!(fresh.wants_successor(sent_at));
-        fresh.give_back(10);
-        assert!(!fresh.wants_successor(sent_at));
+        assert!(fresh.should_renew(sent_at));
+        fresh.refund(10);
+        assert!(!fresh.should_renew(sent_at));
         assert!(fresh.reserve(sent_at, 0));
-        assert!(fresh.wants_successor(sent_at));
+        assert!(fresh.should_renew(sent_at));
     }
 }

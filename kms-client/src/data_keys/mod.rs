@@ -9,6 +9,8 @@ mod tests;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::error::Error;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use futures::future::BoxFuture;
@@ -18,24 +20,22 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::entries::{Ending, Entries, Fetch, LeaseFor};
+use self::entries::{Entries, Fetch, FetchResult, LeaseKey};
 pub use self::lease::Lease;
 use crate::client::{Client, KeyStream, Watch};
-use crate::error::Error;
 use crate::limits::{FAULT_LINE_PERIOD, LEASE_FETCHES_MAX, LEASE_SWEEP};
 use crate::model::{DataKeyKind, DataKeys, KeySelector, WatchEvent, WatchEventKind};
-use crate::reason::Reason;
 
 /// A cache of leased data keys.
 ///
-/// - A lease serves until its age (counted from when it was asked for, also while the machine
+/// - A lease serves until its age (counted from its request on, also while the machine
 ///   sleeps), its objects or its bytes are used up. At half of any of them a successor is fetched
 ///   in the background.
 /// - When its key is rotated or disabled, a lease is dropped at once, and wiped when the last
 ///   object begun under it is done.
-/// - When events may have been missed, each lease is suspect: its successor is fetched at once, and
-///   what the cluster answers, a key or a refusal, ends it.
-/// - While the cluster cannot be reached, a lease serves on, within its limits.
+/// - When events may have been missed, each lease is stale: its successor is fetched at once, and
+///   the cluster's answer, a key or a refusal, ends it.
+/// - While the cluster cannot be reached, a lease can be used within its limits.
 ///
 /// ```no_run
 /// # async fn example(client: kms_client::Client) -> kms_client::Result<()> {
@@ -45,7 +45,7 @@ use crate::reason::Reason;
 /// let key = KeySelector::from("app/billing/invoices");
 /// let lease = cache.get(&key, &EncryptionContext::new(), 4096).await?;
 /// // … seal an object of at most 4 096 bytes under lease.secret(), store lease.wrapped() …
-/// lease.give_back(4096 - 1000);
+/// lease.refund(4096 - 1000);
 /// # Ok(())
 /// # }
 /// ```
@@ -63,8 +63,7 @@ impl DataKeyCache {
     #[must_use]
     pub fn start(client: Client) -> Self {
         let watch = client.watch();
-        let stream = client.key_stream();
-        let source = Arc::new(Cluster { stream, client });
+        let source = Arc::new(client.key_stream());
         let shared = Arc::new(Shared::new(source, Handle::current()));
         let follower = sys::task::spawn("follow-key-changes", follow(Arc::clone(&shared), watch));
         Self {
@@ -86,7 +85,7 @@ impl DataKeyCache {
         bytes_max: u64,
     ) -> Result<Arc<Lease>, Error> {
         self.shared
-            .get(&LeaseFor::new(key, context), bytes_max)
+            .get(&LeaseKey::new(key, context), bytes_max)
             .await
     }
 
@@ -99,7 +98,7 @@ impl DataKeyCache {
         context: &EncryptionContext,
         bytes_max: u64,
     ) -> Option<Arc<Lease>> {
-        self.shared.try_get(&LeaseFor::new(key, context), bytes_max)
+        self.shared.try_get(&LeaseKey::new(key, context), bytes_max)
     }
 
     /// Whether a lease of this key that may still be used is under an older version than this.
@@ -112,8 +111,8 @@ impl DataKeyCache {
     /// Fetches a lease in the background, for an object that will come soon. May be called from
     /// any thread.
     pub fn prefetch(&self, key: &KeySelector, context: &EncryptionContext) {
-        let what = LeaseFor::new(key, context);
-        self.shared.fetch_when_wanted(&what, true);
+        let what = LeaseKey::new(key, context);
+        self.shared.fetch_if_needed(&what, true);
     }
 }
 
@@ -126,30 +125,15 @@ trait Source: Send + Sync {
     ) -> BoxFuture<'_, Result<DataKeys, Error>>;
 }
 
-/// The cluster, on one stream for all fetches.
-struct Cluster {
-    stream: KeyStream,
-    client: Client,
-}
-
-impl Source for Cluster {
+impl Source for KeyStream {
     fn generate(
         &self,
         key: KeySelector,
         context: EncryptionContext,
     ) -> BoxFuture<'_, Result<DataKeys, Error>> {
         Box::pin(async move {
-            let kind = DataKeyKind::Object;
-            let made = self
-                .stream
-                .generate_data_keys(key.clone(), &context, kind, 1);
-            match made.await {
-                // Nodes of an older version know no streams.
-                Err(error) if error.reason() == Reason::VersionNewer => {
-                    self.client.generate_data_keys(key, &context, kind, 1).await
-                }
-                made => made,
-            }
+            let made = self.generate_data_keys(key, &context, DataKeyKind::Object, 1);
+            made.await
         })
     }
 }
@@ -158,7 +142,7 @@ struct Shared {
     source: Arc<dyn Source>,
     runtime: Handle,
     entries: Mutex<Entries>,
-    /// Bounds what a Resync sets off.
+    /// Bounds the fetches after a Resync.
     fetches: Semaphore,
 }
 
@@ -173,15 +157,15 @@ impl Shared {
         }
     }
 
-    fn try_get(self: &Arc<Self>, what: &LeaseFor, bytes: u64) -> Option<Arc<Lease>> {
+    fn try_get(self: &Arc<Self>, what: &LeaseKey, bytes: u64) -> Option<Arc<Lease>> {
         let lease = self.lock().reserve(what, sys::clock::boottime(), bytes);
-        self.fetch_when_wanted(what, lease.is_some());
+        self.fetch_if_needed(what, lease.is_some());
         lease
     }
 
-    async fn get(self: &Arc<Self>, what: &LeaseFor, bytes: u64) -> Result<Arc<Lease>, Error> {
-        // The first fetch may be one that began for somebody else, and its lease be used up by
-        // others; a second one all for nothing says that the object does not fit.
+    async fn get(self: &Arc<Self>, what: &LeaseKey, bytes: u64) -> Result<Arc<Lease>, Error> {
+        // The first fetch may have begun for other callers, who have used its lease up. If the
+        // second does not help either, the object does not fit.
         for _ in 0..GET_FETCHES_MAX {
             if let Some(lease) = self.try_get(what, bytes) {
                 return Ok(lease);
@@ -194,26 +178,26 @@ impl Shared {
         })
     }
 
-    /// Waits for the fetch that runs, or one that begins now.
-    async fn fetched(self: &Arc<Self>, what: &LeaseFor) -> Result<(), Error> {
-        let mut ending = {
+    /// Waits for the fetch that runs, or starts one.
+    async fn fetched(self: &Arc<Self>, what: &LeaseKey) -> Result<(), Error> {
+        let mut result = {
             let mut entries = self.lock();
             match entries.running(what) {
-                Some(ending) => ending,
+                Some(result) => result,
                 None => self.begin_fetch(&mut entries, what),
             }
         };
-        match ending.wait_for(Option::is_some).await.as_deref() {
+        match result.wait_for(Option::is_some).await.as_deref() {
             Ok(Some(Err(error))) => Err(Error::new(error.reason(), error.message())),
-            // Evicted while it was fetched: the caller asks again.
+            // Evicted while it was fetched: the caller tries again.
             Ok(Some(Ok(())) | None) | Err(_) => Ok(()),
         }
     }
 
-    /// Starts a fetch unless one runs, one failed just before, or what is there will do.
-    fn fetch_when_wanted(self: &Arc<Self>, what: &LeaseFor, served: bool) {
+    /// Starts a fetch unless one runs, one has just failed, or the lease can still be used.
+    fn fetch_if_needed(self: &Arc<Self>, what: &LeaseKey, served: bool) {
         let mut entries = self.lock();
-        if entries.wants_fetch(what, sys::clock::boottime(), served) {
+        if entries.needs_fetch(what, sys::clock::boottime(), served) {
             self.begin_fetch(&mut entries, what);
         }
     }
@@ -221,62 +205,62 @@ impl Shared {
     fn begin_fetch(
         self: &Arc<Self>,
         entries: &mut Entries,
-        what: &LeaseFor,
-    ) -> watch::Receiver<Ending> {
-        let (tell, ending) = watch::channel(None);
-        let fetch = fetch(Arc::clone(self), what.clone(), tell);
+        what: &LeaseKey,
+    ) -> watch::Receiver<FetchResult> {
+        let (sender, result) = watch::channel(None);
+        let fetch = fetch(Arc::clone(self), what.clone(), sender);
         let task = sys::task::spawn_on(&self.runtime, "lease-data-key", fetch);
         let fetch = Fetch {
-            ending: ending.clone(),
+            result: result.clone(),
             _task: AbortOnDrop(task),
         };
         entries.begin(what, sys::clock::boottime(), fetch);
-        ending
+        result
     }
 
     fn apply(self: &Arc<Self>, event: &WatchEvent) {
         let to_fetch = match &event.kind {
             WatchEventKind::KeyChanged(change) => self.lock().withdraw(change),
-            WatchEventKind::Resync => self.lock().suspect_all(),
+            WatchEventKind::Resync => self.lock().mark_all_stale(),
             WatchEventKind::DeviceChanged(_) | WatchEventKind::Heartbeat { .. } => return,
         };
         self.fetch_all(to_fetch);
     }
 
-    /// Drops what is too old, and checks again what is suspect although nobody asks for it.
+    /// Drops leases that are too old, and replaces stale ones even if no caller uses them.
     fn sweep(self: &Arc<Self>, now: Duration) {
         let to_fetch = self.lock().sweep(now);
         self.fetch_all(to_fetch);
     }
 
-    fn fetch_all(self: &Arc<Self>, leases: Vec<LeaseFor>) {
+    fn fetch_all(self: &Arc<Self>, leases: Vec<LeaseKey>) {
         for what in leases {
-            self.fetch_when_wanted(&what, false);
+            self.fetch_if_needed(&what, false);
         }
     }
 
     fn lock(&self) -> MutexGuard<'_, Entries> {
-        // A panic under the lock can at worst leave a lease in that its own limits still bound.
+        // A panic under the lock leaves at worst a lease too many, which its limits still bound.
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-async fn fetch(shared: Arc<Shared>, what: LeaseFor, tell: watch::Sender<Ending>) {
-    let ending = fetch_until_current(&shared, &what).await;
-    // The entry has let go of this task by now, which aborts it at its next await: none follows.
-    if let Err(error) = &ending {
+async fn fetch(shared: Arc<Shared>, what: LeaseKey, sender: watch::Sender<FetchResult>) {
+    let result = fetch_until_current(&shared, &what).await;
+    // The entry no longer owns this task, which aborts it at its next await: none follows.
+    if let Err(error) = &result {
         shared.lock().fail(&what, sys::clock::boottime(), error);
         static MISSING: Repeats<String> = Repeats::new(1, FAULT_LINE_PERIOD);
         if let Some(Line { left_out }) = MISSING.next(error.reason().to_string()) {
-            tracing::warn!(reason = %error.reason(), left_out, "no data key: {error}");
+            tracing::warn!(reason = %error.reason(), left_out, "cannot get a data key: {error}");
         }
     }
     // Only a caller of `get` listens, and it may have given up.
-    tell.send_replace(Some(ending));
+    sender.send_replace(Some(result));
 }
 
-/// Fetches until no withdrawal came in between.
-async fn fetch_until_current(shared: &Shared, what: &LeaseFor) -> Result<(), Arc<Error>> {
+/// Fetches until the key has not changed during a fetch.
+async fn fetch_until_current(shared: &Shared, what: &LeaseKey) -> Result<(), Arc<Error>> {
     let Ok(_permit) = shared.fetches.acquire().await else {
         return Err(Arc::new(Error::new(
             Reason::Internal,
@@ -284,7 +268,7 @@ async fn fetch_until_current(shared: &Shared, what: &LeaseFor) -> Result<(), Arc
         )));
     };
     loop {
-        let generation = shared.lock().ask(what);
+        let generation = shared.lock().start_attempt(what);
         let lease = lease(shared, what).await.map_err(Arc::new)?;
         if shared
             .lock()
@@ -295,8 +279,8 @@ async fn fetch_until_current(shared: &Shared, what: &LeaseFor) -> Result<(), Arc
     }
 }
 
-async fn lease(shared: &Shared, what: &LeaseFor) -> Result<Lease, Error> {
-    // Before the request leaves: the cluster counts from then at the earliest.
+async fn lease(shared: &Shared, what: &LeaseKey) -> Result<Lease, Error> {
+    // Taken before the request is sent: the cluster counts from a later moment.
     let sent_at = sys::clock::boottime();
     let made = shared
         .source
@@ -315,7 +299,7 @@ async fn lease(shared: &Shared, what: &LeaseFor) -> Result<Lease, Error> {
     ))
 }
 
-/// Applies what the watch tells, and sweeps what nobody asks for any more.
+/// Applies the events of the watch, and sweeps unused leases.
 async fn follow(shared: Arc<Shared>, mut watch: Watch) {
     let mut sweep = interval(LEASE_SWEEP);
     sweep.set_missed_tick_behavior(MissedTickBehavior::Delay);

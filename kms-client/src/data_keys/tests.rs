@@ -79,8 +79,8 @@ fn cache(script: Script) -> (Arc<Script>, Arc<Shared>) {
     (script, Arc::new(Shared::new(source, Handle::current())))
 }
 
-fn what() -> LeaseFor {
-    LeaseFor::new(&KeySelector::device("mon-1"), &EncryptionContext::new())
+fn what() -> LeaseKey {
+    LeaseKey::new(&KeySelector::device("mon-1"), &EncryptionContext::new())
 }
 
 fn event(kind: WatchEventKind) -> WatchEvent {
@@ -201,25 +201,25 @@ async fn a_rotation_drops_the_lease_at_once_and_fetches_the_new_version() {
 }
 
 #[tokio::test]
-async fn a_fetch_that_began_before_a_rotation_brings_nothing() {
+async fn a_fetch_is_repeated_after_a_rotation() {
     rotated_while_fetched(what(), |_| {}).await;
 }
 
 /// Who may not list keys is told of a change without the key's name, when the cache does not know
 /// yet which key the name is of.
 #[tokio::test]
-async fn nor_does_it_when_only_the_keys_id_is_told() {
+async fn a_fetch_is_repeated_after_a_rotation_without_the_key_s_name() {
     rotated_while_fetched(what(), |change| change.name.clear()).await;
 }
 
 /// An alias that is moved meanwhile is told of as a change of the key that loses it.
 #[tokio::test]
-async fn nor_does_it_when_the_key_is_asked_for_by_an_alias() {
-    let by_alias = LeaseFor::new(&"alias/x".into(), &EncryptionContext::new());
+async fn a_fetch_by_alias_is_repeated_after_the_alias_has_moved() {
+    let by_alias = LeaseKey::new(&"alias/x".into(), &EncryptionContext::new());
     rotated_while_fetched(by_alias, |_| {}).await;
 }
 
-async fn rotated_while_fetched(what: LeaseFor, told_as: fn(&mut KeyChange)) {
+async fn rotated_while_fetched(what: LeaseKey, told_as: fn(&mut KeyChange)) {
     let mut gated = script(WIDE);
     gated.gate = Some((Notify::new(), Notify::new()));
     let (script, cache) = cache(gated);
@@ -307,7 +307,7 @@ async fn a_resync_replaces_everything_and_another_keys_change_nothing() {
     assert_eq!(
         script.fetched.load(Ordering::SeqCst),
         2,
-        "no longer suspect"
+        "not stale any more"
     );
 }
 
@@ -334,7 +334,7 @@ async fn a_lease_serves_on_after_a_resync_until_its_key_can_be_checked() {
 }
 
 #[tokio::test]
-async fn a_disabled_key_ends_a_suspect_lease_at_once() {
+async fn a_disabled_key_ends_a_stale_lease_at_once() {
     let (script, cache) = cache(script(WIDE));
     let what = what();
     cache.get(&what, 1).await.unwrap();
@@ -382,7 +382,7 @@ async fn an_old_lease_is_swept_and_the_number_of_leases_is_bounded() {
     let mut entries = Entries::default();
     for number in 0..LEASES_MAX + 5 {
         let selector = KeySelector::Name(number.to_string());
-        let what = LeaseFor::new(&selector, &EncryptionContext::new());
+        let what = LeaseKey::new(&selector, &EncryptionContext::new());
         entries.reserve(&what, now, 1);
     }
     assert_eq!(entries.len(), LEASES_MAX);

@@ -1,51 +1,20 @@
 //! How far the cluster has followed the ledgers of archives.
 
+use archive::kms::{AnchoredArchive, AnchoredArchives, LedgerBatch};
 use bytes::Bytes;
+use common::error::Error;
 use envelope::id::ArchiveId;
+pub use envelope::segment::LEDGER_PART_ENTRIES;
 use envelope::segment::LedgerChain;
 use ward_proto::v1;
 
 use super::malformed_answer;
-use crate::error::Error;
 
-/// Entries of a ledger, and where in it they follow.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LedgerPart {
-    /// The chain before them.
-    pub after: LedgerChain,
-    /// At most [`LEDGER_PART_ENTRIES`], each as it is encoded, one behind the other.
-    pub entries: Vec<u8>,
-}
-
-/// Most entries that the cluster takes at once. All its nodes must agree on that: another number
-/// needs another format of its state.
-pub const LEDGER_PART_ENTRIES: usize = 256;
-
-/// The archives that one gateway has had.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AnchoredArchives {
-    /// Which gateway.
-    pub gateway_id: String,
-    /// In the order in which they were begun.
-    pub archives: Vec<AnchoredArchive>,
-}
-
-/// How far the cluster has followed one archive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AnchoredArchive {
-    /// Which archive.
-    pub archive_id: ArchiveId,
-    /// Its ledger, as far as it was told: nothing can be taken out of it again.
-    pub chain: LedgerChain,
-    /// When that was, by the cluster's clock, milliseconds since 1970-01-01 UTC.
-    pub anchored_ms: u64,
-}
-
-pub(crate) fn part_to_wire(part: &LedgerPart) -> v1::LedgerPart {
+pub(crate) fn batch_to_wire(batch: &LedgerBatch) -> v1::LedgerPart {
     v1::LedgerPart {
-        after: part.after.entries,
-        head: Bytes::copy_from_slice(&part.after.head),
-        entries: part.entries.clone().into(),
+        after: batch.after.entries,
+        head: Bytes::copy_from_slice(&batch.after.head),
+        entries: batch.entries.clone().into(),
     }
 }
 

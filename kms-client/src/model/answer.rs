@@ -2,21 +2,22 @@
 
 use std::time::Duration;
 
+use common::error::Error;
+use common::reason::Reason;
+use common::signature::Signature;
 use envelope::id::KeyVersion;
 use envelope::secret::SecretBytes;
 use ward_proto::v1;
 use ward_proto::v1::batch_result::Result as Made;
 
 use super::{
-    DataKeys, Decrypted, Encrypted, Mac, Signature, UnwrappedDataKey, WrappedDataKeys,
-    data_key_from_wire, id_from_wire, limits_from_wire, malformed_answer, secret_from_wire,
-    type_from_wire, wrapped_from_wire,
+    DataKeys, Decrypted, Encrypted, Mac, UnwrappedDataKey, WrappedDataKeys, data_key_from_wire,
+    id_from_wire, limits_from_wire, malformed_answer, secret_from_wire, type_from_wire,
+    wrapped_from_wire,
 };
-use crate::error::Error;
-use crate::reason::Reason;
 
-/// What one use of a batch made.
-pub enum Used {
+/// The result of one use of a batch.
+pub enum BatchResult {
     /// Of `encrypt` and `re_encrypt`.
     Encrypted(Encrypted),
     /// Of `decrypt`.
@@ -37,7 +38,7 @@ pub enum Used {
     Random(SecretBytes),
 }
 
-impl TryFrom<v1::BatchResult> for Used {
+impl TryFrom<v1::BatchResult> for BatchResult {
     type Error = Error;
 
     fn try_from(answer: v1::BatchResult) -> Result<Self, Error> {
@@ -52,7 +53,7 @@ impl TryFrom<v1::BatchResult> for Used {
                     Self::WrappedDataKeys(made.try_into()?)
                 }
                 Made::UnwrapDataKey(made) => Self::DataKey(made.try_into()?),
-                Made::Sign(made) => Self::Signature(made.try_into()?),
+                Made::Sign(made) => Self::Signature(signature_from_wire(made)?),
                 Made::GenerateMac(made) => Self::Mac(made.try_into()?),
                 Made::Verify(_) | Made::VerifyMac(_) => Self::Verified,
                 Made::GenerateRandom(made) => Self::Random(SecretBytes::new(made.random.into())),
@@ -145,17 +146,13 @@ impl TryFrom<v1::UnwrapDataKeyResponse> for UnwrappedDataKey {
     }
 }
 
-impl TryFrom<v1::SignResponse> for Signature {
-    type Error = Error;
-
-    fn try_from(answer: v1::SignResponse) -> Result<Self, Error> {
-        Ok(Self {
-            bytes: answer.signature.into(),
-            key_type: type_from_wire(answer.key_type)?,
-            key_id: id_from_wire("key id", &answer.key_id)?,
-            key_version: KeyVersion(answer.key_version),
-        })
-    }
+pub(crate) fn signature_from_wire(answer: v1::SignResponse) -> Result<Signature, Error> {
+    Ok(Signature {
+        bytes: answer.signature.into(),
+        key_type: type_from_wire(answer.key_type)?,
+        key_id: id_from_wire("key id", &answer.key_id)?,
+        key_version: KeyVersion(answer.key_version),
+    })
 }
 
 impl TryFrom<v1::GenerateMacResponse> for Mac {

@@ -1,13 +1,13 @@
-//! What waits for a second operator.
+//! Requests that need a second operator.
 
-use envelope::approval::{APPROVAL_ID_BYTES, Statement, request_sha256};
+use common::error::Error;
+use common::reason::Reason;
+use envelope::approval::{APPROVAL_ID_BYTES, ApprovalStatement, request_sha256};
 use envelope::id::ClusterId;
 use ward_proto::admin::v1 as admin;
 
 use super::approval_fields::lines;
 use super::malformed_answer;
-use crate::error::Error;
-use crate::reason::Reason;
 
 /// The id of one approval.
 pub type ApprovalId = [u8; APPROVAL_ID_BYTES];
@@ -15,13 +15,13 @@ pub type ApprovalId = [u8; APPROVAL_ID_BYTES];
 /// A request that a policy lets nobody carry out alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Approval {
-    /// Of who asks and for what.
+    /// Derived from the operator and the request.
     pub id: ApprovalId,
-    /// The operator who asks.
+    /// The operator who made the request.
     pub proposer: String,
     /// The name of the request's message in `ward.admin.v1`, such as `PutPolicyRequest`.
     pub message: String,
-    /// What it is about, as audit records name it.
+    /// What it changes, as audit records name it.
     pub resource: String,
     /// Names the request.
     pub request_sha256: [u8; 32],
@@ -29,14 +29,23 @@ pub struct Approval {
     pub target_revision: u64,
     /// When it ends, in milliseconds since 1970-01-01 UTC.
     pub expires_ms: u64,
-    /// Who approved it; none while it waits.
+    /// The operator who approved it; none while it waits.
     pub approver: Option<String>,
 }
 
-/// An approval with its request.
+impl Approval {
+    /// What is requested, as people read it: `PutPolicy`.
+    #[must_use]
+    pub fn request_name(&self) -> &str {
+        let name = self.message.strip_suffix("Request");
+        name.unwrap_or(&self.message)
+    }
+}
+
+/// An approval with the whole request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApprovalRequest {
-    /// It.
+    /// The approval.
     pub approval: Approval,
     /// The message that [`Approval::message`] names, encoded, without its idempotency key.
     pub request: Vec<u8>,
@@ -49,15 +58,15 @@ impl ApprovalRequest {
     ///
     /// # Errors
     ///
-    /// `VERIFY_FAILED` when the request is not the one that the approval names: a node that shows
-    /// one and lets sign another gets no signature.
+    /// `VERIFY_FAILED` when the request is not the one that the approval names: the operator would
+    /// sign something else than was shown.
     pub fn statement(&self) -> Result<Vec<u8>, Error> {
         let approval = &self.approval;
         if request_sha256(&approval.message, &self.request) != approval.request_sha256 {
             let message = "the node shows another request than it asks to approve; approve nothing";
             return Err(Error::new(Reason::VerifyFailed, message));
         }
-        let statement = Statement {
+        let statement = ApprovalStatement {
             cluster_id: &self.cluster_id,
             approval_id: &approval.id,
             proposer: &approval.proposer,
@@ -73,7 +82,7 @@ impl ApprovalRequest {
     ///
     /// # Errors
     ///
-    /// `VERSION_NEWER` when this version does not know the whole request: nobody approves half.
+    /// `VERSION_NEWER` when this version does not know every field of the request.
     pub fn fields(&self) -> Result<Vec<String>, Error> {
         lines(&self.approval.message, &self.request)
     }

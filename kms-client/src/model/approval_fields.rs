@@ -1,10 +1,9 @@
 //! A request as an approver reads it: every field that it sets, by the contract's own description,
 //! so that none can be forgotten here.
 
+use common::error::Error;
+use common::reason::Reason;
 use prost_reflect::{DescriptorPool, DynamicMessage, MapKey, Value};
-
-use crate::error::Error;
-use crate::reason::Reason;
 
 /// The fields of an encoded request, a line each; texts of several lines are indented.
 ///
@@ -120,10 +119,10 @@ fn visible(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use prost::Message;
     use ward_proto::admin::v1::{PutPolicyRequest, PutQuotaRequest, QuotaClass, QuotaLimit};
 
     use super::*;
-    use prost::Message;
 
     #[test]
     fn every_field_is_shown_and_nothing_is_hidden() {

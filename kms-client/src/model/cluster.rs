@@ -4,13 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::NodeId;
+use common::reason::Reason;
 use envelope::id::ClusterId;
 use ward_proto::v1;
 
 use super::{id_from_wire, malformed_answer};
-use crate::error::Error;
-use crate::identity::NodeId;
-use crate::reason::Reason;
 
 /// What a node does in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub enum NodeRole {
 }
 
 impl NodeRole {
-    /// Tells the word that scripts see.
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -41,14 +41,14 @@ impl NodeRole {
     }
 }
 
-/// What is wrong with a node.
+/// A problem of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ailment {
-    /// It did not answer the node that was asked.
+pub enum NodeProblem {
+    /// It did not answer the node that served the call.
     Unreachable,
-    /// The leader has not heard it for a second.
+    /// It has not answered the leader for a second.
     Silent,
-    /// It votes and does not keep up with the leader.
+    /// It votes and lags behind the leader.
     Behind,
     /// It lacks the root key.
     Sealed,
@@ -64,12 +64,12 @@ pub enum Ailment {
     Stopping,
     /// Its removal is decided.
     Leaving,
-    /// Something that this version has no word for.
+    /// A problem that this version does not know.
     Other,
 }
 
-impl Ailment {
-    /// Tells the word that scripts see.
+impl NodeProblem {
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -103,34 +103,34 @@ pub struct NodeStatus {
     pub applied_index: u64,
     /// Its process id, where it is reachable.
     pub pid: Option<u32>,
-    /// For joiners, `host:port`; empty when an older node answered.
+    /// For joiners, `host:port`.
     pub join_address: String,
     /// Whether it has a vote.
     pub voter: bool,
-    /// What is wrong with it; empty for a healthy node.
-    pub ailments: Vec<Ailment>,
+    /// Its problems; empty for a healthy node.
+    pub ailments: Vec<NodeProblem>,
     /// How long ago the leader sent the last heartbeat that it answered; `None` for the leader
-    /// itself, and where no leader tells.
+    /// itself, and while there is no leader.
     pub last_contact: Option<Duration>,
-    /// How many entries of the leader's log it lacks; `None` where no leader tells.
+    /// How many entries of the leader's log it lacks; `None` while there is no leader.
     pub lag_entries: Option<u64>,
-    /// For how long it has kept up with the leader without a break; `None` when it does not.
+    /// For how long it has been caught up with the leader without a break; `None` when it is not.
     pub steady: Option<Duration>,
-    /// The newest format of the state that its program knows; `None` when it does not tell.
+    /// The newest format of the state that its program knows; `None` when it is not reachable.
     pub format_known: Option<u32>,
 }
 
-/// What became of a request that another node lead.
+/// The result of a transfer of leadership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Transfer {
-    /// Who led when it was asked for; `None` when nobody said that it did.
+    /// The leader before; `None` when there was none.
     pub former: Option<NodeId>,
-    /// Who leads now.
+    /// The leader now.
     pub leader: NodeId,
 }
 
 impl Transfer {
-    /// Whether another node leads now: the one asked for may have led already.
+    /// Whether the leader has changed: the requested node may have been the leader already.
     #[must_use]
     pub fn moved(&self) -> bool {
         self.former != Some(self.leader)
@@ -147,7 +147,7 @@ pub enum GatewayRole {
 }
 
 impl GatewayRole {
-    /// Tells the word that scripts and config files see.
+    /// Its name in JSON, on the command line and in settings.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -193,16 +193,16 @@ pub struct GatewayStatus {
     pub announced_ms: u64,
 }
 
-/// How the cluster does, by the word of its leader.
+/// The health of the cluster, as its leader reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClusterHealth {
-    /// Whether the leader tells, and nothing is wrong with any node.
+    /// Whether there is a leader and no node has a problem.
     pub healthy: bool,
-    /// How many voters may still fail, whichever they are, before the cluster serves no longer.
+    /// How many voters, whichever they are, may fail while the cluster still serves.
     pub failure_tolerance: u32,
-    /// For how long a learner has to keep up before it votes.
+    /// For how long a learner must be caught up before it votes.
     pub steady_needed: Duration,
-    /// The leader whose word this is; `None` where none told, and then nothing may fail.
+    /// The leader that reported this; `None` without one, and then no voter may fail.
     pub told_by: Option<NodeId>,
 }
 
@@ -211,7 +211,7 @@ pub struct ClusterHealth {
 pub struct ClusterStatus {
     /// Which cluster.
     pub cluster_id: ClusterId,
-    /// Who leads, where known.
+    /// The leader, where known.
     pub leader: Option<NodeId>,
     /// All members.
     pub nodes: Vec<NodeStatus>,
@@ -221,10 +221,10 @@ pub struct ClusterStatus {
     pub served_by: NodeId,
     /// How far that node had applied the log.
     pub applied_index: u64,
-    /// How the cluster does; `None` when an older node answered.
+    /// Its health; always present in answers of released nodes.
     pub health: Option<ClusterHealth>,
-    /// The format of the state, which rises once every node knows a newer one; `None` when an older
-    /// node answered.
+    /// The format of the state, which rises once every node knows a newer one; always present in
+    /// answers of released nodes.
     pub format_version: Option<u32>,
 }
 
@@ -260,20 +260,20 @@ fn health_from_wire(health: v1::ClusterHealth) -> ClusterHealth {
     }
 }
 
-fn ailment_from_wire(ailment: i32) -> Ailment {
-    match v1::Ailment::try_from(ailment) {
-        Ok(v1::Ailment::Unreachable) => Ailment::Unreachable,
-        Ok(v1::Ailment::Silent) => Ailment::Silent,
-        Ok(v1::Ailment::Behind) => Ailment::Behind,
-        Ok(v1::Ailment::Sealed) => Ailment::Sealed,
-        Ok(v1::Ailment::AuditUnavailable) => Ailment::AuditUnavailable,
-        Ok(v1::Ailment::StorageFull) => Ailment::StorageFull,
-        Ok(v1::Ailment::ClockBehind) => Ailment::ClockBehind,
-        Ok(v1::Ailment::LogTorn) => Ailment::LogTorn,
-        Ok(v1::Ailment::Stopping) => Ailment::Stopping,
-        Ok(v1::Ailment::Leaving) => Ailment::Leaving,
-        // A newer node may know more; that something is wrong is told all the same.
-        Ok(v1::Ailment::Unspecified) | Err(_) => Ailment::Other,
+fn problem_from_wire(problem: i32) -> NodeProblem {
+    match v1::Ailment::try_from(problem) {
+        Ok(v1::Ailment::Unreachable) => NodeProblem::Unreachable,
+        Ok(v1::Ailment::Silent) => NodeProblem::Silent,
+        Ok(v1::Ailment::Behind) => NodeProblem::Behind,
+        Ok(v1::Ailment::Sealed) => NodeProblem::Sealed,
+        Ok(v1::Ailment::AuditUnavailable) => NodeProblem::AuditUnavailable,
+        Ok(v1::Ailment::StorageFull) => NodeProblem::StorageFull,
+        Ok(v1::Ailment::ClockBehind) => NodeProblem::ClockBehind,
+        Ok(v1::Ailment::LogTorn) => NodeProblem::LogTorn,
+        Ok(v1::Ailment::Stopping) => NodeProblem::Stopping,
+        Ok(v1::Ailment::Leaving) => NodeProblem::Leaving,
+        // A newer node may report problems that this version does not know.
+        Ok(v1::Ailment::Unspecified) | Err(_) => NodeProblem::Other,
     }
 }
 
@@ -295,7 +295,7 @@ fn node_from_wire(node: v1::NodeStatus) -> Result<NodeStatus, Error> {
         pid: (node.pid != 0).then_some(node.pid),
         join_address: node.join_address,
         voter: node.voter,
-        ailments: node.ailments.into_iter().map(ailment_from_wire).collect(),
+        ailments: node.ailments.into_iter().map(problem_from_wire).collect(),
         last_contact: node.last_contact_ms.map(Duration::from_millis),
         lag_entries: node.lag_entries,
         steady: node.steady_ms.map(Duration::from_millis),

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use common::error::Error;
 use envelope::context::EncryptionContext;
 use envelope::id::{DataKeyId, KeyId, KeyVersion};
 use envelope::secret::SecretKey;
 use ward_proto::v1;
 
 use super::{context_from_wire, id_from_wire, malformed_answer, secret_from_wire};
-use crate::error::Error;
 
 /// What a data key is for, recorded in its context as `ward:kind`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -20,7 +20,7 @@ pub enum DataKeyKind {
 }
 
 impl DataKeyKind {
-    /// Tells the word that stands in the context.
+    /// Its name in the context.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -55,7 +55,7 @@ pub struct DataKey {
 
 /// What `generate_data_keys` answers.
 pub struct DataKeys {
-    /// As many as asked for.
+    /// As many as requested.
     pub keys: Vec<DataKey>,
     /// Which key wrapped them.
     pub key_id: KeyId,
@@ -79,7 +79,7 @@ pub struct WrappedDataKey {
 /// What `generate_data_keys_without_plaintext` answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrappedDataKeys {
-    /// As many as asked for.
+    /// As many as requested.
     pub keys: Vec<WrappedDataKey>,
     /// Which key wrapped them.
     pub key_id: KeyId,

@@ -1,20 +1,20 @@
 //! How policies decide a request that somebody might make.
 
+use common::decision::{Decision, DecisionOutcome};
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1::ContextPair;
 
-use crate::error::Error;
-use crate::identity::Role;
-use crate::reason::Reason;
-
 /// A request that somebody might make.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Question {
-    /// What asks.
+pub struct AccessQuery {
+    /// The role of the caller.
     pub role: Role,
     /// Its id; there need be no such identity.
     pub id: String,
-    /// What it asks for, as policies name it: `Decrypt`.
+    /// The action, as policies name it: `Decrypt`.
     pub action: String,
     /// On what.
     pub resource: Resource,
@@ -30,10 +30,10 @@ pub struct Question {
     pub at_ms: Option<u64>,
 }
 
-/// On what something is asked for.
+/// What a request is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resource {
-    /// On what is nothing of the others.
+    /// The cluster: anything that is not one of the others.
     Cluster,
     /// On a key, by its name or an alias; there need be no such key.
     Key(String),
@@ -48,34 +48,7 @@ pub enum Resource {
     },
 }
 
-/// How a request is decided.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decision {
-    /// How.
-    pub ruling: Ruling,
-    /// The ids of the policies that decide it: those that permit it, or those that forbid it.
-    /// Sorted.
-    pub policies: Vec<String>,
-}
-
-/// What a decision says.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ruling {
-    /// A policy permits it, and none forbids it.
-    Allowed,
-    /// No policy permits it.
-    NotPermitted,
-    /// A policy forbids it, whatever others permit.
-    Forbidden,
-    /// A policy could not be evaluated, so it is denied.
-    NotEvaluated,
-    /// There is no such request: this action is nothing that this role asks for, or not on this.
-    Impossible,
-    /// It is denied, and would be allowed if a second operator approved it.
-    ApprovalRequired,
-}
-
-impl Question {
+impl AccessQuery {
     pub(crate) fn to_message(&self, draft: Option<(&str, &str)>) -> admin::ExplainDecisionRequest {
         use admin::explain_decision_request::Resource as Named;
         let pairs = self.context.iter().map(|(key, value)| ContextPair {
@@ -112,25 +85,28 @@ impl Question {
     }
 }
 
-impl TryFrom<admin::ExplainDecisionResponse> for Decision {
-    type Error = Error;
-
-    fn try_from(answer: admin::ExplainDecisionResponse) -> Result<Self, Error> {
-        let ruling = match answer.decision() {
-            admin::Decision::Allowed => Ruling::Allowed,
-            admin::Decision::NotPermitted => Ruling::NotPermitted,
-            admin::Decision::Forbidden => Ruling::Forbidden,
-            admin::Decision::NotEvaluated => Ruling::NotEvaluated,
-            admin::Decision::Impossible => Ruling::Impossible,
-            admin::Decision::ApprovalRequired => Ruling::ApprovalRequired,
-            admin::Decision::Unspecified => {
-                let message = "the node answered with a decision that this client does not know";
-                return Err(Error::new(Reason::VersionNewer, message));
-            }
-        };
-        Ok(Self {
-            ruling,
-            policies: answer.policies,
-        })
-    }
+/// Reads a node's answer.
+///
+/// # Errors
+///
+/// [`Reason::VersionNewer`] for a decision that this version does not know.
+pub(crate) fn decision_from_wire(
+    answer: admin::ExplainDecisionResponse,
+) -> Result<Decision, Error> {
+    let ruling = match answer.decision() {
+        admin::Decision::Allowed => DecisionOutcome::Allowed,
+        admin::Decision::NotPermitted => DecisionOutcome::NotPermitted,
+        admin::Decision::Forbidden => DecisionOutcome::Forbidden,
+        admin::Decision::NotEvaluated => DecisionOutcome::NotEvaluated,
+        admin::Decision::Impossible => DecisionOutcome::Impossible,
+        admin::Decision::ApprovalRequired => DecisionOutcome::ApprovalRequired,
+        admin::Decision::Unspecified => {
+            let message = "the node answered with a decision that this client does not know";
+            return Err(Error::new(Reason::VersionNewer, message));
+        }
+    };
+    Ok(Decision {
+        ruling,
+        policies: answer.policies,
+    })
 }

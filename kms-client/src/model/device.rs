@@ -1,18 +1,21 @@
 //! Devices and the inventory.
 
+use std::fmt;
+use std::str::FromStr;
 use std::time::Duration;
 
+use common::error::Error;
+use common::reason::Reason;
 use envelope::id::KeyId;
+use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
-use super::containment::{Containment, containment_from_wire};
 use super::{id_from_wire, malformed_answer};
-use crate::error::Error;
 
 /// What the inventory holds of a device. Every field may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Inventory {
-    /// Who built it.
+    /// The manufacturer.
     pub vendor: String,
     /// The model's name.
     pub model: String,
@@ -39,9 +42,9 @@ pub struct NewDevice {
     pub id: String,
     /// What is known of it.
     pub inventory: Inventory,
-    /// The edge gateway that speaks for it; `None` means any.
+    /// The edge gateway that serves it; `None` means any.
     pub gateway: Option<String>,
-    /// For how long a gateway that has lost the KMS goes on for it, in whole seconds and at most
+    /// For how long a gateway that cannot reach the KMS serves it, in whole seconds and at most
     /// 24 hours; `None` means an hour.
     pub offline_allowance: Option<Duration>,
 }
@@ -56,7 +59,7 @@ pub enum DeviceState {
 }
 
 impl DeviceState {
-    /// Tells the word that scripts see.
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -71,14 +74,14 @@ impl DeviceState {
 pub struct Device {
     /// Unique.
     pub id: String,
-    /// What is known of it; `None` where it is not told: in the answers of containment verbs, and
-    /// to gateways that list devices.
+    /// Its inventory; `None` in the answers of containment verbs, and for gateways that list
+    /// devices.
     pub inventory: Option<Inventory>,
     /// Whether it may communicate.
     pub state: DeviceState,
     /// Its key, `device/<id>`.
     pub key_id: KeyId,
-    /// The edge gateway that speaks for it; `None` means any.
+    /// The edge gateway that serves it; `None` means any.
     pub gateway: Option<String>,
     /// When it was enrolled, in milliseconds since 1970-01-01 UTC.
     pub enrolled_ms: u64,
@@ -86,7 +89,7 @@ pub struct Device {
     pub revision: u64,
     /// How far it is contained.
     pub containment: Containment,
-    /// For how long a gateway that has lost the KMS goes on for it.
+    /// For how long a gateway that cannot reach the KMS serves it.
     pub offline_allowance: Duration,
 }
 
@@ -140,5 +143,248 @@ fn inventory_from_wire(inventory: v1::Inventory) -> Inventory {
         owner: inventory.owner,
         criticality: inventory.criticality,
         data_sensitivity: inventory.data_sensitivity,
+    }
+}
+
+/// How far a device is contained.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ContainLevel {
+    /// Not at all.
+    #[default]
+    None,
+    /// Its flows are forwarded; gateways report each of them.
+    Observe,
+    /// Only flows to the named services are forwarded.
+    Restrict,
+    /// No flow is forwarded until it is released.
+    Isolate,
+    /// No flow is ever forwarded again.
+    Revoke,
+}
+
+impl ContainLevel {
+    /// Its name in JSON and on the command line.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::None => "none",
+            Self::Observe => "observe",
+            Self::Restrict => "restrict",
+            Self::Isolate => "isolate",
+            Self::Revoke => "revoke",
+        }
+    }
+}
+
+impl fmt::Display for ContainLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for ContainLevel {
+    type Err = Error;
+
+    /// Reads a level that can be ordered; `none` is what a release brings.
+    fn from_str(text: &str) -> Result<Self, Error> {
+        match text {
+            "observe" => Ok(Self::Observe),
+            "restrict" => Ok(Self::Restrict),
+            "isolate" => Ok(Self::Isolate),
+            "revoke" => Ok(Self::Revoke),
+            _ => Err(Error::new(
+                Reason::InvalidArgument,
+                "a level is observe, restrict, isolate or revoke",
+            )),
+        }
+    }
+}
+
+/// The containment order in force for a device.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Containment {
+    /// How far.
+    pub level: ContainLevel,
+    /// At level restrict: the services that its flows may still reach.
+    pub services: Vec<String>,
+    /// Grows by one with each order, release and change of the allowance; 0 before any. Gateways
+    /// acknowledge it.
+    pub epoch: u64,
+    /// When it was ordered, in milliseconds since 1970-01-01 UTC; 0 when there was none.
+    pub ordered_ms: u64,
+    /// The identity that ordered it, a SPIFFE URI, or empty.
+    pub by: String,
+    /// The case it belongs to, or empty.
+    pub case_id: String,
+    /// Whether nobody needs to acknowledge this epoch any more.
+    pub settled: bool,
+}
+
+/// How far a device shall be contained.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContainOrder {
+    /// How far; anything but none.
+    pub level: ContainLevel,
+    /// At level restrict, and only there: the services that its flows may still reach.
+    pub services: Vec<String>,
+    /// The case it belongs to; stored as [`case_label`](common::case_id::case_label) writes it.
+    pub case_id: Option<String>,
+}
+
+impl ContainOrder {
+    /// An order of this level, for no case.
+    #[must_use]
+    pub fn of(level: ContainLevel) -> Self {
+        Self {
+            level,
+            services: Vec::new(),
+            case_id: None,
+        }
+    }
+}
+
+/// A gateway that an order still waits for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PendingGateway {
+    /// Its id.
+    pub gateway_id: String,
+    /// After this time it can no longer forward against the order, even if it never answers
+    /// again.
+    pub remaining: Duration,
+}
+
+/// How far the containment order in force for a device is carried out.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContainmentReport {
+    /// The device as it is now.
+    pub device: Device,
+    /// The gateways that are waited for.
+    pub pending: Vec<PendingGateway>,
+}
+
+impl ContainmentReport {
+    /// Whether every gateway has acknowledged, or can no longer forward for the device
+    /// against the order.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.pending.is_empty()
+    }
+}
+
+/// A gateway's permission to forward.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lease {
+    /// Not to be used before every event of the watch up to this index is carried out.
+    pub index: u64,
+    /// When the call that got it was sent, by `sys::clock::boottime`: it runs from then.
+    pub sent_at: Duration,
+    /// How long it runs.
+    pub duration: Duration,
+}
+
+impl Lease {
+    /// When it ends, by `sys::clock::boottime`.
+    #[must_use]
+    pub fn ends_at(&self) -> Duration {
+        self.sent_at.saturating_add(self.duration)
+    }
+}
+
+/// A device's state and containment as they are now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeviceChange {
+    /// Which device.
+    pub device_id: String,
+    /// Whether it may communicate.
+    pub state: DeviceState,
+    /// The containment order in force.
+    pub containment: Containment,
+    /// For how long a gateway that cannot reach the KMS serves it.
+    pub offline_allowance: Duration,
+    /// Previous revision plus one at each change.
+    pub revision: u64,
+    /// The edge gateway that serves it; `None` means any.
+    pub gateway: Option<String>,
+}
+
+pub(crate) fn level_to_wire(level: ContainLevel) -> v1::ContainLevel {
+    match level {
+        ContainLevel::None => v1::ContainLevel::None,
+        ContainLevel::Observe => v1::ContainLevel::Observe,
+        ContainLevel::Restrict => v1::ContainLevel::Restrict,
+        ContainLevel::Isolate => v1::ContainLevel::Isolate,
+        ContainLevel::Revoke => v1::ContainLevel::Revoke,
+    }
+}
+
+pub(crate) fn containment_from_wire(order: Option<v1::Containment>) -> Result<Containment, Error> {
+    let order = order.ok_or_else(|| malformed_answer("containment"))?;
+    let level = match v1::ContainLevel::try_from(order.level) {
+        Ok(v1::ContainLevel::None) => ContainLevel::None,
+        Ok(v1::ContainLevel::Observe) => ContainLevel::Observe,
+        Ok(v1::ContainLevel::Restrict) => ContainLevel::Restrict,
+        Ok(v1::ContainLevel::Isolate) => ContainLevel::Isolate,
+        Ok(v1::ContainLevel::Revoke) => ContainLevel::Revoke,
+        Ok(v1::ContainLevel::Unspecified) | Err(_) => {
+            return Err(malformed_answer("containment level"));
+        }
+    };
+    Ok(Containment {
+        level,
+        services: order.services,
+        epoch: order.epoch,
+        ordered_ms: order.ordered_ms,
+        by: order.by,
+        case_id: order.case_id,
+        settled: order.settled,
+    })
+}
+
+pub(crate) fn report_from_wire(
+    device: Device,
+    progress: Option<admin::ContainmentProgress>,
+) -> Result<ContainmentReport, Error> {
+    let progress = progress.ok_or_else(|| malformed_answer("containment progress"))?;
+    if progress.complete != progress.pending.is_empty() {
+        return Err(malformed_answer("containment progress"));
+    }
+    let pending = progress.pending.into_iter().map(|gateway| PendingGateway {
+        gateway_id: gateway.gateway_id,
+        remaining: Duration::from_millis(gateway.remaining_ms),
+    });
+    Ok(ContainmentReport {
+        device,
+        pending: pending.collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn levels_that_can_be_ordered_read_back_from_their_names() {
+        for level in [
+            ContainLevel::Observe,
+            ContainLevel::Restrict,
+            ContainLevel::Isolate,
+            ContainLevel::Revoke,
+        ] {
+            assert_eq!(level.to_string().parse::<ContainLevel>().unwrap(), level);
+        }
+        for text in ["none", "", "Isolate", "cut"] {
+            let refused = text.parse::<ContainLevel>().unwrap_err();
+            assert_eq!(refused.reason(), Reason::InvalidArgument, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_lease_runs_from_the_moment_of_its_request() {
+        let lease = Lease {
+            index: 1,
+            sent_at: Duration::from_secs(100),
+            duration: Duration::from_secs(10),
+        };
+        assert_eq!(lease.ends_at(), Duration::from_secs(110));
     }
 }

@@ -1,27 +1,27 @@
-//! How gateways are, by their own word: told with each lease that they ask for.
+//! The health of gateways: each reports its condition when it renews its lease.
 
 use std::time::Duration;
 
 use ward_proto::v1;
 
-/// How a gateway was when it last got a lease.
+/// The condition of a gateway when it last got a lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GatewayHealth {
     /// Its id.
     pub gateway_id: String,
     /// How long ago that was.
-    pub heard: Duration,
+    pub last_contact: Duration,
     /// How long a lease runs. A gateway that gets no other one serves each device for its offline
     /// allowance after that, and no longer.
     pub lease: Duration,
-    /// What it said of itself; `None` for gateways of older versions.
+    /// What it reported; `None` for gateways of the first release.
     pub condition: Option<GatewayCondition>,
 }
 
-/// What a gateway says of itself.
+/// The condition that a gateway reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GatewayCondition {
-    /// Whether it is ready, as its own `/ready` tells.
+    /// Whether its own `/ready` answers that it is.
     pub ready: bool,
     /// How many devices its settings name.
     pub devices: u32,
@@ -46,7 +46,7 @@ impl GatewayHealth {
     /// For how long the gateway has had no lease, if its last one is over.
     #[must_use]
     pub fn without_lease(&self) -> Option<Duration> {
-        self.heard
+        self.last_contact
             .checked_sub(self.lease)
             .filter(|over| !over.is_zero())
     }
@@ -66,18 +66,18 @@ pub(crate) fn condition_to_wire(condition: &GatewayCondition) -> v1::GatewayCond
     }
 }
 
-/// Of the gateways in a cluster's status, those that a node has heard.
+/// The gateways of a cluster's status that have got a lease since the nodes started.
 pub(crate) fn health_from_wire(gateways: &[v1::GatewayStatus]) -> Vec<GatewayHealth> {
-    let heard = gateways.iter().filter_map(|gateway| {
+    let reported = gateways.iter().filter_map(|gateway| {
         let health = gateway.health.as_ref()?;
         Some(GatewayHealth {
             gateway_id: gateway.gateway_id.clone(),
-            heard: Duration::from_millis(health.heard_ms),
+            last_contact: Duration::from_millis(health.heard_ms),
             lease: Duration::from_millis(health.lease_ms),
             condition: health.condition.as_ref().map(condition_from_wire),
         })
     });
-    heard.collect()
+    reported.collect()
 }
 
 fn condition_from_wire(condition: &v1::GatewayCondition) -> GatewayCondition {

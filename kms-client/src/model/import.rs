@@ -1,16 +1,14 @@
-//! Imports: what material is sealed with, and sealing it, where it is.
+//! Imports: the parameters that seal the material of a new key, and the sealing.
 
+use common::error::Error;
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::id::ClusterId;
 use envelope::import::IMPORT_ID_BYTES;
-use envelope::record;
 use envelope::secret::{SecretBytes, SecretKey};
-use envelope::{FormatError, hpke, import, signature};
+use envelope::{FormatError, hpke, import, record, signature};
 
-use super::KeyType;
-use crate::error::Error;
-use crate::reason::Reason;
-
-/// What the material of one key is sealed with, for one import.
+/// Parameters that seal the material of one key, for one import.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImportParameters {
     /// Names the import.
@@ -19,16 +17,19 @@ pub struct ImportParameters {
     pub cluster_id: ClusterId,
     /// An X25519 public key; its private half is in the cluster, sealed.
     pub public_key: [u8; hpke::PUBLIC_KEY_BYTES],
-    /// What the key will be called.
+    /// The name of the new key.
     pub name: String,
-    /// What the key will be.
+    /// The type of the new key.
     pub key_type: KeyType,
-    /// When they can be used no longer, in milliseconds since 1970-01-01 UTC.
+    /// When they expire, in milliseconds since 1970-01-01 UTC.
     pub expires_ms: u64,
 }
 
 impl ImportParameters {
-    /// Tells the info of HPKE (RFC 9180, base mode, X25519, HKDF-SHA256, AES-256-GCM, no additional
+    /// How the material is sealed, for people.
+    pub const SUITE: &str = "HPKE base, X25519, HKDF-SHA256, AES-256-GCM";
+
+    /// The info of HPKE (RFC 9180, base mode, X25519, HKDF-SHA256, AES-256-GCM, no additional
     /// data), for sealing by another program.
     #[must_use]
     pub fn info(&self) -> Vec<u8> {

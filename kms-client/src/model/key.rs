@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use common::error::Error;
+use common::signature::KeyType;
 use envelope::id::{KeyId, KeyVersion};
 use envelope::secret::SecretBytes;
 use ward_proto::v1;
 
 use super::{id_from_wire, malformed_answer};
-use crate::error::Error;
 
 /// Names a key in a request. `"billing".into()` names it by its name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -62,47 +63,12 @@ pub enum KeyState {
 }
 
 impl KeyState {
-    /// Tells the word that scripts see.
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Enabled => "enabled",
             Self::Disabled => "disabled",
-        }
-    }
-}
-
-/// What a key is made of, and so what it is for. Fixed when the key is made.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum KeyType {
-    /// Encrypts, decrypts and wraps data keys.
-    #[default]
-    Aes256Gcm,
-    /// Makes and verifies message authentication codes of 32 bytes.
-    HmacSha256,
-    /// Signs and verifies; a signature has 64 bytes (RFC 8032).
-    Ed25519,
-    /// Signs and verifies with SHA-256; a signature is DER, at most 72 bytes (FIPS 186-5).
-    EcdsaP256,
-}
-
-impl KeyType {
-    /// All types.
-    pub const ALL: [Self; 4] = [
-        Self::Aes256Gcm,
-        Self::HmacSha256,
-        Self::Ed25519,
-        Self::EcdsaP256,
-    ];
-
-    /// Tells the word that scripts see.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Aes256Gcm => "aes-256-gcm",
-            Self::HmacSha256 => "hmac-sha-256",
-            Self::Ed25519 => "ed25519",
-            Self::EcdsaP256 => "ecdsa-p256",
         }
     }
 }
@@ -177,7 +143,7 @@ pub struct KeyRotation {
     pub due_ms: u64,
 }
 
-/// What may be told about a key.
+/// A key, without its material.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Key {
     /// Never reused.
@@ -210,6 +176,33 @@ pub struct Key {
     pub epoch: u64,
 }
 
+impl Key {
+    /// Where its first version comes from: `made` by the cluster, or `imported`.
+    #[must_use]
+    pub fn origin(&self) -> &'static str {
+        match self.imported {
+            true => "imported",
+            false => "made",
+        }
+    }
+
+    /// When the key was last rotated, in milliseconds since 1970-01-01 UTC; `None` while its first
+    /// version is the primary.
+    #[must_use]
+    pub fn last_rotation_ms(&self) -> Option<u64> {
+        let mut later = self.versions.iter().filter(|it| it.version.0 > 1);
+        let primary = later.find(|it| it.version == self.primary_version);
+        primary.map(|version| version.created_ms)
+    }
+
+    /// Whether the cluster should have rotated the key by `now_ms`. That of a disabled key waits.
+    #[must_use]
+    pub fn is_rotation_overdue(&self, now_ms: u64) -> bool {
+        let rotation = self.rotation.filter(|it| it.due_ms <= now_ms);
+        rotation.is_some() && self.state == KeyState::Enabled
+    }
+}
+
 /// What `encrypt` and `re_encrypt` answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Encrypted {
@@ -231,12 +224,18 @@ pub struct Decrypted {
     pub key_version: KeyVersion,
 }
 
-pub(crate) fn selector_to_wire(selector: &KeySelector) -> v1::KeyRef {
-    let by = match selector {
+/// The field `key` of a request.
+pub(crate) fn key_ref(key: impl Into<KeySelector>) -> Option<v1::KeyRef> {
+    let by = match key.into() {
         KeySelector::Id(id) => v1::key_ref::By::KeyId(Bytes::copy_from_slice(id.as_bytes())),
-        KeySelector::Name(name) => v1::key_ref::By::Name(name.clone()),
+        KeySelector::Name(name) => v1::key_ref::By::Name(name),
     };
-    v1::KeyRef { by: Some(by) }
+    Some(v1::KeyRef { by: Some(by) })
+}
+
+/// A version in a request, where 0 stands for none.
+pub(crate) fn version_to_wire(version: Option<KeyVersion>) -> u32 {
+    version.map_or(0, |version| version.0)
 }
 
 pub(crate) fn key_from_wire(key: Option<v1::Key>) -> Result<Key, Error> {

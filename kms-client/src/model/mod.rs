@@ -1,4 +1,4 @@
-//! What the verbs take and answer. Plain types: none of them is tied to the wire.
+//! What the verbs take and answer, as plain types without the wire format. `json` prints them.
 
 mod anchor;
 mod answer;
@@ -7,13 +7,14 @@ mod approval_fields;
 mod archive_report;
 mod audit;
 mod cluster;
-mod containment;
 mod data_key;
 mod decision;
 mod device;
 mod gateway_health;
 mod identity;
 mod import;
+#[cfg(feature = "json")]
+mod json;
 mod key;
 mod policy;
 mod quota;
@@ -21,64 +22,72 @@ mod rewrap;
 mod signature;
 mod watch;
 
-pub use anchor::{AnchoredArchive, AnchoredArchives, LEDGER_PART_ENTRIES, LedgerPart};
-pub use answer::Used;
+/// Names of the first release.
+pub use self::{
+    AccessQuery as Question, BatchResult as Used, DecisionOutcome as Ruling,
+    LedgerBatch as LedgerPart, NodeProblem as Ailment, RewrapProgress as ToldRewrap,
+};
+
+pub use anchor::LEDGER_PART_ENTRIES;
+pub(crate) use anchor::{archives_from_wire, batch_to_wire, chain_from_wire};
+pub use answer::BatchResult;
+pub(crate) use answer::signature_from_wire;
 pub use approval::{Approval, ApprovalId, ApprovalRequest};
-pub use archive_report::{
-    ArchiveReport, CensusRange, RewrapItem, Rewrapped, RunningRewrap, ToldRewrap,
+pub use archive::kms::{
+    AnchoredArchive, AnchoredArchives, ArchiveReport, CensusRange, LedgerBatch, RewrapItem,
+    RewrapProgress, Rewrapped, RunningRewrap,
+};
+pub(crate) use archive_report::{
+    item_to_wire, report_to_wire, rewrapped_from_wire, running_from_wire,
 };
 pub use audit::AuditFile;
+use bytes::Bytes;
+pub(crate) use cluster::status_from_wire;
 pub use cluster::{
-    Ailment, ClusterHealth, ClusterStatus, GatewayRole, GatewayStatus, NodeRole, NodeStatus,
+    ClusterHealth, ClusterStatus, GatewayRole, GatewayStatus, NodeProblem, NodeRole, NodeStatus,
     Transfer,
 };
-pub use containment::{
-    ContainLevel, ContainOrder, Containment, ContainmentReport, DeviceChange, Lease,
-    PendingGateway, case_label,
-};
+pub use common::case_id::case_label;
+pub use common::decision::{Decision, DecisionOutcome};
+use common::error::Error;
+use common::reason::Reason;
+pub use common::signature::{KeyType, PublicKey, Signature};
 pub use data_key::{
     CacheLimits, DataKey, DataKeyKind, DataKeys, UnwrappedDataKey, WrappedDataKey, WrappedDataKeys,
 };
-pub use decision::{Decision, Question, Resource, Ruling};
-pub use device::{Device, DeviceState, Inventory, NewDevice};
+pub(crate) use data_key::{data_key_from_wire, limits_from_wire, wrapped_from_wire};
+pub(crate) use decision::decision_from_wire;
+pub use decision::{AccessQuery, Resource};
+pub use device::{
+    ContainLevel, ContainOrder, Containment, ContainmentReport, Device, DeviceChange, DeviceState,
+    Inventory, Lease, NewDevice, PendingGateway,
+};
+pub(crate) use device::{device_from_wire, inventory_to_wire, level_to_wire, report_from_wire};
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::Id;
+use envelope::secret::SecretKey;
 pub use gateway_health::{GatewayCondition, GatewayFault, GatewayHealth};
+pub(crate) use gateway_health::{condition_to_wire, health_from_wire};
 pub use identity::{CreatedJoinToken, IssuedCertificate};
 pub use import::ImportParameters;
 pub use key::{
-    Alias, Decrypted, Encrypted, Key, KeyRotation, KeySelector, KeyState, KeyType, KeyVersionInfo,
-    Labels, NewKey,
+    Alias, Decrypted, Encrypted, Key, KeyRotation, KeySelector, KeyState, KeyVersionInfo, Labels,
+    NewKey,
+};
+pub(crate) use key::{
+    alias_from_wire, key_from_wire, key_ref, labels_to_wire, type_from_wire, type_to_wire,
+    version_to_wire,
 };
 pub use policy::Policy;
 pub use quota::{Quota, QuotaClass, QuotaLimit, Quotas};
 pub use rewrap::{
     Census, GatewayRewrap, KeyCensus, KnownArchive, Rewrap, RewrapState, VersionCensus,
 };
-pub use signature::{Mac, PublicKey, Signature};
-pub use watch::{KeyChange, WatchEvent, WatchEventKind};
-
-pub(crate) use anchor::{archives_from_wire, chain_from_wire, part_to_wire};
-pub(crate) use archive_report::{
-    item_to_wire, report_to_wire, rewrapped_from_wire, running_from_wire,
-};
-pub(crate) use cluster::status_from_wire;
-pub(crate) use containment::{level_to_wire, report_from_wire};
-pub(crate) use data_key::{data_key_from_wire, limits_from_wire, wrapped_from_wire};
-pub(crate) use device::{device_from_wire, inventory_to_wire};
-pub(crate) use gateway_health::{condition_to_wire, health_from_wire};
-pub(crate) use key::{
-    alias_from_wire, key_from_wire, labels_to_wire, selector_to_wire, type_from_wire, type_to_wire,
-};
 pub(crate) use rewrap::{archive_from_wire, key_census_from_wire, rewrap_from_wire};
-pub(crate) use watch::{event_from_wire, former_from_wire};
-
-use bytes::Bytes;
-use envelope::context::{EncryptionContext, reserved};
-use envelope::id::Id;
-use envelope::secret::SecretKey;
+pub use signature::Mac;
 use ward_proto::v1;
-
-use crate::error::Error;
-use crate::reason::Reason;
+pub use watch::{KeyChange, WatchEvent, WatchEventKind};
+pub(crate) use watch::{event_from_wire, former_from_wire};
 
 /// The error for an answer that no node of this version would give.
 pub(crate) fn malformed_answer(what: &str) -> Error {

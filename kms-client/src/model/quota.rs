@@ -4,11 +4,11 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::Role;
 use ward_proto::admin::v1 as admin;
 
 use super::malformed_answer;
-use crate::error::Error;
-use crate::identity::Role;
 
 /// What is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -25,7 +25,7 @@ impl QuotaClass {
     /// All of them.
     pub const ALL: [Self; 3] = [Self::Opens, Self::Makes, Self::Uses];
 
-    /// The word for it.
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -52,7 +52,7 @@ impl FromStr for QuotaClass {
     }
 }
 
-/// So much, in any time of this length.
+/// A limit in any time of this length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct QuotaLimit {
     /// What is counted.
@@ -63,17 +63,28 @@ pub struct QuotaLimit {
     pub window: Duration,
 }
 
-/// The quota of one identity, or of all of a role that have none of their own.
+/// The quota of one identity, or of all identities of a role that have none of their own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Quota {
     /// Application or operator.
     pub role: Role,
-    /// Whose; none for the role.
+    /// The identity; none for the role.
     pub id: Option<String>,
     /// All of them hold.
     pub limits: Vec<QuotaLimit>,
     /// 1 for a new one, one more with each replacement.
     pub revision: u64,
+}
+
+impl Quota {
+    /// Whose it is, as it is typed: `app:portal`, or `app` for the role.
+    #[must_use]
+    pub fn subject(&self) -> String {
+        match &self.id {
+            Some(id) => format!("{}:{id}", self.role),
+            None => self.role.to_string(),
+        }
+    }
 }
 
 /// All quotas of a cluster.
@@ -95,7 +106,7 @@ impl From<&QuotaLimit> for admin::QuotaLimit {
         Self {
             class: class.into(),
             amount: limit.amount,
-            // Beyond what can be said is beyond what is allowed.
+            // What is too long for the message is too long for the verb, which refuses it.
             window_s: u32::try_from(limit.window.as_secs()).unwrap_or(u32::MAX),
         }
     }

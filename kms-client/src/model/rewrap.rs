@@ -1,40 +1,59 @@
-//! What archives hold under which version of a key, and the jobs that move it: as operators see it.
+//! The census of archived data keys, and the rewrap jobs that move them to newer versions.
 
+use std::time::Duration;
+
+use common::error::Error;
 use envelope::id::{KeyId, KeyVersion};
 use ward_proto::admin::v1 as admin;
 
 use super::key::state_from_wire;
 use super::{KeyState, id_from_wire, malformed_answer};
-use crate::error::Error;
 
-/// What archives hold, as gateways told.
+/// The archived data keys, as gateways reported them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Census {
     /// By name.
     pub keys: Vec<KeyCensus>,
-    /// How well each archive is known: of every core gateway, and of every other that ever told.
+    /// How current the reports are: of every core gateway, and of every other that ever reported.
     pub archives: Vec<KnownArchive>,
     /// The clock of the node that leads, milliseconds since 1970-01-01 UTC.
     pub now_ms: u64,
 }
 
-/// How well the archive of a gateway is known.
+/// How current the report on the archive of a gateway is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownArchive {
     /// Which gateway.
     pub gateway_id: String,
-    /// Whether it is a core gateway of the cluster now. What a former one has archived may exist
-    /// all the same.
+    /// Whether it is a core gateway of the cluster now. The archive of a former one may still
+    /// exist.
     pub serves: bool,
-    /// When it told last; none for never.
+    /// When it last reported; none for never.
     pub reported_ms: Option<u64>,
-    /// Whether it has told everything since it started.
+    /// Whether it has reported all of its archive since it started.
     pub whole: bool,
-    /// Side-cars that it cannot read: what lies in them is not counted.
+    /// Side-cars that it cannot read: the data keys in them are not counted.
     pub damaged: u32,
 }
 
-/// What lies under one key.
+impl KnownArchive {
+    /// How old its last report is.
+    #[must_use]
+    pub fn age(&self, now_ms: u64) -> Option<Duration> {
+        let reported_ms = self.reported_ms?;
+        Some(Duration::from_millis(now_ms.saturating_sub(reported_ms)))
+    }
+
+    /// Whether the last report is complete and recent.
+    #[must_use]
+    pub fn is_current(&self, now_ms: u64) -> bool {
+        // Gateways repeat an unchanged report every minute.
+        const RECENT: Duration = Duration::from_secs(5 * 60);
+        self.whole && self.age(now_ms).is_some_and(|age| age < RECENT)
+    }
+}
+
+/// The archived data keys under one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyCensus {
     /// Which key.
@@ -51,7 +70,7 @@ pub struct KeyCensus {
     pub rewrap: Option<Rewrap>,
 }
 
-/// What lies under one version.
+/// The archived data keys under one version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionCensus {
     /// Which version.
@@ -62,25 +81,25 @@ pub struct VersionCensus {
     pub term: u32,
     /// Wrapped data keys in archives.
     pub data_keys: u64,
-    /// Whether they may be fewer: a gateway told several versions together.
+    /// Whether they may be fewer: a gateway reported several versions together.
     pub at_most: bool,
-    /// Where they lie: gateway and number.
+    /// The number at each gateway.
     pub gateways: Vec<(String, u64)>,
 }
 
 /// How far a job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RewrapState {
-    /// Gateways work on it.
+    /// Gateways move data keys.
     Running,
-    /// No gateway that was waited for holds anything under an older version.
+    /// No gateway has data keys under an older version any more.
     Complete,
     /// An operator ended it.
     Cancelled,
 }
 
 impl RewrapState {
-    /// The word for it.
+    /// Its name in JSON and on the command line.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -102,11 +121,11 @@ pub struct Rewrap {
     pub rate: u32,
     /// How far it is.
     pub state: RewrapState,
-    /// When it began, by the clock of the node that led.
+    /// When it started, by the clock of the node that led.
     pub started_ms: u64,
     /// When it ended; none while it runs.
     pub ended_ms: Option<u64>,
-    /// Who began it.
+    /// Who started it.
     pub by: String,
     /// Every gateway that is waited for, and every other that worked on it.
     pub gateways: Vec<GatewayRewrap>,
@@ -119,7 +138,7 @@ impl Rewrap {
         self.gateways.iter().map(|it| it.done).sum()
     }
 
-    /// Data keys that lie under older versions still, as far as gateways told.
+    /// Data keys that are still under older versions, as far as gateways reported.
     #[must_use]
     pub fn left(&self) -> u64 {
         self.gateways.iter().map(|it| it.left).sum()
@@ -131,11 +150,11 @@ impl Rewrap {
 pub struct GatewayRewrap {
     /// Which gateway.
     pub gateway_id: String,
-    /// Whether it has told anything of this job.
+    /// Whether it has reported on this job.
     pub heard: bool,
     /// Data keys that were moved.
     pub done: u64,
-    /// Data keys that lie under older versions still.
+    /// Data keys that are still under older versions.
     pub left: u64,
     /// Whether new objects may still begin under such a version, on a lease.
     pub leased: bool,
@@ -143,7 +162,7 @@ pub struct GatewayRewrap {
     pub cursor: Option<u64>,
     /// How many could not be moved when that was tried last.
     pub failed: u64,
-    /// Why not, or why it stands still; empty for neither.
+    /// Why not, or why the job is blocked; empty for neither.
     pub reason: String,
 }
 

@@ -1,17 +1,18 @@
-//! What a watch tells.
+//! The events of a watch.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::Incarnation;
 use envelope::id::{KeyId, KeyVersion};
 use ward_proto::v1;
 
-use super::containment::{DeviceChange, containment_from_wire};
-use super::device::state_from_wire as device_state_from_wire;
+use super::device::{
+    DeviceChange, containment_from_wire, state_from_wire as device_state_from_wire,
+};
 use super::key::{KeyState, state_from_wire};
 use super::{id_from_wire, malformed_answer};
-use crate::error::Error;
-use crate::identity::Incarnation;
 
 /// One event of a watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,8 +21,7 @@ pub struct WatchEvent {
     pub applied_index: u64,
     /// What happened.
     pub kind: WatchEventKind,
-    /// With a resync, and told to gateways alone: the policies that decide flows now, in Cedar.
-    /// None where the node is of a version that knows no such policies.
+    /// With a resync, and for gateways alone: the policies that decide flows now, in Cedar.
     pub flow_policies: Option<Arc<[String]>>,
 }
 
@@ -30,16 +30,16 @@ pub struct WatchEvent {
 pub enum WatchEventKind {
     /// A key's state or versions changed.
     KeyChanged(KeyChange),
-    /// A device was enrolled, contained, released or revoked, or its allowance changed. Told to
-    /// those alone who may list devices.
+    /// A device was enrolled, contained, released or revoked, or its allowance changed. Only for
+    /// callers that may list devices.
     DeviceChanged(DeviceChange),
     /// Nothing; the stream lives.
     Heartbeat {
-        /// Every event up to this index has been told.
+        /// Every event up to this index was sent.
         through_index: u64,
     },
     /// Events may have been missed: drop every cached answer. Also the first event after each
-    /// reconnection. What was missed stands in answers of at least this event's applied index.
+    /// reconnection. Answers of at least this event's applied index include what was missed.
     Resync,
 }
 
@@ -48,7 +48,7 @@ pub enum WatchEventKind {
 pub struct KeyChange {
     /// Which key.
     pub key_id: KeyId,
-    /// Its name; empty for who may not list keys.
+    /// Its name; empty for callers that may not list keys.
     pub name: String,
     /// Its state now.
     pub state: KeyState,
@@ -58,7 +58,7 @@ pub struct KeyChange {
     pub epoch: u64,
 }
 
-/// The incarnations that an event says are refused.
+/// The incarnations that are refused from this event on.
 pub(crate) fn former_from_wire(event: &v1::WatchEvent) -> Result<Vec<Incarnation>, Error> {
     let former = match &event.event {
         Some(v1::watch_event::Event::Heartbeat(heartbeat)) => heartbeat.former.as_slice(),
@@ -96,7 +96,7 @@ pub(crate) fn event_from_wire(event: v1::WatchEvent) -> Result<WatchEvent, Error
             through_index: heartbeat.through_index,
         },
         v1::watch_event::Event::Resync(resync) => {
-            flow_policies = resync.flow_policies.map(|told| told.texts.into());
+            flow_policies = resync.flow_policies.map(|policies| policies.texts.into());
             WatchEventKind::Resync
         }
     };

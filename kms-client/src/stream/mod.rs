@@ -8,11 +8,10 @@ mod tests;
 
 use std::io;
 
+use common::error::Error;
+use common::reason::Reason;
 pub use open::open_stream;
 pub use seal::seal_stream;
-
-use crate::error::Error;
-use crate::reason::Reason;
 
 /// How much is read at once.
 const PIECE_BYTES: usize = 64 * 1024;

@@ -1,5 +1,8 @@
 //! Opens a stand-alone stream.
 
+use archive::reader::DataKeySource;
+use common::error::Error;
+use common::reason::Reason;
 use envelope::OpenFailed;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::object::{HEADER_MAX, Opener, Prologue, SALT_AND_COMMITMENT_BYTES};
@@ -9,9 +12,6 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::{PIECE_BYTES, cannot_read, cannot_write};
 use crate::Client;
-use crate::archive::DataKeySource;
-use crate::error::Error;
-use crate::reason::Reason;
 
 /// Opens a stream that [`seal_stream`](super::seal_stream) made and writes its plaintext to
 /// `writer`, in constant memory. Answers how many bytes it were.
@@ -84,8 +84,8 @@ fn wrap_context(
     Ok(context)
 }
 
-/// What stands before a stream's first chunk.
-struct Front {
+/// The part of a stream before its first chunk.
+struct StreamPreamble {
     wrapped: Vec<u8>,
     prologue: Prologue,
     /// Exactly as read: the commitment is over these bytes.
@@ -94,7 +94,9 @@ struct Front {
 }
 
 /// Reads the front; also answers what was read beyond it.
-async fn read_front(reader: &mut (impl AsyncRead + Unpin)) -> Result<(Front, Vec<u8>), Error> {
+async fn read_front(
+    reader: &mut (impl AsyncRead + Unpin),
+) -> Result<(StreamPreamble, Vec<u8>), Error> {
     let mut read = Vec::with_capacity(FRONT_BYTES_MAX);
     loop {
         if let Some((front, used)) = parse_front(&read)? {
@@ -117,7 +119,7 @@ async fn read_front(reader: &mut (impl AsyncRead + Unpin)) -> Result<(Front, Vec
 
 /// Takes the front apart; `None` when more bytes are needed. Whatever is malformed was changed,
 /// so it is the same refusal.
-fn parse_front(read: &[u8]) -> Result<Option<(Front, usize)>, OpenFailed> {
+fn parse_front(read: &[u8]) -> Result<Option<(StreamPreamble, usize)>, OpenFailed> {
     let Some((header, at_prologue)) = StreamHeader::parse(read).map_err(|_| OpenFailed)? else {
         return Ok(None);
     };
@@ -129,7 +131,7 @@ fn parse_front(read: &[u8]) -> Result<Option<(Front, usize)>, OpenFailed> {
     let Some(salt_and_commitment) = sealed.first_chunk() else {
         return Ok(None);
     };
-    let front = Front {
+    let front = StreamPreamble {
         wrapped: header.wrapped,
         prologue,
         prologue_bytes: prologue_bytes.to_vec(),

@@ -1,5 +1,6 @@
 //! Seals a stand-alone stream.
 
+use common::error::Error;
 use envelope::context::EncryptionContext;
 use envelope::id::ObjectId;
 use envelope::object::{Prologue, Sealer};
@@ -9,7 +10,6 @@ use zeroize::Zeroizing;
 
 use super::{PIECE_BYTES, cannot_read, cannot_write};
 use crate::Client;
-use crate::error::Error;
 use crate::model::{DataKey, DataKeyKind, KeySelector};
 
 /// Seals everything that `reader` gives under a new data key, wrapped by `key`, and writes it to

@@ -3,6 +3,9 @@
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use archive::reader::DataKeySource;
+use common::error::{Error, Result};
+use common::reason::Reason;
 use envelope::blob::{self, Purpose};
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, KeyId, KeyVersion};
@@ -11,11 +14,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 
 use super::open::open_with;
 use super::seal::seal_under;
-use crate::Result;
-use crate::archive::DataKeySource;
-use crate::error::Error;
 use crate::model::DataKey;
-use crate::reason::Reason;
 
 /// A key of the cluster, in the test's hands.
 struct Keys {

@@ -1,31 +1,30 @@
-//! Reading this node's audit log, and how far the cluster has followed the ledgers of archives: for
-//! auditors, in pages, and recorded in the log itself.
+//! Verbs for auditors: they read this node's audit log in pages, the anchors of all logs, and how
+//! far the cluster has followed the ledgers of archives.
 //!
-//! Who reads on, page after page or following the end, is recorded once a minute: a record for
-//! each page would make the reader its own news.
-
-use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+//! Reading is recorded in the log itself, once a minute for each reader. With a record for each
+//! page, a reader that follows the end of the log would find its own records for ever.
 
 use bytes::Bytes;
+use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse};
 use ward_proto::v1::{
-    AnchoredArchive, AuditFile, ListAuditFilesResponse, ReadArchiveAnchorsRequest,
-    ReadArchiveAnchorsResponse, ReadAuditAnchorsResponse, ReadAuditFileRequest,
-    ReadAuditFileResponse,
+    AnchoredArchive, AuditFile, ListAuditFilesRequest, ListAuditFilesResponse,
+    ReadArchiveAnchorsRequest, ReadArchiveAnchorsResponse, ReadAuditAnchorsRequest,
+    ReadAuditAnchorsResponse, ReadAuditFileRequest, ReadAuditFileResponse,
 };
 
-use crate::api::call::Call;
-use crate::api::failure::Failure;
-use crate::audit::{READ_BYTES_MAX, ScanError};
-use crate::limits::RATED_IDENTITIES_MAX;
-use crate::node::anchors;
-use crate::policy::{Action, Facts, Resource};
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::audit::{AnchorsDocument, BoundKey, ChainHead, Digest, READ_BYTES_MAX, ScanError};
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state;
 
 /// Serves ListAuditFiles.
-pub(crate) async fn list(call: &Call) -> Result<ListAuditFilesResponse, Failure> {
-    permit(call).await?;
+pub(crate) async fn list(
+    call: &RequestContext,
+    _: ListAuditFilesRequest,
+) -> Result<ListAuditFilesResponse, ApiError> {
+    authorize(call).await?;
     let files = call.node.audit.files().await?;
     let file = |file: crate::audit::AuditFile| AuditFile {
         name: file.name,
@@ -39,19 +38,22 @@ pub(crate) async fn list(call: &Call) -> Result<ListAuditFilesResponse, Failure>
 
 /// Serves ReadAuditFile.
 pub(crate) async fn read(
-    call: &Call,
+    call: &RequestContext,
     request: ReadAuditFileRequest,
-) -> Result<ReadAuditFileResponse, Failure> {
-    permit(call).await?;
+) -> Result<ReadAuditFileResponse, ApiError> {
+    authorize(call).await?;
     let ReadAuditFileRequest { name, offset } = request;
     let data = call.node.audit.read(name, offset, READ_BYTES_MAX).await?;
     Ok(ReadAuditFileResponse { data: data.into() })
 }
 
 /// Serves ReadAuditAnchors.
-pub(crate) async fn anchors(call: &Call) -> Result<ReadAuditAnchorsResponse, Failure> {
-    permit(call).await?;
-    let document = anchors::document(&call.node).to_json();
+pub(crate) async fn anchors(
+    call: &RequestContext,
+    _: ReadAuditAnchorsRequest,
+) -> Result<ReadAuditAnchorsResponse, ApiError> {
+    authorize(call).await?;
+    let document = document(&call.node).to_json();
     Ok(ReadAuditAnchorsResponse {
         document: document.into(),
     })
@@ -59,10 +61,10 @@ pub(crate) async fn anchors(call: &Call) -> Result<ReadAuditAnchorsResponse, Fai
 
 /// Serves ReadArchiveAnchors.
 pub(crate) async fn archives(
-    call: &Call,
-    request: &ReadArchiveAnchorsRequest,
-) -> Result<ReadArchiveAnchorsResponse, Failure> {
-    permit(call).await?;
+    call: &RequestContext,
+    request: ReadArchiveAnchorsRequest,
+) -> Result<ReadArchiveAnchorsResponse, ApiError> {
+    authorize(call).await?;
     let archive = |it: &state::AnchoredArchive| AnchoredArchive {
         archive_id: Bytes::copy_from_slice(&it.archive_id),
         entries: it.entries,
@@ -82,49 +84,30 @@ pub(crate) async fn archives(
     Ok(found.unwrap_or_default())
 }
 
-/// Lets an auditor read, behind a barrier, and records it unless that was done a moment ago.
-async fn permit(call: &Call) -> Result<(), Failure> {
+/// Checks behind a read barrier that the caller may read, and records it unless a recent record has
+/// it.
+async fn authorize(call: &RequestContext) -> Result<(), ApiError> {
     let action = Action::ReadAudit;
     let mut record = call.record(action.name(), &format!("node-{}", call.node.id));
     let permitted = match call.barrier().await {
-        Ok(_barrier) => call.permit(&mut record, action, Resource::Cluster, Facts::None),
+        Ok(_barrier) => call.authorize_recorded(
+            &mut record,
+            action,
+            Resource::Cluster,
+            RequestAttributes::None,
+        ),
         Err(failure) => Err(failure),
     };
     if permitted.is_ok() && call.node.audit_readers.is_known(&record.principal) {
         return Ok(());
     }
     let reader = record.principal.clone();
-    let (_authorized, _durable) = call.settle(record, permitted).await?;
+    let (_authorized, _durable) = call.finish(record, permitted).await?;
     call.node.audit_readers.remember(reader);
     Ok(())
 }
 
-/// Who was recorded lately.
-#[derive(Default)]
-pub(crate) struct Readers(Mutex<HashMap<String, Instant>>);
-
-impl Readers {
-    fn is_known(&self, reader: &str) -> bool {
-        let readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        readers
-            .get(reader)
-            .is_some_and(|since| sys::clock::monotonic() - *since < KNOWN_FOR)
-    }
-
-    fn remember(&self, reader: String) {
-        let mut readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = sys::clock::monotonic();
-        if readers.len() >= RATED_IDENTITIES_MAX {
-            readers.retain(|_, since| now - *since < KNOWN_FOR);
-        }
-        // Whoever finds no room is recorded with each page.
-        if readers.len() < RATED_IDENTITIES_MAX {
-            readers.insert(reader, now);
-        }
-    }
-}
-
-impl From<ScanError> for Failure {
+impl From<ScanError> for ApiError {
     fn from(error: ScanError) -> Self {
         match error {
             ScanError::Read { source, .. } if source.kind() == std::io::ErrorKind::NotFound => {
@@ -132,11 +115,64 @@ impl From<ScanError> for Failure {
             }
             ScanError::Read { .. } | ScanError::Broken { .. } => {
                 tracing::error!(%error, "the audit log cannot be read");
-                let message = "the audit log cannot be read; mend its disk or its permissions";
-                Self::new(kms_client::reason::Reason::AuditUnavailable, message)
+                let message = "the audit log cannot be read; check its disk and its permissions";
+                Self::new(common::reason::Reason::AuditUnavailable, message)
             }
         }
     }
 }
 
-const KNOWN_FOR: Duration = Duration::from_secs(60);
+/// This node's newest checkpoint, and whether its log still has the anchored line.
+pub(crate) async fn own_head(
+    node: &NodeContext,
+    request: GetAuditHeadRequest,
+) -> GetAuditHeadResponse {
+    let Some(head) = node.audit.newest_checkpoint() else {
+        return GetAuditHeadResponse::default();
+    };
+    let continues = match line(request.anchored_sequence, &request.anchored_hash) {
+        None => true,
+        Some(anchored) => match node.audit.holds(anchored).await {
+            Ok(continues) => continues,
+            Err(error) => {
+                tracing::warn!(%error, "the audit log cannot be read, and is not anchored");
+                return GetAuditHeadResponse::default();
+            }
+        },
+    };
+    if !continues {
+        let sequence = request.anchored_sequence;
+        tracing::error!(sequence, "the audit log lacks a record that was anchored");
+    }
+    let BoundKey {
+        public_key,
+        binding,
+        certificate,
+    } = node.audit_key.clone();
+    GetAuditHeadResponse {
+        sequence: head.sequence,
+        hash: Bytes::copy_from_slice(head.hash.as_bytes()),
+        continues,
+        public_key: Bytes::copy_from_slice(&public_key),
+        binding: binding.into(),
+        certificate_der: certificate.into(),
+    }
+}
+
+/// The anchors of all audit logs, as this node has them.
+pub(crate) fn document(node: &NodeContext) -> AnchorsDocument {
+    node.replica.read(|index| {
+        let ca = index.cluster().map(|cluster| &*cluster.ca_certificates);
+        let trails = index.audit_trails().map(|trail| {
+            let removed = index.node(trail.node_id).is_none();
+            (trail, removed)
+        });
+        AnchorsDocument::of(node.cluster_id, node.id.0, ca.unwrap_or_default(), trails)
+    })
+}
+
+/// A position in an audit log; none for 0 or a malformed hash.
+pub(crate) fn line(sequence: u64, hash: &[u8]) -> Option<ChainHead> {
+    let hash = Digest::from_bytes(hash.try_into().ok()?);
+    (sequence > 0).then_some(ChainHead { sequence, hash })
+}

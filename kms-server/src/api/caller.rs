@@ -1,35 +1,35 @@
-//! Who makes a request: put together by the identity layer, read by every handler.
+//! Who makes a request: the middleware identifies it, every handler reads it.
 
-use kms_client::identity::SpiffeId;
+use common::identity::SpiffeId;
 
 use crate::state::{Role, SpkiHash};
 
-/// A caller whose certificate was verified and whose identity was honoured.
+/// A caller with a verified certificate, whose identity the cluster accepts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
-    /// Its whole identity.
+    /// Its identity.
     pub(crate) id: SpiffeId,
     /// Its role, in the state's terms.
     pub(crate) role: Role,
-    /// The public key it proved.
+    /// The hash of its public key.
     pub(crate) spki_sha256: SpkiHash,
-    /// Whether its certificate's time is over; only a renewal gets this far then.
+    /// Whether its certificate has expired; then it can only be renewed.
     pub(crate) expired: bool,
 }
 
-impl From<kms_client::identity::Role> for Role {
-    fn from(role: kms_client::identity::Role) -> Self {
+impl From<common::identity::Role> for Role {
+    fn from(role: common::identity::Role) -> Self {
         match role {
-            kms_client::identity::Role::Node => Self::Node,
-            kms_client::identity::Role::Gateway => Self::Gateway,
-            kms_client::identity::Role::Device => Self::Device,
-            kms_client::identity::Role::App => Self::App,
-            kms_client::identity::Role::Operator => Self::Operator,
+            common::identity::Role::Node => Self::Node,
+            common::identity::Role::Gateway => Self::Gateway,
+            common::identity::Role::Device => Self::Device,
+            common::identity::Role::App => Self::App,
+            common::identity::Role::Operator => Self::Operator,
         }
     }
 }
 
-impl From<Role> for kms_client::identity::Role {
+impl From<Role> for common::identity::Role {
     fn from(role: Role) -> Self {
         match role {
             Role::Node => Self::Node,

@@ -1,23 +1,24 @@
-//! From the contract's messages to our types and back; called by handlers at their edges.
+//! Converts between messages of the contract and types of this crate, for handlers.
 
 use bytes::Bytes;
 use envelope::context::EncryptionContext;
 use ward_proto::v1::{self as proto, ContextPair};
 
-use crate::api::failure::Failure;
-use crate::command::{LABELS_MAX, is_id, is_label};
-use crate::state::{AliasRecord, Index, KeyRecord, KeyState, KeyType, Labels};
-use crate::vault;
+use crate::api::error::ApiError;
+use crate::crypto;
+use crate::state::{
+    AliasRecord, Index, KeyRecord, KeyState, KeyType, LABELS_MAX, Labels, is_id, is_label,
+};
 
-/// Reads an encryption context. Whether reserved pairs have a place in it is the vault's business.
+/// Reads an encryption context. The crypto engine decides whether reserved pairs are allowed in it.
 ///
 /// # Errors
 /// INVALID_ARGUMENT for a name given twice, or beyond the limits.
-pub(crate) fn context(pairs: Vec<ContextPair>) -> Result<EncryptionContext, Failure> {
+pub(crate) fn context(pairs: Vec<ContextPair>) -> Result<EncryptionContext, ApiError> {
     let mut context = EncryptionContext::new();
     for ContextPair { key, value } in pairs {
         if key.len() > CONTEXT_KEY_BYTES_MAX || value.len() > CONTEXT_VALUE_BYTES_MAX {
-            return Err(Failure::invalid(
+            return Err(ApiError::invalid(
                 "a context key has at most 256 bytes, a value 2 048",
             ));
         }
@@ -26,7 +27,7 @@ pub(crate) fn context(pairs: Vec<ContextPair>) -> Result<EncryptionContext, Fail
         } else {
             context.insert(key, value)
         };
-        added.map_err(|error| Failure::invalid(error.to_string()))?;
+        added.map_err(|error| ApiError::invalid(error.to_string()))?;
     }
     Ok(context)
 }
@@ -40,7 +41,7 @@ pub(crate) fn context_pairs(context: &EncryptionContext) -> Vec<ContextPair> {
     context.iter().map(pair).collect()
 }
 
-/// Writes what may be told about a key.
+/// Writes a key without its material.
 pub(crate) fn key(index: &Index, key: &KeyRecord) -> proto::Key {
     let traits = index.key_traits(&key.key_id);
     let versions = index
@@ -92,21 +93,21 @@ fn labels(labels: &Labels) -> Vec<proto::Label> {
 ///
 /// # Errors
 /// INVALID_ARGUMENT for one given twice, or beyond the limits.
-pub(crate) fn wanted_labels(wanted: &[proto::Label]) -> Result<Labels, Failure> {
+pub(crate) fn parse_labels(given: &[proto::Label]) -> Result<Labels, ApiError> {
     let mut labels = Labels::new();
-    for proto::Label { key, value } in wanted {
+    for proto::Label { key, value } in given {
         if !is_label(key, value) {
-            return Err(Failure::invalid(
+            return Err(ApiError::invalid(
                 "a label has 1 to 64 of `a-z 0-9 - . _` and a value of at most 128 bytes of text",
             ));
         }
         if labels.insert(key.clone(), value.clone()).is_some() {
-            return Err(Failure::invalid("a label is given twice; name each once"));
+            return Err(ApiError::invalid("a label is given twice; name each once"));
         }
     }
     match labels.len() <= LABELS_MAX {
         true => Ok(labels),
-        false => Err(Failure::invalid("a key has at most 16 labels")),
+        false => Err(ApiError::invalid("a key has at most 16 labels")),
     }
 }
 
@@ -130,18 +131,18 @@ pub(crate) fn key_type(key_type: KeyType) -> proto::KeyType {
     }
 }
 
-/// Reads the type that a new key shall have.
+/// Reads the type of a new key.
 ///
 /// # Errors
 /// INVALID_ARGUMENT for one that this version does not know.
-pub(crate) fn wanted_type(key_type: i32) -> Result<KeyType, Failure> {
+pub(crate) fn parse_key_type(key_type: i32) -> Result<KeyType, ApiError> {
     match proto::KeyType::try_from(key_type) {
         Ok(proto::KeyType::Unspecified) => Ok(KeyType::default()),
         Ok(proto::KeyType::Aes256Gcm) => Ok(KeyType::Aes256Gcm),
         Ok(proto::KeyType::HmacSha256) => Ok(KeyType::HmacSha256),
         Ok(proto::KeyType::Ed25519) => Ok(KeyType::Ed25519),
         Ok(proto::KeyType::EcdsaP256) => Ok(KeyType::EcdsaP256),
-        Err(_) => Err(Failure::invalid(
+        Err(_) => Err(ApiError::invalid(
             "no such type of key; the contract lists them under KeyType",
         )),
     }
@@ -155,7 +156,7 @@ pub(crate) fn key_state(state: KeyState) -> proto::KeyState {
     }
 }
 
-/// Says where an answer stands.
+/// Writes the index that a response depends on.
 pub(crate) fn applied(index: u64) -> Option<proto::Applied> {
     Some(proto::Applied { index })
 }
@@ -164,20 +165,20 @@ pub(crate) fn applied(index: u64) -> Option<proto::Applied> {
 ///
 /// # Errors
 /// INVALID_ARGUMENT, with the alphabet.
-pub(crate) fn check_id(id: &str) -> Result<(), Failure> {
+pub(crate) fn check_id(id: &str) -> Result<(), ApiError> {
     let message = "an id has 1 to 64 lower-case letters, digits and `- . _`";
     is_id(id)
         .then_some(())
-        .ok_or_else(|| Failure::invalid(message))
+        .ok_or_else(|| ApiError::invalid(message))
 }
 
-/// How long data keys may be kept.
+/// How long and how many data keys a client may cache.
 pub(crate) fn cache_limits() -> Option<proto::CacheLimits> {
-    let vault::CacheLimits {
+    let crypto::CacheLimits {
         max_age_ms,
         max_objects,
         max_bytes,
-    } = vault::CACHE_LIMITS;
+    } = crypto::CACHE_LIMITS;
     Some(proto::CacheLimits {
         max_age_ms,
         max_objects,

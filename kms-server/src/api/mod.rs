@@ -1,31 +1,43 @@
-//! The gRPC API: one handler file a verb or noun.
+//! The gRPC API, with a file or folder of handlers for each noun.
 //!
-//! `services` implements the generated traits and does nothing but call the handlers. A handler
-//! takes a [`call::Call`], passes its gates, and answers; whatever it fails with is a
-//! [`failure::Failure`], which `status` puts on the wire.
+//! A request passes [`server`], [`middleware`], its row in [`verbs`], and its handler. A handler
+//! takes a [`request::RequestContext`] and the decoded message. It fails with an
+//! [`error::ApiError`], which `wire_error` turns into a gRPC status.
 
+pub(crate) mod approval_draft;
 mod approvals;
 pub(crate) mod audit;
-pub(crate) mod call;
 pub(crate) mod caller;
-pub(crate) mod carry;
 pub(crate) mod cluster;
+pub(crate) mod context;
 mod convert;
 mod crypto;
 mod devices;
-pub(crate) mod failure;
+pub(crate) mod error;
+pub(crate) mod execute_forwarded;
 pub(crate) mod forward;
+pub(crate) mod forwarded_write;
 pub(crate) mod gateways;
+mod grpc_errors;
+mod health;
 pub(crate) mod identities;
-mod key_ref;
+mod key_lookup;
 pub(crate) mod keys;
+mod middleware;
+pub(crate) mod node_clients;
 mod page;
-mod permitted;
 mod policies;
-mod principal;
+pub(crate) mod policy_refresh;
+mod propose;
 mod quotas;
+pub(crate) mod recent_readers;
+pub(crate) mod request;
+pub(crate) mod request_limits;
 pub(crate) mod rewraps;
-pub(crate) mod services;
-mod status;
+pub(crate) mod server;
 mod unknown;
-mod write;
+mod verbs;
+mod wire_error;
+pub(crate) mod write_tasks;
+
+pub(crate) use approval_draft::ApprovableRequest;

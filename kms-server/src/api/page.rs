@@ -1,30 +1,30 @@
-//! Pages of a list: bounded, and continued behind the last name given.
+//! Pages of a list. Each is bounded, and the next one continues after its last name.
 //!
-//! The token is that name. It says nothing that the page did not say, and stays good when
-//! entries come and go.
+//! The page token is that name. It reveals nothing new, and stays valid when entries are added or
+//! deleted.
 
 use prost::Message;
 
 use crate::limits::{PAGE_BYTES_MAX, PAGE_ENTRIES_MAX};
 
-/// One page that was asked for.
+/// A requested page.
 pub(crate) struct Page {
     size: usize,
     after: String,
 }
 
-/// What a scan kept, and the last name that it looked at where there were more.
+/// The entries that a scan selected, and the last name that it read if the list has more.
 pub(crate) struct Scanned<T> {
-    kept: Vec<T>,
-    goes_on: String,
+    entries: Vec<T>,
+    continue_after: String,
 }
 
 impl Page {
-    /// `size` 0 means the largest, as larger ones do.
+    /// 0 and sizes above the limit mean the largest page.
     pub(crate) fn new(size: u32, token: String) -> Self {
         let size = match size as usize {
             0 => PAGE_ENTRIES_MAX,
-            asked => asked.min(PAGE_ENTRIES_MAX),
+            size => size.min(PAGE_ENTRIES_MAX),
         };
         Self { size, after: token }
     }
@@ -34,61 +34,61 @@ impl Page {
         &self.after
     }
 
-    /// Takes the page, and one entry more to know whether there is another.
+    /// Takes the entries of the page, and one more to know whether there is a next page.
     pub(crate) fn take<T>(&self, entries: impl Iterator<Item = T>) -> Vec<T> {
         entries.take(self.size + 1).collect()
     }
 
-    /// As [`take`](Self::take), of entries of which perhaps few are kept: looks at `looks_max` at
-    /// most. The index is not held for as long as it takes to find a thousand among all.
+    /// As [`take`](Self::take), of the entries that `select` accepts. It reads at most `reads_max`
+    /// entries, so that a filter which matches little does not lock the index for long.
     pub(crate) fn scan<'a, E, T>(
         &self,
         entries: impl Iterator<Item = (&'a str, E)>,
-        looks_max: usize,
-        keep: impl Fn(E) -> Option<T>,
+        reads_max: usize,
+        select: impl Fn(E) -> Option<T>,
     ) -> Scanned<T> {
-        let (mut kept, mut last) = (Vec::new(), "");
-        for (looked_at, (name, entry)) in entries.enumerate() {
-            if looked_at == looks_max {
+        let (mut selected, mut last) = (Vec::new(), "");
+        for (reads, (name, entry)) in entries.enumerate() {
+            if reads == reads_max {
                 return Scanned {
-                    kept,
-                    goes_on: last.to_owned(),
+                    entries: selected,
+                    continue_after: last.to_owned(),
                 };
             }
             last = name;
-            kept.extend(keep(entry));
-            if kept.len() > self.size {
+            selected.extend(select(entry));
+            if selected.len() > self.size {
                 break;
             }
         }
         Scanned {
-            kept,
-            goes_on: String::new(),
+            entries: selected,
+            continue_after: String::new(),
         }
     }
 
-    /// As [`finish`](Self::finish), of what [`scan`](Self::scan) kept: such a page may be short, or
-    /// empty, and not the last.
+    /// As [`finish`](Self::finish), for the result of [`scan`](Self::scan). Such a page may be
+    /// short or empty without being the last.
     pub(crate) fn finish_scan<T: Message>(
         &self,
         scanned: Scanned<T>,
         name: impl Fn(&T) -> &String,
     ) -> (Vec<T>, String) {
-        let (entries, next) = self.finish(scanned.kept, name);
+        let (entries, next) = self.finish(scanned.entries, name);
         match next.is_empty() {
-            true => (entries, scanned.goes_on),
+            true => (entries, scanned.continue_after),
             false => (entries, next),
         }
     }
 
-    /// Cuts what [`take`](Self::take) took to the page, and to what an answer has room for, and
-    /// names where the next one begins.
+    /// Cuts the result of [`take`](Self::take) to the page's size and to the size of a response,
+    /// and returns the token of the next page.
     pub(crate) fn finish<T: Message>(
         &self,
         mut entries: Vec<T>,
         name: impl Fn(&T) -> &String,
     ) -> (Vec<T>, String) {
-        let fit = fitting(&entries).min(self.size);
+        let fit = count_fitting(&entries).min(self.size);
         if entries.len() <= fit {
             return (entries, String::new());
         }
@@ -101,8 +101,8 @@ impl Page {
     }
 }
 
-/// How many of the entries have room together; one at least, or a list would not go on behind it.
-fn fitting(entries: &[impl Message]) -> usize {
+/// How many of the entries fit into a response; at least one, or else the list would end before it.
+fn count_fitting(entries: &[impl Message]) -> usize {
     let mut bytes = 0_usize;
     let fits = |entry: &&_| {
         bytes += Message::encoded_len(*entry);
@@ -138,18 +138,18 @@ mod tests {
         );
     }
 
-    /// The pages of the even ones of these, of two entries each, looking at so many for each.
-    fn even(all: &[&str], looks_max: usize) -> Vec<Vec<String>> {
+    /// The even ones of these numbers in pages of two, with so many reads for each page.
+    fn even(all: &[&str], reads_max: usize) -> Vec<Vec<String>> {
         let (mut pages, mut from) = (Vec::new(), String::new());
         loop {
             let page = Page::new(2, from);
             let rest = all.iter().filter(|name| **name > page.after());
-            let scanned = page.scan(rest.map(|name| (*name, *name)), looks_max, |name| {
+            let scanned = page.scan(rest.map(|name| (*name, *name)), reads_max, |name| {
                 let number: u32 = name.parse().unwrap();
                 number.is_multiple_of(2).then(|| name.to_owned())
             });
-            let (kept, next) = page.finish_scan(scanned, |name| name);
-            pages.push(kept);
+            let (entries, next) = page.finish_scan(scanned, |name| name);
+            pages.push(entries);
             if next.is_empty() {
                 return pages;
             }
@@ -158,16 +158,16 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_looks_at_so_many_and_the_pages_have_all_that_is_kept() {
-        let check = |all: &[&str], looks_max, expected: &[&[&str]]| {
-            assert_eq!(even(all, looks_max), expected, "{all:?} {looks_max}");
+    fn scans_are_bounded_and_their_pages_have_every_selected_entry() {
+        let check = |all: &[&str], reads_max, expected: &[&[&str]]| {
+            assert_eq!(even(all, reads_max), expected, "{all:?} {reads_max}");
         };
         check(&["1", "2", "3", "4", "5"], 2, &[&["2"], &["4"], &[]]);
         check(&["1", "2", "3", "4", "5"], 3, &[&["2"], &["4"]]);
-        // None is kept, and the list ends all the same; not with one page too many.
+        // Nothing is selected: the list ends, without an additional page.
         check(&["1", "3", "5", "7"], 2, &[&[], &[]]);
         check(&["1", "3", "5", "7"], 3, &[&[], &[]]);
-        // The page is full before so many were looked at.
+        // The page is full before the limit of reads.
         check(&["2", "4", "6", "8"], 3, &[&["2", "4"], &["6", "8"]]);
         check(&["2", "4", "6", "8"], 2, &[&["2", "4"], &["6", "8"]]);
         check(&[], 2, &[&[]]);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_is_bounded_whatever_is_asked_for() {
+    fn the_size_of_a_page_is_bounded() {
         assert_eq!(Page::new(0, String::new()).size, PAGE_ENTRIES_MAX);
         assert_eq!(Page::new(u32::MAX, String::new()).size, PAGE_ENTRIES_MAX);
     }

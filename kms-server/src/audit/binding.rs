@@ -7,7 +7,7 @@
 //! The leader checks this before it puts a key into the state; an auditor, who has the
 //! authority's public key or its digest from elsewhere, checks it again.
 
-use kms_client::identity::{CertificateFacts, Identity, Role};
+use common::identity::{CertificateInfo, Identity, Role};
 use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -52,7 +52,7 @@ impl BoundKey {
         name: &LogName,
         public_key: PublicKey,
         identity: &Identity,
-    ) -> Result<Self, kms_client::Error> {
+    ) -> Result<Self, common::error::Error> {
         Ok(Self {
             public_key,
             binding: identity.sign_p256(&name.statement(PURPOSE, &public_key))?,
@@ -75,7 +75,7 @@ impl BoundKey {
         if ca.iter().find(signed_by).is_none() {
             return Err(BindingError::Authority);
         }
-        let facts = CertificateFacts::read(&CertificateDer::from(self.certificate.as_slice()))
+        let facts = CertificateInfo::read(&CertificateDer::from(self.certificate.as_slice()))
             .map_err(|_| BindingError::Malformed)?;
         if facts.id.role() != Role::Node || facts.id.id() != name.node.to_string() {
             return Err(BindingError::Foreign);
@@ -92,7 +92,7 @@ impl BoundKey {
 /// this is no certificate.
 #[must_use]
 pub fn authority_sha256(certificate: &[u8]) -> Option<[u8; 32]> {
-    kms_client::identity::spki_sha256(&CertificateDer::from(certificate)).ok()
+    common::identity::spki_sha256(&CertificateDer::from(certificate)).ok()
 }
 
 fn parse(der: &[u8]) -> Result<X509Certificate<'_>, BindingError> {

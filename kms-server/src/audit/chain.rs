@@ -1,7 +1,7 @@
 //! The chain over all lines of all files: each line holds the digest of the one before it.
 //! The log extends it, `files` follows it at a start, `verify` for whoever checks it.
 
-use super::line::Links;
+use serde::Deserialize;
 
 /// A SHA-256 in the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,14 +38,14 @@ impl Digest {
 
 /// The newest durable line. Two heads with the same sequence and hash mean the same whole log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Head {
+pub struct ChainHead {
     /// Its number; the first line of a node has 1, 0 means none.
     pub sequence: u64,
     /// Its digest.
     pub hash: Digest,
 }
 
-impl Head {
+impl ChainHead {
     /// The head of an empty log.
     pub const EMPTY: Self = Self {
         sequence: 0,
@@ -78,7 +78,7 @@ pub(super) fn links(line: &[u8]) -> Result<Links, ChainProblem> {
 }
 
 /// Checks that the line of these links follows `head`.
-pub(super) fn follows(links: &Links, head: &Head) -> Result<(), ChainProblem> {
+pub(super) fn follows(links: &Links, head: &ChainHead) -> Result<(), ChainProblem> {
     if Some(links.seq) != head.sequence.checked_add(1) {
         let (expected, found) = (head.sequence.saturating_add(1), links.seq);
         return Err(ChainProblem::Sequence { expected, found });
@@ -87,4 +87,12 @@ pub(super) fn follows(links: &Links, head: &Head) -> Result<(), ChainProblem> {
         return Err(ChainProblem::Chain);
     }
     Ok(())
+}
+
+/// The fields that every line has.
+#[derive(Deserialize)]
+pub(super) struct Links {
+    pub(super) seq: u64,
+    pub(super) prev: String,
+    pub(super) kind: String,
 }

@@ -25,7 +25,7 @@ pub(super) trait DiskFile: Send {
     /// Cuts the file and makes that durable.
     fn truncate(&mut self, bytes: u64) -> io::Result<()>;
     /// Whether the path still names this file.
-    fn is_in_place(&self) -> io::Result<bool>;
+    fn path_matches(&self) -> io::Result<bool>;
 }
 
 /// The operating system's.
@@ -77,7 +77,7 @@ impl DiskFile for OsFile {
         sys::durable::sync(&self.file)
     }
 
-    fn is_in_place(&self) -> io::Result<bool> {
+    fn path_matches(&self) -> io::Result<bool> {
         let open = self.file.metadata()?;
         if open.nlink() == 0 {
             return Ok(false);

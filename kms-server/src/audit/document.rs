@@ -7,8 +7,8 @@ use envelope::id::ClusterId;
 use serde::{Deserialize, Serialize};
 
 use super::binding::BoundKey;
-use super::chain::{Digest, Head};
-use crate::state::{Anchor, AuditTrail};
+use super::chain::{ChainHead, Digest};
+use crate::state::{Anchor, AuditAnchors};
 
 /// The document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +17,7 @@ pub struct AnchorsDocument {
     pub ward_audit_anchors: u32,
     /// The cluster, lower-case hex.
     pub cluster_id: String,
-    /// The N of the `node-N` that tells this.
+    /// The N of the `node-N` that wrote this.
     pub node: u64,
     /// The authority's certificates, DER in hex, newest first.
     pub ca: Vec<String>,
@@ -67,7 +67,7 @@ pub struct AnchorView {
 /// The document is none that this version understands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not an anchors document of format 1")]
-pub struct NoDocument;
+pub struct InvalidDocument;
 
 impl AnchorsDocument {
     /// Writes down what `trails` say, as known by node `node`; each with whether its node was
@@ -76,7 +76,7 @@ impl AnchorsDocument {
         cluster_id: ClusterId,
         node: u64,
         ca: &[Vec<u8>],
-        trails: impl Iterator<Item = (&'a AuditTrail, bool)>,
+        trails: impl Iterator<Item = (&'a AuditAnchors, bool)>,
     ) -> Self {
         Self {
             ward_audit_anchors: FORMAT,
@@ -93,12 +93,12 @@ impl AnchorsDocument {
     ///
     /// # Errors
     /// When it is malformed or of another format.
-    pub fn parse(bytes: &[u8]) -> Result<Self, NoDocument> {
-        let read: Self = serde_json::from_slice(bytes).map_err(|_| NoDocument)?;
+    pub fn parse(bytes: &[u8]) -> Result<Self, InvalidDocument> {
+        let read: Self = serde_json::from_slice(bytes).map_err(|_| InvalidDocument)?;
         if read.ward_audit_anchors == FORMAT {
             Ok(read)
         } else {
-            Err(NoDocument)
+            Err(InvalidDocument)
         }
     }
 
@@ -112,22 +112,22 @@ impl AnchorsDocument {
     ///
     /// # Errors
     /// When it is no id.
-    pub fn cluster_id(&self) -> Result<ClusterId, NoDocument> {
-        self.cluster_id.parse().map_err(|_| NoDocument)
+    pub fn cluster_id(&self) -> Result<ClusterId, InvalidDocument> {
+        self.cluster_id.parse().map_err(|_| InvalidDocument)
     }
 
     /// The authority's certificates, DER.
     ///
     /// # Errors
     /// When one is not hex.
-    pub fn ca_der(&self) -> Result<Vec<Vec<u8>>, NoDocument> {
-        let decode = |text: &String| hex::decode(text).map_err(|_| NoDocument);
+    pub fn ca_der(&self) -> Result<Vec<Vec<u8>>, InvalidDocument> {
+        let decode = |text: &String| hex::decode(text).map_err(|_| InvalidDocument);
         self.ca.iter().map(decode).collect()
     }
 }
 
 impl LogAnchors {
-    fn of(trail: &AuditTrail, removed: bool) -> Self {
+    fn of(trail: &AuditAnchors, removed: bool) -> Self {
         let key = |key: &crate::state::AuditKey| KeyView {
             public_key: hex::encode(key.public_key),
             binding: hex::encode(&key.binding),
@@ -153,13 +153,13 @@ impl KeyView {
     ///
     /// # Errors
     /// When a field is malformed.
-    pub fn to_bound_key(&self) -> Result<BoundKey, NoDocument> {
+    pub fn to_bound_key(&self) -> Result<BoundKey, InvalidDocument> {
         let mut public_key = [0; 32];
-        hex::decode_to_slice(&self.public_key, &mut public_key).map_err(|_| NoDocument)?;
+        hex::decode_to_slice(&self.public_key, &mut public_key).map_err(|_| InvalidDocument)?;
         Ok(BoundKey {
             public_key,
-            binding: hex::decode(&self.binding).map_err(|_| NoDocument)?,
-            certificate: hex::decode(&self.certificate).map_err(|_| NoDocument)?,
+            binding: hex::decode(&self.binding).map_err(|_| InvalidDocument)?,
+            certificate: hex::decode(&self.certificate).map_err(|_| InvalidDocument)?,
         })
     }
 }
@@ -169,10 +169,10 @@ impl AnchorView {
     ///
     /// # Errors
     /// When its digest is malformed.
-    pub fn head(&self) -> Result<Head, NoDocument> {
+    pub fn head(&self) -> Result<ChainHead, InvalidDocument> {
         let mut hash = [0; 32];
-        hex::decode_to_slice(&self.hash, &mut hash).map_err(|_| NoDocument)?;
-        Ok(Head {
+        hex::decode_to_slice(&self.hash, &mut hash).map_err(|_| InvalidDocument)?;
+        Ok(ChainHead {
             sequence: self.sequence,
             hash: Digest::from_bytes(hash),
         })

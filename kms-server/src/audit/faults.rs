@@ -86,7 +86,7 @@ impl DiskFile for FaultyFile {
         self.file.truncate(bytes)
     }
 
-    fn is_in_place(&self) -> io::Result<bool> {
-        self.file.is_in_place()
+    fn path_matches(&self) -> io::Result<bool> {
+        self.file.path_matches()
     }
 }

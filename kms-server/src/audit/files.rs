@@ -1,55 +1,32 @@
-//! The log's files: their names and order, and what a start and a reader find in them.
+//! The log's files: their names and order, and how they are read.
 
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-use super::chain::{self, ChainProblem, Digest, Head};
+use super::chain::{self, ChainHead, Digest, Links};
 use super::limits::{LINE_BYTES_MAX, SYNC_LINES_MAX};
-use super::line::{CHECKPOINT, Links};
+use super::line::CHECKPOINT;
+use crate::audit::error::ScanError;
 
-/// Why a file cannot be gone on with.
-#[derive(Debug, thiserror::Error)]
-pub enum ScanError {
-    /// The directory or a file cannot be read.
-    #[error("cannot read {path}")]
-    Read {
-        /// Which.
-        path: PathBuf,
-        /// Why.
-        #[source]
-        source: io::Error,
-    },
-    /// A line that does not follow from the one before it.
-    #[error("{path} line {line}: {problem}")]
-    Broken {
-        /// The file.
-        path: PathBuf,
-        /// Counts from 1.
-        line: u64,
-        /// What is wrong.
-        problem: ChainProblem,
-    },
-}
-
-/// One file whose chain holds.
+/// A file with an intact chain.
 pub(super) struct Scanned {
     /// Its last line.
-    pub(super) head: Head,
+    pub(super) head: ChainHead,
     /// Its last checkpoint.
-    pub(super) checkpoint: Option<Head>,
+    pub(super) checkpoint: Option<ChainHead>,
     /// Bytes up to and with the last newline.
     pub(super) whole_bytes: u64,
-    /// Bytes behind it: a write that a crash cut short, never answered.
+    /// Bytes after it: a write that a crash cut short, and that was never acknowledged.
     pub(super) torn_bytes: u64,
-    /// Where the lines begin that the last sync may have been to make durable.
+    /// Where the lines of the last sync begin.
     pub(super) unsure_from: u64,
 }
 
 impl Scanned {
-    /// A file that is to be begun behind `head`.
-    pub(super) fn nothing_behind(head: Head) -> Self {
+    /// A file that begins after `head`.
+    pub(super) fn nothing_behind(head: ChainHead) -> Self {
         Self {
             head,
             checkpoint: None,
@@ -60,10 +37,10 @@ impl Scanned {
     }
 }
 
-/// Follows the chain of one file, whose first line is believed.
+/// Checks the chain of one file; its first line is trusted.
 pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
     let mut lines = Lines::open(path)?;
-    let mut found = Scanned::nothing_behind(Head::EMPTY);
+    let mut found = Scanned::nothing_behind(ChainHead::EMPTY);
     let mut newest = VecDeque::with_capacity(SYNC_LINES_MAX);
     for number in 1.. {
         let Some(line) = lines.next()? else {
@@ -77,7 +54,8 @@ pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
         };
         let links = match chain::links(line) {
             Ok(links) => links,
-            // What a power cut left of blocks that were not written yet; no line has such bytes.
+            // Zeros come from blocks that were not written before a power cut; no line has such
+            // bytes.
             Err(problem) if line.contains(&0) => {
                 found.torn_bytes = line.len() as u64 + 1;
                 return match lines.torn_to_the_end()? {
@@ -93,7 +71,7 @@ pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
         if number > 1 {
             chain::follows(&links, &found.head).map_err(broken)?;
         }
-        found.head = Head {
+        found.head = ChainHead {
             sequence: links.seq,
             hash: Digest::of(line),
         };
@@ -110,11 +88,11 @@ pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
     unreachable!("a file ends before line numbers do")
 }
 
-/// Where a file that does not hold ends, so that numbering can go on behind it: the highest
-/// sequence that can be read or that its name claims, and the digest of its last line.
-pub(super) fn last_readable(path: &Path) -> Result<Head, ScanError> {
+/// Where a file with a broken chain ends, so that numbering can continue: the highest sequence in
+/// its lines or its name, and the digest of its last line.
+pub(super) fn last_readable(path: &Path) -> Result<ChainHead, ScanError> {
     let mut reader = BufReader::new(File::open(path).map_err(|e| read_error(path, e))?);
-    let mut head = Head {
+    let mut head = ChainHead {
         sequence: first_sequence(path).unwrap_or(0),
         hash: Digest::ZERO,
     };
@@ -134,18 +112,18 @@ pub(super) fn last_readable(path: &Path) -> Result<Head, ScanError> {
     }
 }
 
-/// Whether the files hold a line of this number and digest.
-pub(super) fn hold(dir: &Path, wanted: &Head) -> Result<bool, ScanError> {
+/// Whether the files have a line with this number and digest.
+pub(super) fn hold(dir: &Path, line_head: &ChainHead) -> Result<bool, ScanError> {
     let files = list(dir)?;
-    let begins_before = |path: &&PathBuf| first_sequence(path) <= Some(wanted.sequence);
+    let begins_before = |path: &&PathBuf| first_sequence(path) <= Some(line_head.sequence);
     let Some(path) = files.iter().rfind(begins_before) else {
         return Ok(false);
     };
     let mut lines = Lines::open(path)?;
     while let Some(line) = lines.next()? {
         match chain::links(line) {
-            Ok(links) if links.seq == wanted.sequence => {
-                return Ok(Digest::of(line) == wanted.hash);
+            Ok(links) if links.seq == line_head.sequence => {
+                return Ok(Digest::of(line) == line_head.hash);
             }
             Ok(_) | Err(_) => {}
         }
@@ -153,16 +131,16 @@ pub(super) fn hold(dir: &Path, wanted: &Head) -> Result<bool, ScanError> {
     Ok(false)
 }
 
-/// Takes a file without any record out of the log, and keeps it beside: a crash may have come
-/// before its first line, or a disk may have lost what was there.
-pub(super) fn set_aside(path: &Path) -> io::Result<()> {
+/// Renames a file without any record, so that it is no longer part of the log: the process may have
+/// crashed before its first line, or the disk may have lost its content.
+pub(super) fn quarantine(path: &Path) -> io::Result<()> {
     if std::fs::metadata(path)?.len() == 0 {
         return std::fs::remove_file(path);
     }
     for number in 1.. {
         let aside = path.with_extension(format!("jsonl.torn-{number}"));
         if !aside.try_exists()? {
-            tracing::warn!(?aside, "an audit file without any record was set aside");
+            tracing::warn!(?aside, "an audit file without any record was renamed");
             return std::fs::rename(path, aside);
         }
     }
@@ -187,12 +165,12 @@ pub(super) fn file_name(first_sequence: u64) -> String {
     format!("audit-{first_sequence:016x}.jsonl")
 }
 
-/// The sequence that a file's name claims for its first line; none for other files.
+/// The sequence of the first line by a file's name; none for other files.
 pub(super) fn first_sequence(path: &Path) -> Option<u64> {
     let name = path.file_name()?.to_str()?;
     let digits = name.strip_prefix("audit-")?.strip_suffix(".jsonl")?;
     let sequence = u64::from_str_radix(digits, 16).ok()?;
-    // One name a number, so that a name from outside leads to no other file.
+    // Each number has exactly one name, so that no other file can be requested.
     (file_name(sequence) == name).then_some(sequence)
 }
 
@@ -201,7 +179,7 @@ struct Lines<'a> {
     path: &'a Path,
     reader: BufReader<File>,
     line: Vec<u8>,
-    /// Bytes behind the last whole line, once there is no more.
+    /// Bytes after the last whole line, at the end.
     rest: u64,
 }
 
@@ -216,7 +194,7 @@ impl<'a> Lines<'a> {
         })
     }
 
-    /// The next line; one that is too long is answered cut, and so is no record.
+    /// The next line; one that is too long is cut, and is then no record.
     fn next(&mut self) -> Result<Option<&[u8]>, ScanError> {
         self.line.clear();
         let mut bounded = self.reader.by_ref().take(LINE_BYTES_MAX as u64);
@@ -231,8 +209,8 @@ impl<'a> Lines<'a> {
         Ok(Some(&self.line))
     }
 
-    /// How many bytes are left, if none of them are a record. Where records follow, the zeros
-    /// before them are no end that was never written: records that were answered may be gone.
+    /// How many bytes are left, if there is no record in them. If records follow the zeros, these
+    /// are not the unwritten end of the file: acknowledged records may be lost.
     fn torn_to_the_end(&mut self) -> Result<Option<u64>, ScanError> {
         let mut bytes = 0;
         while let Some(line) = self.next()? {

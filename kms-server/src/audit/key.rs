@@ -1,9 +1,8 @@
 //! The node's signing key for checkpoints, and what is signed with it.
 //!
-//! An Ed25519 key in a file of its owner alone, beside the log's directory and not in it: whoever
-//! may read the log need not be able to sign. It lies outside the seal, since a sealed node keeps
-//! a log too. Its public key is bound to the node by the node's certificate key
-//! ([`super::binding`]).
+//! An Ed25519 key in a file that only its owner can read. It is not in the log's directory, so that
+//! readers of the log cannot sign. It is not sealed, because a sealed node writes a log too. Its
+//! public key is bound to the node by the node's certificate key ([`super::binding`]).
 
 use std::io;
 use std::path::Path;
@@ -29,7 +28,7 @@ pub struct LogName {
 pub type PublicKey = [u8; 32];
 
 impl LogName {
-    /// What a signature is over: a word for its purpose, whose it is, and `content`.
+    /// What is signed: its purpose, the log, and `content`.
     pub(super) fn statement(&self, purpose: &[u8], content: &[u8]) -> Vec<u8> {
         let parts: [&[u8]; 4] = [
             purpose,
@@ -96,7 +95,7 @@ impl CheckpointKey {
 
 fn make(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new())
-        .map_err(|_| io::Error::other("the operating system has no randomness to give"))?;
+        .map_err(|_| io::Error::other("the operating system has no random bytes"))?;
     let pkcs8 = Zeroizing::new(made.as_ref().to_vec());
     sys::file::write_atomic(path, &pkcs8, 0o600)?;
     Ok(pkcs8)

@@ -1,10 +1,10 @@
-//! Every bound of the audit log, in one place.
+//! The limits of the audit log.
 
 /// Records waiting for the writer; more callers wait, within their deadlines.
 pub(super) const QUEUE_MAX: usize = 4_096;
 /// Records made durable by one `fdatasync`.
 pub(super) const BATCH_MAX: usize = 1_024;
-/// Lines made durable by one: the records, and a checkpoint behind them.
+/// Lines made durable by one: the records, and a checkpoint after them.
 pub(super) const SYNC_LINES_MAX: usize = BATCH_MAX + 1;
 /// A file is followed by the next when it has reached this size.
 pub(super) const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -12,9 +12,9 @@ pub(super) const FILE_BYTES_MAX: u64 = 64 << 20;
 pub(super) const FIELD_BYTES_MAX: usize = 256;
 /// Bytes that one answer to a reader of the log holds.
 pub(crate) const READ_BYTES_MAX: usize = 1 << 20;
-/// Checkpoints remembered so that an anchor is compared without reading the file.
-pub(super) const CHECKPOINTS_KEPT: usize = 16;
-/// Findings of one log that a verification keeps; it counts all.
+/// Checkpoints in memory, so that an anchor is compared without reading the file.
+pub(super) const RECENT_CHECKPOINTS_MAX: usize = 16;
+/// Findings of one log that a verification reports; it counts all.
 pub(super) const FINDINGS_MAX: usize = 100;
 /// Bytes, as JSON has them, of a text that one line holds.
 pub(super) const TEXT_BYTES_MAX: usize = 16 << 10;

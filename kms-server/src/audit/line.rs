@@ -1,4 +1,4 @@
-//! The bytes of one line. The log writes what this makes; `chain` reads its two chain fields back.
+//! Encodes the lines of the log; `chain` reads the two fields of the chain.
 
 use std::borrow::Cow;
 
@@ -6,11 +6,11 @@ use envelope::id::KeyId;
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
-use super::chain::{Digest, Head};
+use super::chain::{ChainHead, Digest};
 use super::key::{CheckpointKey, LogName};
 use super::limits::{FIELD_BYTES_MAX, LINE_BYTES_MAX, POLICIES_MAX};
 use super::record::{AuditRecord, Outcome, TextPart};
-use crate::moment::rfc3339;
+use crate::time::rfc3339;
 
 /// The version of the line format, in the first line of every file.
 pub(super) const FORMAT: u32 = 1;
@@ -18,21 +18,26 @@ pub(super) const FORMAT: u32 = 1;
 /// Why a file begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Opening {
+pub(super) enum FileStart {
     /// The node's first file.
     New,
     /// The former file was full.
     Rotation,
-    /// The former file could not be synced; what it holds beyond the chain was never answered.
+    /// The previous file could not be synced; what it has after the chain was never acknowledged.
     AfterFailure,
     /// The former file was deleted or moved away while in use.
     FormerFileMissing,
-    /// The former file's chain does not hold; this one continues from its last readable line.
+    /// The previous file's chain is broken; this file continues from its last readable line.
     FormerChainBroken,
 }
 
 /// Encodes a file's first line.
-pub(super) fn opening(name: &LogName, time_ms: u64, why: Opening, head: &mut Head) -> Vec<u8> {
+pub(super) fn opening(
+    name: &LogName,
+    time_ms: u64,
+    why: FileStart,
+    head: &mut ChainHead,
+) -> Vec<u8> {
     let line = OpeningLine {
         seq: head.sequence + 1,
         prev: head.hash.to_hex(),
@@ -46,8 +51,8 @@ pub(super) fn opening(name: &LogName, time_ms: u64, why: Opening, head: &mut Hea
     finish(&line, head)
 }
 
-/// Encodes that `bytes` of a write which was never answered were cut off at a start.
-pub(super) fn torn_tail(time_ms: u64, bytes: u64, head: &mut Head) -> Vec<u8> {
+/// Encodes that `bytes` of a write that was never acknowledged were cut off at a start.
+pub(super) fn torn_tail(time_ms: u64, bytes: u64, head: &mut ChainHead) -> Vec<u8> {
     let line = TornTailLine {
         seq: head.sequence + 1,
         prev: head.hash.to_hex(),
@@ -59,7 +64,7 @@ pub(super) fn torn_tail(time_ms: u64, bytes: u64, head: &mut Head) -> Vec<u8> {
 }
 
 /// Encodes a signed statement of the head. What is signed is the line up to its signature.
-pub(super) fn checkpoint(key: &CheckpointKey, time_ms: u64, head: &mut Head) -> Vec<u8> {
+pub(super) fn checkpoint(key: &CheckpointKey, time_ms: u64, head: &mut ChainHead) -> Vec<u8> {
     let line = CheckpointLine {
         seq: head.sequence + 1,
         prev: head.hash.to_hex(),
@@ -87,7 +92,7 @@ pub(super) struct SignedPart<'a> {
     pub(super) signature: Vec<u8>,
 }
 
-/// Takes a checkpoint line apart; none when it has not exactly the form that is written.
+/// Parses a checkpoint line; none unless it has exactly the written form.
 pub(super) fn signed_part(line: &[u8]) -> Option<SignedPart<'_>> {
     let named: CheckpointKeyName = serde_json::from_slice(line).ok()?;
     let end = line
@@ -107,7 +112,7 @@ pub(super) fn signed_part(line: &[u8]) -> Option<SignedPart<'_>> {
 
 /// The node that was removed by the call which a line records; none where it was refused.
 pub(super) fn removed_node(line: &[u8]) -> Option<u64> {
-    // Hardly any line is worth another reading.
+    // Few lines need to be parsed again.
     memmem::find(line, REMOVE_NODE.as_bytes())?;
     let call: Removal = serde_json::from_slice(line).ok()?;
     let is_removal = call.action == REMOVE_NODE && call.outcome == "allowed";
@@ -126,7 +131,7 @@ const SIGNATURE: &str = ",\"signature\":\"";
 const SIGNATURE_HEX: usize = 128;
 
 /// Encodes a call, or a part of what one put, and moves `head` to it.
-pub(super) fn call(record: &AuditRecord, head: &mut Head) -> Vec<u8> {
+pub(super) fn call(record: &AuditRecord, head: &mut ChainHead) -> Vec<u8> {
     if let Some(text) = &record.text {
         return self::text(record, text, head);
     }
@@ -159,7 +164,7 @@ pub(super) fn call(record: &AuditRecord, head: &mut Head) -> Vec<u8> {
     finish(&line, head)
 }
 
-fn text(record: &AuditRecord, text: &TextPart, head: &mut Head) -> Vec<u8> {
+fn text(record: &AuditRecord, text: &TextPart, head: &mut ChainHead) -> Vec<u8> {
     let line = TextLine {
         seq: head.sequence + 1,
         prev: head.hash.to_hex(),
@@ -173,14 +178,6 @@ fn text(record: &AuditRecord, text: &TextPart, head: &mut Head) -> Vec<u8> {
         text: &text.text,
     };
     finish(&line, head)
-}
-
-/// The fields that every line has.
-#[derive(Deserialize)]
-pub(super) struct Links {
-    pub(super) seq: u64,
-    pub(super) prev: String,
-    pub(super) kind: String,
 }
 
 #[derive(Deserialize)]
@@ -222,7 +219,7 @@ struct OpeningLine {
     format: u32,
     cluster: String,
     node: String,
-    why: Opening,
+    why: FileStart,
 }
 
 #[derive(Serialize)]
@@ -271,7 +268,7 @@ struct CallLine<'a> {
     applied_index: u64,
 }
 
-fn finish(line: &impl Serialize, head: &mut Head) -> Vec<u8> {
+fn finish(line: &impl Serialize, head: &mut ChainHead) -> Vec<u8> {
     end(encode(line), head)
 }
 
@@ -282,7 +279,7 @@ fn encode(line: &impl Serialize) -> Vec<u8> {
 }
 
 /// Ends a line and moves `head` to it.
-fn end(mut bytes: Vec<u8>, head: &mut Head) -> Vec<u8> {
+fn end(mut bytes: Vec<u8>, head: &mut ChainHead) -> Vec<u8> {
     debug_assert!(bytes.len() < LINE_BYTES_MAX, "limits.rs bounds every field");
     head.sequence += 1;
     head.hash = Digest::of(&bytes);

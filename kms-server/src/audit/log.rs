@@ -3,15 +3,15 @@
 //!
 //! ```text
 //!            commit ok                        commit ok
-//!   Sound ───────────────▶ Sound     Unsure ──────────────▶ (cut back, go on) Sound
-//!     │ write failed ─────▶ Unsure   Unsynced ─────────────▶ (cut back, next file) Sound
-//!     │ sync failed ──────▶ Unsynced Lost ─────────────────▶ (next file) Sound
+//!   Clean ───────────────▶ Clean     Unsure ──────────────▶ (cut back, go on) Clean
+//!     │ write failed ─────▶ Unsure   Unsynced ─────────────▶ (cut back, next file) Clean
+//!     │ sync failed ──────▶ Unsynced Lost ─────────────────▶ (next file) Clean
 //!     └ deleted or moved ─▶ Lost
 //! ```
-//! After a failed sync the kernel may have dropped the pages and call a second sync a success,
-//! so that file is never synced again as if nothing had been. Nor does a start rely on what it
-//! reads: the process before may have ended between a failed sync and the cut. The lines that the
-//! last sync was for are written again, and are durable before anything follows them.
+//! After a failed sync the kernel may have dropped the pages and call a second sync a success, so
+//! that file is not used any more. A start does not trust what it reads either: the previous
+//! process may have ended between a failed sync and the cut. It writes the lines of the last sync
+//! again, and makes them durable before anything follows them.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,11 +19,12 @@ use std::sync::Arc;
 use sys::crash::{self, Point};
 
 use super::AuditError;
-use super::chain::Head;
+use super::chain::ChainHead;
 use super::disk::{Disk, DiskFile};
-use super::files::{self, ScanError, Scanned};
+use super::error::ScanError;
+use super::files::{self, Scanned};
 use super::key::{CheckpointKey, LogName};
-use super::line::{self, Opening};
+use super::line::{self, FileStart};
 use super::record::AuditRecord;
 
 /// The log of one node.
@@ -34,9 +35,9 @@ pub(super) struct Log {
     file_name: String,
     /// Where the next line goes; everything before it is durable and in the chain.
     bytes: u64,
-    head: Head,
+    head: ChainHead,
     /// The newest checkpoint line; equal to the head when there is nothing to sign.
-    checkpoint: Option<Head>,
+    checkpoint: Option<ChainHead>,
     condition: Condition,
 }
 
@@ -49,11 +50,11 @@ pub(super) struct Settings {
     pub(super) disk: Box<dyn Disk>,
 }
 
-/// What is known of the current file beyond `bytes`.
+/// What may be in the current file after `bytes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Condition {
     /// Nothing is there.
-    Sound,
+    Clean,
     /// Parts of a failed write may be there.
     Unsure,
     /// A sync failed.
@@ -63,8 +64,8 @@ enum Condition {
 }
 
 impl Log {
-    /// Opens the log, or begins one; what a crash left half-written is cut off, and a line says
-    /// so.
+    /// Opens the log, or begins one. A half-written end after a crash is cut off, and a line
+    /// records that.
     pub(super) fn open(mut settings: Settings) -> Result<Self, AuditError> {
         let (begin, file_name, found) = match Tail::find(&settings.dir)? {
             Tail::Append { path, found } => {
@@ -81,7 +82,7 @@ impl Log {
         let mut file = opened.map_err(unavailable)?;
         let unsure = found.unsure_from..found.whole_bytes;
         file.write_again(unsure).map_err(unavailable)?;
-        // What a crash left half-written was never answered.
+        // A half-written end was never acknowledged.
         file.truncate(found.whole_bytes).map_err(unavailable)?;
         let mut log = Self {
             settings,
@@ -90,7 +91,7 @@ impl Log {
             bytes: found.whole_bytes,
             head: found.head,
             checkpoint: found.checkpoint,
-            condition: Condition::Sound,
+            condition: Condition::Clean,
         };
         if let Some(why) = begin {
             log.write_opening(why)?;
@@ -104,35 +105,35 @@ impl Log {
     }
 
     /// The newest durable line.
-    pub(super) fn head(&self) -> Head {
+    pub(super) fn head(&self) -> ChainHead {
         self.head
     }
 
     /// The newest checkpoint line that is durable.
-    pub(super) fn checkpoint(&self) -> Option<Head> {
+    pub(super) fn checkpoint(&self) -> Option<ChainHead> {
         self.checkpoint
     }
 
     /// The current file's name, and how much of it is durable.
-    pub(super) fn place(&self) -> (&str, u64) {
+    pub(super) fn durable_position(&self) -> (&str, u64) {
         (&self.file_name, self.bytes)
     }
 
-    /// Makes all `records` durable, or none of them counts; with `sign`, a checkpoint behind
-    /// them unless the head is one already. Answers the first record's sequence.
+    /// Makes all `records` durable, or none of them counts; with `sign`, a checkpoint after them
+    /// unless the head is one already. Returns the first record's sequence.
     pub(super) fn commit(
         &mut self,
         records: &[AuditRecord],
         sign: bool,
     ) -> Result<u64, AuditError> {
-        if records.is_empty() && self.condition == Condition::Sound {
-            self.look()?;
+        if records.is_empty() && self.condition == Condition::Clean {
+            self.check_file()?;
         }
         self.recover()?;
         if self.bytes >= self.settings.file_bytes_max {
-            // Each file ends in a signed line, so that it can be judged on its own.
+            // Each file ends in a signed line, so that it can be verified alone.
             self.append_all(&[], true)?;
-            self.next_file(Opening::Rotation)?;
+            self.next_file(FileStart::Rotation)?;
         }
         let first = self.head.sequence + 1;
         self.append_all(records, sign)?;
@@ -161,9 +162,9 @@ impl Log {
         Ok(())
     }
 
-    /// Notices a file that was taken away, also while there is nothing to write.
-    fn look(&mut self) -> Result<(), AuditError> {
-        if self.file.is_in_place().map_err(unavailable)? {
+    /// Detects that the file was removed, also while there is nothing to write.
+    fn check_file(&mut self) -> Result<(), AuditError> {
+        if self.file.path_matches().map_err(unavailable)? {
             return Ok(());
         }
         self.condition = Condition::Lost;
@@ -171,7 +172,7 @@ impl Log {
     }
 
     /// Writes, syncs, and only then moves the head.
-    fn append(&mut self, lines: &[u8], head: Head) -> Result<(), AuditError> {
+    fn append(&mut self, lines: &[u8], head: ChainHead) -> Result<(), AuditError> {
         self.condition = Condition::Unsure;
         self.file.write_at(self.bytes, lines).map_err(unavailable)?;
         self.condition = Condition::Unsynced;
@@ -179,38 +180,38 @@ impl Log {
         crash::at(Point::AuditUnsynced);
         self.file.sync().map_err(unavailable)?;
         metrics::histogram!("ward_audit_sync_seconds").record(begun.elapsed().as_secs_f64());
-        // After the sync, so that what is answered was in the file at its path.
+        // After the sync, so that acknowledged records were in the file at its path.
         self.condition = Condition::Unsure;
-        if !self.file.is_in_place().map_err(unavailable)? {
+        if !self.file.path_matches().map_err(unavailable)? {
             self.condition = Condition::Lost;
             return Err(AuditError::Lost);
         }
-        self.condition = Condition::Sound;
+        self.condition = Condition::Clean;
         self.bytes += lines.len() as u64;
         self.head = head;
         Ok(())
     }
 
-    /// Brings the log back to a state that can be written, or says why that is not possible yet.
+    /// Makes the log writable again, or returns why that is not possible yet.
     fn recover(&mut self) -> Result<(), AuditError> {
         match self.condition {
-            Condition::Sound => Ok(()),
+            Condition::Clean => Ok(()),
             Condition::Unsure => {
                 self.file.truncate(self.bytes).map_err(unavailable)?;
-                self.condition = Condition::Sound;
+                self.condition = Condition::Clean;
                 Ok(())
             }
             Condition::Unsynced => {
                 self.file.truncate(self.bytes).map_err(unavailable)?;
-                self.next_file(Opening::AfterFailure)
+                self.next_file(FileStart::AfterFailure)
             }
-            Condition::Lost => self.next_file(Opening::FormerFileMissing),
+            Condition::Lost => self.next_file(FileStart::FormerFileMissing),
         }
     }
 
-    /// Begins the next file. Its name is the next sequence, which no answered record has, so
-    /// what an earlier failed attempt left under that name may be emptied.
-    fn next_file(&mut self, why: Opening) -> Result<(), AuditError> {
+    /// Begins the next file. Its name is the next sequence, which no acknowledged record has, so a
+    /// file of that name from a failed attempt may be truncated.
+    fn next_file(&mut self, why: FileStart) -> Result<(), AuditError> {
         let file_name = files::file_name(self.head.sequence + 1);
         let path = self.settings.dir.join(&file_name);
         let file = self.settings.disk.open(&path, true).map_err(unavailable)?;
@@ -227,19 +228,19 @@ impl Log {
         opened
     }
 
-    fn write_opening(&mut self, why: Opening) -> Result<(), AuditError> {
+    fn write_opening(&mut self, why: FileStart) -> Result<(), AuditError> {
         let mut head = self.head;
         let line = line::opening(&self.settings.name, sys::clock::wall_ms(), why, &mut head);
         self.append(&line, head)
     }
 }
 
-/// Where to go on after a start.
+/// Where the log continues after a start.
 enum Tail {
     /// In the newest file.
     Append { path: PathBuf, found: Scanned },
     /// In a new file.
-    Begin { head: Head, why: Opening },
+    Begin { head: ChainHead, why: FileStart },
 }
 
 impl Tail {
@@ -247,9 +248,10 @@ impl Tail {
         let mut files = files::list(dir).map_err(unreadable)?;
         while let Some(path) = files.pop() {
             match files::scan(&path) {
-                // A crash came between making the file and its first line: as if never made.
+                // The process crashed between creating the file and its first line: the file is
+                // ignored.
                 Ok(found) if found.whole_bytes == 0 => {
-                    files::set_aside(&path).map_err(unavailable)?;
+                    files::quarantine(&path).map_err(unavailable)?;
                 }
                 Ok(found) => return Ok(Self::Append { path, found }),
                 Err(ScanError::Broken {
@@ -262,15 +264,15 @@ impl Tail {
                     let head = files::last_readable(&path).map_err(unreadable)?;
                     return Ok(Self::Begin {
                         head,
-                        why: Opening::FormerChainBroken,
+                        why: FileStart::FormerChainBroken,
                     });
                 }
                 Err(error @ ScanError::Read { .. }) => return Err(unreadable(error)),
             }
         }
         Ok(Self::Begin {
-            head: Head::EMPTY,
-            why: Opening::New,
+            head: ChainHead::EMPTY,
+            why: FileStart::New,
         })
     }
 }

@@ -1,6 +1,6 @@
-//! Reading a running node's log: its files, as far as they are durable, in pages.
+//! Reads a running node's log: its files, as far as they are durable, in pages.
 //!
-//! Raw bytes, not records: whoever verifies must see what is on the disk.
+//! It returns bytes and not records: a verifier needs what is on the disk.
 
 use std::fs::File;
 use std::io;
@@ -8,10 +8,10 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::Audit;
-use super::chain::Head;
-use super::files::{self, ScanError};
+use super::chain::ChainHead;
+use super::error::ScanError;
 use super::limits::READ_BYTES_MAX;
+use super::{Audit, files};
 
 /// A file of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,11 +62,11 @@ impl Audit {
         };
         let end = durable.unwrap_or(u64::MAX);
         let left = usize::try_from(end.saturating_sub(offset)).unwrap_or(usize::MAX);
-        let wanted = bytes_max.min(READ_BYTES_MAX).min(left);
+        let count = bytes_max.min(READ_BYTES_MAX).min(left);
         let path = self.dir.join(&name);
         off_runtime(&self.dir, move || {
             let read = match files::first_sequence(Path::new(&name)) {
-                Some(_) => read_at(&path, offset, wanted),
+                Some(_) => read_at(&path, offset, count),
                 None => Err(io::ErrorKind::NotFound.into()),
             };
             read.map_err(|source| ScanError::Read { path, source })
@@ -74,11 +74,11 @@ impl Audit {
         .await
     }
 
-    /// Whether the log still holds this line, which was its newest checkpoint once.
+    /// Whether the log still has this line, which was its newest checkpoint.
     ///
     /// # Errors
     /// When the files cannot be read.
-    pub async fn holds(&self, line: Head) -> Result<bool, ScanError> {
+    pub async fn holds(&self, line: ChainHead) -> Result<bool, ScanError> {
         if self.seen().checkpoints.contains(&line) {
             return Ok(true);
         }
@@ -120,11 +120,11 @@ async fn off_runtime<T: Send + 'static>(
     })
 }
 
-fn read_at(path: &Path, offset: u64, wanted: usize) -> io::Result<Vec<u8>> {
+fn read_at(path: &Path, offset: u64, count: usize) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    let mut bytes = vec![0; wanted];
+    let mut bytes = vec![0; count];
     let mut filled = 0;
-    while filled < wanted {
+    while filled < count {
         match file.read_at(&mut bytes[filled..], offset + filled as u64)? {
             0 => break,
             read => filled += read,

@@ -1,4 +1,4 @@
-//! What is recorded of a call. Handlers fill it in; nothing secret has a place in it.
+//! The audit record of a call. Handlers fill it in; it has no field for secrets.
 
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
@@ -14,8 +14,8 @@ pub struct AuditRecord {
     pub request_id: String,
     /// The caller's SPIFFE URI, or `anonymous` before a join.
     pub principal: String,
-    /// Which of those that had this identity one after the other; none of the first, and of one
-    /// that is honoured no longer.
+    /// The incarnation of the identity; none for the first one, and for one that is no longer
+    /// accepted.
     pub incarnation: Option<u32>,
     /// Where the caller came from, `host:port`.
     pub peer: String,
@@ -35,18 +35,18 @@ pub struct AuditRecord {
     pub outcome: Outcome,
     /// The machine-readable reason where it was not allowed, such as `KEY_DISABLED`.
     pub reason: Option<String>,
-    /// What a containment verb ordered: its level, services and case. What an approver signed, and
-    /// which approval a change was made with.
+    /// Details: level, services and case of a containment order; what an approver signed; the
+    /// approval of a change.
     pub order: Option<String>,
     /// The policies that decided.
     pub policies: Vec<String>,
     /// The node's applied index when it was decided.
     pub applied_index: u64,
-    /// With one, the record is no call: it holds a part of what the call of this action put.
+    /// If present, the record is no call, but a part of the text that a call of this action stored.
     pub text: Option<TextPart>,
 }
 
-/// A part of a text that was put, such as a policy: as much as a line has room for.
+/// A part of a stored text, such as a policy: as much as fits into one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TextPart {
     /// From 1 on.
@@ -82,7 +82,7 @@ impl TextPart {
     }
 }
 
-/// How long a letter is in JSON.
+/// The length of a character in JSON.
 fn escaped_bytes(letter: char) -> usize {
     match letter {
         '"' | '\\' | '\n' | '\r' | '\t' => 2,

@@ -1,24 +1,25 @@
 //! Checks one node's log: its chain, its checkpoints' signatures, and that it holds every line
 //! that was anchored.
 //!
-//! An anchor is not signed, and may come from whoever made up the rest. It counts only if the line
-//! it names is a checkpoint that the node signed: then nobody without the node's key has made both.
+//! An anchor is not signed, and may be forged together with the log. It counts only if the line
+//! that it names is a checkpoint signed by the node: then nobody without the node's key has made
+//! both.
 //!
-//! Fed with the files' bytes in order, wherever they come from: a running node, a stopped one's
-//! directory, an export. It goes on behind a finding, so that all are told.
+//! It takes the bytes of the files in order, from a running node, the directory of a stopped one,
+//! or an export. It continues after a finding, so that all are reported.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
-use super::chain::{self, ChainProblem, Digest, Head};
-use super::document::{AnchorView, LogAnchors, NoDocument};
+use super::chain::{self, ChainHead, ChainProblem, Digest, Links};
+use super::document::{AnchorView, InvalidDocument, LogAnchors};
 use super::files;
 use super::key::{LogName, PublicKey};
 use super::limits::{FINDINGS_MAX, LINE_BYTES_MAX};
-use super::line::{self, CALL, CHECKPOINT, Links};
+use super::line::{self, CALL, CHECKPOINT};
 
-/// What a log amounts to.
+/// The result for one log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogReport {
     /// The N of `node-N`.
@@ -30,22 +31,22 @@ pub struct LogReport {
     /// How many checkpoints with a good signature.
     pub checkpoints: u64,
     /// The newest line.
-    pub head: Head,
-    /// Up to which line a good checkpoint speaks for the log.
+    pub head: ChainHead,
+    /// Up to which line a good checkpoint confirms the log.
     pub signed_to: u64,
-    /// Up to which line an anchor of a good checkpoint speaks for it.
+    /// Up to which line an anchor of a good checkpoint confirms it.
     pub anchored_to: u64,
     /// The nodes whose removal from the cluster is recorded up to the newest good checkpoint.
     pub removed: Vec<u64>,
-    /// Bytes behind the last whole line of the newest file: a write that was never answered.
+    /// Bytes after the last whole line of the newest file: a write that was never acknowledged.
     pub torn_bytes: u64,
-    /// How much does not hold.
+    /// The number of findings.
     pub findings_count: u64,
-    /// The first of it.
+    /// The first findings.
     pub findings: Vec<Finding>,
 }
 
-/// A place where a log does not hold.
+/// A position where a log is not as it should be.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The file; empty where there is none.
@@ -64,7 +65,7 @@ pub enum Problem {
     /// As a link of the chain.
     #[error("{0}")]
     Chain(ChainProblem),
-    /// A changed record, found by the line behind it.
+    /// A changed record, detected by the line after it.
     #[error("record {0} was changed, or its digest in the line behind it")]
     Changed(u64),
     /// The log's beginning is not there.
@@ -73,7 +74,7 @@ pub enum Problem {
     /// A file's name and its first line do not agree.
     #[error("the file's first record is {0}, which is not what its name says")]
     Name(u64),
-    /// Zeros in the midst of a file: no power cut leaves records behind what it cut short.
+    /// Zeros in the middle of a file: after a power cut, no records follow the zeros.
     #[error("{0} bytes are no record, and records follow them: what stood there is gone")]
     Hole(u64),
     /// Bytes without an end, in a file that others follow.
@@ -99,7 +100,7 @@ pub enum Problem {
     /// An anchor names a line that the node has not signed: no leader anchors one.
     #[error("record {0} was anchored, but it is no checkpoint that this node signed")]
     AnchorUnsigned(u64),
-    /// Nobody speaks for the log.
+    /// Nothing confirms the log.
     #[error("no anchor counts for the log: nothing but itself speaks for it")]
     NotAnchored,
     /// When it was anchored, it had lost what was anchored before.
@@ -119,31 +120,31 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Follows one log.
+/// Verifies one log.
 pub struct LogVerifier {
     name: LogName,
     keys: Vec<PublicKey>,
     /// Every digest that was anchored for a record; one, unless there were forks.
     anchors: BTreeMap<u64, Vec<Digest>>,
     forks: Vec<u64>,
-    head: Option<Head>,
-    /// Where the newest line stands.
-    head_place: (String, u64),
+    head: Option<ChainHead>,
+    /// The position of the newest line.
+    head_position: (String, u64),
     file: String,
     line: u64,
-    /// The line from which on the file is what a power cut left of a write, if no record follows.
+    /// The line from which the file is a torn write after a power cut, if no record follows.
     torn: Option<u64>,
     pending: Vec<u8>,
-    /// Nodes whose removal no checkpoint speaks for so far.
+    /// Removed nodes whose records are not confirmed by a checkpoint yet.
     removed: Vec<u64>,
-    /// Behind a line that is too long, until its end.
+    /// Whether the rest of a line that is too long is being skipped.
     skipping: bool,
     report: LogReport,
 }
 
 impl LogVerifier {
-    /// Begins with what is known of the log: the keys whose bindings were checked, and the
-    /// anchors of every node that told some.
+    /// Begins with what is known of the log: keys with verified bindings. Anchors are added by
+    /// [`Self::expect`].
     pub fn new(name: LogName, keys: Vec<PublicKey>) -> Self {
         Self {
             name,
@@ -151,7 +152,7 @@ impl LogVerifier {
             anchors: BTreeMap::new(),
             forks: Vec::new(),
             head: None,
-            head_place: (String::new(), 0),
+            head_position: (String::new(), 0),
             file: String::new(),
             line: 0,
             torn: None,
@@ -163,7 +164,7 @@ impl LogVerifier {
                 files: 0,
                 lines: 0,
                 checkpoints: 0,
-                head: Head::EMPTY,
+                head: ChainHead::EMPTY,
                 signed_to: 0,
                 anchored_to: 0,
                 removed: Vec::new(),
@@ -174,12 +175,12 @@ impl LogVerifier {
         }
     }
 
-    /// Demands the anchors that one node told; several may tell of the same log.
+    /// Adds the anchors that one node reported; several nodes may report the same log.
     ///
     /// # Errors
     /// When one is malformed.
-    pub fn expect(&mut self, told: &LogAnchors) -> Result<(), NoDocument> {
-        for anchor in &told.anchors {
+    pub fn expect(&mut self, known: &LogAnchors) -> Result<(), InvalidDocument> {
+        for anchor in &known.anchors {
             let AnchorView { sequence, fork, .. } = *anchor;
             let hash = anchor.head()?.hash;
             let expected = self.anchors.entry(sequence).or_default();
@@ -241,7 +242,7 @@ impl LogVerifier {
         self.report.torn_bytes += self.pending.len() as u64;
         self.pending.clear();
         self.skipping = false;
-        // What is told from here on is of the file as a whole.
+        // Findings from here on concern the whole file.
         self.line = 0;
     }
 
@@ -260,7 +261,7 @@ impl LogVerifier {
         for sequence in std::mem::take(&mut self.forks) {
             self.found(sequence, Problem::Fork(sequence));
         }
-        self.report.head = self.head.unwrap_or(Head::EMPTY);
+        self.report.head = self.head.unwrap_or(ChainHead::EMPTY);
         self.report
     }
 
@@ -276,13 +277,13 @@ impl LogVerifier {
             self.line = here;
         }
         self.report.lines += 1;
-        self.check_place(&links);
-        let head = Head {
+        self.check_position(&links);
+        let head = ChainHead {
             sequence: links.seq,
             hash: Digest::of(line),
         };
         self.head = Some(head);
-        self.head_place = (self.file.clone(), self.line);
+        self.head_position = (self.file.clone(), self.line);
         if links.kind == CALL {
             self.removed.extend(line::removed_node(line));
         }
@@ -292,7 +293,7 @@ impl LogVerifier {
 
     /// Takes a line that is no record, or the beginning of one that is too long.
     fn take_unreadable(&mut self, line: &[u8], bytes: usize) {
-        // What a power cut left of blocks that were not written yet; no line has such bytes.
+        // Zeros come from blocks that were not written before a power cut; no line has such bytes.
         if self.torn.is_none() && line.contains(&0) {
             self.torn = Some(self.line);
         }
@@ -304,11 +305,11 @@ impl LogVerifier {
             self.next_sequence(),
             Problem::Chain(ChainProblem::Unreadable),
         );
-        // Its digest is what the next line must hold, if it was always so.
+        // The next line must have its digest, if the line was written like this.
         let sequence = self.next_sequence();
         let hash = Digest::of(line);
-        self.head = Some(Head { sequence, hash });
-        self.head_place = (self.file.clone(), self.line);
+        self.head = Some(ChainHead { sequence, hash });
+        self.head_position = (self.file.clone(), self.line);
     }
 
     fn count_torn(&mut self, bytes: usize) {
@@ -317,13 +318,13 @@ impl LogVerifier {
         }
     }
 
-    fn check_place(&mut self, links: &Links) {
+    fn check_position(&mut self, links: &Links) {
         let named = files::first_sequence(Path::new(&self.file));
         if self.line == 1 && named.is_some_and(|named| named != links.seq) {
             self.found(links.seq, Problem::Name(links.seq));
         }
         let Some(head) = self.head else {
-            if let Err(problem) = chain::follows(links, &Head::EMPTY) {
+            if let Err(problem) = chain::follows(links, &ChainHead::EMPTY) {
                 let problem = match problem {
                     ChainProblem::Sequence { found, .. } => Problem::Beginning(found),
                     ChainProblem::Chain | ChainProblem::Unreadable => Problem::Chain(problem),
@@ -335,7 +336,7 @@ impl LogVerifier {
         match chain::follows(links, &head) {
             Ok(()) => {}
             Err(ChainProblem::Chain) => {
-                let (file, line) = self.head_place.clone();
+                let (file, line) = self.head_position.clone();
                 let here = (std::mem::replace(&mut self.file, file), self.line);
                 self.line = line;
                 self.found(head.sequence, Problem::Changed(head.sequence));
@@ -346,7 +347,7 @@ impl LogVerifier {
     }
 
     /// Compares the line with what was anchored under its number.
-    fn check_anchors(&mut self, line: &Head, signed: bool) {
+    fn check_anchors(&mut self, line: &ChainHead, signed: bool) {
         let Some(anchored) = self.anchors.get(&line.sequence) else {
             return;
         };

@@ -1,23 +1,23 @@
 //! The handle that the API holds, and the one thread that owns the file.
 //!
-//! Callers queue; the thread takes all that wait, commits them with one `fdatasync`, and answers
-//! each. While it syncs, the next batch gathers: the busier the node, the fewer syncs a record.
+//! Callers queue their records; the thread takes all that wait, commits them with one `fdatasync`,
+//! and answers each caller. During the sync the next batch gathers: a busy node needs fewer syncs
+//! per record.
 
 use std::collections::VecDeque;
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sys::crash::{self, Point};
 use tokio::sync::{mpsc, oneshot};
 
-use super::chain::Head;
+use super::chain::ChainHead;
 use super::disk::{Disk, OsDisk};
-use super::files::ScanError;
 use super::key::{CheckpointKey, LogName, PublicKey};
-use super::limits::{BATCH_MAX, CHECKPOINTS_KEPT, FILE_BYTES_MAX, QUEUE_MAX};
+use super::limits::{BATCH_MAX, FILE_BYTES_MAX, QUEUE_MAX, RECENT_CHECKPOINTS_MAX};
 use super::log::{Log, Settings};
 use super::record::AuditRecord;
+use crate::audit::error::AuditError;
 
 /// Where and for whom the log is written.
 #[derive(Clone, Debug)]
@@ -30,13 +30,13 @@ pub struct AuditConfig {
     pub name: LogName,
 }
 
-/// Proof that a record is on disk. The vault gives out secrets only against one.
+/// Proof that a record is on disk. The crypto engine releases secrets only with it.
 #[derive(Debug)]
-pub struct Durable {
+pub struct DurableRecord {
     sequence: u64,
 }
 
-impl Durable {
+impl DurableRecord {
     /// The record's number in the chain.
     #[must_use]
     pub fn sequence(&self) -> u64 {
@@ -44,33 +44,11 @@ impl Durable {
     }
 }
 
-/// Why nothing may be answered now.
-#[derive(Clone, Debug, thiserror::Error)]
-pub enum AuditError {
-    /// The disk refused; mostly it is full.
-    #[error("the audit log cannot be written; free space on its disk or mend it")]
-    Disk(#[source] Arc<io::Error>),
-    /// Someone took the file away while it was in use.
-    #[error("the audit log's file was deleted or moved; a new one is begun with the next call")]
-    Lost,
-    /// The former log cannot be read at the start.
-    #[error("the audit log cannot be read; mend its disk or its permissions")]
-    Unreadable(#[source] Arc<ScanError>),
-    /// The signing key cannot be used.
-    #[error(
-        "the audit log's signing key cannot be used; mend its file, or move it away for a new one"
-    )]
-    Key(#[source] Arc<io::Error>),
-    /// The log was closed: the node is stopping.
-    #[error("the audit log is closed")]
-    Closed,
-}
-
 /// The audit log of this node; clones write the same log.
 #[derive(Clone)]
 pub struct Audit {
     queue: mpsc::Sender<Job>,
-    pub(super) seen: Arc<Mutex<Seen>>,
+    pub(super) seen: Arc<Mutex<WriterProgress>>,
     pub(super) dir: Arc<PathBuf>,
     public_key: PublicKey,
 }
@@ -102,7 +80,7 @@ impl Audit {
             disk,
         })?;
         let (queue, jobs) = mpsc::channel(QUEUE_MAX);
-        let seen = Arc::new(Mutex::new(Seen::of(&log)));
+        let seen = Arc::new(Mutex::new(WriterProgress::of(&log)));
         let writer = Writer {
             log,
             jobs,
@@ -120,19 +98,19 @@ impl Audit {
         })
     }
 
-    /// Makes `record` durable. Waits while the queue is full, so callers bring their deadline.
+    /// Makes `record` durable. Waits while the queue is full, so callers need a deadline.
     ///
     /// # Errors
-    /// The record may not be on disk, and nothing may be answered.
-    pub async fn record(&self, record: AuditRecord) -> Result<Durable, AuditError> {
+    /// The record may not be on disk, and the call must fail.
+    pub async fn record(&self, record: AuditRecord) -> Result<DurableRecord, AuditError> {
         let (answer, answered) = oneshot::channel();
         let job = Job::Record(Box::new(record), answer);
         self.queue.send(job).await.map_err(|_| AuditError::Closed)?;
         let sequence = answered.await.map_err(|_| AuditError::Closed)??;
-        Ok(Durable { sequence })
+        Ok(DurableRecord { sequence })
     }
 
-    /// Signs the newest line where that was not done yet, and notices a file that was taken away.
+    /// Signs the newest line if it is not signed yet, and detects a removed file.
     ///
     /// # Errors
     /// When the log cannot be written.
@@ -157,17 +135,17 @@ impl Audit {
 
     /// The newest durable line.
     #[must_use]
-    pub fn head(&self) -> Head {
+    pub fn head(&self) -> ChainHead {
         self.seen().head
     }
 
     /// The newest checkpoint, which anchors name.
     #[must_use]
-    pub fn newest_checkpoint(&self) -> Option<Head> {
+    pub fn newest_checkpoint(&self) -> Option<ChainHead> {
         self.seen().checkpoints.back().copied()
     }
 
-    pub(super) fn seen(&self) -> MutexGuard<'_, Seen> {
+    pub(super) fn seen(&self) -> MutexGuard<'_, WriterProgress> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -175,26 +153,26 @@ impl Audit {
     pub async fn close(&self) {
         let (answer, answered) = oneshot::channel();
         if self.queue.send(Job::Close(answer)).await.is_ok() {
-            // An error means that the thread ended already, which is what was asked for.
+            // An error means that the thread has already ended.
             answered.await.unwrap_or(());
         }
     }
 }
 
-/// What the thread has done, for everybody else.
-pub(super) struct Seen {
-    pub(super) head: Head,
+/// The progress of the thread, for its handles.
+pub(super) struct WriterProgress {
+    pub(super) head: ChainHead,
     /// The newest checkpoints, newest last.
-    pub(super) checkpoints: VecDeque<Head>,
+    pub(super) checkpoints: VecDeque<ChainHead>,
     /// The current file and how much of it is durable.
     pub(super) file_name: String,
     pub(super) durable_bytes: u64,
     available: bool,
 }
 
-impl Seen {
+impl WriterProgress {
     fn of(log: &Log) -> Self {
-        let (file_name, durable_bytes) = log.place();
+        let (file_name, durable_bytes) = log.durable_position();
         Self {
             head: log.head(),
             checkpoints: log.checkpoint().into_iter().collect(),
@@ -205,7 +183,7 @@ impl Seen {
     }
 
     fn update(&mut self, log: &Log) {
-        let (file_name, durable_bytes) = log.place();
+        let (file_name, durable_bytes) = log.durable_position();
         if self.file_name != file_name {
             file_name.clone_into(&mut self.file_name);
         }
@@ -215,7 +193,7 @@ impl Seen {
             && self.checkpoints.back() != Some(&newest)
         {
             self.checkpoints.push_back(newest);
-            if self.checkpoints.len() > CHECKPOINTS_KEPT {
+            if self.checkpoints.len() > RECENT_CHECKPOINTS_MAX {
                 self.checkpoints.pop_front();
             }
         }
@@ -232,7 +210,7 @@ enum Job {
 struct Writer {
     log: Log,
     jobs: mpsc::Receiver<Job>,
-    seen: Arc<Mutex<Seen>>,
+    seen: Arc<Mutex<WriterProgress>>,
 }
 
 impl Writer {
@@ -255,7 +233,7 @@ impl Writer {
             self.commit(&mut batch);
         }
         if let Some(answer) = batch.closed {
-            // Whoever asked may have gone; the log is closed all the same.
+            // The caller may have given up; the log is closed anyway.
             answer.send(()).unwrap_or(());
         }
     }
@@ -268,7 +246,7 @@ impl Writer {
         self.note(batch.records.len(), &result);
         for (place, answer) in batch.answers.drain(..).enumerate() {
             let result = result.clone().map(|first| first + place as u64);
-            // A caller whose deadline passed is gone; its record stands.
+            // A caller whose deadline passed has given up; its record remains.
             answer.send(result).unwrap_or(());
         }
         for answer in batch.checkpoints.drain(..) {
@@ -287,7 +265,7 @@ impl Writer {
             Err(error) => {
                 metrics::counter!("ward_audit_failures_total").increment(1);
                 if seen.available {
-                    tracing::error!(%error, "nothing secret leaves until the audit log works");
+                    tracing::error!(%error, "no secrets are released until the audit log can be written again");
                 }
             }
         }
@@ -296,7 +274,7 @@ impl Writer {
     }
 }
 
-/// What one sync makes durable, and who waits for it.
+/// What one sync makes durable, and the callers that wait for it.
 #[derive(Default)]
 struct Batch {
     records: Vec<AuditRecord>,

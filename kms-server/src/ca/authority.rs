@@ -1,9 +1,9 @@
-//! The authority with its key at hand: made once, opened from the state for each issuance.
+//! The authority with its private key: made once, opened from the state for each certificate.
 
 use std::time::Duration;
 
+use common::identity::{Incarnation, Role, SpiffeId};
 use envelope::secret::SecretBytes;
-use kms_client::identity::{Incarnation, Role, SpiffeId};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyUsagePurpose, PublicKeyData, SanType, SerialNumber,
@@ -17,14 +17,14 @@ use x509_parser::prelude::FromDer;
 use super::signer::{self, Signer};
 use super::{CaError, CertificateRequest, ServerNames, lifetime};
 
-/// The certificate authority. Holds its private key: open it for one request, then drop it.
+/// The certificate authority. It has the private key: open it for one request, then drop it.
 pub struct Authority {
     certificate: CertificateDer<'static>,
     key: SecretBytes,
     trust_domain: String,
 }
 
-/// What a certificate says beside the identity.
+/// What a certificate has beside the identity.
 #[derive(Clone, Debug, Default)]
 pub struct Marks {
     /// Of a node: the names and addresses by which it is reached.
@@ -54,7 +54,7 @@ impl Authority {
     /// # Errors
     /// The trust domain is no name, or the system has no random bytes.
     pub fn create(trust_domain: &str, now_ms: u64) -> Result<Self, CaError> {
-        // Whatever can stand in an identity below it can stand in the authority's name.
+        // Every character of a valid trust domain is also valid in the authority's name.
         SpiffeId::new(trust_domain, Role::Node, "1").map_err(|_| CaError::TrustDomainName)?;
         let key = signer::generate()?;
         let mut parameters = CertificateParams::default();
@@ -80,7 +80,7 @@ impl Authority {
         })
     }
 
-    /// Takes up the authority from its certificate and its opened key record.
+    /// Loads the authority from its certificate and its opened key record.
     ///
     /// # Errors
     /// [`CaError::Damaged`] when the two do not belong together.
@@ -103,7 +103,7 @@ impl Authority {
         &self.certificate
     }
 
-    /// The private key as PKCS#8, to be sealed at [`crate::keyring::Place::ca_key`].
+    /// The private key as PKCS#8, to be sealed at [`crate::state::RecordPath::ca_key`].
     #[must_use]
     pub fn key(&self) -> &SecretBytes {
         &self.key
@@ -119,7 +119,7 @@ impl Authority {
     /// Issues a certificate for `id`, good for both ends of TLS.
     ///
     /// # Security
-    /// Who the caller may be is decided before: by a policy, or by a consumed join token.
+    /// The caller's identity was decided before, by a policy or a consumed join token.
     ///
     /// # Errors
     /// An identity of another trust domain, or a fault of the state or the machine.
@@ -132,7 +132,7 @@ impl Authority {
         self.issue_marked(request, id, &Marks::default(), now_ms)
     }
 
-    /// As [`Self::issue`], saying more of who it is.
+    /// As [`Self::issue`], with more details in the certificate.
     ///
     /// # Errors
     /// As [`Self::issue`].

@@ -1,19 +1,20 @@
-//! How long certificates hold.
+//! How long certificates are valid.
 
-use kms_client::identity::Role;
+use common::identity::Role;
 
 /// The authority itself. A new one overlaps with the old: the state holds several certificates.
 pub(super) const AUTHORITY_MS: u64 = 20 * 365 * DAY_MS;
-/// How far a certificate reaches back, so that peers with slow clocks accept it at once.
+/// How long before its issuance a certificate is valid, so that peers with slow clocks accept it at
+/// once.
 pub(super) const BACKDATE_MS: u64 = 60 * 60 * 1_000;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// The life of a new certificate.
+/// The lifetime of a new certificate.
 ///
-/// A day for whoever asks the cluster for service: they renew by themselves, and the cluster
-/// checks their status on every request anyway. Nodes must serve again after a site was without
-/// power for weeks, before anyone could have renewed: they have a year.
+/// One day for clients of the cluster: they renew by themselves, and the cluster checks their
+/// status on every request anyway. One year for nodes: they must serve again after weeks without
+/// power, when nobody could renew.
 pub(super) const fn of(role: Role) -> u64 {
     match role {
         Role::Node => 365 * DAY_MS,

@@ -1,8 +1,8 @@
 //! The cluster's certificate authority: one P-256 key, sealed in the state, that names identities.
 //!
-//! `init` makes it. The join and certificate handlers verify a signing request, decide in their
-//! own way who the caller is, and let the authority issue a certificate for that identity. Of the
-//! request only the public key is used: a caller cannot ask for a name.
+//! `init` makes it. The handlers for joins and certificates verify a signing request, determine the
+//! caller's identity, and let the authority issue a certificate for it. Only the public key of the
+//! request is used: a caller cannot choose a name.
 
 pub use authority::{Authority, Issued, Marks};
 pub use error::CaError;

@@ -8,7 +8,7 @@ use x509_parser::prelude::FromDer;
 
 use super::CaError;
 
-/// A verified request. Nothing but its public key is kept; names it asks for are ignored.
+/// A verified request. Only its public key is used; names in it are ignored.
 pub struct CertificateRequest {
     pub(super) key: SubjectPublicKeyInfo,
     spki: Vec<u8>,

@@ -4,7 +4,7 @@
 
 use std::net::IpAddr;
 
-use kms_client::identity::SpiffeId;
+use common::identity::SpiffeId;
 use rcgen::SanType;
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -21,8 +21,8 @@ pub struct ServerNames {
 }
 
 impl ServerNames {
-    /// `node-N.<trust domain>`, and the host of the address that clients are told, `host:port`. A
-    /// node on a loopback address is `localhost` as well.
+    /// `node-N.<trust domain>`, and the host of the address that clients use, `host:port`. A node
+    /// on a loopback address is `localhost` as well.
     #[must_use]
     pub fn of_node(id: &SpiffeId, api_address: &str) -> Self {
         let mut names = Self {
@@ -55,7 +55,7 @@ impl ServerNames {
         let Ok(Some(names)) = parsed.subject_alternative_name() else {
             return true;
         };
-        let has = |wanted: &GeneralName<'_>| names.value.general_names.contains(wanted);
+        let has = |name: &GeneralName<'_>| names.value.general_names.contains(name);
         let has_dns = |name: &String| has(&GeneralName::DNSName(name));
         let has_address = |address: &IpAddr| match address {
             IpAddr::V4(address) => has(&GeneralName::IPAddress(&address.octets())),
@@ -83,7 +83,7 @@ fn is_dns_name(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use kms_client::identity::Role;
+    use common::identity::Role;
 
     use super::*;
 
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_has_the_name_or_address_that_clients_are_told() {
+    fn a_certificate_has_the_name_or_address_that_clients_use() {
         check("kms-3.hospital.test:7000", &["kms-3.hospital.test"], &[]);
         check("10.1.2.3:7000", &[], &["10.1.2.3"]);
         check("[fd00::3]:7000", &[], &["fd00::3"]);
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_names_no_host_is_left_out() {
+    fn addresses_without_a_host_are_left_out() {
         for address in ["0.0.0.0:7000", "[::]:7000", "", "a..b:7000", "a*b:7000"] {
             check(address, &[], &[]);
         }

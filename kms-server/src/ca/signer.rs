@@ -1,4 +1,4 @@
-//! The authority's private key at work: parsed, used and dropped within one call.
+//! Signs with the authority's private key: it is parsed, used and dropped within one call.
 
 use envelope::secret::SecretBytes;
 use rcgen::{Error, PublicKeyData, SignatureAlgorithm, SigningKey};
@@ -7,8 +7,8 @@ use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair};
 
 use super::CaError;
 
-/// Signs for the authority. Only the PKCS#8 document is kept, in a wiped buffer: the library's
-/// parsed key would not be wiped.
+/// Signs for the authority. It stores only the PKCS#8 document, in a buffer that is wiped; the
+/// library's parsed key would not be.
 pub(super) struct Signer<'a> {
     pkcs8: &'a SecretBytes,
     public: Vec<u8>,

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use kms_client::identity::{CertificateFacts, Role, SpiffeId};
+use common::identity::{CertificateInfo, Role, SpiffeId};
+use envelope::id::ClusterId;
+use envelope::secret::SecretBytes;
 use rcgen::{CertificateParams, KeyPair, SignatureAlgorithm};
 use rustls_pki_types::UnixTime;
 use webpki::{EndEntityCert, KeyUsage};
 
 use super::*;
-use crate::keyring::{self, Place};
+use crate::seal;
 use crate::seal::FileSeal;
-use crate::state::Sealed;
-use envelope::id::ClusterId;
-use envelope::secret::SecretBytes;
+use crate::state::{RecordPath, Sealed};
 
 const NOW: u64 = 1_760_000_000_123;
 const DAY: u64 = 24 * 60 * 60 * 1_000;
@@ -59,7 +59,7 @@ fn a_certificate_names_its_identity_and_its_key_and_verifies_for_both_ends() {
         let issued = authority.issue(&request, &id, NOW).unwrap();
 
         verifies(&issued, &authority, NOW).unwrap();
-        let facts = CertificateFacts::read(&issued.der).unwrap();
+        let facts = CertificateInfo::read(&issued.der).unwrap();
         assert_eq!(facts.id, id);
         assert_eq!(facts.spki_sha256, request.spki_sha256());
         assert_eq!(facts.not_before_ms, issued.not_before_ms);
@@ -121,7 +121,7 @@ fn names_that_a_request_asks_for_are_ignored() {
         .unwrap();
 
     assert_eq!(
-        CertificateFacts::read(&issued.der).unwrap().id,
+        CertificateInfo::read(&issued.der).unwrap().id,
         id(Role::App, "viewer")
     );
     let text = String::from_utf8_lossy(&issued.der);
@@ -182,18 +182,18 @@ fn a_request_without_possession_or_of_another_kind_is_refused() {
 fn the_authority_survives_its_sealed_record_and_refuses_what_is_not_its_own() {
     let dir = tempfile::tempdir().unwrap();
     let seal = FileSeal::create(&dir.path().join("root")).unwrap();
-    let ring = keyring::create(&[&seal], ClusterId::from_bytes([1; 16]), NOW)
+    let ring = seal::create(&[&seal], ClusterId::from_bytes([1; 16]), NOW)
         .unwrap()
         .ring;
     let made = Authority::create("hospital.test", NOW).unwrap();
     let record = ring
-        .seal(&Place::ca_key(), 1, NOW, made.key().expose())
+        .seal(&RecordPath::ca_key(), 1, NOW, made.key().expose())
         .unwrap();
     let sealed = Sealed {
         revision: 1,
         record,
     };
-    let open = || ring.open(&Place::ca_key(), &sealed).unwrap();
+    let open = || ring.open(&RecordPath::ca_key(), &sealed).unwrap();
 
     let authority = Authority::open(made.certificate(), open()).unwrap();
     let request = CertificateRequest::verify(&csr(&rcgen::PKCS_ECDSA_P256_SHA256).1).unwrap();

@@ -1,17 +1,16 @@
-//! Finds everything that is wrong with a written configuration, where [`Config::from_file`] stops
-//! at the first: an engineer mends a file once, not once a mistake.
+//! Finds all errors of a configuration file, while [`Config::from_file`] stops at the first one.
 
 use std::net::IpAddr;
 
 use super::{
-    Config, ConfigError, ConfigFile, HostPort, address, optional, snapshot_entries, steady_time,
+    Config, ConfigError, ConfigFile, HostPort, address, optional, promotion_delay, snapshot_entries,
 };
 
 impl Config {
-    /// Lists what keeps `file` from being used on a host of its own; empty when nothing does.
+    /// Lists what prevents `file` from being used on a host of its own; empty if nothing does.
     ///
-    /// Beside what [`from_file`](Self::from_file) refuses, that is what others could never use: a
-    /// port that the system chooses, and an address that means every machine.
+    /// Beside what [`from_file`](Self::from_file) refuses, these are addresses that others cannot
+    /// use: port 0, and unspecified addresses.
     #[must_use]
     pub fn problems(file: &ConfigFile) -> Vec<ConfigError> {
         let mut problems = Vec::new();
@@ -27,7 +26,7 @@ impl Config {
         let peer = keep(address("listen.peer", &file.listen.peer).map(Some));
         let join = keep(address("listen.join", &file.listen.join).map(Some));
         keep(address("listen.ops", &file.listen.ops).map(Some));
-        let told = [
+        let announced = [
             (
                 "api",
                 keep(optional("advertise.api", written.api.as_deref())),
@@ -47,30 +46,26 @@ impl Config {
         for hint in &file.peers {
             keep(address("peers.address", &hint.address).map(Some));
         }
-        for (listener, advertised, bound) in told {
-            let Some(told) = advertised.or(bound) else {
+        for (listener, advertised, bound) in announced {
+            let Some(announced) = advertised.or(bound) else {
                 continue;
             };
-            if told.port() == 0 {
+            if announced.port() == 0 {
                 problems.push(ConfigError::PortUnknown { listener });
             }
-            if means_every_machine(&told) {
+            if means_every_machine(&announced) {
                 problems.push(ConfigError::AddressUnknown { listener });
             }
         }
-        problems.extend(steady_time(file.membership.as_ref()).err());
+        problems.extend(promotion_delay(file.membership.as_ref()).err());
         problems.extend(snapshot_entries(file.log.as_ref()).err());
         problems
     }
 }
 
-/// Whether it is `0.0.0.0` or `[::]`: good to listen on, no place to connect to.
+/// Whether it is `0.0.0.0` or `[::]`: a node can listen there, but nobody can connect to it.
 fn means_every_machine(address: &HostPort) -> bool {
-    let host = address
-        .as_str()
-        .rsplit_once(':')
-        .map_or("", |(host, _)| host);
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let host = address.host();
     host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified())
 }
 
@@ -94,8 +89,8 @@ path = "/etc/ward/seal/root"
             text = text.replace(from, to);
         }
         let file = toml::from_str(&text).unwrap();
-        let told = |problem: &ConfigError| sys::talk::chain(problem);
-        Config::problems(&file).iter().map(told).collect()
+        let text = |problem: &ConfigError| sys::talk::chain(problem);
+        Config::problems(&file).iter().map(text).collect()
     }
 
     #[test]
@@ -107,7 +102,7 @@ path = "/etc/ward/seal/root"
     }
 
     #[test]
-    fn all_problems_are_told_at_once() {
+    fn all_problems_are_reported_at_once() {
         let found = problems(&[
             ("10.20.0.1:7100", "10.20.0.1"),
             ("10.20.0.1:7101", "10.20.0.1:0"),

@@ -1,4 +1,4 @@
-//! `node.toml` as it is written; unknown entries are refused, so that a misspelt one is noticed.
+//! The form of `node.toml`. Unknown entries are refused, so that typing errors are found.
 
 use std::path::{Path, PathBuf};
 
@@ -10,19 +10,19 @@ use super::ConfigError;
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConfigFile {
-    /// Where everything the node keeps is.
+    /// The node's data directory.
     pub data_dir: PathBuf,
     /// What it binds, `host:port` each.
     pub listen: ListenSection,
-    /// What it tells others; absent entries tell what is bound.
+    /// The addresses for others; by default those that are bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<AdvertiseSection>,
     /// How it gets the root key.
     pub seal: SealSection,
-    /// How the membership is kept; absent entries have their defaults.
+    /// The membership; missing entries have their defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipSection>,
-    /// How the log is kept; absent entries have their defaults.
+    /// The log; missing entries have their defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogSection>,
     /// Hints for the first contact.
@@ -44,7 +44,7 @@ pub struct ListenSection {
     pub ops: String,
 }
 
-/// What a node tells others.
+/// The addresses that a node announces to others.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdvertiseSection {
@@ -72,15 +72,15 @@ pub struct FileSealSection {
     pub path: PathBuf,
 }
 
-/// How the membership is kept, by whoever leads.
+/// Settings of the membership; those of the leader count.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct MembershipSection {
-    /// For how many seconds a new node must keep up without a break before it votes.
+    /// How many seconds a new node must keep up without interruption before it votes.
     pub steady_s: Option<u64>,
 }
 
-/// How the log is kept.
+/// Settings of the log.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogSection {
@@ -100,7 +100,7 @@ pub struct PeerSection {
 }
 
 impl ConfigFile {
-    /// Reads the file at `path`; its values are not looked at yet.
+    /// Reads the file at `path`; its values are not checked yet.
     ///
     /// # Errors
     /// When it cannot be read or is not understood.

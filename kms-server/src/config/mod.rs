@@ -1,45 +1,43 @@
-//! What a node is told at its start: as written in `node.toml`, and as meant.
+//! The settings of a node, from `node.toml`.
 //!
 //! [`ConfigFile`] is the text, [`Config`] the checked values; no port is bound before the whole
 //! of it is checked. `ward up` writes the file with [`ConfigFile::to_toml`].
 
-mod address;
 mod check;
 mod file;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use thiserror::Error;
-
-use crate::containment::LEASE;
-use crate::replica::limits::{SNAPSHOT_ENTRIES, STEADY_TIME};
-use crate::state::Addresses;
-
-pub use address::{AddressError, HostPort};
+pub use common::address::{AddressError, HostPort};
 pub use file::{
     AdvertiseSection, ConfigFile, FileSealSection, ListenSection, LogSection, MembershipSection,
     PeerSection, SealSection,
 };
+use thiserror::Error;
+
+use crate::containment::LEASE;
+use crate::raft::limits::{PROMOTION_DELAY, SNAPSHOT_ENTRIES};
+use crate::state::Addresses;
 
 /// A node's settings, checked.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Where everything the node keeps is.
+    /// The node's data directory.
     pub data_dir: PathBuf,
     /// What it binds.
     pub listen: Listen,
-    /// What it tells others, where that differs from what it binds.
+    /// The addresses for others, where they differ from those that it binds.
     pub advertise: Advertise,
     /// The file seal's secret; a node whose file is missing is sealed.
     pub seal_file: PathBuf,
-    /// Where to look for other members first; membership in Raft rules once known.
+    /// Where to look for other members first; once known, the membership in Raft counts.
     pub peers: Vec<PeerHint>,
-    /// For how long a new node keeps up without a break before it votes.
-    pub steady_time: Duration,
+    /// How long a new node must keep up without interruption before it votes.
+    pub promotion_delay: Duration,
     /// How many entries after a snapshot the next one is written.
     pub snapshot_entries: u64,
-    /// How long a gateway's lease runs. No file says it: every node of a cluster grants the same.
+    /// How long a gateway's lease runs. Not configurable: every node of a cluster grants the same.
     pub lease: Duration,
 }
 
@@ -52,11 +50,11 @@ pub struct Listen {
     pub peer: HostPort,
     /// Joiners, who have no certificate yet.
     pub join: HostPort,
-    /// Health and metrics, plain HTTP: keep it on an address only operators reach.
+    /// Health and metrics, plain HTTP: use an address that only operators can reach.
     pub ops: HostPort,
 }
 
-/// What is told to others instead of the bound address.
+/// What is announced to others instead of the bound address.
 #[derive(Clone, Debug, Default)]
 pub struct Advertise {
     /// For clients.
@@ -96,7 +94,7 @@ pub enum ConfigError {
         /// Line, column and what was expected.
         detail: String,
     },
-    /// The cluster would be told port 0.
+    /// Port 0 would be announced to the cluster.
     #[error(
         "the {listener} listener's port is 0, so the cluster cannot be told where it is: set \
          listen.{listener} or advertise.{listener} to a fixed port"
@@ -105,7 +103,7 @@ pub enum ConfigError {
         /// `api`, `peer` or `join`.
         listener: &'static str,
     },
-    /// The cluster would be told an address that means every machine.
+    /// An unspecified address would be announced to the cluster.
     #[error(
         "the {listener} listener is told to others as every address, where nobody can connect: set \
          advertise.{listener} to the name or address by which others reach this host"
@@ -116,7 +114,7 @@ pub enum ConfigError {
     },
     /// A learner would never vote.
     #[error("membership.steady_s is {found}: set it to at most {max} seconds, or leave it out")]
-    SteadyTime {
+    PromotionDelay {
         /// What is written.
         found: u64,
         /// The most.
@@ -185,7 +183,7 @@ impl Config {
                     })
                 })
                 .collect::<Result<_, ConfigError>>()?,
-            steady_time: steady_time(file.membership.as_ref())?,
+            promotion_delay: promotion_delay(file.membership.as_ref())?,
             snapshot_entries: snapshot_entries(file.log.as_ref())?,
             lease: LEASE,
         })
@@ -193,15 +191,15 @@ impl Config {
 }
 
 impl Config {
-    /// Refuses a port 0 that would be told to others: they could never reach a node that joins,
-    /// and it could not tell them better before they do.
-    pub(crate) fn check_told(&self) -> Result<(), ConfigError> {
-        let told = [
+    /// Refuses port 0 in addresses for others: they could never reach a node that joins, and the
+    /// node could not correct it before they do.
+    pub(crate) fn check_advertised(&self) -> Result<(), ConfigError> {
+        let announced = [
             ("api", &self.advertise.api, &self.listen.api),
             ("peer", &self.advertise.peer, &self.listen.peer),
             ("join", &self.advertise.join, &self.listen.join),
         ];
-        for (listener, advertised, bound) in told {
+        for (listener, advertised, bound) in announced {
             if advertised.as_ref().unwrap_or(bound).port() == 0 {
                 return Err(ConfigError::PortUnknown { listener });
             }
@@ -209,27 +207,26 @@ impl Config {
         Ok(())
     }
 
-    /// What is told to others, as far as the configuration knows it: port 0 stays 0 until it is
-    /// bound.
+    /// The addresses for others, as far as they are configured: port 0 remains 0 until it is bound.
     pub(crate) fn addresses(&self) -> Addresses {
-        let told = |advertised: &Option<HostPort>, bound: &HostPort| {
+        let announced = |advertised: &Option<HostPort>, bound: &HostPort| {
             advertised.as_ref().unwrap_or(bound).to_string()
         };
         Addresses {
-            api: told(&self.advertise.api, &self.listen.api),
-            peer: told(&self.advertise.peer, &self.listen.peer),
-            join: told(&self.advertise.join, &self.listen.join),
+            api: announced(&self.advertise.api, &self.listen.api),
+            peer: announced(&self.advertise.peer, &self.listen.peer),
+            join: announced(&self.advertise.join, &self.listen.join),
         }
     }
 }
 
-fn steady_time(section: Option<&MembershipSection>) -> Result<Duration, ConfigError> {
+fn promotion_delay(section: Option<&MembershipSection>) -> Result<Duration, ConfigError> {
     let written = section.and_then(|section| section.steady_s);
     match written {
-        None => Ok(STEADY_TIME),
-        Some(found) if found > STEADY_S_MAX => Err(ConfigError::SteadyTime {
+        None => Ok(PROMOTION_DELAY),
+        Some(found) if found > PROMOTION_DELAY_S_MAX => Err(ConfigError::PromotionDelay {
             found,
-            max: STEADY_S_MAX,
+            max: PROMOTION_DELAY_S_MAX,
         }),
         Some(seconds) => Ok(Duration::from_secs(seconds)),
     }
@@ -244,14 +241,14 @@ fn snapshot_entries(section: Option<&LogSection>) -> Result<u64, ConfigError> {
     }
 }
 
-/// Fewer, and a node does little else.
+/// With fewer, a node does little else.
 const SNAPSHOT_ENTRIES_MIN: u64 = 50;
 
-/// More, and the log fills the disk.
+/// With more, the log fills the disk.
 const SNAPSHOT_ENTRIES_MAX: u64 = 1_000_000;
 
-/// An hour: longer, and who replaces a node goes home before it votes.
-const STEADY_S_MAX: u64 = 3_600;
+/// An hour: whoever replaces a node should see it vote.
+const PROMOTION_DELAY_S_MAX: u64 = 3_600;
 
 fn address(field: &'static str, text: &str) -> Result<HostPort, ConfigError> {
     text.parse()

@@ -1,6 +1,8 @@
-//! When this node last granted a lease to each gateway, and what the gateway said of itself then.
+//! When this node last granted a lease to each gateway, and what the gateway then reported about
+//! itself.
 //!
-//! Kept in memory: whoever asks how the cluster does asks every node, and the newest word counts.
+//! In memory only: a request for the cluster's status asks every node, and the newest report
+//! counts.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -20,9 +22,9 @@ struct Granted {
 }
 
 impl Leases {
-    /// A gateway was granted a lease that runs for so long. After an upgrade its former process
-    /// goes on getting leases, and says nothing of its condition: what the other one said stands
-    /// for as long as its lease runs.
+    /// Records a lease that was granted to a gateway, and how long it runs. After an upgrade the
+    /// gateway's former process still gets leases, and reports no condition: the report of the new
+    /// process remains valid as long as its lease runs.
     pub(crate) fn granted(
         &self,
         gateway_id: &str,
@@ -49,8 +51,8 @@ impl Leases {
         all.insert(gateway_id.to_owned(), granted);
     }
 
-    /// Every gateway that was granted one, with how it was then.
-    pub(crate) fn heard(&self, now: Instant) -> Vec<HeardGateway> {
+    /// Every gateway that was granted a lease, with its health at that time.
+    pub(crate) fn gateway_health(&self, now: Instant) -> Vec<HeardGateway> {
         let all = self.all();
         let heard = all.iter().map(|(id, granted)| HeardGateway {
             gateway_id: id.clone(),
@@ -63,8 +65,8 @@ impl Leases {
         heard.collect()
     }
 
-    /// Whether this word about a gateway counts, and not another one: the newer does, but one that
-    /// says nothing of its condition only when no lease of one that does still runs.
+    /// Whether one report about a gateway replaces another: the newer one does, but a report
+    /// without a condition only if no lease of one with a condition still runs.
     pub(crate) fn supersedes(one: &GatewayHealth, other: &GatewayHealth) -> bool {
         let says = |it: &GatewayHealth| it.condition.is_some() && it.heard_ms < it.lease_ms;
         match (says(one), says(other)) {
@@ -79,11 +81,10 @@ impl Leases {
     }
 }
 
-/// What operators are shown of a condition: no more than a gateway of this version says, and no
-/// text but words.
+/// Limits a condition to what a gateway of this version reports, with single words as texts.
 fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
     let is_word = |text: &str| {
-        (1..=WORD_BYTES_MAX).contains(&text.len())
+        (1..=FAULT_TEXT_BYTES_MAX).contains(&text.len())
             && text
                 .bytes()
                 .all(|it| it.is_ascii_alphabetic() || it == b'_')
@@ -99,12 +100,12 @@ fn milliseconds(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Most gateways that are remembered; the one that was heard longest ago makes room.
+/// The maximum number of gateways; the one with the oldest lease is replaced.
 const GATEWAYS_MAX: usize = 4_096;
 /// Most faults of one gateway.
 const FAULTS_MAX: usize = 32;
 /// The longest reason or effect of a fault.
-const WORD_BYTES_MAX: usize = 40;
+const FAULT_TEXT_BYTES_MAX: usize = 40;
 
 #[cfg(test)]
 mod tests {
@@ -113,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_lease_of_each_gateway_is_told_with_what_it_said_then() {
+    fn the_last_lease_of_each_gateway_is_reported_with_its_condition() {
         let (leases, began) = (Leases::default(), sys::clock::monotonic());
         let said = |reasons: &[&str]| GatewayCondition {
             ready: false,
@@ -130,10 +131,10 @@ mod tests {
         let runs = Duration::from_secs(10);
         leases.granted("edge", runs, None, began);
         let later = began + Duration::from_secs(3);
-        // What is no word is shown to nobody.
+        // Texts that are no words are dropped.
         let words = said(&["CORE_UNREACHABLE", "\x1b[2J", ""]);
         leases.granted("edge", runs, Some(words), later);
-        let heard = leases.heard(later + Duration::from_secs(2));
+        let heard = leases.gateway_health(later + Duration::from_secs(2));
         let health = GatewayHealth {
             heard_ms: 2_000,
             lease_ms: 10_000,
@@ -148,19 +149,19 @@ mod tests {
 
     // Mutation: the last word counts, whoever says it.
     #[test]
-    fn a_process_that_says_nothing_hides_no_other_that_has_a_lease() {
+    fn a_report_without_a_condition_does_not_replace_one_with_a_lease() {
         let (leases, began) = (Leases::default(), sys::clock::monotonic());
         let at = |seconds| began + Duration::from_secs(seconds);
         let runs = Duration::from_secs(10);
         let heard = |seconds| {
-            let heard = leases.heard(at(seconds)).remove(0).health.unwrap();
+            let heard = leases.gateway_health(at(seconds)).remove(0).health.unwrap();
             (heard.heard_ms, heard.condition.is_some())
         };
         let condition = GatewayCondition::default();
         leases.granted("edge", runs, Some(condition.clone()), began);
         leases.granted("edge", runs, None, at(9));
         assert_eq!(heard(9), (9_000, true));
-        // An older program that took its place never says anything.
+        // An older program that replaced it never reports a condition.
         leases.granted("edge", runs, None, at(11));
         assert_eq!(heard(12), (1_000, false));
 

@@ -1,21 +1,19 @@
-//! Who may still forward for a contained device: counted here, on the leader's own clock.
+//! Which gateways may still forward for a contained device, by the leader's own clock.
 //!
-//! An order is complete for a gateway that acknowledged it, and for one that can forward no
-//! longer: its last lease was sent before the order was applied, so it ends one lease after that,
-//! and the device's offline allowance after the lease. `waits` counts, `keeper` records in the
-//! replicated state when nobody is waited for any more (docs/adr/0014-containment.md).
+//! An order is complete for a gateway that acknowledged it, and for one that can forward no longer:
+//! its last lease was sent before the order was applied, so it ends one lease after that, and the
+//! device's offline allowance after the lease. `waits` measures this, and `node/containment_job.rs`
+//! records in the replicated state when no gateway is waited for (docs/adr/0014-containment.md).
 
-mod keeper;
 mod leases;
 mod waits;
 
-pub(crate) use keeper::keep;
-pub(crate) use leases::Leases;
-pub(crate) use waits::{Pending, Waits};
-
 use std::time::Duration;
+
+pub(crate) use leases::Leases;
+pub(crate) use waits::{Pending, PendingContainments};
 
 /// How long a gateway's lease runs, from the moment it sent the call.
 pub(crate) const LEASE: Duration = Duration::from_secs(10);
-/// How often the leader looks at the orders that are waited for.
-const SETTLE_INTERVAL: Duration = Duration::from_millis(250);
+/// How often the leader checks orders that still wait for gateways.
+pub(crate) const SETTLE_INTERVAL: Duration = Duration::from_millis(250);

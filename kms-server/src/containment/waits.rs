@@ -1,32 +1,32 @@
-//! Since when this leader waits for which order.
+//! How long this leader has waited for gateways to execute each order.
 //!
-//! Kept in memory: a new leader does not know when the former one applied an order, so it begins
-//! the wait anew, and so does this one when it comes back in another term.
+//! In memory only: a new leader does not know when the former one applied an order, so it restarts
+//! the wait. So does this node when it leads again in another term.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::state::{ALLOWANCE_DEFAULT_S, FormerGateway, IdentityState, Index, Role};
+use crate::state::{ALLOWANCE_DEFAULT_S, IdentityState, Index, RevokedGateway, Role};
 
 /// A gateway that an order waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pending {
     /// Its id.
     pub(crate) gateway_id: String,
-    /// It can forward no longer after so long.
+    /// After so long it can no longer forward.
     pub(crate) remaining: Duration,
 }
 
 /// The waits of this node.
-pub(crate) struct Waits {
+pub(crate) struct PendingContainments {
     lease: Duration,
-    begun: Mutex<Begun>,
+    begun: Mutex<TermWaits>,
 }
 
 /// Waits that began in one term.
 #[derive(Default)]
-struct Begun {
+struct TermWaits {
     term: u64,
     /// By device.
     orders: BTreeMap<String, Since>,
@@ -39,7 +39,7 @@ struct Since {
     at: Instant,
 }
 
-impl Waits {
+impl PendingContainments {
     /// Waits for leases that run for `lease`.
     pub(crate) fn new(lease: Duration) -> Self {
         Self {
@@ -53,8 +53,8 @@ impl Waits {
         self.lease
     }
 
-    /// Who is waited for before the order that stands for a device is complete. `now` was read
-    /// after `index` was: what it holds was applied before.
+    /// The gateways that an order for a device still waits for. `now` must be read after `index`,
+    /// so that everything in the index was applied before.
     pub(crate) fn pending(
         &self,
         index: &Index,
@@ -92,8 +92,13 @@ impl Waits {
         pending
     }
 
-    /// Former gateways that can forward for no device any more.
-    pub(crate) fn gone(&self, index: &Index, term: u64, now: Instant) -> Vec<FormerGateway> {
+    /// Revoked gateways that can no longer forward for any device.
+    pub(crate) fn expired_gateways(
+        &self,
+        index: &Index,
+        term: u64,
+        now: Instant,
+    ) -> Vec<RevokedGateway> {
         let mut begun = self.begun(term);
         let known: Vec<_> = index.former_gateways().cloned().collect();
         begun
@@ -109,12 +114,12 @@ impl Waits {
         gone
     }
 
-    fn begun(&self, term: u64) -> MutexGuard<'_, Begun> {
+    fn begun(&self, term: u64) -> MutexGuard<'_, TermWaits> {
         let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
         if begun.term != term {
-            *begun = Begun {
+            *begun = TermWaits {
                 term,
-                ..Begun::default()
+                ..TermWaits::default()
             };
         }
         begun
@@ -134,8 +139,8 @@ impl Since {
     }
 }
 
-/// The longest that a gateway forwards after it lost touch: its lease and the allowance, and what
-/// two clocks may differ in that time.
+/// The longest time that a gateway forwards without contact: its lease, the allowance, and the
+/// difference of two clocks in that time.
 fn longest(lease: Duration, allowance_s: u32) -> Duration {
     let told = lease + Duration::from_secs(allowance_s.into());
     told + told / CLOCKS_DIVISOR + CLOCKS_SPARE
@@ -143,7 +148,7 @@ fn longest(lease: Duration, allowance_s: u32) -> Duration {
 
 /// Two clocks differ by one part in so many at most.
 const CLOCKS_DIVISOR: u32 = 100;
-/// What reading them may take.
+/// How long reading them may take.
 const CLOCKS_SPARE: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
@@ -189,7 +194,7 @@ mod tests {
 
     #[test]
     fn each_gateway_is_waited_for_until_it_acknowledged_this_very_order() {
-        let waits = Waits::new(LEASE);
+        let waits = PendingContainments::new(LEASE);
         let now = sys::clock::monotonic();
         let mut index = index(&["core", "edge"], order(2, 0));
         assert_eq!(
@@ -209,7 +214,7 @@ mod tests {
 
     #[test]
     fn one_that_is_never_heard_of_is_waited_for_until_lease_and_allowance_are_over_for_sure() {
-        let waits = Waits::new(LEASE);
+        let waits = PendingContainments::new(LEASE);
         let began = sys::clock::monotonic();
         let index = index(&["edge"], order(1, 60));
         // 70 s, 1 % of it, and 100 ms.
@@ -222,8 +227,8 @@ mod tests {
     }
 
     #[test]
-    fn another_term_and_another_order_begin_the_wait_anew() {
-        let waits = Waits::new(LEASE);
+    fn a_new_term_or_order_restarts_the_wait() {
+        let waits = PendingContainments::new(LEASE);
         let began = sys::clock::monotonic();
         let later = began + Duration::from_secs(5);
         let mut index = index(&["edge"], order(1, 0));
@@ -237,17 +242,17 @@ mod tests {
     }
 
     #[test]
-    fn a_former_gateway_is_waited_for_until_what_it_held_is_used_up_and_then_never_again() {
-        let waits = Waits::new(LEASE);
+    fn a_revoked_gateway_is_waited_for_until_its_lease_and_allowances_expire() {
+        let waits = PendingContainments::new(LEASE);
         let lost = sys::clock::monotonic();
         let mut index = index(&[], order(1, 0));
-        let former = FormerGateway {
+        let former = RevokedGateway {
             gateway_id: "edge".to_owned(),
             epoch: 1,
         };
         let id = RecordId::FormerGateway("edge".to_owned());
         index.put(id, Some(Record::FormerGateway(former.clone())));
-        assert_eq!(waits.gone(&index, 1, lost), []);
+        assert_eq!(waits.expired_gateways(&index, 1, lost), []);
         // An order that comes later waits no longer than the loss has left.
         let ordered = lost + Duration::from_secs(4);
         let left = waits.pending(&index, 1, "mon-1", ordered)[0].remaining;
@@ -255,9 +260,9 @@ mod tests {
         let over = lost + Duration::from_millis(10_200);
         assert_eq!(waits.pending(&index, 1, "mon-1", over), []);
         // Another device may have the default allowance.
-        assert_eq!(waits.gone(&index, 1, over), []);
+        assert_eq!(waits.expired_gateways(&index, 1, over), []);
         assert_eq!(
-            waits.gone(&index, 1, lost + longest(LEASE, 3_600)),
+            waits.expired_gateways(&index, 1, lost + longest(LEASE, 3_600)),
             [former]
         );
     }

@@ -1,46 +1,44 @@
-//! Puts a node together: opens what is on disk and connects the parts; nothing is served yet.
+//! Assembles a node: opens what is on disk and connects the parts. Nothing is served yet.
 
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use kms_client::identity::{Identity, IdentityDir};
-use tokio::sync::Semaphore;
+use common::identity::{Identity, IdentityDir};
 use tokio_util::sync::CancellationToken;
 
-use crate::api::audit::Readers;
-use crate::api::carry::Writes;
+use crate::api::context::NodeContext;
+use crate::api::node_clients::NodeClients;
+use crate::api::recent_readers::RecentReaders;
+use crate::api::request_limits::{IdentityRate, RequestPermits};
+use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditConfig, BoundKey, LogName};
 use crate::config::Config;
-use crate::containment::{Leases, Waits};
+use crate::containment::{Leases, PendingContainments};
+use crate::crypto::CryptoEngine;
 use crate::limits::{
-    IDENTITY_REQUESTS_PER_SECOND, REQUESTS_IN_FLIGHT_MAX, USE_STREAMS_MAX,
-    USE_STREAMS_PER_IDENTITY_MAX, WATCHES_MAX, WATCHES_PER_IDENTITY_MAX,
+    IDENTITY_REQUESTS_PER_SECOND, USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX, WATCHES_MAX,
+    WATCHES_PER_IDENTITY_MAX,
 };
+use crate::listener::configs::TlsConfigs;
+use crate::listener::peer_connector::NodeConnector;
+use crate::listener::peer_verifier::KnownPeers;
 use crate::node::NodeError;
-use crate::node::context::Node;
 use crate::node::identity_file::IdentityFile;
 use crate::node::known_peers::ReplicaPeers;
 use crate::node::layout::Layout;
 use crate::node::listeners::Listeners;
-use crate::node::peers::Peers;
-use crate::node::servers::rate;
 use crate::policy;
 use crate::quota::Quotas;
-use crate::raft::Member;
-use crate::replica::{OpenError, Replica, ReplicaConfig};
-use crate::shares::Shares;
-use crate::stack::rate::IdentityRate;
+use crate::raft::{Member, OpenError, Replica, ReplicaConfig};
 use crate::state::{FORMAT_VERSION, Index, NodeId};
-use crate::tls::configs::TlsConfigs;
-use crate::tls::peer_connector::NodeConnector;
-use crate::tls::peer_verifier::KnownPeers;
-use crate::vault::Vault;
+use common::limiter::KeyedLimiter;
 
 /// A node whose parts are connected.
-pub(super) struct Assembled {
+pub(super) struct NodeParts {
     /// What handlers work with.
-    pub(super) node: Arc<Node>,
+    pub(super) node: Arc<NodeContext>,
     /// What the listeners present and demand.
     pub(super) configs: Arc<TlsConfigs>,
     /// What is known of peers' keys.
@@ -53,7 +51,7 @@ pub(super) async fn assemble(
     layout: &Layout,
     file: &IdentityFile,
     listeners: &Listeners,
-) -> Result<Assembled, NodeError> {
+) -> Result<NodeParts, NodeError> {
     let identity = IdentityDir::new(layout.tls()).load()?;
     let member = Member {
         addresses: listeners.advertised(config),
@@ -61,10 +59,7 @@ pub(super) async fn assemble(
     };
     let identity = Arc::new(ArcSwap::from_pointee(identity));
     let connector = NodeConnector::new(Arc::clone(&identity));
-    let name = LogName {
-        cluster_id: file.cluster_id,
-        node: file.node_id.0,
-    };
+    let name = log_name(file);
     let audit = Audit::open(&AuditConfig {
         dir: layout.audit(),
         key: layout.audit_key(),
@@ -78,10 +73,10 @@ pub(super) async fn assemble(
         hints: hints(config),
         connector: connector.clone(),
         initialised: file.initialised,
-        // A member that was one before has a root to open; a new one has none yet.
+        // An existing member has a root key to unseal; a new one has none yet.
         sealed: file.initialised,
         format_known: FORMAT_VERSION,
-        steady_time: config.steady_time,
+        promotion_delay: config.promotion_delay,
         snapshot_entries: config.snapshot_entries,
         mark_initialised: marker(layout.root().to_owned(), file.clone()),
     })
@@ -89,37 +84,38 @@ pub(super) async fn assemble(
     replica.read(check_format)?;
     let known: Arc<dyn KnownPeers> = Arc::new(ReplicaPeers(replica.clone()));
     let configs = Arc::new(TlsConfigs::new(&identity.load(), Arc::clone(&known))?);
-    let node = Arc::new(Node {
+    let node = Arc::new(NodeContext {
         id: file.node_id,
         cluster_id: file.cluster_id,
         identity,
         addresses: listeners.advertised(config),
         replica,
-        vault: Vault::sealed(),
+        crypto: CryptoEngine::sealed(),
         policies: policy::Engine::built_in().map_err(NodeError::Policy)?,
         quotas: Quotas::default(),
         audit,
         audit_key,
-        audit_readers: Readers::default(),
-        peers: Peers::new(connector),
-        writes: Writes::new(),
-        waits: Waits::new(config.lease),
+        audit_readers: RecentReaders::default(),
+        peers: NodeClients::new(connector),
+        execute_forwarded: crate::api::execute_forwarded::execute,
+        writes: WriteTasks::new(),
+        waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
-        watches: Shares::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
-        use_streams: Shares::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),
-        rate: IdentityRate::new(rate(IDENTITY_REQUESTS_PER_SECOND)),
-        places: Arc::new(Semaphore::new(REQUESTS_IN_FLIGHT_MAX)),
+        watches: KeyedLimiter::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
+        use_streams: KeyedLimiter::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),
+        rate: IdentityRate::new(IDENTITY_RATE),
+        permits: RequestPermits::new(),
         stopping: CancellationToken::new(),
         draining: CancellationToken::new(),
     });
-    Ok(Assembled {
+    Ok(NodeParts {
         node,
         configs,
         known,
     })
 }
 
-/// A program that does not know what the state holds does not touch it.
+/// A program that does not know the state's format does not use it.
 fn check_format(index: &Index) -> Result<(), OpenError> {
     match index.cluster() {
         Some(cluster) if cluster.format_version > FORMAT_VERSION => Err(OpenError::Newer {
@@ -131,12 +127,19 @@ fn check_format(index: &Index) -> Result<(), OpenError> {
     }
 }
 
+fn log_name(file: &IdentityFile) -> LogName {
+    LogName {
+        cluster_id: file.cluster_id,
+        node: file.node_id.0,
+    }
+}
+
 fn hints(config: &Config) -> std::collections::BTreeMap<NodeId, String> {
     let hint = |peer: &crate::config::PeerHint| (NodeId(peer.node_id), peer.address.to_string());
     config.peers.iter().map(hint).collect()
 }
 
-/// Says in the identity file that the log holds something; the replica calls it before it first
+/// Records in the identity file that the log has entries; the replica calls it before it first
 /// acknowledges anything.
 fn marker(root: PathBuf, file: IdentityFile) -> Arc<dyn Fn() -> std::io::Result<()> + Send + Sync> {
     Arc::new(move || {
@@ -144,7 +147,7 @@ fn marker(root: PathBuf, file: IdentityFile) -> Arc<dyn Fn() -> std::io::Result<
             initialised: true,
             ..file.clone()
         };
-        // The kind stays: while the disk is full, the log tries again.
+        // The kind of the error is retained: on a full disk, the log tries again.
         marked.store(&root).map_err(|error| {
             let kind = error.io_kind().unwrap_or(std::io::ErrorKind::Other);
             std::io::Error::new(kind, error)
@@ -158,16 +161,20 @@ fn public_key_of(identity: &Identity) -> Result<Vec<u8>, NodeError> {
     let parsed = x509_parser::certificate::X509Certificate::from_der(identity.certificate());
     let (_, certificate) = parsed.map_err(|_| {
         let message = "the node's own certificate is malformed; restore it, or join anew";
-        kms_client::Error::new(kms_client::reason::Reason::Storage, message)
+        common::error::Error::new(common::reason::Reason::Storage, message)
     })?;
     Ok(certificate.public_key().raw.to_vec())
 }
 
+const IDENTITY_RATE: NonZeroU32 = NonZeroU32::new(IDENTITY_REQUESTS_PER_SECOND)
+    .expect("the limit is not zero; checked when compiled");
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::testing::genesis;
-    use crate::command::{Command, Genesis, Proposal, apply};
+    use crate::state::commands::testing::genesis;
+    use crate::state::commands::{Command, Genesis};
+    use crate::state::{Proposal, apply};
 
     #[test]
     fn a_state_of_a_newer_version_is_left_alone() {

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use sys::file::is_full;
 use thiserror::Error;
 
 use crate::audit::AuditError;
 use crate::ca::CaError;
 use crate::config::{ConfigError, HostPort};
-use crate::replica::{OpenError, StopError};
+use crate::listener::bind::BindError;
+use crate::raft::{OpenError, StopError};
 
 /// Why a node could not be made, joined or run.
 #[derive(Debug, Error)]
@@ -27,7 +28,7 @@ pub enum NodeError {
         /// What was asked for.
         address: HostPort,
     },
-    /// A listener cannot be bound for another cause.
+    /// A listener cannot be bound for another reason.
     #[error(
         "{address} for the {listener} listener cannot be bound: check the address in node.toml"
     )]
@@ -90,13 +91,13 @@ pub enum NodeError {
     },
     /// The identity's files, or a member that was asked.
     #[error(transparent)]
-    Client(#[from] kms_client::Error),
+    Client(#[from] common::error::Error),
     /// The seal's secret.
     #[error(transparent)]
     Seal(#[from] crate::seal::SealError),
     /// A new record cannot be sealed.
     #[error("a new record cannot be sealed")]
-    Record(#[source] crate::keyring::RecordError),
+    Record(#[source] crate::seal::RecordError),
     /// The authority, or a signing request.
     #[error(transparent)]
     Ca(#[from] crate::ca::CaError),
@@ -108,13 +109,13 @@ pub enum NodeError {
     Policy(#[source] crate::policy::PolicyError),
     /// The replicated state.
     #[error(transparent)]
-    Open(#[from] crate::replica::OpenError),
+    Open(#[from] crate::raft::OpenError),
     /// The replica ended by itself while the node ran.
     #[error("the node cannot go on")]
-    Stopped(#[from] crate::replica::StopError),
+    Stopped(#[from] crate::raft::StopError),
     /// The cluster's first command.
     #[error("the cluster cannot begin")]
-    Begin(#[source] crate::replica::ProposeError),
+    Begin(#[source] crate::raft::ProposeError),
     /// The signals or the supervisor's pipe cannot be taken over.
     #[error("the process cannot be told to stop")]
     Shutdown(#[source] std::io::Error),
@@ -132,6 +133,24 @@ pub(crate) fn file_error(path: PathBuf, what: &'static str, source: std::io::Err
         path,
         what,
         source: Some(source),
+    }
+}
+
+impl From<BindError> for NodeError {
+    fn from(error: BindError) -> Self {
+        let BindError {
+            listener,
+            address,
+            source,
+        } = error;
+        if source.kind() == std::io::ErrorKind::AddrInUse {
+            return Self::PortInUse { listener, address };
+        }
+        Self::Bind {
+            listener,
+            address,
+            source,
+        }
     }
 }
 

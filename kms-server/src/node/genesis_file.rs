@@ -2,10 +2,10 @@
 
 use std::io;
 
-use crate::command::Genesis;
 use crate::node::NodeError;
 use crate::node::error::file_error;
 use crate::node::layout::Layout;
+use crate::state::commands::Genesis;
 
 /// Writes it, durably.
 ///

@@ -1,8 +1,8 @@
 //! `identity.toml`: which node of which cluster a data directory belongs to.
 //!
-//! It stands outside the log engine and is fsynced, so that a node whose log was lost or cut
-//! notices: `initialised` says that there was one. Written by `init` and `join`, marked by the
-//! replica once its log holds something, read at every start.
+//! It is stored outside the log and fsynced, so that a node detects a lost log: `initialised` says
+//! that there was one. Written by `init` and `join`, marked by the replica once its log holds
+//! something, read at every start.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ pub(crate) struct IdentityFile {
     pub(crate) node_id: NodeId,
     /// Whether its log ever held anything.
     pub(crate) initialised: bool,
-    /// Whether it was removed from the cluster, and knows.
+    /// Whether the node knows that it was removed from the cluster.
     pub(crate) removed: bool,
 }
 
@@ -38,9 +38,9 @@ struct Text {
     removed: bool,
 }
 
-/// What the cluster gave to the node of a directory.
+/// The identity that the cluster issued to the node of a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Given {
+pub struct IssuedIdentity {
     /// Its member id.
     pub node_id: u64,
     /// Whether the node knows that it was removed since.
@@ -51,9 +51,9 @@ pub struct Given {
 ///
 /// # Errors
 /// When the node's identity is unreadable, malformed or of a newer format.
-pub fn given(data_dir: &Path) -> Result<Option<Given>, NodeError> {
+pub fn given(data_dir: &Path) -> Result<Option<IssuedIdentity>, NodeError> {
     let file = IdentityFile::load(data_dir)?;
-    Ok(file.map(|file| Given {
+    Ok(file.map(|file| IssuedIdentity {
         node_id: file.node_id.0,
         removed: file.removed,
     }))

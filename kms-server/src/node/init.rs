@@ -2,30 +2,29 @@
 
 use std::path::{Path, PathBuf};
 
+use common::identity::{IdentityDir, Role, SpiffeId};
 use envelope::id::ClusterId;
-use kms_client::identity::{IdentityDir, Role, SpiffeId};
 use rustls_pki_types::CertificateDer;
 
 use crate::ca::{Authority, CertificateRequest, Issued, Marks, ServerNames};
-use crate::command::{FirstIdentity, Genesis};
 use crate::config::Config;
-use crate::keyring::{self, Place};
-use crate::node::NodeError;
 use crate::node::error::file_error;
-use crate::node::genesis_file;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
+use crate::node::{NodeError, genesis_file};
+use crate::seal;
 use crate::seal::FileSeal;
-use crate::state::{FORMAT_VERSION, NodeId, NodeRecord, SealWrap};
+use crate::state::commands::{FirstIdentity, Genesis};
+use crate::state::{FORMAT_VERSION, NodeId, NodeRecord, RecordPath, SealWrap};
 
-/// What a new cluster is to be.
+/// The options of a new cluster.
 #[derive(Debug)]
 pub struct InitOptions {
     /// The settings of its first node; the seal secret is made when the file does not exist.
     pub config: Config,
     /// The SPIFFE trust domain, such as `ward.local`.
     pub trust_domain: String,
-    /// Who may operate it first.
+    /// The first operator.
     pub operator: Operator,
 }
 
@@ -54,8 +53,8 @@ pub struct Initialized {
 /// Makes the cluster's root, key ring, authority and first identities, and leaves them as
 /// ciphertext in a genesis file which the node proposes at its first [`crate::run`].
 ///
-/// Repeated after a crash it begins anew unless the former call had finished; then it answers
-/// the same again to the same operator, and refuses others.
+/// Repeated after a crash, it starts again unless the first call had finished. In that case it
+/// returns the same result to the same operator, and refuses others.
 ///
 /// # Errors
 /// When the directory belongs to a cluster already, or a file cannot be written.
@@ -71,7 +70,7 @@ fn init_blocking(options: &InitOptions) -> Result<Initialized, NodeError> {
         return again(&layout, &file, &request);
     }
     layout.create()?;
-    let beginning = Beginning::new(options, &layout)?;
+    let beginning = InitialCluster::new(options, &layout)?;
     let genesis = beginning.genesis(options, &request)?;
     genesis_file::store(&layout, &genesis)?;
     // The last file: from here on the directory is a node's.
@@ -91,7 +90,7 @@ fn init_blocking(options: &InitOptions) -> Result<Initialized, NodeError> {
     })
 }
 
-/// The answer of a former call, for who asks with the same key.
+/// The result of an earlier call, for the same operator's key.
 fn again(
     layout: &Layout,
     file: &IdentityFile,
@@ -101,7 +100,7 @@ fn again(
         path: layout.root().to_owned(),
     };
     let der = std::fs::read(layout.first_operator()).map_err(|_| taken())?;
-    let spki = kms_client::identity::spki_sha256(&CertificateDer::from(der.as_slice()));
+    let spki = common::identity::spki_sha256(&CertificateDer::from(der.as_slice()));
     if spki.map_err(|_| taken())? != request.spki_sha256() {
         return Err(taken());
     }
@@ -114,8 +113,8 @@ fn again(
     })
 }
 
-/// Everything of a new cluster, before it is written down.
-struct Beginning {
+/// Everything of a new cluster, before it is written.
+struct InitialCluster {
     cluster_id: ClusterId,
     now_ms: u64,
     authority: Authority,
@@ -124,7 +123,7 @@ struct Beginning {
     node_public_key: Vec<u8>,
 }
 
-impl Beginning {
+impl InitialCluster {
     /// Makes the authority and the first two certificates, and stores them.
     fn new(options: &InitOptions, layout: &Layout) -> Result<Self, NodeError> {
         let now_ms = sys::clock::wall_ms();
@@ -161,11 +160,11 @@ impl Beginning {
         operator: &CertificateRequest,
     ) -> Result<Genesis, NodeError> {
         let seal = open_or_create(&options.config.seal_file)?;
-        let ring = keyring::create(&[&seal], self.cluster_id, self.now_ms)?;
+        let ring = seal::create(&[&seal], self.cluster_id, self.now_ms)?;
         let ca_key = ring
             .ring
             .seal(
-                &Place::ca_key(),
+                &RecordPath::ca_key(),
                 1,
                 self.now_ms,
                 self.authority.key().expose(),
@@ -211,8 +210,7 @@ fn first_identity(role: Role, id: &str, issued: &Issued) -> FirstIdentity {
     }
 }
 
-/// A seal secret that is there already is used: an operator may have made it, and so may a
-/// former call that a crash ended.
+/// An existing seal secret is used: an operator or an interrupted call may have made it.
 fn open_or_create(path: &Path) -> Result<FileSeal, NodeError> {
     if path.exists() {
         return Ok(FileSeal::open_new(path)?);

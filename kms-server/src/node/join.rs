@@ -1,26 +1,15 @@
 //! Enters an existing cluster: exchanges a join token for a node's identity.
 
-use envelope::token::JoinToken;
-use kms_client::identity::IdentityDir;
-use kms_client::join::{Member, NodeAddresses};
-use kms_client::reason::Reason;
-use zeroize::Zeroizing;
+use common::error::Error;
+use common::identity::IdentityDir;
+use common::join::{Member, NodeAddresses};
+use common::reason::Reason;
 
 use crate::config::Config;
 use crate::node::NodeError;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::state::NodeId;
-
-/// How to enter.
-pub struct JoinOptions {
-    /// The settings of the new node; its addresses are told to the cluster.
-    pub config: Config,
-    /// The join listener of any member, `host:port`.
-    pub endpoint: String,
-    /// A token for role `node`, as it was handed out.
-    pub token: Zeroizing<String>,
-}
 
 /// What [`join`] was given.
 #[derive(Debug)]
@@ -33,39 +22,43 @@ pub struct Joined {
     pub members: Vec<Member>,
 }
 
-/// Makes the node's key, consumes the token and writes the node's identity; the node becomes a
-/// learner, then a voter, once it is started with [`crate::run`].
+/// Makes the node's key, lets `exchange` turn a join token into a certificate for it, and writes
+/// the node's identity; the node becomes a learner, then a voter, once it is started with
+/// [`crate::run`].
+///
+/// `exchange` gets the signing request and the addresses to announce. The caller provides it with
+/// the client library, which this crate does not use.
 ///
 /// Repeated after a crash with the same token it gets the same id, since the key is the same.
 ///
 /// # Errors
 /// When the directory belongs to a cluster already, the token is refused, or no member answers.
-pub async fn join(options: JoinOptions) -> Result<Joined, NodeError> {
-    let layout = Layout::new(&options.config.data_dir);
+pub async fn join(
+    config: Config,
+    exchange: impl AsyncFnOnce(&[u8], &NodeAddresses) -> Result<common::join::Joined, Error>,
+) -> Result<Joined, NodeError> {
+    let layout = Layout::new(&config.data_dir);
     if IdentityFile::load(layout.root())?.is_some() {
         return Err(NodeError::AlreadyInitialised {
             path: layout.root().to_owned(),
         });
     }
-    options.config.check_told()?;
+    config.check_advertised()?;
     layout.create()?;
-    let token = JoinToken::decode(&options.token)
-        .map_err(|error| kms_client::Error::new(Reason::TokenInvalid, error.to_string()))?;
     let tls = IdentityDir::new(layout.tls());
-    let addresses = options.config.addresses();
+    let addresses = config.addresses();
     let addresses = NodeAddresses {
         api: addresses.api,
         peer: addresses.peer,
         join: addresses.join,
     };
     let csr_der = tls.create_csr()?;
-    let joined =
-        kms_client::join::join(&options.endpoint, &token, &csr_der, Some(&addresses)).await?;
+    let joined = exchange(&csr_der, &addresses).await?;
     let node_id = joined.node_id.ok_or_else(|| {
         let message = "the token is for another role; a node needs one for role `node`";
-        kms_client::Error::new(Reason::TokenInvalid, message)
+        Error::new(Reason::TokenInvalid, message)
     })?;
-    // With the endpoints, so that the node's identity is one that the tool can ask with.
+    // With the endpoints, so that the tool can use the node's identity for requests.
     joined.store(&tls)?;
     // The last file: from here on the directory is a node's.
     let (cluster_id, node_id) = (joined.cluster_id, NodeId(node_id.0));

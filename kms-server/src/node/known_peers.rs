@@ -1,16 +1,16 @@
-//! Answers the peer verifier: what this node knows of its peers' keys.
+//! The keys of peers that this node knows, for the verifier of peer connections.
 
-use crate::replica::Replica;
+use crate::listener::peer_connector::spki_hash;
+use crate::listener::peer_verifier::{KnownPeers, PeerStatus};
+use crate::raft::Replica;
 use crate::state::{IdentityState, NodeId, Role, SpkiHash};
-use crate::tls::peer_connector::spki_hash;
-use crate::tls::peer_verifier::{KnownPeers, Standing};
 
-/// The membership, and the nodes that were let in but are no members yet.
+/// The membership, and nodes that have joined but are no members yet.
 #[derive(Debug)]
 pub(crate) struct ReplicaPeers(pub(crate) Replica);
 
 impl KnownPeers for ReplicaPeers {
-    fn standing(&self, node: NodeId, key: &SpkiHash) -> Standing {
+    fn status_of(&self, node: NodeId, key: &SpkiHash) -> PeerStatus {
         let joined = self.0.read(|index| {
             let identity = index.identity(Role::Node, &node.to_string());
             let revoked = identity.is_some_and(|known| known.state == IdentityState::Revoked);
@@ -22,14 +22,13 @@ impl KnownPeers for ReplicaPeers {
         let (revoked, joined) = joined;
         let member = self.0.member(node).map(|member| member.public_key);
         if revoked && member.is_none() {
-            return Standing::Removed;
+            return PeerStatus::Removed;
         }
-        // Who is removed counts for as long as Raft has not let it go: its vote may be needed for
-        // just that.
+        // A removed node counts until Raft has removed it: its vote may be needed for that.
         match member.or(joined) {
-            Some(public_key) if spki_hash(&public_key) == *key => Standing::Member,
-            Some(_) => Standing::Refused,
-            None => Standing::Unknown,
+            Some(public_key) if spki_hash(&public_key) == *key => PeerStatus::Member,
+            Some(_) => PeerStatus::Refused,
+            None => PeerStatus::Unknown,
         }
     }
 }

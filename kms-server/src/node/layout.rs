@@ -1,11 +1,11 @@
-//! Where everything in a node's data directory stands.
+//! The files in a node's data directory.
 
 use std::path::{Path, PathBuf};
 
 use crate::node::NodeError;
 use crate::node::error::file_error;
 
-/// A node's data directory. `log/`, `state/` and `snapshots/` are the replica's business.
+/// A node's data directory. The replica uses `log/`, `state/` and `snapshots/`.
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
     root: PathBuf,
@@ -43,12 +43,12 @@ impl Layout {
         self.root.join("audit")
     }
 
-    /// Signs the audit log's checkpoints; not in its directory, which others may be let read.
+    /// Signs the audit log's checkpoints; not in its directory, which others may read.
     pub(crate) fn audit_key(&self) -> PathBuf {
         self.root.join("audit-key.der")
     }
 
-    /// What this node knows of all audit logs, for whoever checks them while it is stopped.
+    /// What this node knows of all audit logs, so that they can be verified while it is stopped.
     pub(crate) fn anchors(&self) -> PathBuf {
         self.root.join("anchors.json")
     }
@@ -63,7 +63,7 @@ impl Layout {
         self.root.join("operator.der")
     }
 
-    /// Held while a node runs in the directory.
+    /// Locked while a node runs in the directory.
     pub(crate) fn lock(&self) -> PathBuf {
         self.root.join("node.lock")
     }

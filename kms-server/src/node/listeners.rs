@@ -1,9 +1,9 @@
 //! The four ports of a node, bound before anything else is opened.
 
 use crate::config::{Config, HostPort};
+use crate::listener::bind::{Bound, bind};
 use crate::node::NodeError;
 use crate::state::Addresses;
-use crate::tls::listener::{Bound, bind};
 
 /// All ports, bound, not yet served.
 pub(crate) struct Listeners {
@@ -27,15 +27,15 @@ impl Listeners {
         })
     }
 
-    /// What others are told: what the configuration says, else what was bound.
+    /// The addresses for others: the configured ones, else those that were bound.
     pub(crate) fn advertised(&self, config: &Config) -> Addresses {
-        let told = |advertised: &Option<HostPort>, bound: &Bound| {
+        let announced = |advertised: &Option<HostPort>, bound: &Bound| {
             advertised.as_ref().unwrap_or(&bound.address).to_string()
         };
         Addresses {
-            api: told(&config.advertise.api, &self.api),
-            peer: told(&config.advertise.peer, &self.peer),
-            join: told(&config.advertise.join, &self.join),
+            api: announced(&config.advertise.api, &self.api),
+            peer: announced(&config.advertise.peer, &self.peer),
+            join: announced(&config.advertise.join, &self.join),
         }
     }
 }

@@ -1,32 +1,31 @@
-//! A node's life: [`init`] or [`join`] once, then [`run`] at every start.
+//! A node: [`init`] or [`join`] makes it, then [`run`] starts it each time.
 
-pub(crate) mod anchors;
 mod assembly;
-pub(crate) mod context;
+pub(crate) mod audit_anchoring;
+mod certificate_renewal;
+pub(crate) mod containment_job;
 mod error;
 mod genesis_file;
-mod honour;
 pub(crate) mod identity_file;
 mod init;
 mod join;
+mod key_rotation;
 mod known_peers;
 mod layout;
+pub(crate) mod leadership;
 mod listeners;
+pub(crate) mod pages;
 mod peer_handler;
-pub(crate) mod peers;
-pub(crate) mod policies;
+mod peer_server;
 mod removal;
-mod renew;
-mod rotation;
-mod run;
-mod servers;
-mod serving;
-pub(crate) mod succession;
+pub(crate) mod run;
+mod running_servers;
 mod unseal;
 
+pub(crate) use containment_job::settle_loop;
 pub use error::NodeError;
-pub use identity_file::{Given, given};
+pub use identity_file::{IssuedIdentity, given};
 pub use init::{InitOptions, Initialized, Operator, init};
-pub use join::{JoinOptions, Joined, join};
+pub use join::{Joined, join};
 pub use run::{run, run_until};
-pub use serving::STOP_MAX;
+pub use running_servers::STOP_MAX;

@@ -1,4 +1,4 @@
-//! Answers peers that ask for more than Raft: forwarded writes, and this node's status.
+//! Answers other requests of peers than those of Raft: forwarded writes, and this node's status.
 
 use std::sync::Arc;
 
@@ -9,20 +9,19 @@ use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse, HeardGatew
 use ward_proto::v1::NodeStatus;
 
 use crate::api::cluster::node_status;
+use crate::api::context::NodeContext;
 use crate::api::forward;
-use crate::node::anchors;
-use crate::node::context::Node;
-use crate::raft::peer::{Fitness, PeerHandler};
+use crate::raft::peer::{LeaderFitness, PeerHandler};
 use crate::state::NodeId;
 
 /// This node, towards its peers.
-pub(crate) struct Handler(pub(crate) Arc<Node>);
+pub(crate) struct Handler(pub(crate) Arc<NodeContext>);
 
 #[async_trait]
 impl PeerHandler for Handler {
     async fn forward(&self, from: NodeId, intent: Bytes) -> Result<(Bytes, u64), Status> {
-        tracing::debug!(%from, "a write was handed over");
-        Ok(forward::take(&self.0, from, &intent).await?)
+        tracing::debug!(%from, "a peer forwarded a write");
+        Ok(forward::execute_forwarded(&self.0, from, &intent).await?)
     }
 
     fn node_status(&self) -> NodeStatus {
@@ -30,14 +29,14 @@ impl PeerHandler for Handler {
     }
 
     fn gateways(&self) -> Vec<HeardGateway> {
-        self.0.leases.heard(sys::clock::monotonic())
+        self.0.leases.gateway_health(sys::clock::monotonic())
     }
 
-    fn fitness(&self) -> Fitness {
+    fn fitness(&self) -> LeaderFitness {
         self.0.fitness()
     }
 
-    async fn audit_head(&self, asked: GetAuditHeadRequest) -> GetAuditHeadResponse {
-        anchors::own_head(&self.0, asked).await
+    async fn audit_head(&self, request: GetAuditHeadRequest) -> GetAuditHeadResponse {
+        crate::api::audit::own_head(&self.0, request).await
     }
 }

@@ -1,20 +1,24 @@
-//! What a node does about removals: it finds out that it was removed itself, and, while it leads,
-//! removes the former selves of nodes that joined again. Two of the node's chores.
+//! Two background jobs: a node finds out that it was removed, and the leader removes dead members
+//! that were replaced.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::cluster::remove_node::remove_replaced;
-use crate::api::failure::Failure;
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
 use crate::node::NodeError;
-use crate::node::context::Node;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::state::NodeId;
 
-/// Waits until another member says that this node was removed. Notes it, so that the next start
-/// ends at once and asks nobody.
-pub(super) async fn found_out(node: &Node, layout: &Layout, file: &IdentityFile) -> NodeError {
+/// Waits until another member reports that this node was removed. Records it, so that the next
+/// start ends at once without asking.
+pub(super) async fn wait_removed(
+    node: &NodeContext,
+    layout: &Layout,
+    file: &IdentityFile,
+) -> NodeError {
     loop {
         tokio::time::sleep(INTERVAL).await;
         if node.replica.was_removed().await {
@@ -24,22 +28,24 @@ pub(super) async fn found_out(node: &Node, layout: &Layout, file: &IdentityFile)
     let (root, marked) = (layout.root().to_owned(), file.removed());
     let stored = tokio::task::spawn_blocking(move || marked.store(&root)).await;
     if !matches!(stored, Ok(Ok(()))) {
-        tracing::warn!("the removal is not noted; the next start asks the others again");
+        tracing::warn!(
+            "the removal could not be recorded; the next start asks the other members again"
+        );
     }
     removed(layout)
 }
 
-/// Removes dead members in whose place others have joined, until the node drains.
-pub(super) async fn remove_former_selves(node: &Arc<Node>) {
+/// Removes dead members that others have replaced, until the node drains.
+pub(super) async fn remove_replaced_nodes(node: &Arc<NodeContext>) {
     let (mut seen, mut rounds) = (None, 0);
     loop {
         tokio::select! {
             () = node.draining.cancelled() => return,
             () = tokio::time::sleep(INTERVAL) => {}
         }
-        let fit = node.leads() && !node.vault.is_sealed();
+        let fit = node.leads() && !node.crypto.is_sealed();
         let silent = fit.then(|| node.replica.replaced()).flatten();
-        // A new leader has heard of nobody at first: it must miss the same one for a while.
+        // A new leader has no answers at first: a member must be missing for a while.
         rounds = if silent.is_some() && silent == seen {
             rounds + 1
         } else {
@@ -56,10 +62,10 @@ pub(super) async fn remove_former_selves(node: &Arc<Node>) {
 }
 
 /// As every write: a node that stops meanwhile waits until it is recorded.
-async fn remove(node: &Arc<Node>, former: NodeId, by: NodeId) -> Result<(), Failure> {
+async fn remove(node: &Arc<NodeContext>, former: NodeId, by: NodeId) -> Result<(), ApiError> {
     let own = Arc::clone(node);
     let write = async move { remove_replaced(&own, former, by).await };
-    node.writes.carry("remove-former-self", write).await
+    node.writes.run("remove-former-self", write).await
 }
 
 /// The end of a removed node.

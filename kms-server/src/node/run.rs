@@ -1,34 +1,34 @@
-//! Serves until told to stop: `ward node` and `kms-server` are this and nothing else.
+//! Runs a node until it is stopped, for `ward node` and `kms-server`.
 //!
 //! ```text
 //! identity ─▶ bind ports ─▶ open replica, audit ─▶ serve ─▶ begin (first node) ─▶ ready
-//!      … told to stop ─▶ hand leadership over ─▶ drain clients ─▶ close Raft ─▶ close audit
+//!      … stopped ─▶ transfer leadership ─▶ drain clients ─▶ close Raft ─▶ close audit
 //! ```
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kms_client::identity::IdentityDir;
+use common::identity::IdentityDir;
 use tokio_util::sync::CancellationToken;
 
+use crate::api::context::NodeContext;
 use crate::config::Config;
-use crate::containment;
-use crate::node::NodeError;
-use crate::node::assembly::{Assembled, assemble};
-use crate::node::context::Node;
+use crate::node::assembly::{NodeParts, assemble};
 use crate::node::error::file_error;
-use crate::node::genesis_file;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::node::listeners::Listeners;
-use crate::node::serving::Serving;
-use crate::node::{anchors, removal, renew, rotation, succession, unseal};
-use crate::ops::Ops;
+use crate::node::pages::Ops;
+use crate::node::running_servers::RunningServers;
+use crate::node::{
+    NodeError, audit_anchoring, certificate_renewal, genesis_file, key_rotation, leadership,
+    removal, unseal,
+};
 
-/// Runs the node of `config.data_dir` until it is told to stop, then drains and closes.
+/// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
 ///
-/// `supervised` tells it to stop at the end of standard input instead of at a signal.
+/// With `supervised`, it stops at the end of standard input instead of at a signal.
 ///
 /// # Errors
 /// When it cannot start; see [`NodeError`].
@@ -54,7 +54,7 @@ pub async fn run_until(
         path: layout.root().to_owned(),
     })?;
     if file.removed {
-        // Known from before: the others are not asked again.
+        // Recorded earlier: the others are not asked again.
         return Err(removal::removed(&layout));
     }
     let _lock = lock(&layout)?;
@@ -62,11 +62,11 @@ pub async fn run_until(
     let assembled = assemble(&config, &layout, &file, &listeners).await?;
     let node = Arc::clone(&assembled.node);
     let ops = Ops::new(Arc::clone(&node));
-    let mut serving = Serving::start(&assembled, listeners, ops.clone());
+    let mut serving = RunningServers::start(&assembled, listeners, ops.clone());
     let seal_file = config.seal_file.clone();
     let anchoring = anchoring(Arc::clone(&node), layout.clone());
     let mut anchoring = sys::task::spawn("anchors", anchoring);
-    let chores = sys::task::spawn("chores", chores(assembled, config, layout.clone()));
+    let chores = sys::task::spawn("chores", background_jobs(assembled, config, layout.clone()));
 
     let outcome = tokio::select! {
         stopped = stop => stopped,
@@ -75,18 +75,19 @@ pub async fn run_until(
             Ok(never) => match never {},
         },
         failed = serving.failed() => Err(failed),
-        removed = removal::found_out(&node, &layout, &file) => Err(removed),
-        // Everything else would go on around a Raft that is gone: end, and be started again.
+        removed = removal::wait_removed(&node, &layout, &file) => Err(removed),
+        // Everything else would keep running without Raft: end, so that the supervisor restarts the
+        // node.
         cause = node.replica.stopped() => Err(cause.into()),
     };
     if let Err(error) = &outcome {
-        tracing::error!(reason = ?error.reason(), %error, "the node cannot go on");
+        tracing::error!(reason = ?error.reason(), %error, "the node cannot continue");
     }
     tracing::info!("the node stops");
     ops.set_ready(false);
     node.replica.retire();
     node.stopping.cancel();
-    // While the others can still be asked; they may be stopping as well, so not for long.
+    // While the others can still answer; they may be stopping as well, so not for long.
     if tokio::time::timeout(LAST_ANCHOR, &mut anchoring)
         .await
         .is_err()
@@ -115,7 +116,7 @@ fn lock(layout: &Layout) -> Result<sys::file::Lock, NodeError> {
 /// Begins the cluster if this is its first node, and says that the node is ready once it is; then
 /// waits for ever.
 async fn start(
-    node: &Node,
+    node: &NodeContext,
     layout: &Layout,
     ops: &Ops,
     seal_file: &Path,
@@ -128,39 +129,38 @@ async fn start(
             .map_err(NodeError::Begin)?;
         genesis_file::remove(layout)?;
     }
-    // A member that was one before is ready without a leader: after a power cut the others may
-    // wait for it to be.
+    // An existing member is ready without a leader: after a power cut the others may wait for it.
     let begun = || node.replica.read(|index| index.cluster().is_some());
     let mut tick = tokio::time::interval(READY_POLL);
     while !(initialised || node.replica.leader().is_some() && begun()) {
         tick.tick().await;
     }
-    // Whoever waits for the node to be ready finds it unsealed, unless its seal is away.
+    // When the node is ready it is also unsealed, unless its seal is missing.
     unseal::once(node, seal_file).await;
     ops.set_ready(true);
     tracing::info!(node = %node.id, api = node.addresses.api, "the node is ready");
     if let Err(error) = sys::notify::ready() {
-        tracing::warn!(%error, "the supervisor was not told that the node is ready");
+        tracing::warn!(%error, "the supervisor could not be notified that the node is ready");
     }
     std::future::pending().await
 }
 
 /// Anchors the audit logs, the last time when the node stops.
-async fn anchoring(node: Arc<Node>, layout: Layout) {
-    anchors::keep_anchored(&node, &layout.anchors()).await;
+async fn anchoring(node: Arc<NodeContext>, layout: Layout) {
+    audit_anchoring::anchor_loop(&node, &layout.anchors()).await;
 }
 
-/// What a node does beside serving, until it drains.
-async fn chores(assembled: Assembled, config: Config, layout: Layout) {
-    let Assembled { node, configs, .. } = assembled;
+/// The background jobs of a node, until it drains.
+async fn background_jobs(assembled: NodeParts, config: Config, layout: Layout) {
+    let NodeParts { node, configs, .. } = assembled;
     let tls = IdentityDir::new(layout.tls());
     tokio::join!(
         unseal::unseal(&node, &config.seal_file),
-        renew::keep_renewed(&node, &tls, &configs),
-        succession::hand_over_when_unfit(&node),
-        containment::keep(&node),
-        removal::remove_former_selves(&node),
-        rotation::rotate_by_period(&node),
+        certificate_renewal::renewal_loop(&node, &tls, &configs),
+        leadership::step_down_when_unfit(&node),
+        crate::node::settle_loop(&node),
+        removal::remove_replaced_nodes(&node),
+        key_rotation::rotation_loop(&node),
         sweep(&node, node.draining.clone()),
     );
 }
@@ -168,13 +168,13 @@ async fn chores(assembled: Assembled, config: Config, layout: Layout) {
 /// How long the last anchor of the audit logs may keep a node from stopping.
 const LAST_ANCHOR: Duration = Duration::from_millis(500);
 
-/// Wipes unwrapped keys whose time is over, whether or not anybody asks for keys.
-async fn sweep(node: &Node, draining: CancellationToken) {
+/// Wipes expired unwrapped keys, also without requests.
+async fn sweep(node: &NodeContext, draining: CancellationToken) {
     let mut tick = tokio::time::interval(SWEEP_INTERVAL);
     loop {
         tokio::select! {
             () = draining.cancelled() => return,
-            _ = tick.tick() => node.vault.sweep(),
+            _ = tick.tick() => node.crypto.sweep(),
         }
     }
 }

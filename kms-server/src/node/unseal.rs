@@ -1,21 +1,21 @@
-//! Gets the root key: once the state has arrived and the seal's secret is there.
+//! Unseals the node, once it has the cluster's state and the seal's secret.
 //!
-//! A node that lacks either is sealed: it votes, appends and applies, and serves only status.
+//! Without either the node is sealed: it votes, appends and applies, and serves only its status.
 
 use std::path::Path;
 use std::time::Duration;
 
 use sys::talk::chain;
 
-use crate::keyring;
-use crate::node::context::Node;
+use crate::api::context::NodeContext;
+use crate::seal;
 use crate::seal::{FileSeal, SealId, SealWrap};
 
-/// Tries until the vault is open; ends then, or when the node drains.
-pub(super) async fn unseal(node: &Node, seal_file: &Path) {
+/// Tries until the crypto engine is unsealed, or the node drains.
+pub(super) async fn unseal(node: &NodeContext, seal_file: &Path) {
     let mut complained = false;
     let mut tick = tokio::time::interval(INTERVAL);
-    while node.vault.is_sealed() {
+    while node.crypto.is_sealed() {
         tokio::select! {
             () = node.draining.cancelled() => return,
             _ = tick.tick() => {}
@@ -24,8 +24,8 @@ pub(super) async fn unseal(node: &Node, seal_file: &Path) {
             && !complained
         {
             complained = true;
-            tracing::error!(error = %why, "the node stays sealed; it serves only its status");
-            tell(&format!(
+            tracing::error!(error = %why, "the node remains sealed; it serves only its status");
+            notify_supervisor(&format!(
                 "sealed, and serves only its status: {}",
                 chain(&*why)
             ));
@@ -33,28 +33,28 @@ pub(super) async fn unseal(node: &Node, seal_file: &Path) {
     }
     tracing::info!("the node is unsealed");
     if complained {
-        tell("unsealed");
+        notify_supervisor("unsealed");
     }
 }
 
-/// Tells whoever started the node, who may not look at its log.
-fn tell(line: &str) {
+/// Reports a status to the supervisor, whose users may not read the node's log.
+fn notify_supervisor(line: &str) {
     if let Err(error) = sys::notify::status(line) {
-        tracing::warn!(%error, "the supervisor was not told: {line}");
+        tracing::warn!(%error, "the supervisor could not be notified: {line}");
     }
 }
 
-/// Tries once, if the vault is not open yet; what hinders it is told by [`unseal`].
-pub(super) async fn once(node: &Node, seal_file: &Path) {
-    if node.vault.is_sealed()
+/// Tries once, if the crypto engine is still sealed; [`unseal`] reports failures.
+pub(super) async fn once(node: &NodeContext, seal_file: &Path) {
+    if node.crypto.is_sealed()
         && let Err(why) = attempt(node, seal_file).await
     {
         tracing::debug!(error = %why, "not unsealed at the start");
     }
 }
 
-/// One attempt; nothing to do yet is no failure.
-async fn attempt(node: &Node, seal_file: &Path) -> Result<(), Failure> {
+/// One attempt; it succeeds if there is no state yet.
+async fn attempt(node: &NodeContext, seal_file: &Path) -> Result<(), Failure> {
     let stored = node.replica.read(|index| {
         let cluster = index.cluster()?;
         Some((cluster.seal_wraps.clone(), cluster.key_ring.clone()))
@@ -64,17 +64,17 @@ async fn attempt(node: &Node, seal_file: &Path) -> Result<(), Failure> {
     };
     let wraps: Vec<_> = wraps.into_iter().filter_map(read_wrap).collect();
     let (seal_file, cluster_id) = (seal_file.to_owned(), node.cluster_id);
-    // The seal's secret is a file: not read on the runtime.
+    // The seal's secret is a file, so it is read off the runtime.
     let unsealing = tokio::task::spawn_blocking(move || {
         let seal = FileSeal::open(&seal_file)?;
-        Ok::<_, Failure>(keyring::unseal(&[&seal], cluster_id, &wraps, &ring)?)
+        Ok::<_, Failure>(seal::unseal(&[&seal], cluster_id, &wraps, &ring)?)
     });
-    node.vault.unseal(unsealing.await??);
+    node.crypto.unseal(unsealing.await??);
     node.replica.set_sealed(false);
     Ok(())
 }
 
-/// A wrap of the state in the seal's terms; one of an unknown form is another seal's.
+/// A wrap from the state, for the seals; one of an unknown form belongs to another seal.
 fn read_wrap(stored: crate::state::SealWrap) -> Option<SealWrap> {
     let (kind, instance) = stored.seal.split_once(':')?;
     Some(SealWrap {

@@ -1,11 +1,11 @@
-//! Every operation that is authorized, under the name that policies and audit records use.
-//! Called by the handlers of the API, which ask for one action per resource they touch.
+//! Every operation that is authorized, under the name that policies and audit records use. The
+//! handlers of the API request one action for each resource that they use.
 
 use std::fmt;
 
-/// Makes the actions of rows: what one does, its name, its kind, the format that brought it.
+/// Generates the actions from rows: what one does, its name, its kind.
 macro_rules! actions {
-    ($($(#[$what:meta])* $name:ident, $kind:ident, $format:literal;)*) => {
+    ($($(#[$what:meta])* $name:ident, $kind:ident;)*) => {
         /// An operation of the API. One operation never implies another.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Action {
@@ -15,15 +15,6 @@ macro_rules! actions {
         impl Action {
             /// All of them, for tables and for the test that compares them with the schema.
             pub const ALL: &[Self] = &[$(Self::$name),*];
-
-            /// The format of the state that brought it: a policy that names it is refused in a
-            /// state of an older one, where a member may not know it.
-            #[must_use]
-            pub const fn format(self) -> u32 {
-                match self {
-                    $(Self::$name => $format,)*
-                }
-            }
 
             /// The name in the schema, in policies and in audit records.
             #[must_use]
@@ -42,7 +33,7 @@ macro_rules! actions {
     };
 }
 
-/// What policies see of an action beside who asks for it, and on what.
+/// What else policies see of an action, with its principal and resource.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// The encryption context, and how many data keys are asked for.
@@ -56,137 +47,137 @@ enum Kind {
 
 actions! {
     /// Encrypts a small value.
-    Encrypt, Use, 1;
+    Encrypt, Use;
     /// Decrypts a small value.
-    Decrypt, Use, 1;
+    Decrypt, Use;
     /// Takes a blob out of a key, towards another.
-    ReEncryptFrom, Use, 1;
+    ReEncryptFrom, Use;
     /// Puts a blob under a key.
-    ReEncryptTo, Use, 1;
-    /// Makes data keys and shows them.
-    GenerateDataKey, Use, 1;
-    /// Makes data keys and shows only their wrapped form.
-    GenerateDataKeyWithoutPlaintext, Use, 1;
+    ReEncryptTo, Use;
+    /// Makes data keys and returns them.
+    GenerateDataKey, Use;
+    /// Makes data keys and returns only their wrapped form.
+    GenerateDataKeyWithoutPlaintext, Use;
     /// Opens a wrapped data key.
-    UnwrapDataKey, Use, 1;
+    UnwrapDataKey, Use;
     /// Signs a message.
-    Sign, Other, 2;
+    Sign, Other;
     /// Verifies a signature.
-    Verify, Other, 2;
+    Verify, Other;
     /// Makes a message authentication code.
-    GenerateMac, Other, 2;
+    GenerateMac, Other;
     /// Verifies such a code.
-    VerifyMac, Other, 2;
-    /// Gives random bytes.
-    GenerateRandom, Other, 2;
+    VerifyMac, Other;
+    /// Returns random bytes.
+    GenerateRandom, Other;
     /// Makes a key.
-    CreateKey, Change, 1;
+    CreateKey, Change;
     /// Makes a new primary version.
-    RotateKey, Change, 1;
+    RotateKey, Change;
     /// Lets a disabled key be used again.
-    EnableKey, Change, 1;
+    EnableKey, Change;
     /// Refuses every use of a key.
-    DisableKey, Other, 1;
+    DisableKey, Other;
     /// Lets a disabled version of a key be used again.
-    EnableKeyVersion, Change, 2;
+    EnableKeyVersion, Change;
     /// Refuses every use of one version of a key.
-    DisableKeyVersion, Other, 2;
+    DisableKeyVersion, Other;
     /// Sets the lowest versions of a key that may be used.
-    SetKeyMinimum, Change, 2;
+    SetKeyMinimum, Change;
     /// Sets and removes labels of a key.
-    SetKeyLabels, Change, 2;
-    /// Lets the cluster rotate a key by period, or no longer.
-    SetKeyRotation, Change, 3;
+    SetKeyLabels, Change;
+    /// Sets or removes the rotation period of a key.
+    SetKeyRotation, Change;
     /// Makes a key pair for one import.
-    GetImportParameters, Change, 3;
-    /// Makes a key of material from elsewhere.
-    ImportKey, Change, 3;
-    /// Gives an alias to a key, or takes it from one towards another.
-    PutAlias, Change, 2;
-    /// Takes an alias from a key.
-    DeleteAlias, Change, 2;
-    /// Tells about one key.
-    DescribeKey, Other, 1;
-    /// Tells a public key.
-    GetPublicKey, Other, 2;
-    /// Tells about all keys.
-    ListKeys, Other, 1;
-    /// Tells about all aliases.
-    ListAliases, Other, 2;
+    GetImportParameters, Change;
+    /// Makes a key of material from outside the cluster.
+    ImportKey, Change;
+    /// Gives an alias to a key, or moves it to another key.
+    PutAlias, Change;
+    /// Deletes an alias.
+    DeleteAlias, Change;
+    /// Describes one key.
+    DescribeKey, Other;
+    /// Returns a public key.
+    GetPublicKey, Other;
+    /// Lists all keys.
+    ListKeys, Other;
+    /// Lists all aliases.
+    ListAliases, Other;
     /// Adds a device to the inventory.
-    EnrollDevice, Change, 1;
-    /// Tells about one device.
-    DescribeDevice, Other, 1;
-    /// Tells about all devices.
-    ListDevices, Other, 1;
+    EnrollDevice, Change;
+    /// Describes one device.
+    DescribeDevice, Other;
+    /// Lists all devices.
+    ListDevices, Other;
     /// Issues a certificate to the caller itself.
-    RenewCertificate, Other, 1;
+    RenewCertificate, Other;
     /// Issues a certificate for a device that the caller speaks for.
-    IssueDeviceCertificate, Other, 1;
+    IssueDeviceCertificate, Other;
     /// Invites a new identity.
-    CreateJoinToken, Change, 1;
-    /// Takes a node out of the cluster.
-    RemoveNode, Change, 1;
+    CreateJoinToken, Change;
+    /// Removes a node from the cluster.
+    RemoveNode, Change;
     /// Lets another node lead.
-    TransferLeadership, Other, 2;
+    TransferLeadership, Other;
     /// Records where a gateway is.
-    AnnounceGateway, Other, 1;
-    /// Tells about nodes and gateways.
-    GetClusterStatus, Other, 1;
+    AnnounceGateway, Other;
+    /// Describes nodes and gateways.
+    GetClusterStatus, Other;
     /// Streams changes.
-    Watch, Other, 1;
+    Watch, Other;
     /// Orders how far a device is contained.
-    ContainDevice, Other, 1;
+    ContainDevice, Other;
     /// Ends the order that stands for a device.
-    ReleaseDevice, Change, 1;
+    ReleaseDevice, Change;
     /// Revokes a device for good.
-    RevokeDevice, Other, 1;
-    /// Sets for how long gateways without the KMS go on for a device.
-    SetOfflineAllowance, Change, 1;
-    /// Tells how far an order is carried out.
-    DescribeContainment, Other, 1;
+    RevokeDevice, Other;
+    /// Sets how long gateways without the KMS continue to forward for a device.
+    SetOfflineAllowance, Change;
+    /// Reports how far an order is executed.
+    DescribeContainment, Other;
     /// Revokes a gateway for good.
-    RevokeGateway, Other, 1;
-    /// Grants a gateway leave to forward.
-    RenewLease, Other, 1;
-    /// Records that a gateway carried an order out.
-    AcknowledgeContainment, Other, 1;
+    RevokeGateway, Other;
+    /// Grants a gateway a lease to forward.
+    RenewLease, Other;
+    /// Records that a gateway executed an order.
+    AcknowledgeContainment, Other;
     /// Reads the audit logs.
-    ReadAudit, Other, 1;
+    ReadAudit, Other;
     /// Writes or replaces a policy.
-    PutPolicy, Change, 1;
-    /// Tells about the policies that were put.
-    ReadPolicies, Other, 1;
+    PutPolicy, Change;
+    /// Lists the stored policies.
+    ReadPolicies, Other;
     /// Sets the quota of an identity or a role.
-    PutQuota, Change, 3;
-    /// Takes a quota away.
-    DeleteQuota, Change, 3;
-    /// Tells about the quotas.
-    ReadQuotas, Other, 3;
-    /// Tells what waits for a second operator.
-    ReadApprovals, Other, 4;
-    /// Approves what another operator asks for.
-    ApproveRequest, Other, 4;
-    /// Ends what waits for a second operator.
-    RejectRequest, Other, 4;
-    /// Takes a policy out of force.
-    DeletePolicy, Change, 4;
-    /// Lets flows of a device go in plain text for a while.
-    OrderPlain, Change, 5;
-    /// Ends that before its time.
-    EndPlain, Other, 5;
+    PutQuota, Change;
+    /// Deletes a quota.
+    DeleteQuota, Change;
+    /// Lists the quotas.
+    ReadQuotas, Other;
+    /// Lists requests that wait for a second operator.
+    ReadApprovals, Other;
+    /// Approves a request of another operator.
+    ApproveRequest, Other;
+    /// Rejects a request that waits for a second operator.
+    RejectRequest, Other;
+    /// Deletes a policy.
+    DeletePolicy, Change;
+    /// Permits plaintext flows of a device for a limited time.
+    OrderPlain, Change;
+    /// Ends that early.
+    EndPlain, Other;
     /// Lets gateways move archived data keys to newer versions of a key.
-    StartRewrap, Change, 4;
+    StartRewrap, Change;
     /// Ends that before it is complete.
-    CancelRewrap, Change, 4;
-    /// Tells what the archives of gateways hold.
-    ReadCensus, Other, 4;
-    /// Records what the archive of a gateway holds.
-    ReportArchive, Other, 4;
+    CancelRewrap, Change;
+    /// Reports what the archives of gateways contain.
+    ReadCensus, Other;
+    /// Records what the archive of a gateway contains.
+    ReportArchive, Other;
     /// Moves wrapped data keys to the primary version of their own key.
-    RewrapDataKeys, Other, 4;
-    /// Lets the cluster follow the ledger of a gateway's archive.
-    AnchorArchive, Other, 5;
+    RewrapDataKeys, Other;
+    /// Records how far the ledger of a gateway's archive goes.
+    AnchorArchive, Other;
 }
 
 impl Action {

@@ -1,15 +1,15 @@
-//! What Ward brings itself: the schema, and the policies that stand in every cluster. They are read
-//! once in a process's life: after each change of a policy every request waits for the new set.
+//! The policies that every cluster has. They are parsed once in a process, because after each
+//! change of a policy every request waits for the new set.
 
 use std::sync::OnceLock;
 
-use super::sight::Sight;
+use super::relevance::RelevantAttributes;
 use super::{PolicyError, PolicyText, file, flows};
 
 /// The built-in policies, which every set has. That they fit the schema is for a test to show.
 pub(super) struct BuiltIn {
     pub(super) policies: cedar_policy::PolicySet,
-    pub(super) sight: Sight,
+    pub(super) relevance: RelevantAttributes,
     /// The texts of those that decide the flows of devices.
     pub(super) flows: Vec<String>,
 }
@@ -33,18 +33,15 @@ impl BuiltIn {
                 file::add(&mut policies, policy.clone(), text.name)?;
             }
         }
-        let sight = Sight::of(policies.policies());
+        let relevance = RelevantAttributes::of(policies.policies());
         let flows = flows::of(policies.policies());
         Ok(Self {
             policies,
-            sight,
+            relevance,
             flows,
         })
     }
 }
-
-/// What policies can speak about, in Cedar's schema language.
-pub const SCHEMA: &str = include_str!("ward.cedarschema");
 
 /// The built-in policies, as Cedar.
 #[must_use]
@@ -52,29 +49,14 @@ pub fn built_in_text() -> String {
     BUILT_IN.map(|file| file.text).join("\n")
 }
 
-/// How the ids of built-in policies begin, and no others: a version that brings one more never
-/// meets a stored policy of its name, which would lock everybody out.
-pub(super) const BUILT_IN_PREFIX: &str = "ward:";
-
 const BUILT_IN: [PolicyText<'static>; 5] = [
-    PolicyText {
-        name: "operator.cedar",
-        text: include_str!("builtin/operator.cedar"),
-    },
-    PolicyText {
-        name: "gateway.cedar",
-        text: include_str!("builtin/gateway.cedar"),
-    },
-    PolicyText {
-        name: "app.cedar",
-        text: include_str!("builtin/app.cedar"),
-    },
-    PolicyText {
-        name: "device.cedar",
-        text: include_str!("builtin/device.cedar"),
-    },
-    PolicyText {
-        name: "everyone.cedar",
-        text: include_str!("builtin/everyone.cedar"),
-    },
+    policy_file("operator.cedar", include_str!("builtin/operator.cedar")),
+    policy_file("gateway.cedar", include_str!("builtin/gateway.cedar")),
+    policy_file("app.cedar", include_str!("builtin/app.cedar")),
+    policy_file("device.cedar", include_str!("builtin/device.cedar")),
+    policy_file("everyone.cedar", include_str!("builtin/everyone.cedar")),
 ];
+
+const fn policy_file(name: &'static str, text: &'static str) -> PolicyText<'static> {
+    PolicyText { name, text }
+}

@@ -1,4 +1,4 @@
-//! What the engine answers: a proof that an action was permitted, or a refusal with its cause.
+//! What the engine returns: a proof that an action was permitted, or a refusal with its reason.
 
 use std::sync::Arc;
 
@@ -72,19 +72,19 @@ pub struct Denied {
     /// The policies that forbid it, sorted; empty where none permits it.
     pub policies: Arc<[String]>,
     /// Why.
-    pub because: DeniedBecause,
+    pub because: DenialReason,
 }
 
 /// Why a request was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DeniedBecause {
+pub enum DenialReason {
     /// Nothing permits it.
     #[error("no policy permits it to this identity")]
     NoPolicy,
     /// A policy forbids it, whatever others permit.
     #[error("a policy forbids it")]
     Forbidden,
-    /// A policy could not be evaluated, so none is believed.
+    /// A policy could not be evaluated, so everything is denied.
     #[error("a policy could not be evaluated; mend it")]
     Evaluation,
     /// The schema does not know this action for this kind of identity or resource.

@@ -6,22 +6,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwap;
 use cedar_policy::{Authorizer, Decision};
 
-use super::entities::Question;
-use super::remembered::{Decided, Fingerprint, Remembered};
-use super::{Authorized, Denied, DeniedBecause, PolicyError, PolicySet, Request};
+use super::cache::{CachedDecision, DecisionCache, Fingerprint};
+use super::entities::CedarRequest;
+use super::{Authorized, DenialReason, Denied, PolicyError, PolicySet, Request};
 
 /// Decides who may do what. Deny is the answer unless a policy permits and none forbids.
 pub struct Engine {
     authorizer: Authorizer,
     current: ArcSwap<Current>,
-    /// Held while another set is loaded, so that an older one never takes a newer one's place.
+    /// Locked while another set is loaded, so that an older one never replaces a newer one.
     loading: Mutex<()>,
 }
 
-/// A policy set with what it has decided so far.
+/// A policy set with its cached decisions.
 struct Current {
     set: PolicySet,
-    remembered: Remembered,
+    decisions: DecisionCache,
 }
 
 impl Engine {
@@ -38,7 +38,7 @@ impl Engine {
     pub fn new(policies: PolicySet) -> Self {
         let current = Current {
             set: policies,
-            remembered: Remembered::default(),
+            decisions: DecisionCache::default(),
         };
         Self {
             authorizer: Authorizer::new(),
@@ -53,7 +53,7 @@ impl Engine {
     ///
     /// # Errors
     /// What `load` answers; the set stays as it was.
-    pub fn keep_at<E>(
+    pub fn ensure_epoch<E>(
         &self,
         epoch: u64,
         load: impl FnOnce(&PolicySet) -> Result<PolicySet, E>,
@@ -67,7 +67,7 @@ impl Engine {
         }
         let current = Current {
             set: self.with_current(load)?,
-            remembered: Remembered::default(),
+            decisions: DecisionCache::default(),
         };
         self.current.store(Arc::new(current));
         Ok(())
@@ -84,7 +84,8 @@ impl Engine {
         self.current.load().set.epoch
     }
 
-    /// The texts of the policies that decide the flows of devices, for whoever decides those.
+    /// The texts of the policies that decide the flows of devices, for gateways, which decide
+    /// those.
     #[must_use]
     pub fn flow_policies(&self) -> Arc<[String]> {
         Arc::clone(&self.current.load().set.flows)
@@ -96,10 +97,10 @@ impl Engine {
     /// [`Denied`], with the policies that forbid it.
     pub fn authorize(&self, request: &Request<'_>) -> Result<Authorized, Denied> {
         let current = self.current.load();
-        let fingerprint = Fingerprint::of(request, current.set.sight);
-        let decided = current.remembered.get(&fingerprint).unwrap_or_else(|| {
+        let fingerprint = Fingerprint::of(request, current.set.relevance);
+        let decided = current.decisions.get(&fingerprint).unwrap_or_else(|| {
             let decided = self.decide(&current.set, request);
-            current.remembered.put(fingerprint, decided.clone());
+            current.decisions.put(fingerprint, decided.clone());
             decided
         });
         let (action, policies) = (request.action, decided.policies);
@@ -130,16 +131,16 @@ impl Engine {
         self.authorize(&request).is_ok()
     }
 
-    /// Decides afresh.
+    /// Decides without the cache.
     ///
     /// # Security
     /// Cedar skips a policy that fails to evaluate; a skipped `forbid` would grant. So any
     /// evaluation error denies.
-    fn decide(&self, set: &PolicySet, request: &Request<'_>) -> Decided {
-        let question = match Question::new(request, set) {
+    fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
+        let question = match CedarRequest::new(request, set) {
             Ok(question) => question,
             Err(why) => {
-                return Decided {
+                return CachedDecision {
                     policies: Arc::new([]),
                     denied: Some(why),
                 };
@@ -152,15 +153,15 @@ impl Engine {
         let mut policies: Vec<_> = diagnostics.reason().map(ToString::to_string).collect();
         policies.sort_unstable();
         let denied = if diagnostics.errors().next().is_some() {
-            Some(DeniedBecause::Evaluation)
+            Some(DenialReason::Evaluation)
         } else {
             match response.decision() {
                 Decision::Allow => None,
-                Decision::Deny if policies.is_empty() => Some(DeniedBecause::NoPolicy),
-                Decision::Deny => Some(DeniedBecause::Forbidden),
+                Decision::Deny if policies.is_empty() => Some(DenialReason::NoPolicy),
+                Decision::Deny => Some(DenialReason::Forbidden),
             }
         };
-        Decided {
+        CachedDecision {
             policies: policies.into(),
             denied,
         }

@@ -1,25 +1,29 @@
-//! Turns a [`Request`] into Cedar's terms. Only the engine calls it.
+//! Translates a [`Request`] for Cedar. Only the engine calls it.
 
 use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
-use cedar_policy::RestrictedExpression as Expression;
-use cedar_policy::{Context, Entities, Entity, EntityId, EntityTypeName, EntityUid};
+use cedar_policy::{
+    Context, Entities, Entity, EntityId, EntityTypeName, EntityUid,
+    RestrictedExpression as Expression,
+};
 
-use super::request::{Circumstances, Facts, PrincipalKind, Request, Resource, app_of_key};
-use super::{DeniedBecause, DeviceRef, PolicySet, Principal};
-use crate::moment::rfc3339;
+use super::request::{
+    PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, app_of_key,
+};
+use super::{DenialReason, DeviceRef, PolicySet, Principal};
+use crate::time::rfc3339;
 
-/// A question in Cedar's terms.
-pub(super) struct Question {
+/// A request for Cedar.
+pub(super) struct CedarRequest {
     pub(super) request: cedar_policy::Request,
     pub(super) entities: Entities,
 }
 
-impl Question {
-    /// Builds the question to these policies; the schema refuses what none could ever permit.
-    pub(super) fn new(request: &Request<'_>, set: &PolicySet) -> Result<Self, DeniedBecause> {
+impl CedarRequest {
+    /// Builds the request for these policies; the schema refuses what none could ever permit.
+    pub(super) fn new(request: &Request<'_>, set: &PolicySet) -> Result<Self, DenialReason> {
         let mut known = vec![principal_entity(request.principal)?];
         let resource = resource_entities(&request.resource, &mut known)?;
         let context = context(request, set, &mut known)?;
@@ -34,16 +38,16 @@ impl Question {
         known.retain(|entity| seen.insert(entity.uid()));
         let request =
             cedar_policy::Request::new(principal, action, resource, context, Some(set.schema))
-                .map_err(|_| DeniedBecause::Impossible)?;
+                .map_err(|_| DenialReason::Impossible)?;
         let entities =
-            Entities::from_entities(known, None).map_err(|_| DeniedBecause::Evaluation)?;
+            Entities::from_entities(known, None).map_err(|_| DenialReason::Evaluation)?;
         Ok(Self { request, entities })
     }
 }
 
 type Attributes = HashMap<String, Expression>;
 
-fn principal_entity(principal: &Principal) -> Result<Entity, DeniedBecause> {
+fn principal_entity(principal: &Principal) -> Result<Entity, DenialReason> {
     let mut attributes = Attributes::new();
     if let PrincipalKind::Gateway(Some(role)) = principal.kind {
         attributes.insert("role".into(), Expression::new_string(role.name().into()));
@@ -57,7 +61,7 @@ fn principal_entity(principal: &Principal) -> Result<Entity, DeniedBecause> {
 fn resource_entities(
     resource: &Resource<'_>,
     known: &mut Vec<Entity>,
-) -> Result<EntityUid, DeniedBecause> {
+) -> Result<EntityUid, DenialReason> {
     match resource {
         Resource::Cluster => {
             let cluster = uid(&TYPES.cluster, "cluster");
@@ -86,7 +90,7 @@ fn resource_entities(
             let labels = labels.map(|(key, value)| (key.clone(), value.clone()));
             let labels = labels.map(|(key, value)| (key, Expression::new_string(value)));
             let labelled = Entity::new_with_tags(key.clone(), attributes, [], labels);
-            known.push(labelled.map_err(|_| DeniedBecause::Evaluation)?);
+            known.push(labelled.map_err(|_| DenialReason::Evaluation)?);
             Ok(key)
         }
     }
@@ -95,7 +99,7 @@ fn resource_entities(
 fn device_entities(
     device: DeviceRef<'_>,
     known: &mut Vec<Entity>,
-) -> Result<EntityUid, DeniedBecause> {
+) -> Result<EntityUid, DenialReason> {
     let mut attributes = Attributes::new();
     if let Some(gateway) = device.gateway {
         let gateway = uid(&TYPES.gateway, gateway);
@@ -111,20 +115,20 @@ fn context(
     request: &Request<'_>,
     set: &PolicySet,
     known: &mut Vec<Entity>,
-) -> Result<Context, DeniedBecause> {
+) -> Result<Context, DenialReason> {
     let mut pairs = match &request.facts {
-        Facts::None => Vec::new(),
-        Facts::Invite { role } => {
+        RequestAttributes::None => Vec::new(),
+        RequestAttributes::Invite { role } => {
             vec![("role".to_owned(), Expression::new_string((*role).into()))]
         }
-        Facts::Use { encryption, count } => {
+        RequestAttributes::Use { encryption, count } => {
             let request = uid(&TYPES.encryption_context, "request");
             let tags = encryption
                 .iter()
                 .map(|(key, value)| (key.to_owned(), Expression::new_string(value.to_owned())));
             known.push(
                 Entity::new_with_tags(request.clone(), [], [], tags)
-                    .map_err(|_| DeniedBecause::Evaluation)?,
+                    .map_err(|_| DenialReason::Evaluation)?,
             );
             vec![
                 ("encryption".to_owned(), Expression::new_entity_uid(request)),
@@ -132,23 +136,23 @@ fn context(
             ]
         }
     };
-    let Circumstances { now_ms, approved } = request.circumstances;
-    let now = rfc3339(now_ms).ok_or(DeniedBecause::Evaluation)?;
-    let now = match set.sight.clock {
+    let RequestEnvironment { now_ms, approved } = request.circumstances;
+    let now = rfc3339(now_ms).ok_or(DenialReason::Evaluation)?;
+    let now = match set.relevance.clock {
         true => Expression::new_datetime(now),
-        // Cedar starts a parser for each, which takes longer than the rest of a question.
+        // Cedar starts a parser for each, which takes longer than the rest of a request.
         false => SOME_TIME.clone(),
     };
     pairs.push(("now".to_owned(), now));
     if request.action.is_change() {
         pairs.push(("approved".to_owned(), Expression::new_bool(approved)));
     }
-    Context::from_pairs(pairs).map_err(|_| DeniedBecause::Evaluation)
+    Context::from_pairs(pairs).map_err(|_| DenialReason::Evaluation)
 }
 
-fn entity(uid: EntityUid, attributes: Attributes) -> Result<Entity, DeniedBecause> {
+fn entity(uid: EntityUid, attributes: Attributes) -> Result<Entity, DenialReason> {
     Entity::new(uid, attributes, std::collections::HashSet::new())
-        .map_err(|_| DeniedBecause::Evaluation)
+        .map_err(|_| DenialReason::Evaluation)
 }
 
 fn uid(kind: &EntityTypeName, id: &str) -> EntityUid {
@@ -178,7 +182,7 @@ struct Types {
     encryption_context: EntityTypeName,
 }
 
-/// The time for policies that do not look at the clock.
+/// The time for policies that do not depend on the clock.
 static SOME_TIME: LazyLock<Expression> =
     LazyLock::new(|| Expression::new_datetime("1970-01-01T00:00:00Z"));
 

@@ -1,4 +1,4 @@
-//! One policy file: read, its policies named, and held against the schema.
+//! One policy file: parsed, its policies named, and validated against the schema.
 
 use std::str::FromStr;
 use std::sync::Arc;
@@ -6,10 +6,10 @@ use std::sync::Arc;
 use cedar_policy::{Policy, PolicyId, ValidationMode};
 use miette::Diagnostic;
 
-use super::built_in::BUILT_IN_PREFIX;
 use super::format::validator;
-use super::sight::Sight;
-use super::{PolicyError, flows, names, shape};
+use super::relevance::RelevantAttributes;
+use super::schema::BUILT_IN_PREFIX;
+use super::{PolicyError, complexity, flows, names};
 use crate::state::FORMAT_VERSION;
 
 /// A policy file: one or more policies, each with an `@id("…")`.
@@ -22,26 +22,26 @@ pub struct PolicyText<'a> {
 }
 
 /// A policy file that was read: its policies have names and fit the schema.
-pub(super) struct File {
+pub(super) struct ParsedFile {
     pub(super) name: String,
     pub(super) text: String,
     pub(super) policies: cedar_policy::PolicySet,
-    pub(super) sight: Sight,
+    pub(super) relevance: RelevantAttributes,
     /// The texts of those that decide the flows of devices.
     pub(super) flows: Vec<String>,
-    /// Why not all of it could be read: others stand for the rest.
+    /// Why not all of it could be read; other policies replace the rest.
     pub(super) unreadable: Option<String>,
 }
 
-impl File {
-    pub(super) fn read(text: &PolicyText<'_>, kind: Added) -> Result<Arc<Self>, PolicyError> {
+impl ParsedFile {
+    pub(super) fn read(text: &PolicyText<'_>, kind: AddedChecks) -> Result<Arc<Self>, PolicyError> {
         let reserved = match kind {
-            Added::New => Some(BUILT_IN_PREFIX),
-            Added::Stored => None,
+            AddedChecks::New => Some(BUILT_IN_PREFIX),
+            AddedChecks::Stored => None,
         };
         let policies = named(text, reserved)?;
         check(text, &policies, kind)?;
-        if let Added::New = kind {
+        if let AddedChecks::New = kind {
             for policy in policies.policies() {
                 flows::check_aim(text.name, policy)?;
                 names::check(text.name, policy)?;
@@ -50,7 +50,7 @@ impl File {
         Ok(Arc::new(Self {
             name: text.name.to_owned(),
             text: text.text.to_owned(),
-            sight: Sight::of(policies.policies()),
+            relevance: RelevantAttributes::of(policies.policies()),
             flows: flows::of(policies.policies()),
             policies,
             unreadable: None,
@@ -63,31 +63,31 @@ impl File {
     }
 }
 
-/// What is checked of added policies beyond that one can decide with them.
+/// What is checked of added policies beside the schema.
 #[derive(Clone, Copy)]
-pub(super) enum Added {
+pub(super) enum AddedChecks {
     /// Warnings and names too.
     New,
     /// Nothing.
     Stored,
 }
 
-/// Holds the policies of `text` against the schema.
+/// Validates the policies of `text` against the schema.
 fn check(
     text: &PolicyText<'_>,
     policies: &cedar_policy::PolicySet,
-    kind: Added,
+    kind: AddedChecks,
 ) -> Result<(), PolicyError> {
     let result = validator(FORMAT_VERSION)?.validate(policies, ValidationMode::Strict);
     let errors = result.validation_errors();
     let errors = errors.map(|error| error as &dyn Diagnostic);
     // A warning means a policy that can never hold, or characters that mislead a reader: either way
     // it does not say what its author meant.
-    let told = match kind {
-        Added::New => Some(result.validation_warnings()),
-        Added::Stored => None,
+    let warnings = match kind {
+        AddedChecks::New => Some(result.validation_warnings()),
+        AddedChecks::Stored => None,
     };
-    let warnings = told.into_iter().flatten();
+    let warnings = warnings.into_iter().flatten();
     let warnings = warnings.map(|warning| warning as &dyn Diagnostic);
     match errors.chain(warnings).next() {
         None => Ok(()),
@@ -103,7 +103,7 @@ pub(super) fn named(
     reserved: Option<&str>,
 ) -> Result<cedar_policy::PolicySet, PolicyError> {
     let name = || text.name.to_owned();
-    shape::check(text.text).map_err(|error| PolicyError::TooComplex {
+    complexity::check(text.text).map_err(|error| PolicyError::TooComplex {
         name: name(),
         error,
     })?;

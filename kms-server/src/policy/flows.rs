@@ -1,13 +1,13 @@
-//! Which policies decide the flows of devices. Gateways are told these and no others, and decide by
-//! themselves; no operation of the API asks for it (ADR 0038).
+//! Which policies decide the flows of devices. Gateways receive only these, and decide by
+//! themselves; no operation of the API needs the decision (ADR 0038).
 
 use cedar_policy::{ActionConstraint, Effect, EntityUid, Policy, PrincipalConstraint};
-use kms_client::flow_policy::{CONNECT, CONNECT_PLAIN, orders_plain};
+use common::flow_policy::{CONNECT, CONNECT_PLAIN, permits_plaintext};
 
 use super::PolicyError;
 
-/// The texts of those that name one of the actions. A policy that means every action was written
-/// for those who ask this cluster for something: it must not cut a patient's device off.
+/// The texts of those that name one of the actions. A policy for every action was written for
+/// requests to this cluster: it must not disconnect a patient's device.
 pub(super) fn of<'a>(policies: impl Iterator<Item = &'a Policy>) -> Vec<String> {
     let of_flows = policies.filter(|policy| policy.entity_literals().iter().any(is_connect));
     of_flows.map(ToString::to_string).collect()
@@ -47,7 +47,7 @@ pub(super) fn check_aim(name: &str, policy: &Policy) -> Result<(), PolicyError> 
 pub(super) fn ordered_plain(policy: &Policy) -> Option<EntityUid> {
     match policy.principal_constraint() {
         PrincipalConstraint::Eq(uid) if is_device(uid.type_name()) => {
-            orders_plain(policy).then_some(uid)
+            permits_plaintext(policy).then_some(uid)
         }
         PrincipalConstraint::Eq(_)
         | PrincipalConstraint::Any

@@ -1,34 +1,39 @@
-//! Authorization: Cedar policies, deny by default, decided here and proven by a value.
+//! Authorization by Cedar policies: deny by default, with a proof of each permission.
 //!
-//! The API builds a [`Request`], asks the [`Engine`], and gets an [`Authorized`] that the vault
-//! demands before it touches a key, or a [`Denied`] that names what decided. Nothing here knows
-//! the network or Raft; the policies of the replicated state are handed in as text.
-
-pub use action::Action;
-pub use built_in::{SCHEMA, built_in_text};
-pub use decision::{Authorized, Denied, DeniedBecause};
-pub use engine::Engine;
-pub use file::PolicyText;
-pub use names::Named;
-pub use request::{
-    Circumstances, DeviceRef, Facts, GatewayRole, Principal, PrincipalKind, Request, Resource,
-};
-pub use set::{PolicyError, PolicySet};
+//! The API builds a [`Request`], asks the [`Engine`], and gets an [`Authorized`] that the crypto
+//! engine demands before it touches a key, or a [`Denied`] that names what decided. This module
+//! uses neither the network nor Raft; the policies of the replicated state are passed in as text.
 
 mod action;
 mod built_in;
+mod cache;
+mod complexity;
 mod decision;
 mod engine;
 mod entities;
+pub(crate) mod error;
 mod file;
 mod flows;
 mod format;
 mod names;
-mod remembered;
+mod relevance;
 mod request;
+pub(crate) mod schema;
 mod set;
-mod shape;
-mod sight;
 #[cfg(test)]
 mod tests;
 mod unreadable;
+
+pub use action::Action;
+pub use built_in::built_in_text;
+pub use decision::{Authorized, DenialReason, Denied};
+pub use engine::Engine;
+pub use error::PolicyError;
+pub use file::PolicyText;
+pub use names::Named;
+pub use request::{
+    DeviceRef, GatewayRole, Principal, PrincipalKind, Request, RequestAttributes,
+    RequestEnvironment, Resource,
+};
+pub use schema::SCHEMA;
+pub use set::PolicySet;

@@ -1,30 +1,19 @@
-//! What policies call by name, and which names nothing can have: a policy that has such a one never
-//! holds, though it reads as if it did.
+//! What policies refer to by name, and which names nothing can have: a policy with such a name
+//! never applies, though it seems to.
 
 use cedar_policy::{EntityUid, Policy};
 use serde_json::Value;
 
-use super::{PolicyError, PolicySet};
-use crate::command::{is_id, is_key_name, is_service};
+use super::PolicyError;
+use crate::state::{is_id, is_key_name, is_service};
 
-/// Something that a policy calls by name.
+/// Something that a policy refers to by name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Named {
     /// Its type in the schema, such as `Device`; of a key also where its `name` is compared.
     pub kind: String,
     /// Its id, or a key's name.
     pub id: String,
-}
-
-impl PolicySet {
-    /// What the added policies call by name, each once.
-    #[must_use]
-    pub fn named(&self) -> Vec<Named> {
-        let mut named: Vec<_> = self.added().flat_map(of).collect();
-        named.sort();
-        named.dedup();
-        named
-    }
 }
 
 /// Refuses a policy with a name that nothing can have.
@@ -40,7 +29,7 @@ pub(super) fn check(file: &str, policy: &Policy) -> Result<(), PolicyError> {
     impossible.map_or(Ok(()), Err)
 }
 
-fn of(policy: &Policy) -> Vec<Named> {
+pub(crate) fn of(policy: &Policy) -> Vec<Named> {
     let mut named: Vec<_> = policy.entity_literals().iter().map(Named::from).collect();
     if let Ok(json) = policy.to_json() {
         compared(&json, &mut named);
@@ -58,7 +47,7 @@ impl From<&EntityUid> for Named {
 }
 
 impl Named {
-    /// Why nothing can be called so, if that is so.
+    /// Why nothing can have this name, if nothing can.
     fn problem(&self) -> Option<String> {
         let Self { kind, id } = self;
         match &**kind {

@@ -1,12 +1,12 @@
-//! The question: who wants to do what, to what, under which encryption context.
-//! Built by the API from the verified certificate and the memory index.
+//! The request to the engine: principal, action, resource, and encryption context. The API builds
+//! it from the verified certificate and the memory index.
 
 use envelope::context::EncryptionContext;
 
 use super::Action;
 use crate::state::Labels;
 
-/// The question put to the [`Engine`](super::Engine).
+/// A request to the [`Engine`](super::Engine).
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
     /// Who asks.
@@ -16,21 +16,21 @@ pub struct Request<'a> {
     /// On what.
     pub resource: Resource<'a>,
     /// What is asked.
-    pub facts: Facts<'a>,
-    /// Under which circumstances.
-    pub circumstances: Circumstances,
+    pub facts: RequestAttributes<'a>,
+    /// Clock and approval.
+    pub circumstances: RequestEnvironment,
 }
 
-/// What policies see of the moment, rather than of what is asked.
+/// What policies see that does not depend on the request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Circumstances {
+pub struct RequestEnvironment {
     /// The deciding node's clock, milliseconds since 1970-01-01 UTC.
     pub now_ms: u64,
     /// Whether a second operator approved this very request. Only changes can be approved.
     pub approved: bool,
 }
 
-/// An identity, as the certificate and the state tell it.
+/// An identity, from the certificate and the state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Principal {
     /// What it is.
@@ -103,7 +103,7 @@ pub enum Resource<'a> {
 }
 
 impl<'a> Resource<'a> {
-    /// A key of which only the name counts: there is none yet, or nobody need know.
+    /// A key of which only the name counts: it does not exist yet, or the rest does not matter.
     #[must_use]
     pub const fn key(name: &'a str) -> Self {
         Self::Key {
@@ -135,7 +135,7 @@ pub struct DeviceRef<'a> {
 
 /// What else policies see of a request.
 #[derive(Clone, Copy)]
-pub enum Facts<'a> {
+pub enum RequestAttributes<'a> {
     /// Nothing.
     None,
     /// A use of a key.
@@ -152,7 +152,7 @@ pub enum Facts<'a> {
     },
 }
 
-impl Facts<'_> {
+impl RequestAttributes<'_> {
     /// How many data keys are asked for; 1 elsewhere.
     #[must_use]
     pub fn count(&self) -> u32 {

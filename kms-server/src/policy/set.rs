@@ -3,24 +3,25 @@
 
 use std::sync::Arc;
 
-use cedar_policy::Schema;
+use cedar_policy::{Schema, ValidationMode};
 
-use super::built_in::{BUILT_IN_PREFIX, BuiltIn};
-use super::file::{self, Added, File, PolicyText};
-use super::format::validator;
-use super::shape::TooComplex;
-use super::sight::Sight;
+use super::built_in::BuiltIn;
+use super::file::{self, AddedChecks, ParsedFile, PolicyText};
+use super::relevance::RelevantAttributes;
 use super::{flows, unreadable};
-use crate::state::FORMAT_VERSION;
+use crate::policy::error::PolicyError;
+use crate::policy::format::validator;
+use crate::policy::names::{Named, of};
+use crate::state::{FORMAT_FIRST, FORMAT_VERSION};
 
 /// Policies that are safe to decide with, and the epoch they belong to.
 pub struct PolicySet {
     pub(super) policies: cedar_policy::PolicySet,
     pub(super) schema: &'static Schema,
     pub(super) epoch: u64,
-    pub(super) sight: Sight,
+    pub(super) relevance: RelevantAttributes,
     /// What was added to the built-in ones.
-    pub(super) files: Vec<Arc<File>>,
+    pub(super) files: Vec<Arc<ParsedFile>>,
     /// The texts of those that decide the flows of devices.
     pub(super) flows: Arc<[String]>,
 }
@@ -40,13 +41,15 @@ impl PolicySet {
     /// A text that does not parse, a policy without a unique id, or one that does not fit the
     /// schema. Nothing of a faulty set is used.
     pub fn with(added: &[PolicyText<'_>], epoch: u64) -> Result<Self, PolicyError> {
-        let files = added.iter().map(|text| File::read(text, Added::New));
+        let files = added
+            .iter()
+            .map(|text| ParsedFile::read(text, AddedChecks::New));
         Self::of(files.collect::<Result<_, _>>()?, epoch)
     }
 
-    /// The set after this one: `added` were accepted before, so what only another version of the
-    /// schema or of Cedar warns of or refuses must lock nobody out, nor must a name. A file that
-    /// this set has too is not read again.
+    /// The next set. `added` were accepted before, so neither their names nor warnings and errors
+    /// of another version of the schema or of Cedar may lock anybody out. A file that this set
+    /// already has is not parsed again.
     ///
     /// # Errors
     /// Two policies of one id.
@@ -54,8 +57,8 @@ impl PolicySet {
         Self::of(self.files_of(added)?, epoch)
     }
 
-    /// As [`then`](Self::then), with one that is put and must give no reason for a warning: it may
-    /// replace one that does.
+    /// As [`then`](Self::then), with a new one, which must cause no warning; it may replace one
+    /// that does.
     ///
     /// # Errors
     /// As [`with`](Self::with).
@@ -65,13 +68,13 @@ impl PolicySet {
         stored: &[PolicyText<'_>],
         epoch: u64,
     ) -> Result<Self, PolicyError> {
-        let new = File::read(&new, Added::New)?;
+        let new = ParsedFile::read(&new, AddedChecks::New)?;
         let mut files = self.files_of(stored)?;
         files.push(new);
         Self::of(files, epoch)
     }
 
-    fn files_of(&self, stored: &[PolicyText<'_>]) -> Result<Vec<Arc<File>>, PolicyError> {
+    fn files_of(&self, stored: &[PolicyText<'_>]) -> Result<Vec<Arc<ParsedFile>>, PolicyError> {
         let files = stored.iter().map(|text| {
             let known = self.files.iter().find(|file| file.is(text));
             known.map_or_else(|| unreadable::read(text), |file| Ok(file.clone()))
@@ -79,28 +82,28 @@ impl PolicySet {
         files.collect()
     }
 
-    fn of(files: Vec<Arc<File>>, epoch: u64) -> Result<Self, PolicyError> {
+    fn of(files: Vec<Arc<ParsedFile>>, epoch: u64) -> Result<Self, PolicyError> {
         let built_in = BuiltIn::get()?;
         let mut policies = built_in.policies.clone();
-        let (mut sight, mut flows) = (built_in.sight, built_in.flows.clone());
+        let (mut relevance, mut flows) = (built_in.relevance, built_in.flows.clone());
         for file in &files {
             for policy in file.policies.policies() {
                 file::add(&mut policies, policy.clone(), &file.name)?;
             }
-            sight = sight.and(file.sight);
+            relevance = relevance.and(file.relevance);
             flows.extend_from_slice(&file.flows);
         }
         Ok(Self {
             policies,
             schema: validator(FORMAT_VERSION)?.schema(),
             epoch,
-            sight,
+            relevance,
             files,
             flows: flows.into(),
         })
     }
 
-    /// The devices whose flows the added policies let go in plain text.
+    /// The devices whose plaintext flows the added policies permit.
     #[must_use]
     pub fn in_plain(&self) -> Vec<String> {
         let devices = self.added().filter_map(flows::ordered_plain);
@@ -133,91 +136,34 @@ impl PolicySet {
     }
 }
 
-/// Why policies were not accepted.
-#[derive(Debug, thiserror::Error)]
-pub enum PolicyError {
-    /// Not Cedar.
-    #[error("policy file {name} does not parse: {detail}")]
-    Syntax {
-        /// The file.
-        name: String,
-        /// Where and what.
-        detail: String,
-    },
-    /// More than the parser's stack is sure to hold.
-    #[error("policy file {name}: {error}")]
-    TooComplex {
-        /// The file.
-        name: String,
-        /// What is too much.
-        error: TooComplex,
-    },
-    /// A policy that could not be named in an audit record.
-    #[error("a policy in {name} has no @id(\"…\"); give it one")]
-    Unnamed {
-        /// The file.
-        name: String,
-    },
-    /// Two policies of one name.
-    #[error("policy id {id} in {name} is taken; choose another")]
-    Taken {
-        /// The file.
-        name: String,
-        /// The id.
-        id: String,
-    },
-    /// A name of the built-in policies.
-    #[error(
-        "policy id {id} in {name} begins with {BUILT_IN_PREFIX}, as Ward's own; choose another"
-    )]
-    Reserved {
-        /// The file.
-        name: String,
-        /// The id.
-        id: String,
-    },
-    /// A policy about devices that decides nothing: they ask the cluster for nothing but a renewal.
-    #[error(
-        "policy id {id} in {name} is about devices and names no action: name \
-         Ward::Action::\"Connect\", which their flows are decided by"
-    )]
-    Aimless {
-        /// The file.
-        name: String,
-        /// The id.
-        id: String,
-    },
-    /// A policy that never holds.
-    #[error("policy id {id} in {name} never holds: {why}")]
-    Impossible {
-        /// The file.
-        name: String,
-        /// The id.
-        id: String,
-        /// What cannot be.
-        why: String,
-    },
-    /// Plain text that is permitted in passing.
-    #[error(
-        "policy id {id} in {name} permits Ward::Action::\"ConnectPlain\" and is no order for one \
-         device: write `ward device plain ID --for TIME --reason WHY`"
-    )]
-    PlainAmongOthers {
-        /// The file.
-        name: String,
-        /// The id.
-        id: String,
-    },
-    /// Templates would need links, which nothing stores.
-    #[error("{name} contains a policy template; write the policy out")]
-    Template {
-        /// The file.
-        name: String,
-    },
-    /// Speaks of what there is not.
-    #[error("a policy does not fit the schema: {detail}")]
-    Schema {
-        /// Which and why.
-        detail: String,
-    },
+impl PolicySet {
+    /// The format of the state that the added policies need: the oldest whose schema has all that
+    /// they name. A member that does not know it cannot read the policy, and permits nothing then.
+    ///
+    /// # Errors
+    /// As [`Self::with`]; a test shows that Ward's own schemas never fail.
+    pub fn format(&self) -> Result<u32, PolicyError> {
+        for format in FORMAT_FIRST..FORMAT_VERSION {
+            let validator = validator(format)?;
+            let is_known = |file: &Arc<ParsedFile>| {
+                let result = validator.validate(&file.policies, ValidationMode::Strict);
+                result.validation_errors().next().is_none()
+            };
+            if self.files.iter().all(is_known) {
+                return Ok(format);
+            }
+        }
+        Ok(FORMAT_VERSION)
+    }
+}
+
+impl PolicySet {
+    /// What the added policies refer to by name, each once.
+    #[must_use]
+    pub fn named(&self) -> Vec<Named> {
+        let mut named: Vec<_> = self.added().flat_map(of).collect();
+        named.sort();
+        named.dedup();
+        named
+    }
 }

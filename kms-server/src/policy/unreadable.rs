@@ -1,59 +1,60 @@
-//! What stands for a stored policy that this version cannot read, though an older one could: it
-//! must neither lock everybody out nor permit what it has forbidden.
+//! Replaces a stored policy that this version cannot read, though an older one could. The
+//! replacement must neither lock everybody out nor permit what the policy has forbidden.
 //!
-//! What can be read of its file goes on. A `permit` that cannot be read permits nothing. A `forbid`
-//! forbids everything that its head names, without its conditions; where the head cannot be read
-//! either, everything. Operators may still look at policies, replace and delete them, and contain;
-//! a head that names nobody does not stop gateways and nodes, which carry what devices send.
+//! The readable policies of its file remain in force. An unreadable `permit` permits nothing. An
+//! unreadable `forbid` forbids everything that its head names, without its conditions; if the head
+//! cannot be read either, it forbids everything. Operators may still read, replace and delete
+//! policies, and contain devices. A head without a principal does not stop gateways and nodes,
+//! which forward what devices send.
 
 use std::str::FromStr;
 use std::sync::Arc;
 
 use cedar_policy::{Policy, PolicyId, PrincipalConstraint};
 
-use super::file::{self, Added, File, PolicyText};
-use super::sight::Sight;
+use super::file::{self, AddedChecks, ParsedFile, PolicyText};
+use super::relevance::RelevantAttributes;
 use super::{PolicyError, flows};
 
 /// Reads a stored file, as far as that is possible.
-pub(super) fn read(text: &PolicyText<'_>) -> Result<Arc<File>, PolicyError> {
-    let why = match File::read(text, Added::Stored) {
+pub(super) fn read(text: &PolicyText<'_>) -> Result<Arc<ParsedFile>, PolicyError> {
+    let why = match ParsedFile::read(text, AddedChecks::Stored) {
         Ok(whole) => return Ok(whole),
         Err(why) => why,
     };
-    let (mut policies, mut told) = (cedar_policy::PolicySet::new(), Vec::new());
+    let (mut policies, mut flow_policies) = (cedar_policy::PolicySet::new(), Vec::new());
     for (number, statement) in (1..).zip(Code::of(text.text).statements()) {
         let part = PolicyText {
             name: text.name,
             text: statement,
         };
-        if let Ok(read) = File::read(&part, Added::Stored) {
+        if let Ok(read) = ParsedFile::read(&part, AddedChecks::Stored) {
             for policy in read.policies.policies() {
                 file::add(&mut policies, policy.clone(), text.name)?;
             }
-            told.extend_from_slice(&read.flows);
+            flow_policies.extend_from_slice(&read.flows);
             continue;
         }
         if flows::may_be_about(statement) {
-            // Gateways that cannot read it either go on by what they know.
-            told.push(statement.trim().to_owned());
+            // Gateways that cannot read it either continue with the policies that they have.
+            flow_policies.push(statement.trim().to_owned());
         }
         let id = format!("unreadable:{}:{number}", text.name);
         if let Some(policy) = instead(&id, statement) {
             file::add(&mut policies, policy, text.name)?;
         }
     }
-    Ok(Arc::new(File {
+    Ok(Arc::new(ParsedFile {
         name: text.name.to_owned(),
         text: text.text.to_owned(),
-        sight: Sight::of(policies.policies()),
-        flows: told,
+        relevance: RelevantAttributes::of(policies.policies()),
+        flows: flow_policies,
         policies,
         unreadable: Some(why.to_string()),
     }))
 }
 
-/// What forbids at least as much as the statement did.
+/// A policy that forbids at least as much as the statement did.
 fn instead(id: &str, statement: &str) -> Option<Policy> {
     let head = Code::of(statement).head_of("forbid")?;
     let forbid = |head: &str, unless: &str| {
@@ -62,7 +63,7 @@ fn instead(id: &str, statement: &str) -> Option<Policy> {
     };
     let names_somebody =
         |policy: &Policy| policy.principal_constraint() != PrincipalConstraint::Any;
-    let unless = format!("({REPAIRS}) || {CARRIES}");
+    let unless = format!("({REPAIRS}) || {FORWARDERS}");
     let policy = forbid(head, REPAIRS)
         .filter(names_somebody)
         .or_else(|| forbid(head, &unless))
@@ -70,7 +71,7 @@ fn instead(id: &str, statement: &str) -> Option<Policy> {
     Some(policy.new_id(PolicyId::new(id)))
 }
 
-/// What somebody must be able to do until the policy is replaced, and what waits for nobody.
+/// What operators must be able to do until the policy is replaced, and in an incident.
 const REPAIRS: &str = r#"principal is Ward::Operator && action in [
     Ward::Action::"ReadPolicies", Ward::Action::"PutPolicy", Ward::Action::"DeletePolicy",
     Ward::Action::"ReadApprovals", Ward::Action::"ApproveRequest", Ward::Action::"RejectRequest",
@@ -79,9 +80,9 @@ const REPAIRS: &str = r#"principal is Ward::Operator && action in [
     Ward::Action::"RevokeDevice", Ward::Action::"DescribeContainment",
     Ward::Action::"RevokeGateway", Ward::Action::"DisableKey", Ward::Action::"DisableKeyVersion"
 ]"#;
-const CARRIES: &str = "principal is Ward::Gateway || principal is Ward::Node";
+const FORWARDERS: &str = "principal is Ward::Gateway || principal is Ward::Node";
 
-/// A text of Cedar beside itself with blanks in place of strings and comments, to the byte.
+/// A text of Cedar, and the same with blanks for strings and comments, byte by byte.
 struct Code<'a> {
     text: &'a str,
     bare: Vec<u8>,
@@ -103,7 +104,7 @@ impl<'a> Code<'a> {
         Self { text, bare }
     }
 
-    /// Each with its semicolon; what stands behind the last one too, unless it is nothing.
+    /// Each with its semicolon; also the text after the last one, unless it is blank.
     fn statements(&self) -> Vec<&'a str> {
         let mut statements = Vec::new();
         let mut begun = 0;
@@ -117,8 +118,8 @@ impl<'a> Code<'a> {
         statements
     }
 
-    /// What stands in brackets behind a word, brackets included; all of the text where they do not
-    /// close. `None` without the word.
+    /// The brackets after a word with their content; all of the text if they do not close. `None`
+    /// without the word.
     fn head_of(&self, word: &str) -> Option<&'a str> {
         let at = memchr::memmem::find(&self.bare, word.as_bytes())? + word.len();
         let mut depth = 0_usize;

@@ -1,8 +1,8 @@
-//! Quotas: what identities have used lately at this node, held against what they may.
+//! Quotas: compares what identities have used recently at this node with their limits.
 //!
 //! The quotas are in the replicated state; the uses are counted here, in memory, so that a use of a
-//! key costs no entry of the log (ADR 0025). Each of N nodes serves a limit's N-th part: whatever
-//! node is asked, and however often, all of them together serve no more than the limit.
+//! key needs no entry in the log (ADR 0025). Each of N nodes serves one N-th of a limit, so that
+//! all nodes together serve no more than the limit.
 
 mod window;
 
@@ -58,26 +58,26 @@ fn makes(action: Action) -> bool {
 pub(crate) enum Exceeded {
     /// This much was used.
     Used {
-        /// The limit that has room last.
+        /// The limit that is free again last.
         limit: QuotaLimit,
-        /// When it has, if nothing else is used.
+        /// When it is free again, if nothing else is used.
         wait: Duration,
     },
-    /// It can never be had at once.
+    /// So many are never available at once.
     TooMany {
         /// The limit that it is more than.
         limit: QuotaLimit,
         /// What this node serves of it.
         share: u32,
     },
-    /// As many identities as this node can count have used keys lately.
-    NoRoom,
+    /// The maximum number of identities that this node counts have used keys recently.
+    TooManyIdentities,
 }
 
 /// What was used at this node.
 #[derive(Default)]
 pub(crate) struct Quotas {
-    used: Mutex<HashMap<(Role, String), Used>>,
+    used: Mutex<HashMap<(Role, String), IdentityUsage>>,
 }
 
 impl Quotas {
@@ -99,7 +99,7 @@ impl Quotas {
         if all.len() >= COUNTED_IDENTITIES_MAX && !all.contains_key(&who) {
             all.retain(|_, used| !used.is_idle(now));
             if all.len() >= COUNTED_IDENTITIES_MAX {
-                return Err(Exceeded::NoRoom);
+                return Err(Exceeded::TooManyIdentities);
             }
         }
         let used = all.entry(who).or_default();
@@ -109,7 +109,7 @@ impl Quotas {
         Ok(())
     }
 
-    /// Of how many identities it knows uses.
+    /// The number of counted identities.
     pub(crate) fn len(&self) -> usize {
         let all = self.used.lock().unwrap_or_else(PoisonError::into_inner);
         all.len()
@@ -118,18 +118,17 @@ impl Quotas {
 
 /// What one identity used.
 #[derive(Default)]
-struct Used(Vec<(QuotaLimit, Window)>);
+struct IdentityUsage(Vec<(QuotaLimit, Window)>);
 
-impl Used {
-    /// Keeps what was counted for the same class and time: a quota that is changed forgives
-    /// nothing.
+impl IdentityUsage {
+    /// Retains the counts for the same class and window: changing a quota does not reset them.
     fn count_what(&mut self, limits: &[QuotaLimit]) {
         if self.0.iter().map(|(limit, _)| limit).eq(limits) {
             return;
         }
-        let kept = std::mem::take(&mut self.0);
+        let former_windows = std::mem::take(&mut self.0);
         let window = |limit: &QuotaLimit| {
-            let same = kept.iter().find(|(former, _)| {
+            let same = former_windows.iter().find(|(former, _)| {
                 (former.class, former.window_s) == (limit.class, limit.window_s)
             });
             let fresh = || Window::new(Duration::from_secs(limit.window_s.into()));
@@ -144,13 +143,13 @@ impl Used {
     fn check(&mut self, cost: Cost, nodes: usize, now: Duration) -> Result<(), Exceeded> {
         let mut longest: Option<(QuotaLimit, Duration)> = None;
         for (limit, window) in &mut self.0 {
-            let (wanted, share) = (cost.of(limit.class), share(limit.amount, nodes));
+            let (amount, share) = (cost.of(limit.class), share(limit.amount, nodes));
             let limit = *limit;
-            if wanted > share {
+            if amount > share {
                 return Err(Exceeded::TooMany { limit, share });
             }
-            let most = u64::from(share - wanted);
-            if wanted == 0 || window.count(now) <= most {
+            let most = u64::from(share - amount);
+            if amount == 0 || window.count(now) <= most {
                 continue;
             }
             let wait = window.until(now, most);
@@ -268,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn each_class_counts_what_it_says_and_data_keys_count_each() {
+    fn each_class_counts_its_own_actions_and_every_data_key() {
         let node = Node::of(1);
         let limits = [MAKES, USES];
         for action in [Action::Encrypt, Action::Sign, Action::VerifyMac] {
@@ -291,7 +290,7 @@ mod tests {
 
     // Mutation: with fresh windows at each change, whoever may change a quota resets it.
     #[test]
-    fn a_quota_that_is_changed_forgives_nothing() {
+    fn changing_a_quota_does_not_reset_its_counts() {
         let node = Node::of(1);
         let open = |limits: &[QuotaLimit]| node.served(limits, Action::Decrypt, at(0));
         assert_eq!(open(&[OPENS_A_DAY]), 20);
@@ -301,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn identities_that_use_nothing_make_room_for_others() {
+    fn idle_identities_are_removed_for_others() {
         let quotas = Quotas::default();
         let one = quota(&[OPENS_A_SECOND]);
         let charge = |n: usize, now| {
@@ -311,7 +310,10 @@ mod tests {
         for n in 0..COUNTED_IDENTITIES_MAX {
             assert_eq!(charge(n, at(0)), Ok(()));
         }
-        assert_eq!(charge(COUNTED_IDENTITIES_MAX, at(0)), Err(Exceeded::NoRoom));
+        assert_eq!(
+            charge(COUNTED_IDENTITIES_MAX, at(0)),
+            Err(Exceeded::TooManyIdentities)
+        );
         assert_eq!(charge(COUNTED_IDENTITIES_MAX, at(2)), Ok(()));
         assert_eq!(quotas.len(), 1);
     }

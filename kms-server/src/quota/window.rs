@@ -1,12 +1,12 @@
-//! How much was used lately: one count over a time that moves with the clock.
+//! Counts uses in a sliding window.
 //!
 //! ```text
 //!   ... │ 15 │ 16 │ 17 │ ... │ 31 │      sixteenths of the window, by the clock
 //!            └────────────────────┘      counted while in 31: the present one and 16 before
 //! ```
 //!
-//! So at least a whole window is counted, and at most a sixteenth more: never is more served in any
-//! time as long as the window than its limit says, as it could be with counts that begin anew.
+//! So at least a whole window is counted, and at most a sixteenth more. In no period as long as the
+//! window is more served than the limit; with fixed windows it could be twice as much.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ pub(super) struct Window {
     /// The part of the clock's time that was counted last.
     newest: u64,
     /// By the number of the part, modulo how many there are.
-    counts: [u32; KEPT],
+    counts: [u32; SLOTS],
 }
 
 impl Window {
@@ -28,7 +28,7 @@ impl Window {
         Self {
             part_ns: length_ns / PARTS,
             newest: 0,
-            counts: [0; KEPT],
+            counts: [0; SLOTS],
         }
     }
 
@@ -40,11 +40,11 @@ impl Window {
 
     pub(super) fn add(&mut self, now: Duration, uses: u32) {
         self.move_to(now);
-        let count = &mut self.counts[place(self.newest)];
+        let count = &mut self.counts[slot(self.newest)];
         *count = count.saturating_add(uses);
     }
 
-    /// For how long it takes until at most `most` are counted, when nothing is added.
+    /// How long until at most `most` are counted, if nothing is added.
     pub(super) fn until(&mut self, now: Duration, most: u64) -> Duration {
         let mut counted = self.count(now);
         let oldest = self.newest.saturating_sub(PARTS);
@@ -52,7 +52,7 @@ impl Window {
             if counted <= most {
                 break;
             }
-            counted -= u64::from(self.counts[place(part)]);
+            counted -= u64::from(self.counts[slot(part)]);
             if counted <= most {
                 let gone_ns = self.part_ns.saturating_mul(part + PARTS + 1);
                 return Duration::from_nanos(gone_ns).saturating_sub(now);
@@ -64,21 +64,21 @@ impl Window {
     fn move_to(&mut self, now: Duration) {
         let now_ns = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
         let present = now_ns / self.part_ns;
-        // Two tasks may read the clock in one order and get here in the other.
+        // Two tasks may read the clock in one order and arrive here in the other.
         let first = self.newest + 1;
         for part in first.max(present.saturating_sub(PARTS))..=present {
-            self.counts[place(part)] = 0;
+            self.counts[slot(part)] = 0;
         }
         self.newest = self.newest.max(present);
     }
 }
 
-fn place(part: u64) -> usize {
-    usize::try_from(part % KEPT as u64).expect("less than how many are kept")
+fn slot(part: u64) -> usize {
+    usize::try_from(part % SLOTS as u64).expect("less than how many are kept")
 }
 
 const PARTS: u64 = 16;
-const KEPT: usize = PARTS as usize + 1;
+const SLOTS: usize = PARTS as usize + 1;
 
 #[cfg(test)]
 mod tests {
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_counts_itself_whole_and_no_more_than_a_sixteenth_beyond() {
+    fn a_window_counts_its_whole_length_and_at_most_a_sixteenth_more() {
         let mut window = Window::new(Duration::from_secs(16));
         window.add(at(0), 5);
         window.add(at(999), 2);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn it_tells_when_there_is_room_again() {
+    fn it_returns_when_the_limit_is_free_again() {
         let mut window = Window::new(Duration::from_secs(16));
         window.add(at(0), 5);
         window.add(at(8_000), 3);
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_long_silence_nothing_is_left_and_a_clock_read_out_of_order_loses_nothing() {
+    fn old_counts_expire_and_a_clock_read_out_of_order_loses_nothing() {
         let mut window = Window::new(Duration::from_secs(1));
         window.add(at(0), 9);
         assert_eq!(window.count(at(86_400_000)), 0);

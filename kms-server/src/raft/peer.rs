@@ -1,10 +1,10 @@
-//! The seam to peers: how a connection is made, and what this crate's API answers to peers.
+//! What Raft needs of the rest of the crate: connections to peers, and the answers to their other
+//! requests.
 //!
 //! The API implements [`PeerConnector`] with mutual TLS and mounts the Raft service on its listener
 //! for peers.
 
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -32,20 +32,20 @@ pub trait PeerConnector: Send + Sync + fmt::Debug + 'static {
     ///
     /// # Errors
     ///
-    /// When nobody answers there, or somebody else does.
+    /// When no node answers there, or another one does.
     async fn connect(&self, node: NodeId, address: &str, member: &Member)
     -> io::Result<PeerStream>;
 }
 
-/// How well a node can do what a leader must; who is fitter is more.
+/// How well a node could lead; a greater value is better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fitness {
-    /// It takes no leadership over: it does not answer, is sealed, is about to stop, or its log
-    /// lost its end.
+pub enum LeaderFitness {
+    /// It cannot lead: it does not answer, is sealed, is about to stop, or its log lost its end.
     Unable,
     /// Its disk is full, or its audit log cannot be written.
     Unfit,
-    /// Its clock is far behind what the cluster has recorded: whoever else can should lead.
+    /// Its clock is far behind the time that the cluster has recorded: another node should lead if
+    /// one can.
     ClockBehind,
     /// Nothing is wrong with it.
     Fit,
@@ -54,29 +54,28 @@ pub enum Fitness {
 /// What the API answers when a peer asks for more than Raft.
 #[async_trait]
 pub trait PeerHandler: Send + Sync + 'static {
-    /// Carries out a write that member `from` hands over, once; never forwards it further.
-    /// Answers the outcome's bytes and the index it was applied at.
+    /// Executes a write that member `from` forwards, once; never forwards it further. Returns the
+    /// outcome's bytes and the index at which it was applied.
     ///
     /// # Errors
     ///
     /// The status the client shall see.
     async fn forward(&self, from: NodeId, intent: Bytes) -> Result<(Bytes, u64), Status>;
 
-    /// Tells of this node alone.
+    /// The status of this node alone.
     fn node_status(&self) -> NodeStatus;
 
-    /// Tells of the gateways that this node has granted leases to.
+    /// The gateways that this node has granted leases to.
     fn gateways(&self) -> Vec<HeardGateway>;
 
-    /// How fit this node is to lead.
-    fn fitness(&self) -> Fitness;
+    /// How well this node could lead.
+    fn fitness(&self) -> LeaderFitness;
 
-    /// Tells the head of this node's audit log, and whether the log holds the line asked about.
-    async fn audit_head(&self, asked: GetAuditHeadRequest) -> GetAuditHeadResponse;
+    /// The head of this node's audit log, and whether the log has the line in the request.
+    async fn audit_head(&self, request: GetAuditHeadRequest) -> GetAuditHeadResponse;
 }
 
-/// Who is at the far side of a connection from a peer. The API's acceptor puts it into each
-/// request's extensions, from the public key proven in the handshake; a request without it is
-/// refused.
+/// Which peer made a connection. The API's acceptor puts it into each request's extensions, from
+/// the public key that the handshake proved; a request without it is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerIdentity(pub NodeId);

@@ -2,14 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Outcome, Proposal, Refusal};
-use crate::state::{Addresses, NodeId};
+use crate::state::{Addresses, NodeId, Outcome, Proposal, Refusal};
 
 openraft::declare_raft_types!(
-    /// What our Raft is made of.
+    /// The types that Ward's Raft uses.
     pub TypeConfig:
         D = Proposal,
-        R = Answer,
+        R = ApplyResult,
         NodeId = NodeId,
         Node = Member,
         AsyncRuntime = openraft_rt_tokio::TokioRuntime,
@@ -26,7 +25,7 @@ pub struct Member {
 
 /// What applying one entry answers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum ApplyResult {
     /// A blank or membership entry.
     Nothing,
     /// It was done, here or by an earlier entry that this one repeats.

@@ -1,5 +1,5 @@
-//! The file seal: a 32-byte secret in a file that only the node's user can read.
-//! The weakest seal, named as such: whoever copies the file and a node's disk has the keys.
+//! The file seal: a 32-byte secret in a file that only the node's user can read. This is the
+//! weakest seal: whoever copies the file and a node's disk has the keys.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -49,8 +49,8 @@ impl FileSeal {
         Ok(seal)
     }
 
-    /// As [`open`](Self::open), for a new cluster: a secret that somebody made must be random. One
-    /// that has begun under digits keeps them.
+    /// As [`open`](Self::open), for a new cluster: a secret from an operator must be random. An
+    /// existing cluster may continue to use digits.
     ///
     /// # Errors
     /// As [`open`](Self::open), and for hexadecimal digits.
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_seal_wraps_it_unwraps_after_a_restart() {
+    fn a_seal_unwraps_its_root_key_after_a_restart() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("root");
         let root = RootKey::generate();

@@ -1,18 +1,21 @@
-//! Seals: whatever keeps the cluster's root key wrapped while no node runs.
+//! Seals: they keep the cluster's root key encrypted while no node runs.
 //!
 //! Several seals may wrap the same root at once, and any one of them opens it; the wraps are part
-//! of the replicated state, the seals' own secrets never are. The `keyring` calls this to begin
-//! and to unseal, and drops the root again before it answers.
-
-use envelope::id::ClusterId;
-
-pub use file::FileSeal;
-pub use root::RootKey;
+//! of the replicated state, the seals' own secrets never are. `unseal` uses them to create and to
+//! open the key ring, and drops the root key before it returns.
 
 mod file;
+mod key_ring;
 mod root;
+mod unseal;
 #[cfg(test)]
 mod wycheproof;
+
+use envelope::id::ClusterId;
+pub use file::FileSeal;
+pub use key_ring::{KeyRing, RecordError};
+pub use root::RootKey;
+pub use unseal::{NewKeyRing, UnsealError, create, unseal};
 
 /// Wraps and unwraps the root key. May block: on a disk, a chip or a custodian.
 pub trait Seal: Send + Sync {
@@ -138,7 +141,7 @@ pub enum SealError {
         /// How many wraps there are.
         wraps: usize,
     },
-    /// A beginning without any seal would be lost at the first stop.
+    /// A new cluster without any seal would be lost at the first stop.
     #[error("no seal is configured; name at least one")]
     NoSeal,
 }

@@ -2,15 +2,20 @@
 //!
 //! Handlers read it through `Replica::read`; apply is the only writer.
 
+pub(crate) mod archives;
+pub(crate) mod incarnations;
+pub(crate) mod keys;
+pub(crate) mod policies;
+
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use envelope::id::{KeyId, KeyVersion};
 
 use super::{
-    ALLOWANCE_DEFAULT_S, AuditTrail, ClusterRecord, ContainmentRecord, Counters, DeviceRecord,
-    FormerGateway, GatewayRecord, IdempotencyRecord, IdentityRecord, KeyRecord, KeyTraits, NodeId,
-    NodeRecord, Record, RecordId, Role, TokenRecord, VersionRecord,
+    ALLOWANCE_DEFAULT_S, AuditAnchors, ClusterRecord, ContainmentRecord, Counters, DeviceRecord,
+    GatewayRecord, IdempotencyRecord, IdentityRecord, KeyRecord, KeyTraits, NodeId, NodeRecord,
+    Record, RecordId, RevokedGateway, Role, TokenRecord, VersionRecord,
 };
 
 /// Every record of the state, at one applied index.
@@ -194,8 +199,8 @@ impl Index {
         }
     }
 
-    /// Gateways that are honoured no longer and may still forward.
-    pub fn former_gateways(&self) -> impl Iterator<Item = &FormerGateway> {
+    /// Gateways that are no longer accepted and may still forward.
+    pub fn former_gateways(&self) -> impl Iterator<Item = &RevokedGateway> {
         self.records
             .range(RecordId::FormerGateway(String::new())..)
             .map_while(|(_, record)| {
@@ -282,7 +287,7 @@ impl Index {
     }
 
     /// What is known of a node's audit log.
-    pub fn audit_trail(&self, id: NodeId) -> Option<&AuditTrail> {
+    pub fn audit_trail(&self, id: NodeId) -> Option<&AuditAnchors> {
         let Record::AuditTrail(found) = self.get(&RecordId::AuditTrail(id))? else {
             return None;
         };
@@ -290,7 +295,7 @@ impl Index {
     }
 
     /// What is known of all audit logs, by node.
-    pub fn audit_trails(&self) -> impl Iterator<Item = &AuditTrail> {
+    pub fn audit_trails(&self) -> impl Iterator<Item = &AuditAnchors> {
         self.records
             .range(RecordId::AuditTrail(NodeId(0))..)
             .map_while(|(_, record)| {

@@ -1,71 +1,58 @@
 //! The applied state: records, the memory index that reads are served from, and its store on disk.
 
-mod alias;
-mod anchor;
-mod applied;
-mod approval;
-mod audit;
-mod cell;
-mod cluster;
-mod containment;
-mod device;
-mod gateway;
-mod id;
-mod idempotency;
-mod identity;
-mod import;
-mod incarnation;
+pub(crate) mod apply;
+pub(crate) mod change;
+pub mod commands;
+pub(crate) mod context;
 mod index;
-mod index_names;
-mod index_quotas;
-mod index_rewraps;
-mod key;
-mod key_traits;
-mod pin;
-mod policy;
-mod quota;
-mod record;
-mod rewrap;
-mod rotation;
-mod sealed;
-mod store;
+pub(crate) mod limits;
+pub(crate) mod names;
+pub(crate) mod proposal;
+pub(crate) mod record_path;
+mod records;
+pub(crate) mod refusal;
 pub(crate) mod wire;
+pub(crate) mod writes;
 
-pub use alias::{AliasRecord, Labels};
-pub use anchor::{ARCHIVES_MAX, AnchoredArchive, AnchoredArchives};
-pub(crate) use applied::Applied;
-pub use approval::{APPROVAL_LIFE_MS, ApprovalId, ApprovalRecord, Approver, Operators};
-pub use audit::{Anchor, AuditKey, AuditTrail};
-pub(crate) use cell::StateCell;
-pub use cluster::{ClusterRecord, Counters, SealWrap};
-pub use containment::{
-    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, FormerGateway,
-};
-pub use device::{DeviceRecord, DeviceState};
-pub use gateway::GatewayRecord;
-pub use id::{Addresses, GatewayRole, NodeId, Role};
-pub use idempotency::{IdempotencyRecord, KEPT_MS as IDEMPOTENCY_KEPT_MS};
-pub use identity::{
-    Consumption, IdentityKey, IdentityRecord, IdentityState, NodeRecord, SpkiHash, TokenRecord,
-};
-pub use import::{IMPORT_LIFE_MAX_MS, ImportId, ImportRecord};
-pub use incarnation::{HeldKey, IncarnationRecord};
+pub(crate) use apply::{ApplyEffect, apply, check_format};
+pub use change::{Change, Event};
+pub use context::Precondition;
 pub use index::Index;
-pub use key::{KeyRecord, KeyState, VersionRecord};
-pub use key_traits::{KeyTraits, KeyType, KeyUsage};
-pub(crate) use pin::Pin;
-pub use policy::{POLICY_LIFE_MAX_MS, PolicyRecord};
-pub use quota::{QuotaClass, QuotaLimit, QuotaRecord};
-pub use record::{Record, RecordId};
-pub use rewrap::{
-    ArchiveReport, CensusRange, KeyCensus, REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress,
-    RewrapRecord, RewrapState,
+pub(crate) use names::{
+    ALIAS_PREFIX, LABELS_MAX, is_alias, is_id, is_key_name, is_label, is_service,
 };
-pub use rotation::{EARLY_DIVISOR, KeyRotation, PERIOD_MAX_S, PERIOD_MIN_S};
-pub use sealed::Sealed;
-pub(crate) use store::Store;
-#[cfg(test)]
-pub(crate) use store::wait_until_free;
+pub use proposal::{Idempotency, Proposal};
+pub use record_path::RecordPath;
+pub(crate) use record_path::sealed_type;
+pub use records::approvals::{APPROVAL_TTL_MS, ApprovalId, ApprovalRecord, Approver, Operators};
+pub use records::archives::{
+    ARCHIVES_MAX, AnchoredArchive, AnchoredArchives, ArchiveReport, CensusRange, KeyCensus,
+    REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
+};
+pub use records::audit::{Anchor, AuditAnchors, AuditKey};
+pub use records::cluster::{ClusterRecord, Counters, SealWrap};
+pub use records::containment::{
+    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, RevokedGateway,
+};
+pub use records::id::{Addresses, GatewayRole, NodeId, Role};
+pub use records::idempotency::{IdempotencyRecord, RETENTION_MS as IDEMPOTENCY_RETENTION_MS};
+pub use records::identities::{
+    Consumption, DeviceRecord, DeviceState, GatewayRecord, IdentityKey, IdentityRecord,
+    IdentityState, NodeRecord, SpkiHash, TokenRecord,
+};
+pub use records::imports::{IMPORT_TTL_MAX_MS, ImportId, ImportRecord};
+pub use records::incarnations::{HeldKey, IncarnationRecord};
+pub use records::keys::{
+    AliasRecord, EARLY_DIVISOR, KeyRecord, KeyRotation, KeyState, KeyTraits, KeyType, KeyUsage,
+    Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
+};
+pub use records::outcome::Outcome;
+pub use records::policies::{POLICY_TTL_MAX_MS, PolicyRecord};
+pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};
+pub use records::sealed::Sealed;
+pub use records::{Record, RecordId};
+pub use refusal::Refusal;
+pub(crate) use writes::{Write, Writes};
 
 /// The newest version of everything stored that this program knows: records, log entries,
 /// snapshots.
@@ -73,8 +60,8 @@ pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
 const NEWEST: u32 = 6;
 
-/// The version that every program knows.
-pub const FORMAT_FIRST: u32 = 1;
+/// The version that every program knows: that of the first release.
+pub const FORMAT_FIRST: u32 = 5;
 
 /// A build that rehearses an upgrade knows one version more (`ward/tests/processes/upgrade.rs`).
 const REHEARSED: u32 = if cfg!(feature = "rehearse-upgrade") {

@@ -1,9 +1,8 @@
 //! What commands answer: kept in idempotency records, and sent by leaders to other nodes.
 
 use super::{check, key, text};
-use crate::command::{Outcome, Refusal};
-use crate::raft::Answer;
-use crate::state::{KeyState, NodeId, Role};
+use crate::raft::ApplyResult;
+use crate::state::{KeyState, NodeId, Outcome, Refusal, Role};
 
 #[test]
 fn outcomes_keep_their_bytes() {
@@ -14,12 +13,12 @@ fn outcomes_keep_their_bytes() {
 
 #[test]
 fn answers_keep_their_bytes() {
-    let done = Answer::Done {
+    let done = ApplyResult::Done {
         index: 1,
         outcome: Outcome::TokenCreated,
     };
-    let refused = Answer::Refused(Refusal::KeyNotFound);
-    check("Applied", &[Answer::Nothing, done, refused]);
+    let refused = ApplyResult::Refused(Refusal::KeyNotFound);
+    check("Applied", &[ApplyResult::Nothing, done, refused]);
 }
 
 fn first_outcomes() -> Vec<Outcome> {

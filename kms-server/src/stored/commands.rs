@@ -3,10 +3,10 @@
 use envelope::id::ClusterId;
 
 use super::{check, key, text};
-use crate::command::*;
+use crate::state::commands::*;
 use crate::state::{
-    Addresses, AuditKey, CensusRange, ContainLevel, GatewayRole, KeyState, KeyType, Labels, NodeId,
-    NodeRecord, QuotaClass, QuotaLimit, Role, SealWrap,
+    Addresses, AuditKey, CensusRange, ContainLevel, GatewayRole, Idempotency, KeyState, KeyType,
+    Labels, NodeId, NodeRecord, Precondition, Proposal, QuotaClass, QuotaLimit, Role, SealWrap,
 };
 
 #[test]
@@ -30,7 +30,7 @@ fn entries_keep_their_bytes() {
             id: [1; 32],
             request_sha256: [2; 32],
         }),
-        guard: Some(Guard {
+        guard: Some(Precondition {
             policy_epoch: 3,
             role: Role::App,
             id: text("portal"),
@@ -346,7 +346,7 @@ fn moves() -> Vec<Command> {
             device_id: text("mon-1"),
             gateway: text("edge"),
         }),
-        Command::EnrollDeviceAnew(Box::new(EnrollDeviceAnew {
+        Command::ReenrollDevice(Box::new(ReenrollDevice {
             device_id: text("mon-1"),
             gateway: text("edge"),
             sealed_inventory: sealed(),
@@ -363,7 +363,7 @@ pub(super) fn report() -> ReportArchive {
         session: [1; 16],
         whole: true,
         damaged: 2,
-        keys: vec![ToldKey {
+        keys: vec![ReportedKey {
             key_id: key(3),
             ranges: vec![CensusRange {
                 first: 4,
@@ -371,7 +371,7 @@ pub(super) fn report() -> ReportArchive {
                 count: 6,
             }],
         }],
-        rewraps: vec![ToldRewrap {
+        rewraps: vec![ReportedRewrap {
             key_id: key(7),
             number: 8,
             left: 9,

@@ -2,19 +2,16 @@
 
 use super::commands::report;
 use super::{check, text};
-use crate::api::cluster::announce_gateway::Announcement;
-use crate::api::forward::{Answer, Handed, HandedCaller};
-use crate::api::gateways::acknowledge::Acknowledgement;
-use crate::api::gateways::anchor::Told;
-use crate::api::identities::issue::{Certificate, Wanted};
-use crate::api::identities::join::{Became, Joiner};
-use crate::api::rewraps::report::Report;
-use crate::command::AnchorArchive;
+use crate::api::forwarded_write::{
+    Acknowledgement, Announcement, Certificate, ForwardedCaller, ForwardedResult, ForwardedWrite,
+    IssueRequest, JoinAttempt, JoinResult, Report, ReportedLedger,
+};
+use crate::state::commands::AnchorArchive;
 use crate::state::{Addresses, GatewayRole, NodeId};
 
 #[test]
 fn handed_writes_keep_their_bytes() {
-    let wanted = Wanted {
+    let wanted = IssueRequest {
         csr_der: b"request".to_vec(),
         device_id: text("mon-1"),
     };
@@ -23,7 +20,7 @@ fn handed_writes_keep_their_bytes() {
         address: text("c:1"),
         pid: 2,
     };
-    let joiner = Joiner {
+    let joiner = JoinAttempt {
         token: text("token"),
         csr_der: b"request".to_vec(),
         addresses: Addresses {
@@ -37,7 +34,7 @@ fn handed_writes_keep_their_bytes() {
         device_id: text("mon-1"),
         epoch: 1,
     };
-    let anchored = Told(AnchorArchive {
+    let anchored = ReportedLedger(AnchorArchive {
         gateway_id: text("core"),
         archive_id: [1; 16],
         after: 2,
@@ -45,34 +42,34 @@ fn handed_writes_keep_their_bytes() {
         entries: b"entries".to_vec(),
     });
     let handed = [
-        Handed::IssueCertificate(caller(), wanted),
-        Handed::AnnounceGateway(caller(), announcement),
-        Handed::Join(joiner),
-        Handed::AcknowledgeContainment(caller(), acknowledgement),
-        Handed::ReportArchive(caller(), Report(report())),
-        Handed::AnchorArchive(caller(), anchored),
+        ForwardedWrite::IssueCertificate(caller(), wanted),
+        ForwardedWrite::AnnounceGateway(caller(), announcement),
+        ForwardedWrite::Join(joiner),
+        ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement),
+        ForwardedWrite::ReportArchive(caller(), Report(report())),
+        ForwardedWrite::AnchorArchive(caller(), anchored),
     ];
     check("Handed", &handed);
 }
 
 #[test]
 fn answers_to_handed_writes_keep_their_bytes() {
-    let joined = Became {
+    let joined = JoinResult {
         certificate: certificate(),
         node_id: Some(NodeId(2)),
     };
     let answers = [
-        Answer::Certificate(certificate()),
-        Answer::Announced,
-        Answer::Joined(joined),
-        Answer::Acknowledged,
-        Answer::Reported,
+        ForwardedResult::Certificate(certificate()),
+        ForwardedResult::Announced,
+        ForwardedResult::Joined(joined),
+        ForwardedResult::Acknowledged,
+        ForwardedResult::Reported,
     ];
     check("HandedAnswer", &answers);
 }
 
-fn caller() -> HandedCaller {
-    HandedCaller {
+fn caller() -> ForwardedCaller {
+    ForwardedCaller {
         uri: text("spiffe://ward.test/gateway/edge"),
         spki_sha256: [1; 32],
         expired: true,

@@ -16,13 +16,13 @@ use openraft::raft::{
 use openraft::vote::RaftLeaderId;
 
 use super::{check, text};
-use crate::command::{Command, Proposal, RemoveNode};
 use crate::raft::network::AppendAnswer;
 use crate::raft::{Member, TypeConfig};
-use crate::state::{Addresses, NodeId};
+use crate::state::commands::{Command, RemoveNode};
+use crate::state::{Addresses, NodeId, Proposal};
 
 #[test]
-fn what_raft_stores_keeps_its_bytes() {
+fn stored_types_of_raft_keep_their_bytes() {
     let vote = VoteOf::<TypeConfig>::new(1, NodeId(2));
     check("Vote", &[vote, committed()]);
     check("LogId", &[None, Some(log_id(2))]);
@@ -41,7 +41,7 @@ fn what_raft_stores_keeps_its_bytes() {
 }
 
 #[test]
-fn what_raft_sends_keeps_its_bytes() {
+fn messages_of_raft_keep_their_bytes() {
     let (vote, at) = (committed(), Some(log_id(2)));
     let append = AppendEntriesRequest::<TypeConfig> {
         vote,

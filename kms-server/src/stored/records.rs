@@ -3,16 +3,14 @@
 use envelope::id::ClusterId;
 
 use super::{check, key, sealed, text};
-use crate::command::Outcome;
 use crate::state::{
     Addresses, AliasRecord, Anchor, AnchoredArchive, AnchoredArchives, ApprovalRecord, Approver,
-    ArchiveReport, AuditKey, AuditTrail, CensusRange, ClusterRecord, Consumption, ContainLevel,
-    ContainmentRecord, Counters, DeviceRecord, DeviceState, FormerGateway, GatewayRecord,
-    GatewayRole, HeldKey, IdempotencyRecord, IdentityKey, IdentityRecord, IdentityState,
-    ImportRecord, IncarnationRecord, KeyCensus, KeyRecord, KeyRotation, KeyState, KeyTraits,
-    KeyType, Labels, NodeId, NodeRecord, PolicyRecord, QuotaClass, QuotaLimit, QuotaRecord, Record,
-    RecordId, RewrapProgress, RewrapRecord, RewrapState, Role, SealWrap, TokenRecord,
-    VersionRecord,
+    ArchiveReport, AuditAnchors, AuditKey, CensusRange, ClusterRecord, Consumption, ContainLevel,
+    ContainmentRecord, Counters, DeviceRecord, DeviceState, GatewayRecord, GatewayRole, HeldKey,
+    IdempotencyRecord, IdentityKey, IdentityRecord, IdentityState, ImportRecord, IncarnationRecord,
+    KeyCensus, KeyRecord, KeyRotation, KeyState, KeyTraits, KeyType, Labels, NodeId, NodeRecord,
+    Outcome, PolicyRecord, QuotaClass, QuotaLimit, QuotaRecord, Record, RecordId, RevokedGateway,
+    RewrapProgress, RewrapRecord, RewrapState, Role, SealWrap, TokenRecord, VersionRecord,
 };
 
 #[test]
@@ -128,7 +126,7 @@ fn cluster() -> Vec<Record> {
             public_key: b"public".to_vec(),
             replaces: Some(NodeId(2)),
         })),
-        Record::AuditTrail(AuditTrail {
+        Record::AuditTrail(AuditAnchors {
             node_id: NodeId(1),
             keys: vec![AuditKey {
                 public_key: [2; 32],
@@ -302,7 +300,7 @@ fn containment() -> Vec<Record> {
             revision: 6,
         })),
         Record::Acknowledgement(1),
-        Record::FormerGateway(FormerGateway {
+        Record::FormerGateway(RevokedGateway {
             gateway_id: text("edge"),
             epoch: 1,
         }),

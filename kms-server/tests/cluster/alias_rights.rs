@@ -1,8 +1,10 @@
-//! Aliases and permissions: who moves one takes it from a key, and is asked about that key too.
+//! Aliases and permissions: moving an alias takes it from a key, which needs permission for that
+//! key too.
 
-use kms_client::identity::Role;
-use kms_client::reason::Reason;
-use kms_client::{Client, Error};
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use kms_client::Client;
 use tonic::Request;
 use ward_proto::admin::v1::key_admin_service_client::KeyAdminServiceClient;
 use ward_proto::admin::v1::{DeleteAliasRequest, PutAliasRequest};
@@ -11,7 +13,7 @@ use ward_proto::v1::{KeyRef, WriteOptions};
 
 use crate::audit::{hex, records};
 use crate::harness::Cluster;
-use crate::strangers::{as_operator, channel};
+use crate::unauthenticated::{as_operator, channel};
 
 fn reason<T>(result: Result<T, Error>) -> Option<Reason> {
     result.err().map(|error| error.reason())
@@ -39,7 +41,7 @@ async fn an_alias_is_neither_taken_from_nor_given_to_a_key_that_a_policy_forbids
     bob.create_alias("alias/y", "dev").await.unwrap();
     let refused = [
         reason(bob.move_alias("alias/x", "dev", 1).await),
-        // Nor is its revision told.
+        // Its revision is not revealed either.
         reason(bob.move_alias("alias/x", "dev", 7).await),
         reason(bob.delete_alias("alias/x", 1).await),
         reason(bob.move_alias("alias/y", "prod", 1).await),
@@ -98,7 +100,7 @@ async fn a_move_leaves_a_record_for_each_key_and_a_deletion_one() {
     let two = operator.create_key("two").await.unwrap();
     operator.create_alias("alias/x", "one").await.unwrap();
     operator.move_alias("alias/x", "two", 1).await.unwrap();
-    // It is this key's already: nobody loses it.
+    // It already names this key, so no key loses it.
     operator.move_alias("alias/x", two.id, 2).await.unwrap();
     operator.delete_alias("alias/x", 3).await.unwrap();
     let (one, two) = (hex(one.id.as_bytes()), hex(two.id.as_bytes()));
@@ -125,7 +127,7 @@ async fn a_move_leaves_a_record_for_each_key_and_a_deletion_one() {
 
 // Mutation: answered from the present state, a repetition tells of the other's key, or of no alias.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repeated_put_answers_what_the_first_one_did() {
+async fn a_repeated_put_returns_the_first_result() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     let one = operator.create_key("one").await.unwrap();

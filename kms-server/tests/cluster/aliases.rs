@@ -1,10 +1,10 @@
 //! Labels and aliases: found by them, moved by compare-and-swap, and nothing cached is left over.
 
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::Error;
-use kms_client::identity::Role;
 use kms_client::model::{DataKeyKind, Labels, NewKey};
-use kms_client::reason::Reason;
 
 use crate::harness::Cluster;
 
@@ -69,7 +69,7 @@ async fn an_alias_is_good_wherever_a_key_is_named_and_moves_on_every_node_at_onc
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn aliases_are_refused_with_reasons_and_give_nobody_more_than_the_key_s_own_name_does() {
+async fn aliases_grant_no_more_than_the_key_s_own_name() {
     let cluster = Cluster::of_one().await;
     let (operator, none) = (cluster.operator(), EncryptionContext::new());
     for key in ["app/portal/k", "app/other/k"] {

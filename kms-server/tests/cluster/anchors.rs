@@ -1,11 +1,12 @@
-//! The ledger of an archive: what a gateway tells, and what an auditor learns of it.
+//! The ledger of an archive: what a gateway reports, and what auditors can read.
 
+use archive::kms::LedgerBatch;
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::id::ArchiveId;
 use envelope::segment::{LEDGER_ENTRY_BYTES, LedgerChain};
 use kms_client::Client;
-use kms_client::identity::Role;
-use kms_client::model::{GatewayRole, LedgerPart};
-use kms_client::reason::Reason;
+use kms_client::model::GatewayRole;
 
 use crate::harness::Cluster;
 
@@ -17,16 +18,16 @@ async fn core(cluster: &Cluster, id: &str) -> Client {
     core
 }
 
-fn part(after: LedgerChain, entries: &[u8]) -> LedgerPart {
+fn part(after: LedgerChain, entries: &[u8]) -> LedgerBatch {
     let entries = entries.iter().flat_map(|fill| [*fill; LEDGER_ENTRY_BYTES]);
-    LedgerPart {
+    LedgerBatch {
         after,
         entries: entries.collect(),
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_cluster_follows_a_ledger_and_tells_an_auditor_how_far() {
+async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
     let cluster = Cluster::of_three().await;
     let (first, second) = (
         core(&cluster, "core-1").await,
@@ -43,7 +44,7 @@ async fn the_cluster_follows_a_ledger_and_tells_an_auditor_how_far() {
     }
     assert_eq!(reached, expected, "the heads are the cluster's own");
 
-    let refused = |answer: kms_client::Result<LedgerChain>| answer.unwrap_err().reason();
+    let refused = |answer: common::error::Result<LedgerChain>| answer.unwrap_err().reason();
     let again = first.anchor_archive(archive, Some(&told)).await;
     assert_eq!(refused(again), Reason::Conflict, "it never goes back");
     let foreign = second

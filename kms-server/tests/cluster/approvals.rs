@@ -1,19 +1,20 @@
-//! What a policy lets nobody do alone, through real clients.
+//! Changes that need a second operator, through real clients.
 
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::{IdentityDir, NodeId, Role};
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::identity::{IdentityDir, NodeId, Role};
+use kms_client::Client;
 use kms_client::model::{
     Approval, ApprovalRequest, ContainLevel, ContainOrder, Labels, NewDevice, NodeRole, NodeStatus,
 };
-use kms_client::reason::Reason;
-use kms_client::{Client, Error};
 use ward_proto::admin::v1 as admin;
 use ward_proto::admin::v1::approval_admin_service_client::ApprovalAdminServiceClient;
 
 use crate::harness::{Cluster, eventually};
-use crate::strangers::{as_operator, channel};
+use crate::unauthenticated::{as_operator, channel};
 
 const SECOND: &str = r#"
 @id("second-operator")
@@ -114,7 +115,7 @@ async fn a_change_waits_for_another_operator_and_is_done_once() {
     assert_eq!((&*request.policy_id, &*request.text), ("lab", HARMLESS));
     assert!(request.write.is_none());
 
-    // Who asks again, waits still, and for the same.
+    // The same request again still waits.
     let again = bob.put_policy("lab", HARMLESS).await;
     assert_eq!(reason(again), Some(Reason::ApprovalRequired));
     assert_eq!(only(admin).await, waiting);
@@ -134,7 +135,7 @@ async fn a_change_waits_for_another_operator_and_is_done_once() {
 
 // Mutation: to end an order is to delete a policy, which takes two here.
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_is_alone_ends_plain_text() {
+async fn one_operator_can_end_plain_text() {
     let cluster = Cluster::of_one().await;
     let admin = cluster.operator();
     let bob = cluster.enlist(Role::Operator, "bob").await;
@@ -159,7 +160,7 @@ async fn whoever_is_alone_ends_plain_text() {
 
 // Mutation: without either comparison in `ApproveRequest::apply`.
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_approves_their_own_request_or_their_inviters() {
+async fn nobody_can_approve_their_own_request_or_that_of_their_inviter() {
     let operators = Operators::new().await;
     let Operators {
         admin, bob, carol, ..
@@ -181,7 +182,7 @@ async fn nobody_approves_their_own_request_or_their_inviters() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_is_for_what_stood_when_it_was_asked_for() {
+async fn an_approval_is_void_if_its_target_was_changed_since_the_request() {
     let operators = Operators::new().await;
     let Operators {
         admin, bob, carol, ..
@@ -249,7 +250,7 @@ async fn an_approval_is_a_signature_of_the_approvers_own_key() {
         async move {
             let answer = service.approve_request(request).await;
             let refused = answer.err()?;
-            let reason = refused.metadata().get(kms_client::reason::REASON_METADATA);
+            let reason = refused.metadata().get(common::reason::REASON_METADATA);
             reason.map(|reason| reason.to_str().unwrap().to_owned())
         }
     };
@@ -299,7 +300,7 @@ async fn what_cannot_be_done_nobody_is_asked_for_and_containment_waits_for_nobod
     let absent = bob.remove_node(NodeId(99)).await;
     assert_eq!(reason(absent), Some(Reason::NodeNotFound));
     assert!(bob.list_approvals().await.unwrap().is_empty());
-    // What no policy touches goes on as before.
+    // Other changes need no approval.
     bob.create_key("lab").await.unwrap();
     bob.disable_key("lab").await.unwrap();
     let ttl = Duration::from_secs(60);
@@ -381,7 +382,7 @@ async fn a_leader_is_removed_by_two() {
     operators.cluster.stop().await;
 }
 
-// Mutation: without the key's epoch in SetKeyLabels, or without labels in `FoundKey::resource`.
+// Mutation: without the key's epoch in SetKeyLabels, or without labels in `ResolvedKey::resource`.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_label_permits_and_its_change_forbids() {
     let cluster = Cluster::of_three().await;

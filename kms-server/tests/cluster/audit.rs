@@ -1,10 +1,10 @@
-//! What the audit log of a node says of calls, and what happens without it.
+//! What the audit log of a node records, and what happens without it.
 
 use std::collections::BTreeMap;
 
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::identity::Role;
-use kms_client::reason::Reason;
 use serde_json::Value;
 use tonic::Request;
 use ward_proto::admin::v1::CreateKeyRequest;
@@ -12,7 +12,7 @@ use ward_proto::admin::v1::key_admin_service_client::KeyAdminServiceClient;
 use ward_proto::v1::WriteOptions;
 
 use crate::harness::{Cluster, eventually};
-use crate::strangers::{as_operator, channel};
+use crate::unauthenticated::{as_operator, channel};
 
 /// The records of an action on node 1, oldest first.
 pub(crate) fn records(cluster: &Cluster, action: &str) -> Vec<Value> {
@@ -50,7 +50,7 @@ async fn refusals_and_moves_name_their_keys() {
     for refused in [
         reader.encrypt("from", b"x", &context).await.err(),
         reader.decrypt(&sealed.blob, &context).await.map(drop).err(),
-        // Whether a key exists is not told by operator verbs either.
+        // Operator verbs do not reveal whether a key exists either.
         reader.disable_key("none").await.map(drop).err(),
         reader.enable_key("none").await.map(drop).err(),
         reader.rotate_key("none", None).await.map(drop).err(),
@@ -127,7 +127,7 @@ async fn a_change_is_recorded_under_the_key_that_it_changed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_disablement_stands_without_an_audit_log_and_nothing_secret_leaves() {
+async fn without_an_audit_log_keys_can_be_disabled_but_no_secret_is_returned() {
     let cluster = Cluster::of_one().await;
     let (operator, context) = (cluster.operator_at(1), EncryptionContext::new());
     operator.create_key("billing").await.unwrap();

@@ -1,10 +1,11 @@
-//! Batches: each item is decided, done, recorded and answered by itself.
+//! Batches: each item is authorized, executed, recorded and answered separately.
 
+use common::identity::Role;
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use kms_client::Batch;
-use kms_client::identity::Role;
-use kms_client::model::{DataKeyKind, KeyType, NewKey, Used};
-use kms_client::reason::Reason;
+use kms_client::model::{BatchResult, DataKeyKind, NewKey};
 
 use crate::audit::records;
 use crate::harness::Cluster;
@@ -39,10 +40,12 @@ async fn what_is_refused_keeps_nothing_else_from_being_done() {
     let seen: Vec<_> = made
         .iter()
         .map(|made| match made {
-            Ok(Used::Decrypted(opened)) if opened.plaintext.expose() == b"note" => "opened".into(),
-            Ok(Used::DataKeys(made)) => format!("{} data keys", made.keys.len()),
-            Ok(Used::Signature(_)) => "signed".into(),
-            Ok(Used::Random(bytes)) => format!("{} bytes", bytes.expose().len()),
+            Ok(BatchResult::Decrypted(opened)) if opened.plaintext.expose() == b"note" => {
+                "opened".into()
+            }
+            Ok(BatchResult::DataKeys(made)) => format!("{} data keys", made.keys.len()),
+            Ok(BatchResult::Signature(_)) => "signed".into(),
+            Ok(BatchResult::Random(bytes)) => format!("{} bytes", bytes.expose().len()),
             Ok(_) => "another".into(),
             Err(error) => error.reason().to_string(),
         })
@@ -81,9 +84,9 @@ async fn each_item_needs_its_own_permission() {
     batch.encrypt("lab", b"x", &none);
     batch.encrypt("app/portal/own", b"x", &none);
     let made = portal.batch(batch).await.unwrap();
-    let denied = made[0].as_ref().err().map(kms_client::Error::reason);
+    let denied = made[0].as_ref().err().map(common::error::Error::reason);
     assert_eq!(denied, Some(Reason::Denied));
-    assert!(matches!(made[1], Ok(Used::Encrypted(_))));
+    assert!(matches!(made[1], Ok(BatchResult::Encrypted(_))));
     cluster.stop().await;
 }
 

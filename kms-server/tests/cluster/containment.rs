@@ -1,20 +1,21 @@
-//! Containing devices: who may, what gateways are told and answer, what a revocation takes.
+//! Containing devices: permissions, what gateways receive and acknowledge, and what a revocation
+//! removes.
 //!
-//! The gateways here are clients with a gateway's identity: they hold leases, watch and
-//! acknowledge when the test says so. How long is waited is in `containment_waits`.
+//! The gateways here are clients with a gateway's identity: they get leases, watch and acknowledge
+//! when the test does so. `containment_waits` tests how long orders wait.
 
 use std::time::Duration;
 
+use common::identity::{IdentityDir, Role};
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
-use kms_client::identity::{IdentityDir, Role};
 use kms_client::model::{
     ContainLevel, ContainOrder, ContainmentReport, DataKeyKind, DeviceChange, DeviceState,
     GatewayRole, Inventory, NewDevice, WatchEvent, WatchEventKind,
 };
-use kms_client::reason::Reason;
 
-use crate::harness::{Cluster, PATIENCE, eventually};
+use crate::harness::{Cluster, TIMEOUT, eventually};
 
 /// Enrols `mon-1`, for any gateway.
 pub(crate) async fn enroll(cluster: &Cluster, allowance_s: u64) {
@@ -44,7 +45,7 @@ pub(crate) fn pending(report: &ContainmentReport) -> Vec<&str> {
 }
 
 async fn next(watch: &mut kms_client::Watch) -> WatchEvent {
-    let next = tokio::time::timeout(PATIENCE, watch.next());
+    let next = tokio::time::timeout(TIMEOUT, watch.next());
     next.await.expect("an event in time")
 }
 
@@ -56,7 +57,7 @@ async fn change(watch: &mut kms_client::Watch) -> DeviceChange {
     }
 }
 
-fn reason<T>(result: Result<T, kms_client::Error>) -> Reason {
+fn reason<T>(result: Result<T, common::error::Error>) -> Reason {
     result.err().expect("refused").reason()
 }
 
@@ -107,9 +108,9 @@ async fn an_order_is_pending_until_every_gateway_acknowledged_it_and_no_older_on
     acknowledged.unwrap();
     assert!(
         waited.unwrap().is_complete(),
-        "told as soon as it is complete"
+        "reported as soon as it is complete"
     );
-    eventually("the watch tells that nobody is waited for", || async {
+    eventually("the watch reports that the order is complete", || async {
         operator
             .describe_device("mon-1")
             .await
@@ -128,7 +129,7 @@ async fn an_order_is_pending_until_every_gateway_acknowledged_it_and_no_older_on
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_same_order_again_changes_nothing_and_what_makes_no_sense_is_refused() {
+async fn repeating_an_order_changes_nothing_and_invalid_orders_are_refused() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     enroll(&cluster, 3_600).await;
@@ -335,7 +336,7 @@ async fn a_revocation_is_final_and_takes_the_identity_and_new_data_keys_and_leav
 
 // Mutation: `settle` in the place of `settle_revocation` or `settle_unsecret`.
 #[tokio::test(flavor = "multi_thread")]
-async fn containment_goes_on_while_no_audit_record_can_be_written() {
+async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator_at(1);
     let edge = cluster.enlist(Role::Gateway, "edge").await;
@@ -345,7 +346,7 @@ async fn containment_goes_on_while_no_audit_record_can_be_written() {
     let dir = cluster.nodes[0].file.data_dir.join("audit");
     std::fs::rename(&dir, dir.with_extension("away")).unwrap();
 
-    // Whoever was away for a day has to renew before anything else.
+    // After a day of absence the certificate must be renewed first.
     operator.renew_certificate().await.unwrap();
     let another = IdentityDir::new(cluster.dir.path().join("another"));
     let csr = another.create_csr().unwrap();
@@ -381,7 +382,7 @@ async fn containment_goes_on_while_no_audit_record_can_be_written() {
 
     let context = EncryptionContext::new();
     let made = operator.generate_data_key("device/mon-1", &context, DataKeyKind::Object);
-    assert!(made.await.is_err(), "nothing secret leaves");
+    assert!(made.await.is_err(), "no secret is released");
     let set = operator
         .set_offline_allowance("mon-1", Duration::ZERO)
         .await;

@@ -1,18 +1,18 @@
-//! How long an order waits for a gateway that is never heard of, whoever leads meanwhile.
+//! How long an order waits for a gateway that never answers, also when the leader changes.
 
 use std::time::{Duration, Instant};
 
+use common::identity::Role;
+use common::reason::Reason;
 use kms_client::Client;
-use kms_client::identity::Role;
 use kms_client::model::{ContainLevel, NodeRole};
-use kms_client::reason::Reason;
 
 use crate::containment::{contain, enroll, pending};
 use crate::harness::{Cluster, RunningNode, eventually};
 
 const LEASE: Duration = Duration::from_millis(400);
 
-/// How much of a wait is over when another node comes to lead.
+/// How much of a wait has passed when another node starts to lead.
 const SPENT: Duration = Duration::from_secs(2);
 
 /// LEASE and an allowance of a second, with 1 % and 100 ms to spare.
@@ -50,7 +50,7 @@ async fn a_gateway_that_is_cut_off_is_waited_for_until_it_can_forward_no_longer(
 
 // Mutation: waits that outlive the term they began in.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_leader_begins_the_wait_anew_and_a_settled_order_stays_settled() {
+async fn a_new_leader_restarts_the_wait_and_a_settled_order_remains_settled() {
     let lease = Duration::from_secs(60);
     let mut cluster = Cluster::three_leasing(Some(lease)).await;
     let operator = cluster.operator();
@@ -152,7 +152,7 @@ async fn a_node_that_is_cut_off_grants_no_lease() {
 
 // Mutation: a wait that goes on where it was.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_order_outlives_a_restart_and_waits_anew() {
+async fn an_order_survives_a_restart_and_waits_again() {
     let lease = Duration::from_secs(60);
     let mut cluster = Cluster::leasing(Some(lease)).await;
     let operator = cluster.operator();

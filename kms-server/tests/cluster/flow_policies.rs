@@ -1,23 +1,24 @@
-//! Policies about the flows of devices: who is told them, and how a decision is explained.
+//! Policies about the flows of devices: who receives them, and how a decision is explained.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use kms_client::identity::Role;
-use kms_client::model::{Question, Resource, Ruling, WatchEventKind};
-use kms_client::reason::Reason;
+use common::decision::DecisionOutcome;
+use common::identity::Role;
+use common::reason::Reason;
+use kms_client::model::{AccessQuery, Resource, WatchEventKind};
 
-use crate::harness::{Cluster, PATIENCE};
+use crate::harness::{Cluster, TIMEOUT};
 
 const FORBID: &str = r#"
 @id("no-http-to-lab")
 forbid (principal, action == Ward::Action::"Connect", resource == Ward::Service::"lab")
 when { context.protocol == "http" };"#;
 
-/// What the next resync tells of policies.
-async fn told(watch: &mut kms_client::Watch) -> Option<Arc<[String]>> {
+/// The policies in the next resync.
+async fn next_flow_policies(watch: &mut kms_client::Watch) -> Option<Arc<[String]>> {
     loop {
-        let event = tokio::time::timeout(PATIENCE, watch.next()).await.unwrap();
+        let event = tokio::time::timeout(TIMEOUT, watch.next()).await.unwrap();
         if event.kind == WatchEventKind::Resync {
             return event.flow_policies;
         }
@@ -26,24 +27,27 @@ async fn told(watch: &mut kms_client::Watch) -> Option<Arc<[String]>> {
 
 // Mutation: without them in a resync, gateways go on with those of before.
 #[tokio::test(flavor = "multi_thread")]
-async fn gateways_are_told_at_once_and_nobody_else_is() {
+async fn gateways_get_flow_policies_at_once_and_other_callers_get_none() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     let edge = cluster.enlist(Role::Gateway, "edge").await;
     let app = cluster.enlist(Role::App, "portal").await;
     let mut watches = [edge.watch(), app.watch(), operator.watch()];
     for (watch, count) in watches.iter_mut().zip([Some(1), None, None]) {
-        assert_eq!(told(watch).await.map(|texts| texts.len()), count);
+        assert_eq!(
+            next_flow_policies(watch).await.map(|texts| texts.len()),
+            count
+        );
     }
     operator.put_policy("flows", FORBID).await.unwrap();
     let [of_edge, others @ ..] = &mut watches;
-    let texts = told(of_edge).await.unwrap();
+    let texts = next_flow_policies(of_edge).await.unwrap();
     assert!(texts.iter().any(|text| text.contains("no-http-to-lab")));
     for watch in others {
-        assert_eq!(told(watch).await, None);
+        assert_eq!(next_flow_policies(watch).await, None);
     }
     operator.delete_policy("flows").await.unwrap();
-    assert_eq!(told(&mut watches[0]).await.unwrap().len(), 1);
+    assert_eq!(next_flow_policies(&mut watches[0]).await.unwrap().len(), 1);
     cluster.stop().await;
 }
 
@@ -51,7 +55,7 @@ async fn gateways_are_told_at_once_and_nobody_else_is() {
 async fn a_flow_s_decision_is_explained() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
-    let question = |role, protocol: &str, resource: Option<Resource>| Question {
+    let question = |role, protocol: &str, resource: Option<Resource>| AccessQuery {
         role,
         id: "pump-7".into(),
         action: "Connect".into(),
@@ -71,24 +75,24 @@ async fn a_flow_s_decision_is_explained() {
             Role::Device,
             "http",
             None,
-            Ruling::Allowed,
+            DecisionOutcome::Allowed,
             Some("ward:device-connects"),
         ),
         (
             Role::Device,
             "http",
             draft,
-            Ruling::Forbidden,
+            DecisionOutcome::Forbidden,
             Some("no-http-to-lab"),
         ),
         (
             Role::Device,
             "hl7",
             draft,
-            Ruling::Allowed,
+            DecisionOutcome::Allowed,
             Some("ward:device-connects"),
         ),
-        (Role::App, "http", draft, Ruling::Impossible, None),
+        (Role::App, "http", draft, DecisionOutcome::Impossible, None),
     ] {
         let asked = question(role, protocol, None);
         let decision = operator.explain_decision(&asked, draft).await.unwrap();
@@ -99,7 +103,7 @@ async fn a_flow_s_decision_is_explained() {
     for mistaken in [
         question(Role::Device, "", None),
         question(Role::Device, "", Some(Resource::Cluster)),
-        Question {
+        AccessQuery {
             action: "DescribeDevice".into(),
             ..question(Role::Operator, "http", None)
         },
@@ -124,7 +128,7 @@ async fn plain_text_takes_an_end_within_a_day_and_two_operators() {
     let order = r#"@id("a") permit (principal == Ward::Device::"pump-7",
         action == Ward::Action::"ConnectPlain", resource);"#;
     let hour = Duration::from_secs(3_600);
-    let reason = |put: Result<_, kms_client::Error>| put.unwrap_err().reason();
+    let reason = |put: Result<_, common::error::Error>| put.unwrap_err().reason();
     let endless = operator.put_policy(ID, order).await.map(drop);
     assert_eq!(reason(endless), Reason::InvalidArgument);
     for (life, refusal) in [

@@ -3,21 +3,23 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::identity::{Endpoint, IdentityDir, NodeId, Role};
+use common::join::NodeAddresses;
+use envelope::token::JoinToken;
 use kms_client::Client;
-use kms_client::identity::{Endpoint, IdentityDir, NodeId, Role};
 use kms_client::model::{NodeRole, NodeStatus};
 use kms_server::config::{ConfigFile, FileSealSection, ListenSection, SealSection};
-use kms_server::{Config, InitOptions, JoinOptions, NodeError, Operator};
+use kms_server::{Config, InitOptions, NodeError, Operator};
 use rustls_pki_types::CertificateDer;
-use sys::port::KeptPort;
+use sys::port::ReservedPort;
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-/// Nothing here takes longer on the slowest machine that tests are run on.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+/// Long enough for everything here on the slowest machine that runs the tests.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The life of the tests' join tokens.
+/// The lifetime of the tests' join tokens.
 pub(crate) const TTL: Duration = Duration::from_secs(60);
 
 /// A cluster and its first operator.
@@ -45,7 +47,7 @@ impl Cluster {
 
     /// A new cluster of one node, whose leases run for `lease`.
     pub(crate) async fn leasing(lease: Option<Duration>) -> Self {
-        log_when_asked();
+        init_logging();
         // Both ends of each connection are in this process.
         sys::harden::raise_open_files().unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -123,13 +125,9 @@ impl Cluster {
             .create_join_token(Role::Node, None, TTL)
             .await
             .unwrap();
-        let joined = kms_server::join(JoinOptions {
-            config: Config::from_file(file.clone()).unwrap(),
-            endpoint: self.nodes[0].file.listen.join.clone(),
-            token: token.token.encode().unwrap(),
-        })
-        .await
-        .unwrap();
+        let config = Config::from_file(file.clone()).unwrap();
+        let joined = join_node(config, &self.nodes[0].file.listen.join, &token.token);
+        let joined = joined.await.unwrap();
         assert_eq!(joined.node_id, n);
         let node = RunningNode::start_leasing(file, self.lease).await;
         self.nodes.push(node);
@@ -142,7 +140,7 @@ impl Cluster {
     }
 
     /// As [`Self::enlist`], once more: with another key, in a folder of its own.
-    pub(crate) async fn enlist_anew(&self, role: Role, id: &str) -> Client {
+    pub(crate) async fn enlist_again(&self, role: Role, id: &str) -> Client {
         self.enlist_in(role, id, &format!("{role}-{id}-anew")).await
     }
 
@@ -214,7 +212,7 @@ impl RunningNode {
     pub(crate) async fn stop(&mut self) {
         drop(self.stop.take());
         let task = self.task.take().expect("a node is stopped once");
-        tokio::time::timeout(PATIENCE, task)
+        tokio::time::timeout(TIMEOUT, task)
             .await
             .expect("stops in time")
             .unwrap()
@@ -265,7 +263,9 @@ pub(crate) fn seal(dir: &Path) -> PathBuf {
 /// An address on a port that nobody else is given while this process lives, also while a node that
 /// has it is restarted.
 fn free_address() -> String {
-    KeptPort::take_for_good().expect("a free port").to_string()
+    ReservedPort::take_for_good()
+        .expect("a free port")
+        .to_string()
 }
 
 /// One GET over plain HTTP, answered whole; none when nobody listens.
@@ -279,12 +279,12 @@ pub(crate) async fn get(address: &str, path: &str) -> Option<String> {
     Some(page)
 }
 
-/// Waits until `condition` holds; fails after [`PATIENCE`].
+/// Waits until `condition` holds; fails after [`TIMEOUT`].
 pub(crate) async fn eventually<F: Future<Output = bool>>(
     what: &str,
     mut condition: impl FnMut() -> F,
 ) {
-    let deadline = sys::clock::monotonic() + PATIENCE;
+    let deadline = sys::clock::monotonic() + TIMEOUT;
     while !condition().await {
         assert!(sys::clock::monotonic() < deadline, "not in time: {what}");
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -292,7 +292,7 @@ pub(crate) async fn eventually<F: Future<Output = bool>>(
 }
 
 /// Shows the nodes' logs with `WARD_LOG=debug`.
-fn log_when_asked() {
+fn init_logging() {
     let filter = tracing_subscriber::EnvFilter::try_from_env("WARD_LOG");
     if let Ok(filter) = filter {
         let subscriber = tracing_subscriber::fmt()
@@ -301,4 +301,16 @@ fn log_when_asked() {
         // Another test of this process may have done it.
         drop(subscriber.try_init());
     }
+}
+
+/// Joins a node with the client library, as the tool does.
+pub(crate) async fn join_node(
+    config: Config,
+    endpoint: &str,
+    token: &JoinToken,
+) -> Result<kms_server::Joined, NodeError> {
+    let exchange = async |csr_der: &[u8], addresses: &NodeAddresses| {
+        kms_client::join::join(endpoint, token, csr_der, Some(addresses)).await
+    };
+    kms_server::join(config, exchange).await
 }

@@ -7,7 +7,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 use crate::harness::{Cluster, RunningNode, eventually, get, seal};
-use crate::strangers::{as_operator, channel, reason};
+use crate::unauthenticated::{as_operator, channel, reason};
 
 const KEYS: &str = "ward.v1.CryptoService";
 const CHANGES: &str = "ward.admin.v1.KeyAdminService";
@@ -18,7 +18,7 @@ async fn client(cluster: &Cluster, n: usize) -> HealthClient<Channel> {
     HealthClient::new(channel(address, as_operator(cluster)).await)
 }
 
-fn asks(service: &str) -> HealthCheckRequest {
+fn request(service: &str) -> HealthCheckRequest {
     HealthCheckRequest {
         service: service.to_owned(),
     }
@@ -26,7 +26,7 @@ fn asks(service: &str) -> HealthCheckRequest {
 
 /// What node `n` says of a service.
 async fn check(cluster: &Cluster, n: usize, service: &str) -> Result<ServingStatus, Status> {
-    let answer = client(cluster, n).await.check(asks(service)).await?;
+    let answer = client(cluster, n).await.check(request(service)).await?;
     Ok(answer.into_inner().status())
 }
 
@@ -68,7 +68,7 @@ async fn a_sealed_node_serves_its_status_and_says_that_the_rest_is_not_served() 
     }
     until(&cluster, 1, STATUS, ServingStatus::Serving).await;
 
-    let watching = client(&cluster, 1).await.watch(asks("")).await.unwrap();
+    let watching = client(&cluster, 1).await.watch(request("")).await.unwrap();
     let mut watching = watching.into_inner();
     let first = watching.message().await.unwrap().unwrap();
     assert_eq!(first.status(), ServingStatus::NotServing);
@@ -96,7 +96,7 @@ async fn the_leader_alone_serves_changes_and_without_a_quorum_nobody_serves() {
         };
         until(&cluster, n, CHANGES, changes).await;
     }
-    let unknown = client(&cluster, 1).await.watch(asks("no.Service")).await;
+    let unknown = client(&cluster, 1).await.watch(request("no.Service")).await;
     let mut unknown = unknown.unwrap().into_inner();
     let told = unknown.message().await.unwrap().unwrap();
     assert_eq!(told.status(), ServingStatus::ServiceUnknown);

@@ -1,14 +1,15 @@
-//! Keys of material from elsewhere: sealed by the client, opened by whichever node leads.
+//! Imported keys: the client seals the material, and the leader opens it.
 
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::secret::SecretBytes;
 use envelope::signature::{self, Algorithm};
-use kms_client::Error;
-use kms_client::identity::Role;
-use kms_client::model::{ImportParameters, KeyType};
-use kms_client::reason::Reason;
+use kms_client::model::ImportParameters;
 
 use crate::harness::{Cluster, eventually};
 
@@ -76,7 +77,7 @@ async fn material_of_every_type_is_imported_once_and_used() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_sealed_for_something_else_or_is_no_material_is_refused() {
+async fn material_that_was_sealed_for_another_import_or_is_invalid_is_refused() {
     let cluster = Cluster::of_one().await;
     let client = cluster.operator();
     let parameters = client.get_import_parameters("k", KeyType::Aes256Gcm, None);

@@ -1,9 +1,11 @@
-//! A gateway's id that comes back after a revocation, and a device that moves, as clients see it.
+//! A gateway's id that is used again after a revocation, and a device that moves, as clients see
+//! it.
 
-use kms_client::identity::{IdentityDir, Incarnation, Lineage, Role};
+use common::error::Error;
+use common::identity::{IdentityDir, Incarnation, Lineage, Role};
+use common::reason::{IdentityRefusal, Reason};
+use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice, WatchEventKind};
-use kms_client::reason::{IdentityRefusal, Reason};
-use kms_client::{Client, Error};
 
 use crate::harness::{Cluster, TTL};
 
@@ -52,8 +54,8 @@ fn lineage(dir: &IdentityDir) -> Vec<String> {
         .collect()
 }
 
-/// What a gateway is told first: whose certificates it refuses.
-async fn told(gateway: &Client) -> Vec<Incarnation> {
+/// The identities whose certificates a gateway refuses, from its first event.
+async fn refused_incarnations(gateway: &Client) -> Vec<Incarnation> {
     let event = gateway.watch().next().await;
     assert_eq!(event.kind, WatchEventKind::Resync);
     gateway.former_incarnations().all()
@@ -61,7 +63,7 @@ async fn told(gateway: &Client) -> Vec<Incarnation> {
 
 // Mutation: a device's own certificate renews itself although its gateway was revoked.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revoked_gateway_s_id_comes_back_and_what_the_former_one_has_does_not() {
+async fn a_revoked_gateway_s_id_can_be_used_again_but_its_old_keys_cannot() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     enrol(&cluster, "mon-1").await;
@@ -69,7 +71,7 @@ async fn a_revoked_gateway_s_id_comes_back_and_what_the_former_one_has_does_not(
     let core = cluster.enlist(Role::Gateway, "core").await;
     let monitor = certify(&cluster, &former, "former-mon-1").await.unwrap();
     assert_eq!(lineage(&monitor), ["device/mon-1#1", "gateway/edge#1"]);
-    assert_eq!(told(&core).await, []);
+    assert_eq!(refused_incarnations(&core).await, []);
     let early = operator.create_join_token(Role::Gateway, Some("edge"), TTL);
     let early = early.await.unwrap().token;
 
@@ -92,7 +94,7 @@ async fn a_revoked_gateway_s_id_comes_back_and_what_the_former_one_has_does_not(
     let refused = kms_client::join::join(endpoint, &early, &csr, None).await;
     assert_eq!(refused.err().unwrap().reason(), Reason::Denied);
 
-    let next = announced(cluster.enlist_anew(Role::Gateway, "edge").await).await;
+    let next = announced(cluster.enlist_again(Role::Gateway, "edge").await).await;
     next.renew_certificate().await.unwrap();
     assert_eq!(
         former.cluster_status().await.unwrap_err().reason(),
@@ -107,7 +109,10 @@ async fn a_revoked_gateway_s_id_comes_back_and_what_the_former_one_has_does_not(
     assert_eq!(same_key.err().unwrap().reason(), Reason::Denied);
     let monitor = certify(&cluster, &next, "next-mon-1").await.unwrap();
     assert_eq!(lineage(&monitor), ["device/mon-1#1", "gateway/edge#2"]);
-    assert_eq!(told(&core).await, ["gateway/edge#1".parse().unwrap()]);
+    assert_eq!(
+        refused_incarnations(&core).await,
+        ["gateway/edge#1".parse().unwrap()]
+    );
 
     let audit = std::fs::read_dir(cluster.nodes[0].file.data_dir.join("audit")).unwrap();
     let lines: String = audit
@@ -151,7 +156,7 @@ async fn a_device_moves_to_another_edge_and_gateways_hear_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revoked_device_s_id_comes_back_when_that_is_asked_for() {
+async fn a_revoked_device_s_id_can_be_enrolled_again_on_request() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     enrol(&cluster, "mon-1").await;
@@ -161,13 +166,13 @@ async fn a_revoked_device_s_id_comes_back_when_that_is_asked_for() {
         id: "mon-1".to_owned(),
         ..NewDevice::default()
     };
-    let exists = operator.enroll_device_anew(&device).await.err().unwrap();
+    let exists = operator.reenroll_device(&device).await.err().unwrap();
     assert_eq!(exists.reason(), Reason::DeviceExists);
     let order = ContainOrder::of(ContainLevel::Revoke);
     operator.contain_device("mon-1", &order).await.unwrap();
     let exists = operator.enroll_device(&device).await.err().unwrap();
     assert_eq!(exists.reason(), Reason::DeviceExists);
-    let again = operator.enroll_device_anew(&device).await.unwrap();
+    let again = operator.reenroll_device(&device).await.unwrap();
     assert_eq!(again.containment.level, ContainLevel::None);
     let key = operator.describe_key("device/mon-1").await.unwrap();
     assert_eq!((key.id, key.primary_version.0), (again.key_id, 2));
@@ -183,7 +188,7 @@ async fn a_revoked_device_s_id_comes_back_when_that_is_asked_for() {
 
 // Mutation: a node that does not say why, or says the same of all three.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_without_a_lease_hears_whether_it_was_revoked_replaced_or_refused_by_a_policy() {
+async fn a_gateway_without_a_lease_learns_whether_it_was_revoked_replaced_or_refused_by_a_policy() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     let first = edge(&cluster, "edge").await;
@@ -196,7 +201,7 @@ async fn a_gateway_without_a_lease_hears_whether_it_was_revoked_replaced_or_refu
         error.identity_refusal()
     };
     assert_eq!(refusal(&first).await, None);
-    let second = announced(cluster.enlist_anew(Role::Gateway, "edge").await).await;
+    let second = announced(cluster.enlist_again(Role::Gateway, "edge").await).await;
     assert_eq!(refusal(&first).await, Some(IdentityRefusal::Replaced));
     operator.revoke_gateway("edge").await.unwrap();
     assert_eq!(refusal(&second).await, Some(IdentityRefusal::Revoked));

@@ -1,10 +1,11 @@
 //! Uses of keys on one stream.
 
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::identity::Role;
-use kms_client::model::{DataKeyKind, Used};
-use kms_client::reason::Reason;
-use kms_client::{Batch, Error, KeyStream};
+use kms_client::model::{BatchResult, DataKeyKind};
+use kms_client::{Batch, KeyStream};
 
 use crate::harness::{Cluster, RunningNode};
 
@@ -12,7 +13,7 @@ fn reason<T>(answer: &Result<T, Error>) -> Option<Reason> {
     answer.as_ref().err().map(Error::reason)
 }
 
-async fn opened(stream: &KeyStream, blobs: &[&[u8]]) -> Vec<Result<Used, Error>> {
+async fn opened(stream: &KeyStream, blobs: &[&[u8]]) -> Vec<Result<BatchResult, Error>> {
     let (mut batch, none) = (Batch::new(), EncryptionContext::new());
     blobs.iter().for_each(|blob| batch.decrypt(blob, &none));
     stream.batch(batch).await.unwrap()
@@ -44,7 +45,7 @@ async fn each_use_is_answered_by_itself() {
             let mut answers = opened(&stream, &asked).await;
             assert_eq!(reason(&answers.remove(7)), Some(Reason::KeyDisabled));
             for (number, answer) in range.zip(answers) {
-                let Ok(Used::Decrypted(opened)) = answer else {
+                let Ok(BatchResult::Decrypted(opened)) = answer else {
                     panic!("{number} is not decrypted");
                 };
                 let expected = u32::try_from(number).unwrap().to_be_bytes();
@@ -60,7 +61,7 @@ async fn each_use_is_answered_by_itself() {
 
 // Mutation: without the last look in `done`, or when the policies are asked once a stream.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_taken_away_counts_for_the_next_use_of_an_open_stream() {
+async fn a_revoked_permission_applies_to_the_next_use_on_an_open_stream() {
     let cluster = Cluster::of_three().await;
     let operator = cluster.operator();
     operator.create_key("app/lab/own").await.unwrap();
@@ -84,7 +85,7 @@ async fn what_is_taken_away_counts_for_the_next_use_of_an_open_stream() {
     assert!(opened(&stream, &[&sealed]).await[0].is_ok());
 
     // Who joins again has another key: the former one's stream ends.
-    let again = cluster.enlist_anew(Role::App, "lab").await;
+    let again = cluster.enlist_again(Role::App, "lab").await;
     let (mut batch, blob) = (Batch::new(), &sealed);
     batch.decrypt(blob, &none);
     let refused = stream.batch(batch).await;
@@ -95,7 +96,7 @@ async fn what_is_taken_away_counts_for_the_next_use_of_an_open_stream() {
 
 // Mutation: without another stream where the former one is over.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_whose_node_stops_goes_on_at_another() {
+async fn a_stream_whose_node_stops_continues_at_another() {
     let mut cluster = Cluster::of_three().await;
     let operator = cluster.operator();
     operator.create_key("lab").await.unwrap();

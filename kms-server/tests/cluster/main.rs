@@ -27,7 +27,7 @@ mod rewraps;
 mod sealed;
 mod server_names;
 mod signatures;
-mod strangers;
 mod three_nodes;
 mod transfer;
+mod unauthenticated;
 mod versions;

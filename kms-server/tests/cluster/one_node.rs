@@ -1,8 +1,8 @@
-//! One node, from its beginning through every verb, a restart, and a seal that is away.
+//! One node: its creation, every verb, a restart, and a missing seal.
 
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::KeyState;
-use kms_client::reason::Reason;
 
 use crate::harness::{Cluster, RunningNode, eventually, get, seal};
 
@@ -71,7 +71,7 @@ async fn a_key_is_made_used_rotated_and_disabled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_acknowledged_is_there_after_a_restart() {
+async fn acknowledged_writes_survive_a_restart() {
     let mut cluster = Cluster::of_one().await;
     let client = cluster.operator();
     for n in 0..20 {
@@ -96,7 +96,7 @@ async fn what_was_acknowledged_is_there_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_seal_is_away_tells_its_status_alone_and_serves_when_it_is_back() {
+async fn a_node_without_its_seal_only_reports_its_status_until_the_seal_is_back() {
     let mut cluster = Cluster::of_one().await;
     cluster.operator().create_key("billing").await.unwrap();
     let file = cluster.nodes[0].file.clone();

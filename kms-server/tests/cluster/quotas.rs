@@ -1,12 +1,13 @@
-//! Quotas: what an identity may use, counted by all nodes together.
+//! Quotas: limits for an identity, counted by all nodes together.
 
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::{IdentityDir, Role};
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::identity::{IdentityDir, Role};
-use kms_client::model::{DataKeyKind, GatewayRole, NewDevice, QuotaClass, QuotaLimit, Used};
-use kms_client::reason::Reason;
-use kms_client::{Batch, Client, Error};
+use kms_client::model::{BatchResult, DataKeyKind, GatewayRole, NewDevice, QuotaClass, QuotaLimit};
+use kms_client::{Batch, Client};
 
 use crate::harness::{Cluster, get};
 
@@ -110,7 +111,7 @@ async fn a_batch_counts_each_item_and_many_data_keys_each_key() {
     let answers = portal.batch(opens(5)).await.unwrap();
     let opened = answers
         .iter()
-        .filter(|answer| matches!(answer, Ok(Used::Decrypted(_))));
+        .filter(|answer| matches!(answer, Ok(BatchResult::Decrypted(_))));
     assert_eq!(opened.count(), 3);
     let refused = answers.iter().find(|answer| answer.is_err()).unwrap();
     assert_eq!(reason(refused), Some(Reason::Quota));
@@ -134,7 +135,7 @@ async fn a_batch_counts_each_item_and_many_data_keys_each_key() {
 // Mutation: with the whole limit at each node it serves three times as much; when the client takes
 // the first node's refusal for the answer, a third.
 #[tokio::test(flavor = "multi_thread")]
-async fn three_nodes_together_serve_the_limit_whoever_is_asked() {
+async fn three_nodes_together_serve_the_limit() {
     let cluster = Cluster::of_three().await;
     let operator = cluster.operator();
     let (_, blob) = with_portal(&cluster).await;

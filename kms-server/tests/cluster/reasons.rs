@@ -1,23 +1,22 @@
-//! Every refusal names its reason and never quotes the request: also what gRPC itself refuses,
-//! before a handler sees it. Below the client library and tonic, which would send none of this.
+//! Every refusal has a reason and never quotes the request, even if gRPC refuses it before a
+//! handler. The tests send raw requests: the client library and tonic would send none of these.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
+use common::identity::{IdentityDir, spki_sha256};
+use common::tls::{join_client_config, server_name};
 use http::{Method, Request, StatusCode};
 use http_body_util::Full;
 use hyper::client::conn::http2::{SendRequest, handshake};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use kms_client::identity::IdentityDir;
-use kms_client::identity::spki_sha256;
-use kms_client::tls::{join_client_config, server_name};
 use prost::Message;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use ward_proto::v1::EncryptRequest;
 
 use crate::harness::Cluster;
-use crate::strangers::as_operator;
+use crate::unauthenticated::as_operator;
 
 const ENCRYPT: &str = "/ward.v1.CryptoService/Encrypt";
 
@@ -142,7 +141,7 @@ fn malformed() -> Vec<(&'static str, Request<Full<Bytes>>, &'static str)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whatever_is_refused_before_a_handler_names_its_reason_and_quotes_nothing() {
+async fn refusals_before_a_handler_have_a_reason_and_quote_nothing() {
     let cluster = Cluster::of_one().await;
     let listen = &cluster.nodes[0].file.listen;
     let mut api = connect(&listen.api, as_operator(&cluster)).await;

@@ -1,17 +1,17 @@
-//! Who and what is refused, and with which reason.
+//! Which callers and requests are refused, and with which reason.
 
 use std::time::Duration;
 
+use common::identity::{IdentityDir, Role};
+use common::reason::Reason;
+use common::testing::Authority;
 use envelope::context::EncryptionContext;
 use kms_client::Client;
-use kms_client::identity::{IdentityDir, Role};
 use kms_client::model::{GatewayRole, NewDevice};
-use kms_client::reason::Reason;
-use kms_client::testing::Authority;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
-use crate::harness::{Cluster, PATIENCE, TTL, config_file};
+use crate::harness::{Cluster, TIMEOUT, TTL, config_file, join_node};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_foreign_authority_gets_nothing() {
@@ -30,13 +30,13 @@ async fn a_foreign_authority_gets_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_speaks_no_tls_is_hung_up_on_and_who_is_silent_too() {
+async fn connections_without_tls_and_idle_ones_are_closed() {
     let cluster = Cluster::of_one().await;
     let listen = &cluster.nodes[0].file.listen;
     for address in [&listen.api, &listen.peer, &listen.join] {
         let mut silent = TcpStream::connect(address).await.unwrap();
         let mut rest = Vec::new();
-        let ended = tokio::time::timeout(PATIENCE, silent.read_to_end(&mut rest)).await;
+        let ended = tokio::time::timeout(TIMEOUT, silent.read_to_end(&mut rest)).await;
         ended.expect("hung up in time").unwrap_or_default();
         assert!(rest.is_empty());
     }
@@ -59,7 +59,7 @@ async fn an_application_is_denied_what_operators_do_and_other_applications_keys(
         reader.encrypt("app/other/own", b"x", &context).await.err(),
         reader.create_key("mine").await.err(),
         reader.disable_key("app/reader/own").await.err(),
-        // Whether a key exists is not told to who may not use it.
+        // A caller without permission does not learn whether a key exists.
         reader.encrypt("app/other/none", b"x", &context).await.err(),
     ];
     for refusal in refusals {
@@ -95,18 +95,14 @@ async fn a_join_token_serves_one_key_and_one_role() {
         .unwrap();
     assert_eq!(stolen.reason(), Reason::TokenInvalid);
 
-    let node = kms_server::JoinOptions {
-        config: kms_server::Config::from_file(config_file(cluster.dir.path(), 2)).unwrap(),
-        endpoint: join.clone(),
-        token: token.encode().unwrap(),
-    };
-    let refused = kms_server::join(node).await.err().unwrap();
+    let config = kms_server::Config::from_file(config_file(cluster.dir.path(), 2)).unwrap();
+    let refused = join_node(config, join, &token).await.err().unwrap();
     assert_eq!(refused.reason(), Reason::TokenInvalid);
     cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_makes_nobody_what_its_text_was_changed_to() {
+async fn a_changed_role_in_a_token_s_text_is_refused() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     let token = operator.create_join_token(Role::App, Some("reader"), TTL);
@@ -167,7 +163,7 @@ async fn a_taken_port_is_named_and_so_is_a_directory_in_use() {
 // CVE-2026-39388: a certificate that renews another identity.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_renews_another_identity() {
-    use kms_client::tls::{ALPN_H2, ExpectedPeer, client_config};
+    use common::tls::{ALPN_H2, ExpectedPeer, client_config};
     use ward_proto::v1::IssueCertificateRequest;
     use ward_proto::v1::certificate_service_client::CertificateServiceClient;
 
@@ -180,7 +176,7 @@ async fn nobody_renews_another_identity() {
     let nodes = ExpectedPeer::of("ward.test", &[Role::Node]);
     let config = client_config(&reader, nodes, ALPN_H2).unwrap();
     let api = &cluster.nodes[0].file.listen.api;
-    let channel = crate::strangers::channel(api, config).await;
+    let channel = crate::unauthenticated::channel(api, config).await;
     let mut client = CertificateServiceClient::new(channel);
     let mut ask = async |device_id: &str| {
         let request = IssueCertificateRequest {
@@ -192,11 +188,11 @@ async fn nobody_renews_another_identity() {
     };
     // Whatever a request brings, a certificate names who asks for it.
     let made = ask("").await.unwrap().into_inner();
-    let facts = kms_client::tls::peer_facts(Some(&[made.certificate_der.to_vec().into()]));
+    let facts = common::tls::peer_facts(Some(&[made.certificate_der.to_vec().into()]));
     let named = facts.unwrap().id.to_string();
     assert_eq!(named, "spiffe://ward.test/app/reader");
     let refused = ask("mon-1").await.err().unwrap();
-    assert_eq!(crate::strangers::reason(&refused), Some("DENIED"));
+    assert_eq!(crate::unauthenticated::reason(&refused), Some("DENIED"));
     cluster.stop().await;
 }
 

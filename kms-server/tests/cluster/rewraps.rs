@@ -1,14 +1,14 @@
-//! Rewrapping: what a gateway tells, what an operator sees of it, and how data keys move.
+//! Rewrapping: what a gateway reports, what an operator sees of it, and how data keys move.
 
+use archive::kms::{ArchiveReport, CensusRange, RewrapItem, RewrapProgress};
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use kms_client::Client;
-use kms_client::identity::Role;
 use kms_client::model::{
-    ArchiveReport, CensusRange, DataKeyKind, GatewayRole, NewDevice, NodeRole, NodeStatus, Rewrap,
-    RewrapItem, RewrapState, ToldRewrap, WrappedDataKey,
+    DataKeyKind, GatewayRole, NewDevice, NodeRole, NodeStatus, Rewrap, RewrapState, WrappedDataKey,
 };
-use kms_client::reason::Reason;
 
 use crate::harness::{Cluster, eventually};
 
@@ -46,7 +46,7 @@ fn item(key: &WrappedDataKey, rewrapped: Option<Vec<u8>>) -> RewrapItem {
     }
 }
 
-fn report(key_id: KeyId, ranges: &[(u32, u64)], rewraps: Vec<ToldRewrap>) -> ArchiveReport {
+fn report(key_id: KeyId, ranges: &[(u32, u64)], rewraps: Vec<RewrapProgress>) -> ArchiveReport {
     let range = |(version, count): &(u32, u64)| CensusRange {
         first: KeyVersion(*version),
         last: KeyVersion(*version),
@@ -61,8 +61,8 @@ fn report(key_id: KeyId, ranges: &[(u32, u64)], rewraps: Vec<ToldRewrap>) -> Arc
     }
 }
 
-fn told(key_id: KeyId, job: &Rewrap, left: u64) -> ToldRewrap {
-    ToldRewrap {
+fn job_progress(key_id: KeyId, job: &Rewrap, left: u64) -> RewrapProgress {
+    RewrapProgress {
         key_id,
         number: job.number,
         left,
@@ -119,7 +119,7 @@ async fn data_keys_move_within_their_key_and_nothing_is_opened_for_the_gateway()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_data_key_that_cannot_be_moved_keeps_no_other_from_it() {
+async fn a_data_key_that_cannot_be_moved_does_not_block_others() {
     let cluster = Cluster::of_one().await;
     let (operator, core, key_id) = with_core(&cluster).await;
     let old = archived(&core, 1).await;
@@ -135,7 +135,7 @@ async fn a_data_key_that_cannot_be_moved_keeps_no_other_from_it() {
     let refused = moved[0].as_ref().unwrap_err();
     assert_eq!(refused.reason(), Reason::VersionDisabled);
     assert_eq!(moved[1].as_ref().unwrap().key_version, KeyVersion(3));
-    // Of another key nothing is taken, and nothing of one that is disabled.
+    // Data keys of another key or of a disabled one are refused.
     let billing = operator.create_key("billing").await.unwrap().id;
     let denied = core.rewrap_data_keys(billing, &items[1..]).await;
     assert_eq!(denied.unwrap_err().reason(), Reason::Denied);
@@ -176,8 +176,12 @@ async fn a_job_and_the_census_outlive_the_leader() {
     let leader = status.nodes.iter().find(leads).unwrap().id;
     let at = usize::try_from(leader.0).unwrap() - 1;
     cluster.nodes[at].stop().await;
-    let progress = report(key_id, &[(1, 2), (2, 6)], vec![told(key_id, &job, 2)]);
-    eventually("the next leader hears", || async {
+    let progress = report(
+        key_id,
+        &[(1, 2), (2, 6)],
+        vec![job_progress(key_id, &job, 2)],
+    );
+    eventually("the next leader answers", || async {
         core.report_archive(Some(&progress)).await.is_ok()
     })
     .await;
@@ -196,7 +200,7 @@ async fn a_job_and_the_census_outlive_the_leader() {
     assert!(census.archives[0].whole && census.archives[0].serves);
     let rewrap = census.keys[0].rewrap.as_ref().unwrap();
     assert_eq!((rewrap.number, rewrap.left()), (job.number, 2));
-    let done = report(key_id, &[(2, 8)], vec![told(key_id, &job, 0)]);
+    let done = report(key_id, &[(2, 8)], vec![job_progress(key_id, &job, 0)]);
     core.report_archive(Some(&done)).await.unwrap();
     let census = operator.census(Some(KEY.into())).await.unwrap();
     let rewrap = census.keys[0].rewrap.as_ref().unwrap();
@@ -208,7 +212,7 @@ async fn a_job_and_the_census_outlive_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_not_known_of_archives_is_told() {
+async fn gaps_in_the_reports_of_archives_are_shown() {
     let cluster = Cluster::of_one().await;
     let (operator, core, key_id) = with_core(&cluster).await;
     let census = operator.census(None).await.unwrap();

@@ -1,9 +1,9 @@
-//! Nodes whose seal is away: they vote, tell their status, and lead only until another can.
+//! Nodes without their seal: they vote, report their status, and lead only until another can.
 
 use std::path::PathBuf;
 
+use common::reason::Reason;
 use kms_client::model::NodeStatus;
-use kms_client::reason::Reason;
 
 use crate::harness::{Cluster, RunningNode, eventually, seal};
 
@@ -26,7 +26,7 @@ async fn is_sealed(cluster: &Cluster, n: u64) -> Option<bool> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_without_its_seal_votes_and_tells_its_status_and_unseals_when_it_is_back() {
+async fn a_node_without_its_seal_votes_and_reports_its_status_until_the_seal_is_back() {
     let mut cluster = Cluster::of_three().await;
     cluster.operator().create_key("before").await.unwrap();
     cluster.nodes[2].stop().await;

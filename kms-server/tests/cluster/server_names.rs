@@ -1,8 +1,9 @@
-//! Clients that know nothing of SPIFFE: they look in a node's certificate for what they connect to.
+//! TLS clients without SPIFFE: they look for the address that they connect to in a node's
+//! certificate.
 
 use std::sync::Arc;
 
-use kms_client::identity::{IdentityDir, Role, SpiffeId};
+use common::identity::{IdentityDir, Role, SpiffeId};
 use kms_server::ca::CertificateRequest;
 use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::ServerName;

@@ -1,13 +1,15 @@
 //! Keys that sign or authenticate: each verb for its own types, any version that may be used, and
 //! public keys with which others verify.
 
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::id::KeyVersion;
 use envelope::signature::{Algorithm, verify};
-use kms_client::identity::Role;
-use kms_client::model::{DataKeyKind, KeyType, NewKey};
-use kms_client::reason::Reason;
-use kms_client::{Client, Error};
+use kms_client::Client;
+use kms_client::model::{DataKeyKind, NewKey};
 
 use crate::harness::Cluster;
 

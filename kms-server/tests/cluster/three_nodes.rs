@@ -1,15 +1,15 @@
-//! Three nodes: what one acknowledged counts on all, and one may go.
+//! Three nodes: what one acknowledged is valid on all, and one may fail.
 
+use common::identity::Role;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
-use kms_client::identity::Role;
 use kms_client::model::{DataKeyKind, GatewayRole, Inventory, NewDevice, NodeRole};
-use kms_client::reason::Reason;
 use ward_proto::v1::WatchRequest;
 use ward_proto::v1::watch_event::Event;
 use ward_proto::v1::watch_service_client::WatchServiceClient;
 
-use crate::harness::{Cluster, PATIENCE, RunningNode, eventually};
-use crate::strangers::{as_operator, channel, reason};
+use crate::harness::{Cluster, RunningNode, TIMEOUT, eventually};
+use crate::unauthenticated::{as_operator, channel, reason};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_disabled_through_one_node_is_refused_by_every_other_at_once() {
@@ -42,7 +42,7 @@ async fn a_key_disabled_through_one_node_is_refused_by_every_other_at_once() {
 // Mutation: a caller whom this node knows counts however old that is, so one that was revoked
 // elsewhere since is still told of keys and devices.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_cut_off_tells_of_the_cluster_and_of_nothing_else() {
+async fn a_node_without_a_quorum_only_reports_the_cluster_s_status() {
     let mut cluster = Cluster::of_three().await;
     cluster.operator().create_key("billing").await.unwrap();
     let last = cluster.operator_at(3);
@@ -86,7 +86,7 @@ async fn a_follower_takes_up_joins_announcements_and_certificates_for_the_leader
         edge.announce_gateway(GatewayRole::Edge, None)
             .await
             .unwrap();
-        let key = kms_client::identity::IdentityDir::new(cluster.dir.path().join("mon-1"));
+        let key = common::identity::IdentityDir::new(cluster.dir.path().join("mon-1"));
         let csr = key.create_csr().unwrap();
         let issued = edge.issue_certificate(&csr, Some("mon-1")).await.unwrap();
         key.store_certificate(&issued.certificate, &issued.ca)
@@ -159,9 +159,9 @@ async fn all_nodes_stop_and_start_again_and_serve() {
     cluster.stop().await;
 }
 
-// Mutation: without the chore the unfit leader leads on.
+// Mutation: without the background job the unhealthy leader continues to lead.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_whose_audit_log_cannot_be_written_hands_over() {
+async fn a_leader_whose_audit_log_cannot_be_written_transfers_leadership() {
     let cluster = Cluster::of_three().await;
     let context = EncryptionContext::new();
     let client = cluster.operator();
@@ -197,7 +197,7 @@ async fn a_node_without_a_quorum_ends_its_watches_and_opens_none() {
     cluster.nodes[0].stop().await;
     cluster.nodes[1].stop().await;
 
-    let ended = tokio::time::timeout(PATIENCE, async {
+    let ended = tokio::time::timeout(TIMEOUT, async {
         loop {
             if let Err(status) = events.message().await {
                 return status;

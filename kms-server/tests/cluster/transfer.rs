@@ -1,14 +1,14 @@
-//! Leadership goes where it is asked for, or stays; a leader that stops lets another lead first.
+//! Transfers of leadership: to a requested node or not at all, and before a leader stops.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use common::identity::{NodeId, Role};
+use common::reason::Reason;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kms_client::Client;
-use kms_client::identity::{NodeId, Role};
-use kms_client::reason::Reason;
 use tokio::task::JoinHandle;
 use ward_proto::admin::v1::cluster_admin_service_client::ClusterAdminServiceClient;
 use ward_proto::admin::v1::device_admin_service_client::DeviceAdminServiceClient;
@@ -17,7 +17,7 @@ use ward_proto::v1::ContainLevel;
 
 use crate::containment::enroll;
 use crate::harness::{Cluster, RunningNode, eventually};
-use crate::strangers::{as_operator, channel, reason};
+use crate::unauthenticated::{as_operator, channel, reason};
 
 async fn leader(client: &Client) -> NodeId {
     client.cluster_status().await.unwrap().leader.unwrap()
@@ -194,7 +194,7 @@ async fn who_cannot_lead_is_refused_and_the_leader_stays() {
     let client = cluster.operator();
     client.create_key("billing").await.unwrap();
     let leads = leader(&client).await;
-    let refused = |error: kms_client::Error, words: &str| {
+    let refused = |error: common::error::Error, words: &str| {
         assert_eq!(error.reason(), Reason::CannotLead, "{error}");
         assert!(error.to_string().contains(words), "{error}");
     };
@@ -236,7 +236,7 @@ async fn alone_a_node_leads_on() {
 // Mutation: handing over only after the requests under way are done leaves nobody to write to for
 // as long as they take, which is longer than these writers wait.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_stops_hands_over_first_and_answers_what_it_has_accepted() {
+async fn a_leader_that_stops_transfers_leadership_first_and_answers_accepted_requests() {
     let lease = Duration::from_secs(60);
     let mut cluster = Cluster::three_leasing(Some(lease)).await;
     let client = cluster.operator();

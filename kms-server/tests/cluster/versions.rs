@@ -1,11 +1,13 @@
 //! Single versions of keys: what is disabled or too old is refused by every node at once.
 
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::id::KeyVersion;
-use kms_client::identity::Role;
-use kms_client::model::{DataKeyKind, KeyState, KeyType, NewKey};
-use kms_client::reason::Reason;
-use kms_client::{Client, Error};
+use kms_client::Client;
+use kms_client::model::{DataKeyKind, KeyState, NewKey};
 
 use crate::harness::Cluster;
 
@@ -177,7 +179,7 @@ async fn data_keys_of_a_refused_version_do_not_open_and_applications_change_no_v
 // Mutation: looked for before the permission, a missing version tells who may not use the key which
 // ones there are, and by an alias its owner is denied what only is not there.
 #[tokio::test(flavor = "multi_thread")]
-async fn which_versions_a_key_has_is_told_to_who_may_use_it_alone() {
+async fn the_versions_of_a_key_are_only_shown_to_its_users() {
     let cluster = Cluster::of_one().await;
     let (operator, none) = (cluster.operator(), EncryptionContext::new());
     for name in ["app/portal/k", "app/other/k"] {

@@ -1,4 +1,4 @@
-//! Lets syncs below a folder fail, and tells what was written again there. For tests.
+//! Makes syncs below a folder fail, and records what was written again there. For tests.
 
 use std::fs::{self, File};
 use std::io;
@@ -40,12 +40,12 @@ impl Syncs {
         Self(watched)
     }
 
-    /// Lets those fail from now on whose names hold this: all, for an empty text.
+    /// Makes syncs of files fail whose names have this part: of all, for an empty text.
     pub fn fail(&self, name_part: &str) {
         self.0.state().fail = Some(name_part.to_owned());
     }
 
-    /// Lets them succeed again.
+    /// Makes them succeed again.
     pub fn mend(&self) {
         self.0.state().fail = None;
     }
@@ -84,10 +84,10 @@ pub(crate) fn syncing(file: &File) -> io::Result<()> {
     path_of(file).map_or(Ok(()), |path| syncing_at(&path))
 }
 
-/// Fails if a test asked for that; for a library that syncs its files itself.
+/// Fails if a test has set that; for a library that syncs its files itself.
 ///
 /// # Errors
-/// As the test wants.
+/// Set by the test.
 pub fn syncing_at(path: &Path) -> io::Result<()> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let fails = all().iter().any(|watched| {

@@ -1,15 +1,14 @@
-//! The log of the long-running processes, on standard error; `ward up` points it at a file.
-//! Nobody waits for a line to be written.
+//! The log of the long-running processes, on standard error; `ward up` redirects it to a file. No
+//! thread waits for a line to be written.
 
 mod queue;
 mod repeats;
-
-pub use repeats::{Line, Repeats};
 
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use queue::Queue;
+pub use repeats::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::Directive;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
@@ -17,13 +16,13 @@ use tracing_subscriber::fmt::writer::BoxMakeWriter;
 /// One for the process, as the subscriber is.
 static QUEUE: OnceLock<Queue> = OnceLock::new();
 
-const FLUSH_PATIENCE: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Information and worse from Ward, warnings from what it is made of.
-pub const FILTER: &str =
-    "warn,ward=info,kms_server=info,kms_client=info,gateway_proxy=info,sys=info";
+pub const FILTER: &str = "warn,ward=info,kms_server=info,kms_client=info,gateway_proxy=info,\
+                          archive=info,protocols=info,common=info,sys=info";
 
-/// Never logged, whatever the filter says: it quotes what a caller sent.
+/// Never logged, whatever the filter is: it quotes what a caller sent.
 const QUOTING: &str = "tonic::transport::service::grpc_timeout=off";
 
 /// Writes what is still waiting when it is dropped, at the end of `main`.
@@ -40,19 +39,19 @@ impl Drop for Flush {
 /// Waits until every line logged so far is written, a second at most.
 pub fn flush() {
     if let Some(queue) = QUEUE.get() {
-        queue.flush(FLUSH_PATIENCE);
+        queue.flush(FLUSH_TIMEOUT);
     }
 }
 
-/// Tells how many lines found no room, because standard error did not take them fast enough.
+/// Returns how many lines were dropped because standard error did not take them fast enough.
 #[must_use]
 pub fn dropped() -> u64 {
     QUEUE.get().map_or(0, Queue::dropped)
 }
 
 /// Starts logging and logs `warnings` first, those of [`harden`](crate::harden). `filter` is a
-/// level, or directives such as [`FILTER`]; one that is not understood is told and left out: a
-/// mistyped word is no reason to keep a node from starting.
+/// level, or directives such as [`FILTER`]; an invalid one is logged and left out: a node starts in
+/// spite of a typing error.
 pub fn start(filter: &str, warnings: &[String]) -> Flush {
     let (filter, ignored) = parse(filter);
     let (writer, no_thread) = match Queue::start(std::io::stderr()) {
@@ -71,16 +70,22 @@ pub fn start(filter: &str, warnings: &[String]) -> Flush {
         .log_internal_errors(false)
         .finish();
     if tracing::subscriber::set_global_default(log).is_err() {
-        tracing::debug!("a log is set already");
+        tracing::debug!("another logger is installed");
     }
     for directive in ignored {
-        tracing::warn!(directive, "not understood in the log filter");
+        tracing::warn!(
+            directive,
+            "invalid directive in the log filter; it is ignored"
+        );
     }
     for warning in warnings {
         tracing::warn!("{warning}");
     }
     if let Some(error) = no_thread {
-        tracing::warn!(%error, "the log has no thread of its own; whoever logs waits for it");
+        tracing::warn!(
+            %error,
+            "the log has no thread of its own: callers wait for their lines to be written"
+        );
     }
     Flush(())
 }
@@ -106,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_understood_is_named() {
+    fn an_invalid_filter_is_named() {
         assert_eq!(parse(FILTER).1, Vec::<&str>::new());
         assert_eq!(parse("debug, kms_server=loud").1, [" kms_server=loud"]);
     }

@@ -1,8 +1,8 @@
 //! The way of a log line to standard error: into a bounded queue, and written by a thread of its
 //! own. A disk or a terminal that does not take lines must not hold up a thread that moves bytes.
 //!
-//! A line that finds no room is dropped and counted, and the next one that is written is preceded
-//! by how many were.
+//! Lines beyond the capacity are dropped and counted, and the next one that is written follows
+//! their number.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ const LINES_MAX: usize = 4_096;
 /// Bytes of those.
 const BYTES_MAX: usize = 4 << 20;
 
-/// How often a flush looks whether there is room for it.
+/// How often a flush checks whether the queue has capacity for it.
 const FLUSH_PAUSE: Duration = Duration::from_millis(1);
 
 /// Where lines go. Cheap to clone.
@@ -37,7 +37,7 @@ struct Counts {
 #[derive(Debug)]
 enum Entry {
     Line(Vec<u8>),
-    /// Everything before it is written: say so.
+    /// Everything before it is written: acknowledge that.
     Flush(SyncSender<()>),
 }
 
@@ -68,16 +68,16 @@ impl Queue {
         }
     }
 
-    /// How many lines found no room so far.
+    /// How many lines were dropped so far.
     pub(super) fn dropped(&self) -> u64 {
         self.counts.dropped.load(Ordering::Acquire)
     }
 
     /// Waits until what was put in is written, or so long.
-    pub(super) fn flush(&self, patience: Duration) {
-        let end = crate::clock::monotonic() + patience;
-        let (told, written) = sync_channel(1);
-        let mut entry = Entry::Flush(told);
+    pub(super) fn flush(&self, timeout: Duration) {
+        let end = crate::clock::monotonic() + timeout;
+        let (reported, written) = sync_channel(1);
+        let mut entry = Entry::Flush(reported);
         loop {
             match self.entries.try_send(entry) {
                 Ok(()) => break,
@@ -87,7 +87,7 @@ impl Queue {
             std::thread::sleep(FLUSH_PAUSE);
         }
         let left = end.saturating_duration_since(crate::clock::monotonic());
-        // Who does not take lines within that time has had his chance.
+        // After that time the rest is left out.
         written.recv_timeout(left).unwrap_or_default();
     }
 }
@@ -113,15 +113,15 @@ impl Write for &Queue {
 }
 
 fn write_out(entries: &Receiver<Entry>, counts: &Counts, mut out: impl Write) {
-    let mut told = 0;
+    let mut reported = 0;
     while let Ok(entry) = entries.recv() {
         match entry {
             Entry::Line(line) => {
                 counts.waiting_bytes.fetch_sub(line.len(), Ordering::AcqRel);
                 let dropped = counts.dropped.load(Ordering::Acquire);
-                if dropped > told {
-                    let more = dropped - told;
-                    told = dropped;
+                if dropped > reported {
+                    let more = dropped - reported;
+                    reported = dropped;
                     write(
                         &mut out,
                         format!("{more} log lines found no room\n").as_bytes(),
@@ -129,14 +129,14 @@ fn write_out(entries: &Receiver<Entry>, counts: &Counts, mut out: impl Write) {
                 }
                 write(&mut out, &line);
             }
-            // A flush that nobody waits for any more needs no answer.
+            // A flush that has timed out needs no answer.
             Entry::Flush(written) => written.try_send(()).unwrap_or_default(),
         }
     }
 }
 
 fn write(out: &mut impl Write, line: &[u8]) {
-    // A log that cannot be written is no reason to stop, and there is nobody to tell.
+    // A log that cannot be written is no reason to stop, and cannot be reported.
     out.write_all(line).unwrap_or_default();
 }
 
@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(20);
+    const TIMEOUT: Duration = Duration::from_secs(20);
 
     #[test]
     fn lines_come_out_whole_and_in_order() {
@@ -157,7 +157,7 @@ mod tests {
                 .write_all(format!("line {number}\n").as_bytes())
                 .unwrap();
         }
-        queue.flush(PATIENCE);
+        queue.flush(TIMEOUT);
         drop(queue);
         let mut text = String::new();
         reader.read_to_string(&mut text).unwrap();
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_read_holds_nobody_up_and_what_was_dropped_is_told() {
+    fn a_reader_that_stalls_blocks_nobody_and_dropped_lines_are_reported() {
         let (mut reader, writer) = io::pipe().unwrap();
         let queue = Queue::start(writer).unwrap();
         let line = [b'x'; 1024];
@@ -181,16 +181,16 @@ mod tests {
             let mut text = String::new();
             reader.read_to_string(&mut text).map(|_| text)
         });
-        queue.flush(PATIENCE);
+        queue.flush(TIMEOUT);
         queue.put(b"after\n");
-        queue.flush(PATIENCE);
+        queue.flush(TIMEOUT);
         drop(queue);
         let text = drain.join().unwrap().unwrap();
         assert!(text.ends_with("after\n"));
-        // Told once or in parts, as the writer came to it.
-        let told = text.split(['x', '\n']);
-        let told = told.filter_map(|line| line.strip_suffix(" log lines found no room"));
-        let told: u64 = told.map(|count| count.parse::<u64>().unwrap()).sum();
-        assert_eq!(told, dropped);
+        // Reported once or in parts, depending on when the writer ran.
+        let reported = text.split(['x', '\n']);
+        let reported = reported.filter_map(|line| line.strip_suffix(" log lines found no room"));
+        let reported: u64 = reported.map(|count| count.parse::<u64>().unwrap()).sum();
+        assert_eq!(reported, dropped);
     }
 }

@@ -1,11 +1,11 @@
-//! Lines that a fault repeats as fast as it is met again: some are written at once, the others are
-//! counted, and the next line that is written tells how many there were.
+//! Limits lines that a fault repeats: some are written at once, the others are counted, and the
+//! next line that is written has their number.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lines of one kind. `K` tells apart what is worth a line of its own: a device, a cause.
+/// Lines of one kind. `K` distinguishes what deserves a line of its own: a device, a cause.
 ///
 /// ```
 /// use std::time::Duration;
@@ -40,7 +40,7 @@ struct Seen {
 }
 
 impl<K: Ord> Repeats<K> {
-    /// Lets so many lines of each key be written in each period.
+    /// Permits so many lines of each key in each period.
     #[must_use]
     pub const fn new(lines: u32, period: Duration) -> Self {
         Self {
@@ -85,8 +85,11 @@ impl<K: Ord> Repeats<K> {
     }
 }
 
-/// Most keys that are told apart.
+/// Most keys that are distinguished.
 const KEYS_MAX: usize = 4_096;
+
+/// For how long the log has one line of a fault that is met again and again, with a count.
+pub const REPEATED_LINE_PERIOD: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
 mod tests {

@@ -1,43 +1,43 @@
-//! `ward demo`: a story of two devices that know no encryption, told while it happens.
+//! `ward demo`: two devices without encryption send data through a stack of Ward.
 //!
-//! `stack` runs `ward up`, `monitor` and `scanner` are the devices and the services they talk to,
-//! `tap` is somebody who listens between the gateways, `story` writes. Each chapter is a file; it
-//! tells what it has just measured, and a measurement that is not as promised ends the demo with a
-//! failure.
+//! `stack` runs `ward up`, `monitor` and `scanner` are the devices and their servers, `tap` records
+//! the traffic between the gateways, `narration` prints. Each of the `steps` prints what it has
+//! just measured; a wrong measurement ends the demo with a failure.
 
-mod chapters;
 mod monitor;
+mod narration;
 mod scanner;
 mod stack;
-mod story;
+mod steps;
 mod tap;
 
 use std::path::PathBuf;
 
+use stack::Home;
+
+use self::narration::Narration;
+use self::steps::DemoStack;
 use crate::error::{Failure, Reason};
 use crate::runtime;
-use chapters::Cast;
-use stack::Home;
-use story::Story;
 
-/// Tells the whole story. The data stays in `dir`, or goes away at the end where there is none.
+/// Runs the demo. The data stays in `dir`; without one it is removed at the end.
 pub(crate) fn run(dir: Option<PathBuf>) -> Result<(), Failure> {
     let home = Home::make(dir)?;
     runtime::block_on_threads(async {
         let stop = sys::shutdown::requested(false);
-        let mut story = Story::begin();
-        let mut cast = Cast::meet(&home).await?;
-        let told = tokio::select! {
-            told = chapters::tell(&mut story, &mut cast) => told,
+        let mut narration = Narration::begin();
+        let mut stack = DemoStack::meet(&home).await?;
+        let finished = tokio::select! {
+            ended = steps::run(&mut narration, &mut stack) => ended,
             _ = stop => Err(Failure::new(Reason::INTERRUPTED, "the demo was stopped")),
         };
-        let stopped = story.during("stopping", cast.leave()).await;
-        told.and(stopped)?;
-        story.end(&home)
+        let stopped = narration.during("stopping", stack.leave()).await;
+        finished.and(stopped)?;
+        narration.end(&home)
     })
 }
 
-/// Something that Ward promises was not so.
+/// The failure of a measurement that contradicts what Ward promises.
 fn broken(promise: impl Into<String>) -> Failure {
     Failure::new(Reason::INTERNAL, promise.into())
 }

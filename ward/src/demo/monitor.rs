@@ -96,7 +96,7 @@ async fn answer(stream: TcpStream, bytes: Arc<Mutex<Bytes>>) -> io::Result<()> {
 /// The monitor, with one open connection.
 pub(super) struct Monitor {
     stream: BufReader<TcpStream>,
-    patient: String,
+    unique_name: String,
     number: u32,
 }
 
@@ -112,12 +112,12 @@ pub(super) struct Exchange {
 
 impl Monitor {
     /// Connects.
-    pub(super) async fn connect(address: SocketAddr, patient: &str) -> io::Result<Self> {
+    pub(super) async fn connect(address: SocketAddr, unique_name: &str) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         Ok(Self {
             stream: BufReader::new(stream),
-            patient: patient.to_owned(),
+            unique_name: unique_name.to_owned(),
             number: 0,
         })
     }
@@ -139,7 +139,7 @@ impl Monitor {
             "MSH|^~\\&|MON|ICU|EHR|HOSP|20260101120000||ORU^R01|M{number}|P|2.5\r\
              PID|1||4711||{}\r\
              OBX|1|NM|8867-4^HR||{}|/min\r",
-            self.patient,
+            self.unique_name,
             60 + number % 40
         ));
         let begun = sys::clock::monotonic();

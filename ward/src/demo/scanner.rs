@@ -44,7 +44,7 @@ impl Pacs {
 
     /// The data set it stored.
     pub(super) fn stored(&self) -> Outcome<Vec<u8>> {
-        self.stored.recv_timeout(PATIENCE)?
+        self.stored.recv_timeout(TIMEOUT)?
     }
 }
 
@@ -54,7 +54,7 @@ pub(super) fn row(row: u16) -> impl Iterator<Item = u16> {
 }
 
 /// An image with this patient's name, encoded as it is sent (implicit VR, little endian).
-pub(super) fn image(patient: &str) -> Outcome<Vec<u8>> {
+pub(super) fn image(unique_name: &str) -> Outcome<Vec<u8>> {
     let pixels: Vec<u16> = (0..SIDE).flat_map(row).collect();
     let text = |tag, vr, value: &str| DataElement::new(tag, vr, PrimitiveValue::from(value));
     let number = |tag, value: u16| DataElement::new(tag, VR::US, PrimitiveValue::from(value));
@@ -62,7 +62,7 @@ pub(super) fn image(patient: &str) -> Outcome<Vec<u8>> {
         text(tags::SOP_CLASS_UID, VR::UI, uids::CT_IMAGE_STORAGE),
         text(tags::SOP_INSTANCE_UID, VR::UI, INSTANCE_UID),
         text(tags::MODALITY, VR::CS, "CT"),
-        text(tags::PATIENT_NAME, VR::PN, patient),
+        text(tags::PATIENT_NAME, VR::PN, unique_name),
         text(tags::PATIENT_ID, VR::LO, "4711"),
         number(tags::SAMPLES_PER_PIXEL, 1),
         text(tags::PHOTOMETRIC_INTERPRETATION, VR::CS, "MONOCHROME2"),
@@ -86,7 +86,7 @@ pub(super) fn store(address: SocketAddr, image: &[u8]) -> Outcome<()> {
             uids::CT_IMAGE_STORAGE,
             vec![uids::IMPLICIT_VR_LITTLE_ENDIAN],
         )
-        .read_timeout(PATIENCE)
+        .read_timeout(TIMEOUT)
         .establish(address)?;
     let context = association.presentation_contexts().first();
     let context = context.ok_or("no presentation context was accepted")?.id;
@@ -130,7 +130,7 @@ fn take(stream: TcpStream) -> Outcome<Vec<u8>> {
         .accept_any()
         .with_abstract_syntax(uids::CT_IMAGE_STORAGE)
         .ae_title("PACS")
-        .read_timeout(PATIENCE)
+        .read_timeout(TIMEOUT)
         .establish(stream)?;
     let (mut command, mut image) = (Vec::new(), Vec::new());
     loop {
@@ -217,4 +217,4 @@ const C_STORE_RQ: u16 = 0x0001;
 const C_STORE_RSP: u16 = 0x8001;
 /// Of the UUID-derived root, so nobody else's.
 const INSTANCE_UID: &str = "2.25.268051044599311345688996422911472680001";
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use sys::port::KeptPort;
+use sys::port::ReservedPort;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
@@ -14,7 +14,7 @@ use crate::error::{Failure, Reason};
 /// Where the demo lives.
 pub(super) struct Home {
     dir: PathBuf,
-    kept: bool,
+    is_persistent: bool,
 }
 
 impl Home {
@@ -36,12 +36,12 @@ impl Home {
         Self::create(dir, true)
     }
 
-    fn create(dir: PathBuf, kept: bool) -> Result<Self, Failure> {
+    fn create(dir: PathBuf, is_persistent: bool) -> Result<Self, Failure> {
         let what = format!("the folder {}", dir.display());
         std::fs::create_dir_all(&dir).map_err(|error| Failure::io(&what, &error))?;
         let dir = dir.canonicalize();
         let dir = dir.map_err(|error| Failure::io(&what, &error))?;
-        Ok(Self { dir, kept })
+        Ok(Self { dir, is_persistent })
     }
 
     /// The data directory.
@@ -50,19 +50,19 @@ impl Home {
     }
 
     /// The data directory, if it stays.
-    pub(super) fn kept(&self) -> Option<&Path> {
-        self.kept.then_some(self.dir.as_path())
+    pub(super) fn persistent_dir(&self) -> Option<&Path> {
+        self.is_persistent.then_some(self.dir.as_path())
     }
 }
 
 impl Drop for Home {
     fn drop(&mut self) {
-        if self.kept {
+        if self.is_persistent {
             return;
         }
         if let Err(error) = std::fs::remove_dir_all(&self.dir) {
             let dir = self.dir.display();
-            crate::output::say(format_args!("{dir} could not be removed ({error})"));
+            crate::output::print_note(format_args!("{dir} could not be removed ({error})"));
         }
     }
 }
@@ -99,7 +99,7 @@ impl Up {
         let child = command.spawn();
         let child = child.map_err(|error| Failure::io("cannot start `ward up`", &error))?;
         let mut up = Self { child, talk };
-        match timeout(PATIENCE, up.ready(&ready)).await {
+        match timeout(TIMEOUT, up.ready(&ready)).await {
             Ok(ready) => ready.map(|()| up),
             Err(_) => Err(up.failed("`ward up` was not ready in time")),
         }
@@ -116,15 +116,15 @@ impl Up {
     }
 
     fn failed(&self, what: impl Into<String>) -> Failure {
-        let said = std::fs::read_to_string(&self.talk).unwrap_or_default();
-        let last = said.lines().last().unwrap_or("it said nothing");
+        let stderr = std::fs::read_to_string(&self.talk).unwrap_or_default();
+        let last = stderr.lines().last().unwrap_or("it said nothing");
         Failure::new(Reason::UNAVAILABLE, format!("{}: {last}", what.into()))
     }
 
     /// Stops everything in order.
     pub(super) async fn stop(mut self) -> Result<(), Failure> {
         drop(self.child.stdin.take());
-        match timeout(PATIENCE, self.child.wait()).await {
+        match timeout(TIMEOUT, self.child.wait()).await {
             Ok(Ok(status)) if status.success() => Ok(()),
             Ok(Ok(status)) => Err(self.failed(format!("`ward up` ended with {status}"))),
             Ok(Err(error)) => Err(Failure::io("cannot wait for `ward up`", &error)),
@@ -134,35 +134,35 @@ impl Up {
 }
 
 /// What a verb of the tool answered.
-pub(super) struct Answered {
+pub(super) struct VerbOutput {
     pub(super) succeeded: bool,
     /// To standard output.
-    pub(super) told: String,
+    pub(super) stdout: String,
     /// To standard error.
-    pub(super) said: String,
+    pub(super) stderr: String,
 }
 
 /// Runs a verb against the stack in `dir`, as a user would type it.
-pub(super) async fn ward(dir: &Path, verb: &[&str]) -> Result<Answered, Failure> {
+pub(super) async fn ward(dir: &Path, verb: &[&str]) -> Result<VerbOutput, Failure> {
     let mut command = Command::new(OWN_PROGRAM);
     command.arg0("ward").arg("--data-dir").arg(dir).args(verb);
     command.env_remove("WARD_HOME").stdin(Stdio::null());
     let output = command.kill_on_drop(true).output().await;
     let output = output.map_err(|error| Failure::io("cannot start `ward`", &error))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
-    Ok(Answered {
+    Ok(VerbOutput {
         succeeded: output.status.success(),
-        told: text(&output.stdout),
-        said: text(&output.stderr),
+        stdout: text(&output.stdout),
+        stderr: text(&output.stderr),
     })
 }
 
 /// A port on loopback for a gateway to listen at.
-pub(super) fn keep_port() -> Result<KeptPort, Failure> {
-    KeptPort::take().map_err(|error| Failure::io("no free port on loopback", &error))
+pub(super) fn reserve_port() -> Result<ReservedPort, Failure> {
+    ReservedPort::take().map_err(|error| Failure::io("no free port on loopback", &error))
 }
 
 /// This very file, also when it was replaced on disk meanwhile.
 const OWN_PROGRAM: &str = "/proc/self/exe";
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const INTERVAL: Duration = Duration::from_millis(10);

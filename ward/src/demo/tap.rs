@@ -1,4 +1,4 @@
-//! Somebody who listens between the gateways: a relay that passes every byte on and keeps a copy.
+//! A relay between the gateways that records every byte.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,23 +11,23 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
+use crate::cluster_file::ClusterFile;
 use crate::error::Failure;
-use crate::up::ClusterFile;
 
 /// Most bytes that are kept; what passes beyond them is counted.
-const KEPT_MAX: usize = 64 << 20;
+const CAPTURED_MAX: usize = 64 << 20;
 
 /// The relay, for as long as it is held.
 pub(super) struct Tap {
     /// Where the edge shall connect to.
     pub(super) address: SocketAddr,
-    heard: Arc<Mutex<Heard>>,
+    captured: Arc<Mutex<CapturedTraffic>>,
     _relaying: AbortOnDrop<()>,
 }
 
 /// What passed.
 #[derive(Default)]
-pub(super) struct Heard {
+pub(super) struct CapturedTraffic {
     /// The bytes, as they came, of both directions.
     pub(super) bytes: Vec<u8>,
     /// How many passed, kept or not.
@@ -41,34 +41,34 @@ impl Tap {
         let listener = listener.map_err(|error| Failure::io("the tap", &error))?;
         let address = listener.local_addr();
         let address = address.map_err(|error| Failure::io("the tap", &error))?;
-        let heard = Arc::new(Mutex::new(Heard::default()));
-        let relaying = relay_all(listener, dir.join("cluster.toml"), Arc::clone(&heard));
+        let captured = Arc::new(Mutex::new(CapturedTraffic::default()));
+        let relaying = relay_all(listener, dir.join("cluster.toml"), Arc::clone(&captured));
         Ok(Self {
             address,
-            heard,
+            captured,
             _relaying: AbortOnDrop(sys::task::spawn("tap", relaying)),
         })
     }
 
     /// Takes what was heard since the last time.
-    pub(super) fn take(&self) -> Heard {
-        std::mem::take(&mut *locked(&self.heard))
+    pub(super) fn take(&self) -> CapturedTraffic {
+        std::mem::take(&mut *locked(&self.captured))
     }
 }
 
-fn locked(heard: &Mutex<Heard>) -> std::sync::MutexGuard<'_, Heard> {
+fn locked(captured: &Mutex<CapturedTraffic>) -> std::sync::MutexGuard<'_, CapturedTraffic> {
     // Appended to in one step.
-    heard.lock().unwrap_or_else(PoisonError::into_inner)
+    captured.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-async fn relay_all(listener: TcpListener, cluster: PathBuf, heard: Arc<Mutex<Heard>>) {
+async fn relay_all(listener: TcpListener, cluster: PathBuf, captured: Arc<Mutex<CapturedTraffic>>) {
     // As many as the edge opens, and owned: they end with the tap.
     let mut relays = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 if let Ok((edge, _)) = accepted {
-                    relays.spawn(relay(edge, cluster.clone(), Arc::clone(&heard)));
+                    relays.spawn(relay(edge, cluster.clone(), Arc::clone(&captured)));
                 }
             }
             Some(_) = relays.join_next() => {}
@@ -77,7 +77,7 @@ async fn relay_all(listener: TcpListener, cluster: PathBuf, heard: Arc<Mutex<Hea
 }
 
 /// An end is passed on as an end, anything else resets both sides, as the wire would.
-async fn relay(edge: TcpStream, cluster: PathBuf, heard: Arc<Mutex<Heard>>) {
+async fn relay(edge: TcpStream, cluster: PathBuf, captured: Arc<Mutex<CapturedTraffic>>) {
     let Ok(Some(file)) = ClusterFile::load(&cluster) else {
         return;
     };
@@ -90,8 +90,8 @@ async fn relay(edge: TcpStream, cluster: PathBuf, heard: Arc<Mutex<Heard>>) {
     }
     let ((from_edge, to_edge), (from_core, to_core)) = (edge.into_split(), core.into_split());
     let ways = tokio::try_join!(
-        pass(from_edge, to_core, &heard),
-        pass(from_core, to_edge, &heard),
+        pass(from_edge, to_core, &captured),
+        pass(from_core, to_edge, &captured),
     );
     drop(ways);
 }
@@ -99,7 +99,7 @@ async fn relay(edge: TcpStream, cluster: PathBuf, heard: Arc<Mutex<Heard>>) {
 async fn pass(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
-    heard: &Mutex<Heard>,
+    captured: &Mutex<CapturedTraffic>,
 ) -> io::Result<()> {
     let mut buffer = vec![0; 64 * 1024];
     loop {
@@ -112,10 +112,10 @@ async fn pass(
             }
         };
         {
-            let mut heard = locked(heard);
-            heard.count += count as u64;
-            let room = KEPT_MAX - heard.bytes.len();
-            heard.bytes.extend_from_slice(&buffer[..count.min(room)]);
+            let mut captured = locked(captured);
+            captured.count += count as u64;
+            let room = CAPTURED_MAX - captured.bytes.len();
+            captured.bytes.extend_from_slice(&buffer[..count.min(room)]);
         }
         if let Err(error) = to.write_all(&buffer[..count]).await {
             from.as_ref().set_zero_linger()?;

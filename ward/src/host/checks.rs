@@ -1,16 +1,17 @@
-//! What `--check` and `ward doctor` look at on either kind of host.
+//! The checks of `--check` and `ward doctor` for hosts of nodes and of gateways.
 
 use std::io;
 use std::net::TcpListener;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use kms_client::identity::IdentityDir;
+use common::identity::IdentityDir;
 
 use crate::report::Report;
 use crate::text::time;
 
-/// Looks whether a folder is there, writable, and for its owner alone. Answers whether it is there.
+/// Checks that a folder exists, is writable, and belongs to its owner alone. Answers whether it
+/// exists.
 pub(crate) fn folder(report: &mut Report, subject: &str, dir: &Path) -> bool {
     let shown = dir.display();
     let facts = match std::fs::metadata(dir) {
@@ -44,7 +45,7 @@ pub(crate) fn folder(report: &mut Report, subject: &str, dir: &Path) -> bool {
     true
 }
 
-/// Looks at the key, the certificate and its dates.
+/// Checks the key, the certificate and its dates.
 pub(crate) fn identity(report: &mut Report, dir: &Path) {
     let identity = match IdentityDir::new(dir).load() {
         Ok(identity) => identity,

@@ -1,7 +1,7 @@
 //! `gateway.toml` with comments, for a gateway on a host of its own.
 
-use gateway_proxy::ids::Protocol;
 use kms_client::model::GatewayRole;
+use protocols::protocol::Protocol;
 
 use super::quoted;
 
@@ -112,7 +112,7 @@ dir = {archive}
 #[cfg(test)]
 mod tests {
     use gateway_proxy::config::Config;
-    use gateway_proxy::config::written::Written;
+    use gateway_proxy::config::file::ConfigFile;
 
     use super::*;
 
@@ -128,7 +128,7 @@ mod tests {
     }
 
     fn check(text: &str) -> Config {
-        Config::check(toml::from_str::<Written>(text).unwrap()).unwrap()
+        Config::check(toml::from_str::<ConfigFile>(text).unwrap()).unwrap()
     }
 
     #[test]

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use crate::error::{Failure, Reason};
-use crate::output::say;
+use crate::output::print_note;
 
 /// The folder, made and absolute: settings name it, and services are started anywhere.
-pub(crate) struct Home {
+pub(crate) struct ProcessFolder {
     root: PathBuf,
 }
 
-impl Home {
+impl ProcessFolder {
     /// Makes the folder where it is missing.
     pub(crate) fn create(dir: &Path) -> Result<Self, Failure> {
         sys::file::create_dirs(dir, 0o700)
@@ -40,7 +40,7 @@ impl Home {
     /// Answers whether it was written now.
     pub(crate) fn write_once(&self, path: &Path, text: &str) -> Result<bool, Failure> {
         if path.exists() {
-            say(format_args!(
+            print_note(format_args!(
                 "{} is there already and used.",
                 path.display()
             ));

@@ -8,12 +8,13 @@
 //! ```
 
 pub(crate) mod checks;
+pub(crate) mod firewall;
 pub(crate) mod gateway_file;
 mod home;
+pub(crate) mod join_node;
 pub(crate) mod node_file;
-pub(crate) mod rules;
 
-pub(crate) use home::{Home, not_utf8};
+pub(crate) use home::{ProcessFolder, not_utf8};
 
 /// TOML's own quotes, so that no path or name breaks the file.
 fn quoted(text: &str) -> String {

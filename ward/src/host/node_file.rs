@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::net::IpAddr;
 
-use kms_client::join::Member;
+use common::join::Member;
 
 use super::quoted;
 
@@ -121,8 +121,8 @@ pub(crate) fn host_port(host: &str, port: u16) -> String {
 
 #[cfg(test)]
 mod tests {
-    use kms_client::identity::NodeId;
-    use kms_client::join::NodeAddresses;
+    use common::identity::NodeId;
+    use common::join::NodeAddresses;
     use kms_server::config::{Config, ConfigFile};
 
     use super::*;
@@ -164,11 +164,11 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_told_and_not_bound() {
+    fn a_host_name_is_advertised_and_every_address_is_bound() {
         let file = read("kms-2.hospital.example");
         assert_eq!(file.listen.peer, "0.0.0.0:7101");
-        let told = file.advertise.unwrap();
-        assert_eq!(told.peer.unwrap(), "kms-2.hospital.example:7101");
+        let advertised = file.advertise.unwrap();
+        assert_eq!(advertised.peer.unwrap(), "kms-2.hospital.example:7101");
         assert!(read("10.20.0.2").advertise.is_none());
         assert_eq!(read("2001:db8::2").listen.api, "[2001:db8::2]:7100");
     }

@@ -19,17 +19,12 @@ impl FromStr for DeviceName {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let word = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-        if !(1..=DEVICE_BYTES_MAX).contains(&text.len())
-            || !text
-                .bytes()
-                .all(|byte| word(byte) || b"-._".contains(&byte))
-        {
+        if !common::ids::is_id(text, DEVICE_BYTES_MAX) {
             return Err(format!(
                 "a device id has 1 to {DEVICE_BYTES_MAX} of the characters a-z 0-9 - . _"
             ));
         }
-        if !text.bytes().next().is_some_and(word) {
+        if text.starts_with(['-', '.', '_']) {
             return Err("a device id must begin with a letter or a digit".to_owned());
         }
         Ok(Self(text.to_owned()))

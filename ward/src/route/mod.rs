@@ -2,16 +2,15 @@
 //!
 //! Parsed by clap into types that cannot be wrong; `up` takes those types inside.
 
-mod address;
 mod device;
 
 use std::fmt;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
-use gateway_proxy::ids::{Protocol, UnknownProtocol};
-
-pub(crate) use address::HostPort;
+use common::address::HostPort;
 pub(crate) use device::DeviceName;
+use protocols::protocol::{Protocol, UnknownProtocol};
 
 /// One route: the device connects to `listen`, the service behind the core is `upstream`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,7 +97,23 @@ fn protocol(text: &str) -> Result<Protocol, String> {
 }
 
 fn named(part: &str, text: &str) -> Result<HostPort, String> {
-    text.parse().map_err(|error| format!("{part}: {error}"))
+    let address: HostPort = text.parse().map_err(|error| format!("{part}: {error}"))?;
+    let host = address.host();
+    if let Ok(number) = host.parse::<Ipv6Addr>() {
+        // One spelling of an address: it is a part of the service's name, which policies quote.
+        let canonical = format!("[{number}]:{}", address.port());
+        return canonical
+            .parse()
+            .map_err(|error| format!("{part}: {error}"));
+    }
+    // Mistyped; as a name it would fail only when it is used.
+    let is_number = host
+        .bytes()
+        .all(|byte| byte.is_ascii_digit() || byte == b'.');
+    match is_number && host.parse::<Ipv4Addr>().is_err() {
+        true => Err(format!("{part}: `{host}` is no IPv4 address")),
+        false => Ok(address),
+    }
 }
 
 #[cfg(test)]
@@ -128,6 +143,12 @@ mod tests {
     }
 
     #[test]
+    fn a_service_has_one_name_however_its_address_is_written() {
+        let route: Route = "a:tcp@127.0.0.1:1=[FE80::0001]:8080".parse().unwrap();
+        assert_eq!(route.service(), "tcp@[fe80::1]:8080");
+    }
+
+    #[test]
     fn bad_routes_are_refused_with_what_to_write() {
         for (text, said) in [
             ("", "DEVICE:PROTOCOL@LISTEN=UPSTREAM"),
@@ -154,6 +175,7 @@ mod tests {
             ("m:tcp@127.0.0.1:0=127.0.0.1:2", "LISTEN"),
             ("m:tcp@127.0.0.1:1=127.0.0.1:0", "UPSTREAM"),
             ("m:tcp@127.0.0.1:1=127.0.0.1:65536", "UPSTREAM"),
+            ("m:tcp@127.0.0.1:1=256.0.0.1:2", "UPSTREAM"),
             ("m:tcp@::1:80=127.0.0.1:2", "brackets"),
             ("m:tcp@127.0.0.1:1=127.0.0.1:1", "loop"),
             ("m:tcp@127.0.0.1:1=127.0.0.1:2=127.0.0.1:3", "UPSTREAM"),

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use archive::reader::{DELETIONS, Index, LEDGER, SegmentReader, Step};
 use envelope::segment::{Deletion, Entry, append, index_name, segment_name};
-use kms_client::archive::{DELETIONS, Index, LEDGER, SegmentReader, Step};
 use serde_json::{Value, json};
 
 use crate::archive::{listed, message, send_messages};
@@ -84,11 +84,11 @@ fn shorten(dir: &Path, sequence: u64) {
 /// under the id that it had.
 fn forge_ledger(dir: &Path, sequences: &[u64]) {
     use envelope::segment::{LedgerChain, LedgerEntry, LedgerEvent, ledger_header};
-    let archive = kms_client::archive::Ledger::open(dir).unwrap().unwrap();
+    let archive = archive::reader::Ledger::open(dir).unwrap().unwrap();
     let archive = archive.archive_id();
     let (mut chain, mut bytes) = (LedgerChain::begin(archive), ledger_header(archive).to_vec());
     for sequence in sequences {
-        let found = kms_client::archive::survey(dir, *sequence, None).unwrap();
+        let found = archive::reader::scan(dir, *sequence, None).unwrap();
         let entry = LedgerEntry::of(LedgerEvent::Closed, *sequence, &found.summary).encode();
         chain.push(&entry);
         bytes.extend_from_slice(&entry);
@@ -100,7 +100,7 @@ fn forge_ledger(dir: &Path, sequences: &[u64]) {
 /// Enters the deletion of a segment into the ledger, as the gateway does: the chain has no secret.
 fn enter_deletion(dir: &Path, sequence: u64) {
     use envelope::segment::LedgerEvent;
-    let mut ledger = kms_client::archive::Ledger::open(dir).unwrap().unwrap();
+    let mut ledger = archive::reader::Ledger::open(dir).unwrap().unwrap();
     let entries: Vec<_> = ledger.by_ref().map(Result::unwrap).collect();
     let mut entry = *entries.iter().find(|it| it.sequence == sequence).unwrap();
     entry.event = LedgerEvent::Deleted;
@@ -120,7 +120,7 @@ fn remove(dir: &Path, sequence: u64) {
 
 // Mutation: the anchor is compared with what the ledger says of its own length.
 #[test]
-fn whoever_has_the_gateway_takes_nothing_out_of_its_archive_unseen() {
+fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
     let (stack, _server) = archived(3);
     let whole = copy(&stack, "whole");
     let (ledger, why) = verified(&stack, &whole, &["--gateway", "core"]);
@@ -132,7 +132,7 @@ fn whoever_has_the_gateway_takes_nothing_out_of_its_archive_unseen() {
     forge_ledger(&shorter, &[1, 2]);
     let (ledger, why) = verified(&stack, &shorter, &[]);
     assert_eq!(ledger["anchor"]["ledger"], "shorter");
-    assert!(why.unwrap().contains("shorter than what was anchored"));
+    assert!(why.unwrap().contains("shorter than its anchor"));
 
     let rewritten = copy(&stack, "rewritten");
     shorten(&rewritten, 2);
@@ -173,7 +173,7 @@ fn whoever_has_the_gateway_takes_nothing_out_of_its_archive_unseen() {
         (&ledger["forged"], &ledger["untold"]),
         (&json!([]), &json!([segment_name(2)]))
     );
-    assert!(why.unwrap().contains("the cluster was never told"));
+    assert!(why.unwrap().contains("never reported to the cluster"));
 
     // Mutation: it may be there and changed.
     let changed = copy(&stack, "changed");

@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use serde_json::{Value, json};
 
 use crate::harness::{Stack, files_below, free_address, refused, skip, succeeded, wait_for};
@@ -90,7 +90,7 @@ fn both_directions_of_two_routes_are_archived() {
     stack.stop();
     let stopped = listed(&stack).len();
     assert_eq!(stopped, objects.len(), "list also works with up stopped");
-    without_a_kms_no_damage_is_told(&stack);
+    verify_without_kms(&stack);
     holds_no_canary(&stack);
 }
 
@@ -133,7 +133,7 @@ fn refuses_and_verifies(stack: &Stack) {
     assert_eq!(reason, "OBJECT_NOT_FOUND");
 }
 
-fn without_a_kms_no_damage_is_told(stack: &Stack) {
+fn verify_without_kms(stack: &Stack) {
     let output = stack.ward(&["--output", "json", "archive", "verify"]);
     let reason = refused(&output);
     let known: Reason = reason.parse().unwrap();

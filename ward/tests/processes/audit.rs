@@ -12,7 +12,7 @@ const VERIFY: [&str; 2] = ["audit", "verify"];
 
 /// Waits until every node's log is checked, found sound, and anchored to its end but for what
 /// checking itself records.
-fn sound(stack: &Stack) -> Value {
+fn verified_logs(stack: &Stack) -> Value {
     wait_for("sound and anchored logs", || {
         let output = stack.ward(&["--output", "json", "audit", "verify"]);
         let verdict: Value = serde_json::from_slice(&output.stdout).ok()?;
@@ -20,7 +20,7 @@ fn sound(stack: &Stack) -> Value {
     })
 }
 
-fn said(output: &Output) -> String {
+fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -56,7 +56,7 @@ fn three_logs_are_shown_checked_exported_and_every_change_is_found() {
             output.status.success().then_some(())
         });
     }
-    let verdict = sound(&stack);
+    let verdict = verified_logs(&stack);
     let nodes = verdict["nodes"].as_array().unwrap();
     assert_eq!(nodes.len(), 3);
     for node in nodes {
@@ -68,12 +68,12 @@ fn three_logs_are_shown_checked_exported_and_every_change_is_found() {
     anchored_again(&stack, &verdict);
     exports(&stack, verdict["ca_sha256"][0].as_str().unwrap());
     stack.stop();
-    sound(&stack);
+    verified_logs(&stack);
     finds_changes(&stack);
     // What was put back is whole again, and the cluster goes on with it.
-    sound(&stack);
+    verified_logs(&stack);
     stack.start();
-    sound(&stack);
+    verified_logs(&stack);
 }
 
 /// Has node 1 record more, and waits until that is anchored too: a log of several anchors.
@@ -85,7 +85,7 @@ fn anchored_again(stack: &Stack, before: &Value) {
     };
     stack.json(&["key", "describe", "lab-1", "--node", "1"]);
     wait_for("a further anchor", || {
-        (of_one(&sound(stack)) > of_one(before)).then_some(())
+        (of_one(&verified_logs(stack)) > of_one(before)).then_some(())
     });
 }
 
@@ -138,7 +138,7 @@ fn exports(stack: &Stack, ca_sha256: &str) {
     assert_eq!(refused(&verify(&out, &"0".repeat(64))), "AUDIT_BROKEN");
     if let Some(output) = verify_by_python(&[out.to_str().unwrap(), ca_sha256]) {
         let told = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success(), "{told}{}", said(&output));
+        assert!(output.status.success(), "{told}{}", stderr(&output));
         assert!(told.contains("node 3: "), "{told}");
     }
     if let Some(output) = verify_by_python(&[out.to_str().unwrap(), &"0".repeat(64)]) {
@@ -151,7 +151,11 @@ fn exports(stack: &Stack, ca_sha256: &str) {
 
     if let Some(output) = verify_by_python(&[]) {
         assert_eq!(output.status.code(), Some(1));
-        assert!(said(&output).starts_with("usage: "), "{}", said(&output));
+        assert!(
+            stderr(&output).starts_with("usage: "),
+            "{}",
+            stderr(&output)
+        );
     }
 
     exports_one(stack, ca_sha256);
@@ -170,7 +174,12 @@ fn exports(stack: &Stack, ca_sha256: &str) {
             "{change}"
         );
         if let Some(output) = verify_by_python(&[path.to_str().unwrap()]) {
-            assert_eq!(output.status.code(), Some(1), "{change}: {}", said(&output));
+            assert_eq!(
+                output.status.code(),
+                Some(1),
+                "{change}: {}",
+                stderr(&output)
+            );
         }
     }
 }
@@ -186,7 +195,7 @@ fn exports_one(stack: &Stack, ca_sha256: &str) {
     succeeded(&verify, verify_of("2"));
     assert!(!stack.ward(&verify).status.success(), "others are missing");
     let other = verify_of("3");
-    assert!(said(&other).contains("node-3"), "{}", said(&other));
+    assert!(stderr(&other).contains("node-3"), "{}", stderr(&other));
     assert!(!other.status.success());
 }
 
@@ -212,7 +221,11 @@ fn finds_changes(stack: &Stack) {
         let output = stack.ward(&VERIFY);
         assert_eq!(refused(&output), "AUDIT_BROKEN");
         for word in words {
-            assert!(said(&output).contains(word), "{word}: {}", said(&output));
+            assert!(
+                stderr(&output).contains(word),
+                "{word}: {}",
+                stderr(&output)
+            );
         }
         copy_folder(&kept, &two);
     };
@@ -257,17 +270,17 @@ fn finds_changes(stack: &Stack) {
 }
 
 #[test]
-fn a_log_that_was_put_back_while_its_node_was_stopped_is_told_for_good() {
+fn a_log_that_was_rolled_back_while_its_node_was_stopped_is_reported_for_good() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let audit = stack.dir().join("node-1/audit");
     stack.json(&["key", "create", "before"]);
-    sound(&stack);
+    verified_logs(&stack);
     stack.stop();
     let kept = stack.dir().join("kept");
     copy_folder(&audit, &kept);
     stack.start();
     stack.json(&["key", "create", "to-be-forgotten"]);
-    sound(&stack);
+    verified_logs(&stack);
     stack.stop();
 
     copy_folder(&kept, &audit);
@@ -278,7 +291,9 @@ fn a_log_that_was_put_back_while_its_node_was_stopped_is_told_for_good() {
     let told = wait_for("the fork", || {
         let output = stack.ward(&VERIFY);
         let verdict = String::from_utf8_lossy(&output.stdout).into_owned();
-        verdict.contains("no longer held").then_some(said(&output))
+        verdict
+            .contains("no longer held")
+            .then_some(stderr(&output))
     });
     assert_eq!(reason_of(&told), "AUDIT_BROKEN");
 }

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
+use common::identity::{CertificateInfo, IdentityDir};
+use common::reason::Reason;
 use kms_client::Client;
-use kms_client::identity::{CertificateFacts, IdentityDir};
-use kms_client::reason::Reason;
 use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 
@@ -40,7 +40,7 @@ impl Site {
         let device = free_address();
         let route = format!("mon-1:{protocol}@{device}={}", server.address);
         let mut stack = Stack::new(&["--nodes", nodes, "--route", &route]);
-        stack.keep_time_by(clock);
+        stack.set_clock(clock);
         Self { stack, device }
     }
 
@@ -48,7 +48,7 @@ impl Site {
         self.stack.clock().set(offset);
     }
 
-    fn facts(&self, folder: &str) -> CertificateFacts {
+    fn facts(&self, folder: &str) -> CertificateInfo {
         let dir = IdentityDir::new(self.stack.dir().join(folder));
         dir.load().unwrap().facts().clone()
     }
@@ -149,7 +149,7 @@ fn a_stack_founded_in_1970_comes_up_when_the_clocks_are_right_and_when_they_are_
 }
 
 #[test]
-fn certificates_are_renewed_before_half_their_life_and_a_live_flow_goes_on() {
+fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
     let Some(clock) = WallClock::find() else {
         return;
     };
@@ -166,7 +166,10 @@ fn certificates_are_renewed_before_half_their_life_and_a_live_flow_goes_on() {
             let after = wait_for(folder, || {
                 live.goes_on();
                 let after = site.facts(folder);
-                (after != before).then_some(after)
+                // By the new time: a node that has not noticed it yet issues one by the old time.
+                let now_ms = sys::clock::wall_ms() + ahead.as_millis() as u64;
+                let is_current = after.not_before_ms + (2 * HOUR).as_millis() as u64 > now_ms;
+                is_current.then_some(after)
             });
             assert_eq!(after.spki_sha256, before.spki_sha256, "{folder}");
             let half_ms = (before.not_after_ms + before.not_before_ms) / 2;
@@ -211,12 +214,12 @@ fn a_clock_that_is_set_right_in_the_middle_of_the_work_stops_nothing() {
 }
 
 #[test]
-fn who_comes_back_after_its_certificates_time_is_renewed_or_told_to_join_again() {
+fn an_expired_identity_is_renewed_or_must_join_again() {
     let Some(clock) = WallClock::find() else {
         return;
     };
     let mut stack = Stack::new(&["--nodes", "1"]);
-    stack.keep_time_by(clock);
+    stack.set_clock(clock);
     stack.start();
     stack.json(&["key", "create", "app/portal/notes"]);
     let folders = tempfile::tempdir().unwrap();
@@ -242,12 +245,12 @@ fn who_comes_back_after_its_certificates_time_is_renewed_or_told_to_join_again()
 }
 
 #[test]
-fn a_node_whose_clock_is_lost_does_not_go_on_leading() {
+fn a_leader_whose_clock_is_lost_steps_down() {
     let Some(clock) = WallClock::find() else {
         return;
     };
     let mut stack = Stack::new(&["--nodes", "3"]);
-    stack.keep_time_by(clock.fixed_at_start());
+    stack.set_clock(clock.fixed_at_start());
     stack.start();
     stack.json(&["key", "create", "before"]);
     let restart = |names: &[&str], offset| {

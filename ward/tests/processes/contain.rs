@@ -10,7 +10,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{PATIENCE, Stack, free_address, refused, succeeded, wait_for};
+use crate::harness::{Stack, WAIT_MAX, free_address, refused, succeeded, wait_for};
 
 /// A stack with one device, another beside it, and the server that their flows end at.
 pub(crate) struct Site {
@@ -49,7 +49,7 @@ impl Site {
 
     fn try_flow(&self, device: SocketAddr) -> Option<(TcpStream, TcpStream)> {
         let mut device = TcpStream::connect(device).ok()?;
-        device.set_read_timeout(Some(PATIENCE)).unwrap();
+        device.set_read_timeout(Some(WAIT_MAX)).unwrap();
         device.write_all(b"hello").ok()?;
         // The server's end; none when the flow is reset instead.
         let mut server = wait_for("a flow to open or to be reset", || {
@@ -57,7 +57,7 @@ impl Site {
             (accepted.is_some() || is_reset(&device, Duration::ZERO)).then_some(accepted)
         })?;
         server.set_nonblocking(false).unwrap();
-        server.set_read_timeout(Some(PATIENCE)).unwrap();
+        server.set_read_timeout(Some(WAIT_MAX)).unwrap();
         server.read_exact(&mut [0; 5]).ok()?;
         Some((device, server))
     }
@@ -65,7 +65,7 @@ impl Site {
     /// A new flow is reset, and the server hears nothing of it.
     pub(crate) fn refused(&self) {
         let device = TcpStream::connect(self.device).unwrap();
-        assert!(is_reset(&device, PATIENCE), "a flow was let in");
+        assert!(is_reset(&device, WAIT_MAX), "a flow was let in");
         let accepted = self.server.accept().map(|(_, peer)| peer);
         assert_eq!(accepted.unwrap_err().kind(), ErrorKind::WouldBlock);
     }
@@ -138,7 +138,7 @@ fn a_contained_device_is_cut_refused_and_released() {
         ("stalled device", &stalled.0),
         ("stalled server", &stalled.1),
     ] {
-        assert!(is_reset(end, PATIENCE), "the {name} goes on");
+        assert!(is_reset(end, WAIT_MAX), "the {name} goes on");
     }
     stream.join().unwrap();
     sink.join().unwrap();
@@ -197,7 +197,7 @@ fn one_order_contains_several_devices_whatever_is_mistyped_or_noted() {
         assert_eq!(contained["containment"]["case_id"], "INC_4711_%1B");
     }
     for (device, server) in &flows {
-        assert!(is_reset(device, PATIENCE) && is_reset(server, PATIENCE));
+        assert!(is_reset(device, WAIT_MAX) && is_reset(server, WAIT_MAX));
     }
     order("release", &[]);
     drop((site.flow(), site.flow_of(site.other)));
@@ -241,12 +241,12 @@ fn a_device_is_restricted_to_a_service_and_observed() {
     );
     let report: Value = serde_json::from_slice(&succeeded(&another, output)).unwrap();
     assert_eq!(report["complete"], true, "{report}");
-    assert!(is_reset(&flow.0, PATIENCE) && is_reset(&flow.1, PATIENCE));
+    assert!(is_reset(&flow.0, WAIT_MAX) && is_reset(&flow.1, WAIT_MAX));
     site.refused();
     assert_eq!(site.contain("observe")["complete"], true);
     drop(site.flow());
     let log = std::fs::read_to_string(site.stack.dir().join("log/edge.log")).unwrap();
-    assert!(log.contains("a flow of an observed device"), "{log}");
+    assert!(log.contains("flow of an observed device"), "{log}");
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn a_paused_gateway_is_waited_for_as_long_as_it_may_go_on_and_then_does_not() {
     let error = server.read_to_end(&mut heard).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
     assert!(heard.is_empty(), "{} bytes were forwarded", heard.len());
-    assert!(is_reset(&device, PATIENCE));
+    assert!(is_reset(&device, WAIT_MAX));
     site.refused();
 }
 
@@ -293,7 +293,7 @@ fn cut_off_from_the_kms_a_gateway_stops_when_its_time_is_over_and_comes_back() {
     let node = site.stack.pid("node-1").unwrap();
     kill_process(node, Signal::STOP).unwrap();
     let begun = sys::clock::monotonic();
-    assert!(is_reset(&device, PATIENCE) && is_reset(&server, PATIENCE));
+    assert!(is_reset(&device, WAIT_MAX) && is_reset(&server, WAIT_MAX));
     eprintln!("cut {:?} after the KMS was gone", begun.elapsed());
     assert!(
         begun.elapsed() < Duration::from_secs(15),

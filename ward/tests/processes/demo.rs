@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::harness::WARD;
 
 #[test]
-fn the_story_is_told_to_its_end_and_everything_stays_where_asked() {
+fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
     let dir = tempfile::tempdir().unwrap();
     let home = dir.path().join("new");
     let output = Command::new(WARD)

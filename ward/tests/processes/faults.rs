@@ -54,10 +54,10 @@ fn a_node_that_cannot_start_has_no_pid_and_leaves_no_pid_file() {
     });
     // By then it waits seconds for the next try.
     wait_for("some tries", || {
-        stack.said().contains("again in 1600 ms").then_some(())
+        stack.messages().contains("again in 1600 ms").then_some(())
     });
     stack.stop();
-    assert!(stack.pid("node-3").is_none(), "{}", stack.said());
+    assert!(stack.pid("node-3").is_none(), "{}", stack.messages());
     // And it keeps nobody from starting.
     stack.start();
     stack.json(&["key", "create", "lab"]);
@@ -107,7 +107,7 @@ fn a_ready_file_that_cannot_be_written_ends_in_order() {
     });
     let status = stack.wait_quietly(up);
     assert_eq!(status.code(), Some(1));
-    let talk = stack.said();
+    let talk = stack.messages();
     assert_eq!(reason_of(&talk), "STORAGE", "{talk}");
     assert!(talk.contains("Stopping the nodes"), "{talk}");
     assert!(!children.into_iter().any(is_alive), "{talk}");

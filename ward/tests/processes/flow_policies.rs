@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::archive::{listed, message, send_messages};
 use crate::contain::{Site, is_reset};
-use crate::harness::{PATIENCE, Stack, free_address, succeeded, wait_for};
+use crate::harness::{Stack, WAIT_MAX, free_address, succeeded, wait_for};
 use crate::servers::Server;
 
 /// Puts the first example of docs/policies.md about devices, made for this site.
@@ -48,7 +48,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends_within_a_second() {
 
     forbid(&site);
     let begun = sys::clock::monotonic();
-    assert!(is_reset(&device, PATIENCE) && is_reset(&server, PATIENCE));
+    assert!(is_reset(&device, WAIT_MAX) && is_reset(&server, WAIT_MAX));
     let lasted = begun.elapsed();
     eprintln!("cut {lasted:?} after the answer");
     assert!(lasted < Duration::from_secs(1), "{lasted:?}");
@@ -78,7 +78,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends_within_a_second() {
 }
 
 #[test]
-fn a_device_that_gives_itself_another_name_is_told_of_and_served() {
+fn a_device_that_gives_itself_another_name_is_reported_and_served() {
     let (hl7, monitor) = (Server::hl7(), free_address());
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
@@ -91,7 +91,7 @@ fn a_device_that_gives_itself_another_name_is_told_of_and_served() {
     send_messages(monitor, &[message(1), message(2)]);
     let log = stack.dir().join("log/core.log");
     let told = || std::fs::read_to_string(&log).unwrap();
-    let event = "another name than it should have";
+    let event = "a device gives an unexpected name";
     wait_for("the event", || told().contains(event).then_some(()));
     wait_for("both messages", || {
         (listed(&stack).len() == 4).then_some(())
@@ -127,7 +127,7 @@ fn gateways_that_restart_without_the_kms_go_on_with_the_policies_that_they_had()
     // The log comes a little later. Before it the other device may have found no core yet.
     wait_for("the edge to say why", || {
         let log = std::fs::read_to_string(site.stack.dir().join("log/edge.log")).unwrap();
-        let last = log.lines().rfind(|line| line.contains("was refused"));
+        let last = log.lines().rfind(|line| line.contains("rejected"));
         last.filter(|line| line.contains("DENIED")).map(drop)
     });
     kill_process(node, Signal::CONT).unwrap();

@@ -53,7 +53,7 @@ impl Drop for SmallDisk {
 }
 
 #[test]
-fn a_full_disk_stops_what_must_be_kept_and_no_device() {
+fn a_full_disk_stops_writes_and_no_device() {
     let server = Server::hl7();
     let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", server.address);
@@ -98,8 +98,8 @@ fn a_full_disk_stops_what_must_be_kept_and_no_device() {
     send_messages(monitor, &vec![message.clone(); 10]);
     let sent = 310 * message.len() as u64;
     wait_for("all bytes in objects or in gaps", || {
-        let (kept, lost) = (kept(&stack), lost(&stack));
-        (kept + lost == sent).then(|| assert!(kept >= 10 * message.len() as u64))
+        let (archived, lost) = (archived_bytes(&stack), lost(&stack));
+        (archived + lost == sent).then(|| assert!(archived >= 10 * message.len() as u64))
     });
     stack.stop();
     stack.start();
@@ -118,7 +118,7 @@ fn a_full_disk_stops_what_must_be_kept_and_no_device() {
 }
 
 /// Bytes to the service that are in objects.
-fn kept(stack: &Stack) -> u64 {
+fn archived_bytes(stack: &Stack) -> u64 {
     let objects = listed(stack).into_iter();
     let mine = objects.filter(|object| object["direction"] == "to-service");
     mine.map(|object| object["bytes"].as_u64().unwrap()).sum()

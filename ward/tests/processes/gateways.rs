@@ -56,7 +56,7 @@ fn an_operator_changes_the_routes_of_a_gateway_that_runs() {
     std::fs::write(&edge, &moved).unwrap();
     let told = ward("diff");
     assert!(told.starts_with("~ route mon-1 → "), "{told}");
-    assert!(ward("status").contains("says something else by now"));
+    assert!(ward("status").contains("which has changed since"));
     assert_eq!(ward("reload"), told);
     pass(&mut device, b"after");
     TcpStream::connect(listen).unwrap_err();
@@ -96,10 +96,10 @@ impl Drop for Gateway {
     }
 }
 
-/// Mutations: an upgrade that is told of before the new process serves; a `--within` that nobody
+/// Mutations: an upgrade that is told of before the new process serves; a `--timeout` that nobody
 /// keeps to.
 #[test]
-fn a_core_with_an_archive_says_what_its_upgrade_does() {
+fn an_upgrade_of_a_core_with_an_archive_prints_what_happens_to_flows() {
     let route = format!("mon-1:tcp@{}={}", free_address(), echo());
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
     stack.stop();
@@ -114,7 +114,7 @@ fn a_core_with_an_archive_says_what_its_upgrade_does() {
         stack.ward(&status).status.success().then_some(())
     });
     let upgrade = [&["gateway", "upgrade"], &config[..]].concat();
-    let within = stack.ward(&[&upgrade[..], &["--within", "4h"]].concat());
+    let within = stack.ward(&[&upgrade[..], &["--timeout", "4h"]].concat());
     assert!(String::from_utf8_lossy(&within.stderr).contains("`drain_seconds`"));
     assert_eq!(refused(&within), "INVALID_ARGUMENT");
     let told = String::from_utf8(succeeded(&upgrade, stack.ward(&upgrade))).unwrap();

@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use sys::port::KeptPort;
+use sys::port::ReservedPort;
 pub(crate) use sys::skip::skip;
 use tempfile::TempDir;
 
 use crate::wall_clock::WallClock;
 
 /// Long enough for a loaded machine; a condition that holds ends the wait at once.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A data directory and, while it runs, its `ward up`.
 pub(crate) struct Stack {
@@ -63,7 +63,7 @@ impl Stack {
     }
 
     /// Keeps another time, as do the verbs.
-    pub(crate) fn keep_time_by(&mut self, clock: WallClock) {
+    pub(crate) fn set_clock(&mut self, clock: WallClock) {
         self.clock = Some(clock);
     }
 
@@ -92,9 +92,13 @@ impl Stack {
         let begun = sys::clock::monotonic();
         while !self.ready_file().exists() {
             if let Some(status) = up.try_wait().unwrap() {
-                panic!("`ward up` ended ({status}):\n{}", self.said());
+                panic!("`ward up` ended ({status}):\n{}", self.messages());
             }
-            assert!(begun.elapsed() < PATIENCE, "not ready:\n{}", self.said());
+            assert!(
+                begun.elapsed() < WAIT_MAX,
+                "not ready:\n{}",
+                self.messages()
+            );
             thread::sleep(Duration::from_millis(10));
         }
         self.up = Some(up);
@@ -103,7 +107,7 @@ impl Stack {
     /// Runs `ward up` to its end, which must come by itself.
     pub(crate) fn refused(&self) -> (ExitStatus, String) {
         let up = self.spawn_quietly();
-        (self.wait_quietly(up), self.said())
+        (self.wait_quietly(up), self.messages())
     }
 
     /// Starts `ward up` without waiting for anything.
@@ -143,7 +147,7 @@ impl Stack {
     }
 
     /// What `ward up` said on standard error so far.
-    pub(crate) fn said(&self) -> String {
+    pub(crate) fn messages(&self) -> String {
         std::fs::read_to_string(self.temporary.path().join("talk")).unwrap_or_default()
     }
 
@@ -171,7 +175,7 @@ impl Stack {
     pub(crate) fn stop(&mut self) {
         self.signal(Signal::TERM);
         let status = self.ended();
-        assert!(status.success(), "{status}:\n{}", self.said());
+        assert!(status.success(), "{status}:\n{}", self.messages());
     }
 
     /// The process id in `DIR/run`.
@@ -224,7 +228,7 @@ impl Drop for Stack {
             return;
         };
         if thread::panicking() {
-            eprintln!("`ward up` said:\n{}", self.said());
+            eprintln!("`ward up` said:\n{}", self.messages());
         }
         kill_process(Pid::from_child(&up), Signal::TERM).unwrap();
         wait_for("`ward up` to end", || up.try_wait().unwrap());
@@ -248,10 +252,10 @@ pub(crate) fn refused(output: &Output) -> String {
 /// The reason in the last line of what was said.
 pub(crate) fn reason_of(talk: &str) -> String {
     let line = talk.lines().last().unwrap_or_default();
-    let said = line
+    let messages = line
         .strip_prefix("error[")
         .and_then(|rest| rest.split_once("]: "));
-    let Some((reason, _)) = said else {
+    let Some((reason, _)) = messages else {
         panic!("no reason in {talk:?}");
     };
     reason.to_owned()
@@ -264,7 +268,7 @@ pub(crate) fn wait_for<T>(what: &str, mut condition: impl FnMut() -> Option<T>) 
         if let Some(value) = condition() {
             return value;
         }
-        assert!(begun.elapsed() < PATIENCE, "waited in vain for {what}");
+        assert!(begun.elapsed() < WAIT_MAX, "waited in vain for {what}");
         thread::sleep(Duration::from_millis(5));
     }
 }
@@ -289,7 +293,7 @@ pub(crate) fn python() -> Option<Command> {
 
 /// An address of the loopback interface that nobody else is given while this process lives.
 pub(crate) fn free_address() -> SocketAddr {
-    KeptPort::take_for_good().unwrap()
+    ReservedPort::take_for_good().unwrap()
 }
 
 /// All files below `dir`.

@@ -15,7 +15,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn a_check_says_everything_at_once() {
+fn a_check_reports_all_problems_at_once() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("node.toml");
     let settings = "data_dir = \"/nonexistent/node\"\n\
@@ -49,7 +49,7 @@ fn a_check_says_everything_at_once() {
 }
 
 #[test]
-fn a_check_looks_at_the_ways_to_devices_too() {
+fn a_check_covers_the_routes_to_devices() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("gateway.toml");
     let common = "identity_dir = \"i\"\nstate_dir = \"s\"\n[ops]\nlisten = \"127.0.0.1:0\"\n";
@@ -89,7 +89,7 @@ fn a_check_looks_at_the_ways_to_devices_too() {
 }
 
 #[test]
-fn a_gateway_that_cannot_start_says_everything_that_is_wrong_with_its_settings() {
+fn a_gateway_that_cannot_start_reports_all_problems_of_its_settings() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("gateway.toml");
     let settings = "id = \"A B\"\nrole = \"core\"\nidentity_dir = \"i\"\nstate_dir = \"s\"\n\
@@ -138,7 +138,7 @@ fn rules_are_printed_for_a_gateway_that_needs_them() {
 }
 
 #[test]
-fn a_cluster_is_made_once_and_its_operator_is_told_where_it_is() {
+fn a_cluster_is_created_once_and_its_folders_are_printed() {
     let dir = tempfile::tempdir().unwrap();
     let home = dir.path().join("node");
     let init = ["init", "--host", "127.0.0.1", "--out", text(&home)];
@@ -160,7 +160,7 @@ fn a_cluster_is_made_once_and_its_operator_is_told_where_it_is() {
 }
 
 #[test]
-fn what_is_no_token_is_refused_before_anything_is_made() {
+fn an_invalid_token_is_refused_before_any_file_is_made() {
     let dir = tempfile::tempdir().unwrap();
     let out = dir.path().join("new");
     let hash = "ab".repeat(32);

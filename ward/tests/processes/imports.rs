@@ -29,7 +29,7 @@ fn holds(hay: &[u8], needle: &[u8]) -> bool {
 }
 
 #[test]
-fn material_is_sealed_by_the_tool_and_stands_nowhere_in_clear() {
+fn imported_material_is_sealed_by_the_tool_and_nowhere_in_clear() {
     let mut stack = Stack::up(&["--nodes", "3"]);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("material");
@@ -76,7 +76,7 @@ fn material_is_sealed_by_the_tool_and_stands_nowhere_in_clear() {
             let bytes = std::fs::read(file).unwrap_or_default();
             assert!(!holds(&bytes, needle), "{}", file.display());
         }
-        assert!(!holds(stack.said().as_bytes(), needle));
+        assert!(!holds(stack.messages().as_bytes(), needle));
     }
     // The positive control: the name is there, and found.
     let names = files.iter().filter(|file| {

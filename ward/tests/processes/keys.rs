@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::harness::{Stack, succeeded};
 
 #[test]
-fn a_key_goes_through_its_life() {
+fn a_key_is_created_rotated_disabled_and_enabled() {
     let stack = Stack::up(&["--nodes", "1"]);
     let made = stack.json(&["key", "create", "lab"]);
     assert_eq!(made["name"], "lab");

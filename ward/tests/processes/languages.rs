@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use tempfile::TempDir;
 
 use crate::harness::{Stack, skip, succeeded};
@@ -97,7 +97,7 @@ impl Reader {
     }
 
     /// What a program says that must end well.
-    fn says(&self, program: &str, arguments: &[&str]) -> String {
+    fn output_of(&self, program: &str, arguments: &[&str]) -> String {
         let said = succeeded(arguments, self.run(program, arguments));
         String::from_utf8(said).unwrap().trim_end().to_owned()
     }
@@ -114,7 +114,7 @@ fn has(program: &str, probe: &[&str]) -> bool {
 }
 
 #[test]
-fn a_python_program_uses_keys_finds_the_leader_and_asks_for_health() {
+fn a_python_program_uses_keys_finds_the_leader_and_checks_health() {
     if !has(
         "python3",
         &["-c", "import grpc_health.v1, grpc_tools, tomllib"],
@@ -131,23 +131,23 @@ fn a_python_program_uses_keys_finds_the_leader_and_asks_for_health() {
         }
     }
     let protos: Vec<&str> = protos.iter().map(String::as_str).collect();
-    reader.says("python3", &protos);
+    reader.output_of("python3", &protos);
 
     let status = reader.stack.json(&["cluster", "status"]);
     let leader = status["leader"].as_u64().unwrap();
     let follower = (1..=3).find(|node| *node != leader).unwrap();
     let operator = text(&reader.operator_knowing(follower));
     let create = ["create_key.py", &operator, "app/portal/notes"];
-    assert_eq!(reader.says("python3", &create), "app/portal/notes");
+    assert_eq!(reader.output_of("python3", &create), "app/portal/notes");
 
     let portal = text(&reader.portal());
     let note = ["portal.py", &portal, "app/portal/notes"];
-    assert_eq!(reader.says("python3", &note), "a note");
+    assert_eq!(reader.output_of("python3", &note), "a note");
     let foreign = reader.run("python3", &["portal.py", &portal, "device/none"]);
     let said = String::from_utf8(foreign.stderr).unwrap();
     assert!(said.starts_with("DENIED: "), "{said}");
 
-    let health = reader.says("python3", &["health.py", &portal]);
+    let health = reader.output_of("python3", &["health.py", &portal]);
     let lines: Vec<&str> = health.lines().collect();
     assert_eq!(lines.len(), 3, "{health}");
     assert!(lines.iter().all(|it| it.ends_with(" SERVING")), "{health}");
@@ -165,7 +165,7 @@ fn a_node_js_program_uses_keys() {
     succeeded(&create, reader.stack.ward(&create));
     let portal = text(&reader.portal());
     let note = ["portal.js", PROTOS, &portal, "app/portal/notes"];
-    assert_eq!(reader.says("node", &note), "a note");
+    assert_eq!(reader.output_of("node", &note), "a note");
     let foreign = reader.run("node", &["portal.js", PROTOS, &portal, "device/none"]);
     let said = String::from_utf8(foreign.stderr).unwrap();
     // Node.js itself may have something to say before.

@@ -15,7 +15,7 @@ fn pids(stack: &Stack, names: &[&str]) -> Vec<Pid> {
 }
 
 fn ping(stack: &Stack, address: std::net::SocketAddr) {
-    wait_for(&format!("an echo; {}", stack.said()), || {
+    wait_for(&format!("an echo; {}", stack.messages()), || {
         let mut device = TcpStream::connect(address).ok()?;
         device.write_all(b"ping").ok()?;
         let mut back = [0; 4];
@@ -31,7 +31,7 @@ fn the_same_directory_is_the_same_cluster() {
     let mode = std::fs::metadata(&seal).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     assert!(
-        stack.said().contains("seal/root"),
+        stack.messages().contains("seal/root"),
         "told at the first start"
     );
     let made = stack.json(&["key", "create", "lab"]);
@@ -50,7 +50,7 @@ fn the_same_directory_is_the_same_cluster() {
     }
 
     stack.start();
-    assert!(!stack.said().contains("seal/root"), "told once");
+    assert!(!stack.messages().contains("seal/root"), "told once");
     assert_eq!(stack.json(&["key", "describe", "lab"]), made);
     assert_eq!(stack.json(&["cluster", "status"])["cluster_id"], cluster);
 }
@@ -156,7 +156,7 @@ fn a_process_that_dies_is_started_again() {
 }
 
 #[test]
-fn a_start_that_failed_is_told_in_one_line() {
+fn a_failed_start_is_reported_in_one_line() {
     let stack = Stack::new(&["--nodes", "1"]);
     std::fs::create_dir(stack.dir()).unwrap();
     std::fs::create_dir(stack.dir().join("seal")).unwrap();
@@ -166,7 +166,7 @@ fn a_start_that_failed_is_told_in_one_line() {
 }
 
 #[test]
-fn a_cluster_of_which_no_node_is_left_is_told_in_one_line() {
+fn a_cluster_without_any_node_directory_is_reported_in_one_line() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     stack.stop();
     std::fs::remove_dir_all(stack.dir().join("node-1")).unwrap();
@@ -197,7 +197,11 @@ fn a_port_taken_meanwhile_is_replaced_and_announced() {
         .each_ref()
         .map(|address| TcpListener::bind(address).unwrap());
     stack.start();
-    assert!(stack.said().contains("is taken"), "{}", stack.said());
+    assert!(
+        stack.messages().contains("is taken"),
+        "{}",
+        stack.messages()
+    );
     wait_for("the new addresses", || {
         let after = [address(&stack, "nodes"), address(&stack, "gateways")];
         (after[0] != before[0] && after[1] != before[1]).then_some(())

@@ -17,6 +17,7 @@ mod builds;
 mod clocks;
 mod contain;
 mod crypt;
+#[cfg(feature = "demo")]
 mod demo;
 mod faults;
 mod flow_policies;

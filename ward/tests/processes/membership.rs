@@ -124,9 +124,11 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     assert_eq!(removed["voters"].as_array().unwrap().len(), 2);
     let name = format!("node-{leader}");
     wait_for("the node to end", || {
-        let said = stack.said();
-        said.contains(&format!("{name} ended and stays so: error[NODE_REMOVED]"))
-            .then_some(())
+        let said = stack.messages();
+        said.contains(&format!(
+            "{name} ended and is not started again: error[NODE_REMOVED]"
+        ))
+        .then_some(())
     });
     assert_eq!(all_well(&stack, 2).len(), 2);
     wait_for("the anchors to tell of the removal", || {
@@ -153,7 +155,7 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     assert_eq!(alone.status.code(), Some(10), "{alone:?}");
     stack.start();
     let told = format!("{name} was removed from the cluster and is not started");
-    assert!(stack.said().contains(&told), "{}", stack.said());
+    assert!(stack.messages().contains(&told), "{}", stack.messages());
     assert_eq!(all_well(&stack, 1).len(), 1);
     stack.stop();
     std::fs::remove_dir_all(stack.dir().join(&name)).unwrap();
@@ -169,7 +171,7 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
 }
 
 #[test]
-fn a_removal_that_would_leave_no_quorum_is_refused_and_names_who_is_missing() {
+fn a_removal_that_would_cost_the_quorum_is_refused_and_names_the_missing_nodes() {
     let stack = Stack::up(&[]);
     let nodes = all_well(&stack, 3);
     let leader = number_of(&nodes, "leader");
@@ -196,7 +198,7 @@ fn a_removal_that_would_leave_no_quorum_is_refused_and_names_who_is_missing() {
 }
 
 #[test]
-fn leadership_is_moved_by_a_verb_and_the_status_says_how_many_may_fail() {
+fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let stack = Stack::up(&[]);
     wait_for("a healthy cluster", || {
         let status = stack.json(&["cluster", "status"]);

@@ -14,7 +14,7 @@ fn talk(output: &Output) -> String {
 }
 
 #[test]
-fn what_concerns_nobody_is_said_with_who_was_meant() {
+fn unknown_names_in_policies_have_warnings_with_suggestions() {
     let hl7 = Server::hl7();
     let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);

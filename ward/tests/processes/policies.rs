@@ -209,7 +209,7 @@ fn decisions_that_are_written_down_are_tried() {
 }
 
 #[test]
-fn a_decision_that_nobody_could_ask_for_is_refused() {
+fn an_impossible_request_is_not_explained() {
     let stack = Stack::up(&["--nodes", "1"]);
     let why = ["policy", "why", "app:portal"];
     for (mistake, told) in [

@@ -4,7 +4,7 @@ use crate::harness::{Stack, refused, succeeded};
 use crate::policies::application;
 
 #[test]
-fn an_application_that_has_used_up_its_quota_is_told_when_to_try_again() {
+fn an_application_without_quota_gets_the_time_of_the_next_try() {
     let stack = Stack::up(&["--nodes", "1"]);
     let portal = application(&stack, "portal");
     stack.json(&["key", "create", "app/portal/own"]);

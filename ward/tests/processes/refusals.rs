@@ -29,7 +29,7 @@ fn wrong_usage_exits_with_2() {
 }
 
 #[test]
-fn a_protocol_that_nobody_knows_is_refused_with_those_there_are() {
+fn an_unknown_protocol_is_refused_with_the_list_of_known_ones() {
     let route = "mon-1:ftp@127.0.0.1:1=127.0.0.1:2";
     let output = Command::new(WARD)
         .args(["up", "--route", route])
@@ -56,7 +56,7 @@ fn a_port_in_use_is_refused_with_its_route() {
 }
 
 #[test]
-fn every_address_is_refused_unless_it_is_asked_for() {
+fn listening_on_every_address_needs_a_flag() {
     let stack = Stack::new(&[
         "--nodes",
         "1",
@@ -96,7 +96,7 @@ fn a_second_up_is_refused_by_the_lock() {
 }
 
 #[test]
-fn a_verb_without_a_cluster_says_what_to_do() {
+fn a_command_without_a_cluster_prints_what_to_do() {
     let stack = Stack::new(&[]);
     let output = stack.ward(&["key", "list"]);
     assert_eq!(refused(&output), "NO_CLUSTER");
@@ -105,7 +105,7 @@ fn a_verb_without_a_cluster_says_what_to_do() {
 }
 
 #[test]
-fn a_folder_without_a_cluster_is_told_by_every_verb() {
+fn every_command_reports_a_folder_without_a_cluster() {
     let stack = Stack::new(&[]);
     let verbs: [&[&str]; 7] = [
         &["key", "list"],

@@ -115,14 +115,14 @@ fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
     stack.json(&["archive", "verify"]);
     let text = stack.ward(&["key", "census"]);
     let text = String::from_utf8(text.stdout).unwrap();
-    for part in ["archive of core: told", "not counted", "complete"] {
+    for part in ["archive of core: reported", "not counted", "complete"] {
         assert!(text.contains(part), "{text}");
     }
     stack.stop();
 }
 
 #[test]
-fn a_job_stands_still_while_its_key_is_disabled_and_ends_when_it_is_cancelled() {
+fn a_rewrap_is_blocked_while_its_key_is_disabled_and_can_be_cancelled() {
     let (server, monitor) = (Server::hl7(), free_address());
     let mut stack = with_route(monitor, &server, "1");
     let mut sent = Vec::new();

@@ -30,7 +30,7 @@ fn wait_for_version(stack: &Stack, key: &str, version: u64) {
 }
 
 /// A key that is due once it is enabled: what the leader rotates after that, it has looked for.
-fn wait_for_a_look(stack: &Stack, key: &str) {
+fn wait_for_rotation_check(stack: &Stack, key: &str) {
     let before = primary(stack, key);
     stack.json(&["key", "enable", key]);
     wait_for_version(stack, key, before + 1);
@@ -48,12 +48,12 @@ fn recorded(stack: &Stack) -> usize {
 }
 
 #[test]
-fn keys_are_rotated_once_a_period_also_when_the_leader_goes_in_the_middle() {
+fn keys_are_rotated_once_a_period_also_when_the_leader_is_killed() {
     let Some(clock) = WallClock::find() else {
         return;
     };
     let mut stack = Stack::new(&["--nodes", "3"]);
-    stack.keep_time_by(clock);
+    stack.set_clock(clock);
     stack.start();
     let names: Vec<_> = (1..=5).map(|n| format!("k{n}")).collect();
     for name in &names {
@@ -83,7 +83,7 @@ fn keys_are_rotated_once_a_period_also_when_the_leader_goes_in_the_middle() {
     for name in &names {
         wait_for_version(&stack, name, 2);
     }
-    wait_for_a_look(&stack, "off-1");
+    wait_for_rotation_check(&stack, "off-1");
     let text = stack.ward(&["key", "describe", "k1"]);
     let text = String::from_utf8(text.stdout).unwrap();
     assert!(text.contains("rotation         every 1h, next "), "{text}");
@@ -105,7 +105,7 @@ fn keys_are_rotated_once_a_period_also_when_the_leader_goes_in_the_middle() {
     for name in &names {
         wait_for_version(&stack, name, 3);
     }
-    wait_for_a_look(&stack, "off-2");
+    wait_for_rotation_check(&stack, "off-2");
     for name in &names {
         assert_eq!(primary(&stack, name), 3, "{name}");
     }
@@ -120,7 +120,7 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
         return;
     };
     let mut stack = Stack::new(&["--nodes", "3"]);
-    stack.keep_time_by(clock.fixed_at_start());
+    stack.set_clock(clock.fixed_at_start());
     stack.start();
     for name in ["due-1", "due-2"] {
         stack.json(&["key", "create", name, "--rotate-every", "1h"]);
@@ -144,8 +144,8 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
         let moved = stack.ward(&["cluster", "transfer", "--to", "3"]);
         (moved.status.success() && leader(&stack) == Some(3)).then_some(())
     });
-    wait_for_a_look(&stack, "due-1");
-    wait_for_a_look(&stack, "due-2");
+    wait_for_rotation_check(&stack, "due-1");
+    wait_for_rotation_check(&stack, "due-2");
     assert_eq!(leader(&stack), Some(3));
     assert_eq!(primary(&stack, "not-due"), 1);
     // What was rotated is dated by the time that most know: before anything that is made now.

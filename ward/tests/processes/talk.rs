@@ -61,7 +61,7 @@ fn a_full_disk_under_its_log_does_not_end_a_node() {
 }
 
 #[test]
-fn a_complaint_that_nobody_hears_is_a_failure_all_the_same() {
+fn a_failure_has_its_exit_code_even_if_standard_error_is_closed() {
     let status = Command::new(WARD)
         .args(["node", "--config", "/nowhere"])
         .stderr(full())
@@ -71,7 +71,7 @@ fn a_complaint_that_nobody_hears_is_a_failure_all_the_same() {
 }
 
 #[test]
-fn what_cannot_be_written_is_a_failure_and_a_reader_that_has_enough_is_none() {
+fn a_full_disk_is_a_failure_and_a_closed_pipe_is_none() {
     let stack = Stack::up(&["--nodes", "1"]);
     let run = |line: &str, stdout: Stdio| {
         let mut command = Command::new(WARD);
@@ -114,7 +114,7 @@ fn what_cannot_be_written_is_a_failure_and_a_reader_that_has_enough_is_none() {
 }
 
 #[test]
-fn whoever_types_at_a_terminal_is_asked_before_something_is_revoked_for_good() {
+fn a_revocation_at_a_terminal_must_be_confirmed() {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.json(&["device", "enroll", "mon-1"]);
     let state = || stack.json(&["device", "describe", "mon-1"])["state"].clone();

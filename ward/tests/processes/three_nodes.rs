@@ -112,7 +112,7 @@ fn a_node_that_lost_its_disk_joins_again_under_its_name() {
     // The first one, which every other once joined through.
     std::fs::remove_dir_all(stack.dir().join("node-1")).unwrap();
     stack.start();
-    let said = stack.said();
+    let said = stack.messages();
     assert!(said.contains("node-1 is member 4"), "{said}");
     assert_eq!(stack.json(&["key", "describe", "lab"]), made);
     let own = wait_for("the node to be seen by the others", || {

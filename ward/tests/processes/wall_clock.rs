@@ -14,7 +14,7 @@ pub(crate) struct WallClock {
     library: PathBuf,
     dir: TempDir,
     /// How long a process goes on with the offset that it has read.
-    kept_for: Duration,
+    reload_interval: Duration,
 }
 
 /// How far from the machine's own clock.
@@ -37,11 +37,11 @@ impl WallClock {
             .find(|library| library.exists());
         if let Some(library) = library {
             let dir = tempfile::tempdir().unwrap();
-            let kept_for = Duration::from_secs(1);
+            let reload_interval = Duration::from_secs(1);
             let clock = Self {
                 library,
                 dir,
-                kept_for,
+                reload_interval,
             };
             clock.set(Offset::None);
             return Some(clock);
@@ -52,7 +52,7 @@ impl WallClock {
 
     /// Has each process keep for its whole life the clock that it finds at its start.
     pub(crate) fn fixed_at_start(mut self) -> Self {
-        self.kept_for = Duration::from_secs(1_000_000);
+        self.reload_interval = Duration::from_secs(1_000_000);
         self
     }
 
@@ -76,7 +76,7 @@ impl WallClock {
             .env("FAKETIME_TIMESTAMP_FILE", self.file())
             .env(
                 "FAKETIME_CACHE_DURATION",
-                self.kept_for.as_secs().to_string(),
+                self.reload_interval.as_secs().to_string(),
             )
             .env("FAKETIME_DONT_FAKE_MONOTONIC", "1")
             .env("NO_FAKE_STAT", "1");

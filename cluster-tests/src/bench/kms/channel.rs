@@ -1,4 +1,4 @@
-//! A gRPC connection over mutual TLS, and unary calls of messages that are written out here.
+//! A gRPC connection over mutual TLS, and unary calls with messages that are declared by hand.
 
 use std::io;
 use std::net::SocketAddr;

@@ -25,7 +25,7 @@ use super::channel;
 use super::load::Caller;
 use super::pki::Pki;
 
-/// The server, on a runtime of its own with as many threads as there are cores.
+/// The server, on its own runtime with one thread a core.
 pub struct Echo {
     pki: Pki,
     address: SocketAddr,
@@ -55,8 +55,7 @@ impl Echo {
         })
     }
 
-    /// A client with a connection of its own, whose messages are as long as a request for a data
-    /// key.
+    /// A client with its own connection, whose messages are as long as a request for a data key.
     ///
     /// # Errors
     /// When it cannot connect.
@@ -135,7 +134,7 @@ impl UnaryService<Payload> for Same {
     }
 }
 
-/// A connection as tonic takes it.
+/// A connection in the form that tonic accepts.
 struct Stream(TlsStream<TcpStream>);
 
 impl Connected for Stream {

@@ -16,8 +16,8 @@ use tokio::runtime::Runtime;
 use super::channel;
 use super::load::Caller;
 use super::pki::Pki;
-use crate::stack::free_addresses;
-use crate::wait;
+use crate::process::ports::free_addresses;
+use crate::process::wait;
 
 /// The cluster; its processes are killed when it is dropped.
 pub struct Etcd {
@@ -30,10 +30,10 @@ struct Node {
     child: Child,
 }
 
-/// What a client asks for.
+/// What a client requests.
 #[derive(Clone, Copy)]
 pub enum Op {
-    /// A value of [`VALUE_BYTES`] under a key of its own.
+    /// A value of [`VALUE_BYTES`] under a new key.
     Put,
     /// One value, linearizable.
     Get,
@@ -75,13 +75,13 @@ impl Etcd {
         nodes.map(|node| Pid::from_child(&node.child)).collect()
     }
 
-    /// A client of the leader, or of another node, with a connection of its own.
+    /// A client with its own connection to the leader or to another node.
     ///
     /// # Errors
     /// When it cannot connect.
     ///
     /// # Panics
-    /// When nobody leads.
+    /// When there is no leader.
     pub async fn caller(&self, op: Op, at_leader: bool) -> Result<Caller, String> {
         let leader = self.leader().await.expect("a leader");
         let node = match at_leader {
@@ -184,7 +184,7 @@ fn start(
         .spawn()
 }
 
-/// Of etcd's KV service, what is needed here.
+/// The part of etcd's KV service that the benchmark needs.
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -199,7 +199,7 @@ struct RangeRequest {
     key: Bytes,
 }
 
-/// An answer of which nothing is looked at.
+/// A response of which no field is read.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 struct Ignored {}
 

@@ -1,4 +1,4 @@
-//! The load: so many clients, each with one call under way, for so long.
+//! The load: clients that make one call after the other for a fixed time.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-/// One call; an error is what to say of it.
-pub type Answer = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
+/// One call, with the message of its error.
+pub type CallFuture = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
 /// A client: each time it is called, it makes one call.
-pub type Caller = Box<dyn FnMut() -> Answer + Send>;
+pub type Caller = Box<dyn FnMut() -> CallFuture + Send>;
 
-/// What was seen of one load.
-pub struct Seen {
-    /// How long each call took, in nanoseconds.
+/// The result of one load.
+pub struct LoadResult {
+    /// The duration of each call, in nanoseconds.
     pub latencies: Histogram<u64>,
     /// What calls failed with.
     pub failures: Vec<String>,
@@ -26,16 +26,16 @@ pub struct Seen {
 ///
 /// # Panics
 /// When a client panics.
-pub async fn run(callers: Vec<Caller>, length: Duration) -> Seen {
+pub async fn run(callers: Vec<Caller>, length: Duration) -> LoadResult {
     let begun = sys::clock::monotonic();
     let clients = callers.into_iter().map(|mut caller| {
         sys::task::spawn("client", async move {
             let mut latencies = histogram();
             let mut failures = Vec::new();
             while begun.elapsed() < length {
-                let asked = sys::clock::monotonic();
+                let started = sys::clock::monotonic();
                 match caller().await {
-                    Ok(()) => latencies.saturating_record(asked.elapsed().as_nanos() as u64),
+                    Ok(()) => latencies.saturating_record(started.elapsed().as_nanos() as u64),
                     Err(failure) => failures.push(failure),
                 }
             }
@@ -49,7 +49,7 @@ pub async fn run(callers: Vec<Caller>, length: Duration) -> Seen {
         latencies.add(own).expect("the same bounds");
         failures.extend(failed);
     }
-    Seen {
+    LoadResult {
         latencies,
         failures,
         time: begun.elapsed(),

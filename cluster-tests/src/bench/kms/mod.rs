@@ -1,4 +1,5 @@
-//! KMS figures: the same load through Ward, a bare gRPC echo and etcd, and the table.
+//! The KMS beside a bare gRPC echo and etcd: the load, the systems, and the table.
+//! `bin/bench_kms.rs` runs it.
 
 mod channel;
 pub mod echo;

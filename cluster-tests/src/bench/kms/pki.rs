@@ -1,18 +1,15 @@
 //! One certificate for both ends of the peers' mutual TLS, on disk and for rustls.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    SanType,
-};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
+
+use crate::peers::authority::{Authority, CertificateExpiry};
 
 /// Where they are.
 #[derive(Clone)]
@@ -25,34 +22,14 @@ impl Pki {
     ///
     /// # Errors
     /// When they cannot be written.
-    ///
-    /// # Panics
-    /// Never: the parameters are right.
     pub fn create(dir: &Path) -> io::Result<Self> {
         std::fs::create_dir_all(dir)?;
-        let mut authority = CertificateParams::default();
-        authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        authority
-            .distinguished_name
-            .push(DnType::CommonName, "bench authority");
-        let key = || KeyPair::generate().expect("ring makes keys");
-        let issuer = Issuer::new(authority.clone(), key());
-        let ca = authority
-            .self_signed(issuer.key())
-            .expect("right parameters");
-        let mut both = CertificateParams::default();
-        both.distinguished_name.push(DnType::CommonName, "bench");
-        both.subject_alt_names = vec![SanType::IpAddress(IpAddr::V4(Ipv4Addr::LOCALHOST))];
-        both.extended_key_usages = vec![
-            ExtendedKeyUsagePurpose::ServerAuth,
-            ExtendedKeyUsagePurpose::ClientAuth,
-        ];
-        let own = key();
-        let certificate = both.signed_by(&own, &issuer).expect("right parameters");
+        let authority = Authority::new("bench authority");
+        let issued = authority.issue("127.0.0.1", CertificateExpiry::Later);
         let pki = Self { dir: dir.into() };
-        std::fs::write(pki.ca(), ca.pem())?;
-        std::fs::write(pki.certificate(), certificate.pem())?;
-        std::fs::write(pki.key(), own.serialize_pem())?;
+        std::fs::write(pki.ca(), &authority.pem)?;
+        std::fs::write(pki.certificate(), issued.chain)?;
+        std::fs::write(pki.key(), issued.key)?;
         Ok(pki)
     }
 

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use crate::statistics::median;
+
 /// The figures of one load in one round.
 #[derive(Clone, Copy, Debug)]
 pub struct Figures {
@@ -18,11 +20,11 @@ pub struct Figures {
 
 /// One load.
 pub struct Row {
-    /// What was asked for.
+    /// The operation.
     pub name: String,
     /// Of how many clients.
     pub clients: usize,
-    /// Which node was asked.
+    /// The node that was called.
     pub node: &'static str,
     /// One for each round.
     pub rounds: Vec<Figures>,
@@ -35,9 +37,7 @@ pub const PUT: &str = "etcd put";
 
 impl Row {
     fn median(&self, figure: impl Fn(&Figures) -> f64) -> f64 {
-        let mut values: Vec<f64> = self.rounds.iter().map(figure).collect();
-        values.sort_by(f64::total_cmp);
-        values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
+        median(self.rounds.iter().map(figure))
     }
 }
 

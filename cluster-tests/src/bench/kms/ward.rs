@@ -1,21 +1,21 @@
-//! Ward under load: three nodes, and clients that ask one of them.
+//! Ward under load: three nodes, and clients that call one of them.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
-use kms_client::model::{DataKeyKind, KeyType, NewKey};
+use kms_client::model::{DataKeyKind, NewKey};
 use kms_client::{Batch, Client, KeyStream};
 use rustix::process::Pid;
 use tokio::runtime::Runtime;
 
-use super::load::{Answer, Caller};
-use crate::cluster::{Cluster, Equipment, Plan};
-use crate::scenario::keys::fill;
+use super::load::{CallFuture, Caller};
+use crate::cluster::{Cluster, FaultSupport, Plan, create_keys};
 
-/// What a client asks for.
+/// What a client requests.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Op {
     /// One data key.
@@ -34,7 +34,7 @@ pub enum Op {
     Sign,
     /// A key is made.
     CreateKey,
-    /// A key of its own gets another version.
+    /// A client's own key is rotated.
     RotateKey,
 }
 
@@ -49,18 +49,18 @@ pub struct Ward {
 }
 
 impl Ward {
-    /// Starts three nodes and makes what is asked for.
+    /// Starts three nodes and creates the keys that the clients use.
     ///
     /// # Panics
-    /// When the cluster does not come up.
+    /// When the cluster does not start.
     pub fn start(runtime: &Runtime, ward: &Path, dir: &Path) -> Self {
         let plan = Plan {
             ward: ward.to_owned(),
             root: dir.to_owned(),
             nodes: 3,
-            equipment: Equipment::default(),
+            fault_support: FaultSupport::default(),
         };
-        let cluster = Cluster::start(runtime.handle(), &plan).expect("nothing special");
+        let cluster = Cluster::start(runtime.handle(), &plan).expect("no faults are needed");
         let leader = cluster.leader();
         let client = cluster.client(leader, DEADLINE);
         let blob = runtime.block_on(async {
@@ -89,13 +89,13 @@ impl Ward {
         }
     }
 
-    /// Makes so many keys.
+    /// Creates so many keys.
     ///
     /// # Panics
     /// When one is not made.
-    pub fn fill(&self, runtime: &Runtime, keys: usize, told: &mut dyn FnMut(&str)) {
+    pub fn fill(&self, runtime: &Runtime, keys: usize, progress: &mut dyn FnMut(&str)) {
         let client = self.cluster.client(self.leader, DEADLINE);
-        runtime.block_on(fill(&client, keys, told));
+        runtime.block_on(create_keys(&client, keys, progress));
     }
 
     /// The processes of all nodes.
@@ -104,7 +104,7 @@ impl Ward {
         numbers.filter_map(|node| self.cluster.pid(node)).collect()
     }
 
-    /// Client `own`, with a connection of its own to the leader or to another node.
+    /// Client number `own`, with its own connection to the leader or to another node.
     pub fn caller(&self, op: Op, own: usize, at_leader: bool) -> Caller {
         let node = match at_leader {
             true => self.leader,
@@ -138,7 +138,7 @@ impl Ward {
     }
 }
 
-fn data_keys(client: Client, count: u32) -> Answer {
+fn data_keys(client: Client, count: u32) -> CallFuture {
     Box::pin(async move {
         let (context, kind) = (EncryptionContext::new(), DataKeyKind::Stream);
         let made = client.generate_data_keys(KEY, &context, kind, count).await;
@@ -146,7 +146,7 @@ fn data_keys(client: Client, count: u32) -> Answer {
     })
 }
 
-fn stream_data_key(stream: KeyStream) -> Answer {
+fn stream_data_key(stream: KeyStream) -> CallFuture {
     Box::pin(async move {
         let (context, kind) = (EncryptionContext::new(), DataKeyKind::Stream);
         let made = stream.generate_data_keys(KEY, &context, kind, 1).await;
@@ -154,7 +154,7 @@ fn stream_data_key(stream: KeyStream) -> Answer {
     })
 }
 
-fn stream_decrypt(stream: KeyStream, blob: Vec<u8>) -> Answer {
+fn stream_decrypt(stream: KeyStream, blob: Vec<u8>) -> CallFuture {
     Box::pin(async move {
         let mut batch = Batch::new();
         batch.decrypt(&blob, &EncryptionContext::new());
@@ -165,14 +165,14 @@ fn stream_decrypt(stream: KeyStream, blob: Vec<u8>) -> Answer {
     })
 }
 
-fn decrypt(client: Client, blob: Vec<u8>) -> Answer {
+fn decrypt(client: Client, blob: Vec<u8>) -> CallFuture {
     Box::pin(async move {
         let opened = client.decrypt(&blob, &EncryptionContext::new()).await;
         opened.map(drop).map_err(|error| error.to_string())
     })
 }
 
-fn decrypt_batch(client: Client, blob: Vec<u8>, count: usize) -> Answer {
+fn decrypt_batch(client: Client, blob: Vec<u8>, count: usize) -> CallFuture {
     Box::pin(async move {
         let mut batch = Batch::new();
         for _ in 0..count {
@@ -187,21 +187,21 @@ fn decrypt_batch(client: Client, blob: Vec<u8>, count: usize) -> Answer {
     })
 }
 
-fn sign(client: Client) -> Answer {
+fn sign(client: Client) -> CallFuture {
     Box::pin(async move {
         let signed = client.sign(SIGNS, &[7; 32], None).await;
         signed.map(drop).map_err(|error| error.to_string())
     })
 }
 
-fn create(client: Client, name: String) -> Answer {
+fn create(client: Client, name: String) -> CallFuture {
     Box::pin(async move {
         let made = client.create_key(name).await;
         made.map(drop).map_err(|error| error.to_string())
     })
 }
 
-fn rotate(client: Client, name: String) -> Answer {
+fn rotate(client: Client, name: String) -> CallFuture {
     Box::pin(async move {
         let rotated = client.rotate_key(name, None).await;
         rotated.map(drop).map_err(|error| error.to_string())

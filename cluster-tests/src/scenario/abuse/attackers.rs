@@ -1,4 +1,4 @@
-//! Those who attack: many connections of one process, held or made again and again.
+//! The attacking clients: many connections from one host, held open or opened repeatedly.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use kms_client::identity::{IdentityDir, spki_sha256};
-use kms_client::tls::{ALPN_TUNNEL, join_client_config, server_name};
+use common::identity::{IdentityDir, spki_sha256};
+use common::tls::{ALPN_TUNNEL, join_client_config, server_name};
 use rustix::process::Pid;
 use rustls::ClientConfig;
+use sys::skip::skip;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::Runtime;
@@ -18,28 +19,27 @@ use tokio::task::JoinSet;
 use tokio::time::{interval, sleep};
 use tokio_rustls::TlsConnector;
 
-use crate::attack::descriptors;
-use sys::skip::skip;
+use crate::process::descriptors;
 
 /// What is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attack {
-    /// Connections of a device that say a byte a second.
+    /// Connections of a device that send a byte a second.
     SlowDevices,
-    /// Connections to the core that say a byte of a handshake a second.
+    /// Connections to the core that send a byte of a handshake a second.
     SlowHandshakes,
-    /// Whole handshakes with the core, by somebody without a certificate.
+    /// Complete handshakes with the core, without a certificate.
     Handshakes,
     /// Connections of a device that are reset at once.
     DeviceResets,
     /// Connections to the core that are reset at once.
     TunnelResets,
-    /// As many connections of a device as leave neither gateway a file descriptor.
+    /// So many connections of a device that neither gateway has a file descriptor left.
     Descriptors,
 }
 
 impl Attack {
-    /// All of them. The last one takes from the gateways what they do not get back.
+    /// All of them. The last one lowers limits of the gateways for good.
     pub const ALL: [Self; 6] = [
         Self::SlowDevices,
         Self::SlowHandshakes,
@@ -51,40 +51,40 @@ impl Attack {
 }
 
 /// Where attackers find the gateways.
-pub(super) struct Ground {
-    /// The port of the device that has gone wild.
+pub(super) struct Targets {
+    /// The port of the device that attacks.
     pub(super) device: SocketAddr,
     pub(super) tunnel: SocketAddr,
     /// The edge's process and the core's.
     pub(super) gateways: [Pid; 2],
-    /// TLS as somebody without a certificate has it.
-    pub(super) stranger: Arc<ClientConfig>,
+    /// TLS for a client without a certificate.
+    pub(super) anonymous_tls: Arc<ClientConfig>,
 }
 
-/// An attack under way.
+/// A running attack.
 pub(super) struct Attackers {
     tasks: JoinSet<()>,
     made: Arc<AtomicUsize>,
 }
 
-/// Begins an attack with so many clients. `None` where it is not possible: skipped by name.
+/// Starts an attack with so many clients. `None` where it is not possible; the skip is reported.
 pub(super) fn start(
     runtime: &Runtime,
-    ground: &Ground,
+    targets: &Targets,
     attack: Attack,
     clients: usize,
 ) -> Option<Attackers> {
     let _inside = runtime.enter();
     let made = Arc::new(AtomicUsize::new(0));
     let mut tasks = JoinSet::new();
-    let (device, tunnel) = (ground.device, ground.tunnel);
+    let (device, tunnel) = (targets.device, targets.tunnel);
     let floods = (clients / 100).max(1);
     match attack {
         Attack::SlowDevices => hold(&mut tasks, &made, device, clients, MESSAGE),
         Attack::SlowHandshakes => hold(&mut tasks, &made, tunnel, clients, HELLO),
         Attack::Descriptors => {
             let spare = (clients / 10).max(20);
-            if !ground
+            if !targets
                 .gateways
                 .iter()
                 .all(|it| descriptors::limit(*it, spare))
@@ -96,12 +96,12 @@ pub(super) fn start(
         }
         Attack::Handshakes => {
             for _ in 0..floods {
-                let tls = TlsConnector::from(Arc::clone(&ground.stranger));
+                let tls = TlsConnector::from(Arc::clone(&targets.anonymous_tls));
                 tasks.spawn(flood(tunnel, Arc::clone(&made), move |stream| {
                     let tls = tls.clone();
                     async move {
                         if let Ok(mut tls) = tls.connect(server_name(), stream).await {
-                            // Who has no certificate is told when all the work is done.
+                            // The refusal comes after the handshake, when all its work is done.
                             drop(tls.read_u8().await);
                         }
                     }
@@ -132,8 +132,8 @@ impl Attackers {
     }
 }
 
-/// TLS as somebody has it who knows the cluster's authority, and has no certificate of it.
-pub(super) fn stranger(operator: &Path) -> Arc<ClientConfig> {
+/// TLS for a client that knows the cluster's authority and has no certificate.
+pub(super) fn anonymous_tls(operator: &Path) -> Arc<ClientConfig> {
     let operator = IdentityDir::new(operator).load();
     let operator = operator.expect("the operator's identity");
     let authority = spki_sha256(&operator.ca()[0]).expect("a certificate");
@@ -142,13 +142,13 @@ pub(super) fn stranger(operator: &Path) -> Arc<ClientConfig> {
     Arc::new(config)
 }
 
-/// Holds so many connections; each says the words over and over, a byte a second.
+/// Holds so many connections open; each sends the bytes repeatedly, one a second.
 fn hold(
     tasks: &mut JoinSet<()>,
     made: &Arc<AtomicUsize>,
     at: SocketAddr,
     count: usize,
-    words: &'static [u8],
+    bytes: &'static [u8],
 ) {
     for _ in 0..count {
         let made = Arc::clone(made);
@@ -157,14 +157,14 @@ fn hold(
                 if let Ok(mut stream) = connect(at).await {
                     made.fetch_add(1, Ordering::Relaxed);
                     let mut second = interval(Duration::from_secs(1));
-                    for byte in words.iter().cycle() {
+                    for byte in bytes.iter().cycle() {
                         second.tick().await;
                         if stream.write_all(&[*byte]).await.is_err() {
                             break;
                         }
                     }
                 }
-                // Who is thrown out comes back.
+                // A client whose connection is closed connects again.
                 sleep(Duration::from_secs(1)).await;
             }
         });
@@ -182,18 +182,18 @@ async fn flood<Done: Future<Output = ()>>(
             made.fetch_add(1, Ordering::Relaxed);
             with(stream).await;
         }
-        // A connection that is made at once would keep others from their turn.
+        // Connections that complete at once would starve the other tasks.
         tokio::task::yield_now().await;
     }
 }
 
-/// Connects from the attackers' own host: a gateway that counts by addresses is to tell them from
-/// the edge.
+/// Connects from an address of the attackers, so that a gateway that counts by address can tell
+/// them from the edge.
 async fn connect(at: SocketAddr) -> io::Result<TcpStream> {
     let socket = TcpSocket::new_v4()?;
     socket.bind((HOST, 0).into())?;
     let stream = socket.connect(at).await?;
-    // It ends by a reset, which leaves its port to the next one.
+    // Closed with a reset, which frees the port for the next one.
     stream.set_zero_linger()?;
     Ok(stream)
 }
@@ -201,5 +201,5 @@ async fn connect(at: SocketAddr) -> io::Result<TcpStream> {
 const HOST: Ipv4Addr = Ipv4Addr::new(127, 6, 6, 6);
 /// The beginning of a message.
 const MESSAGE: &[u8] = b"\x0bMSH|^~\\&|";
-/// The beginning of a ClientHello of 512 bytes (RFC 8446 §4): its end never comes.
+/// The beginning of a ClientHello of 512 bytes (RFC 8446 §4), which is never completed.
 const HELLO: &[u8] = b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03";

@@ -1,5 +1,5 @@
-//! Abuse of a gateway's ports, while a device goes on speaking: how it fares before, meanwhile and
-//! afterwards.
+//! Abuse of a gateway's ports while a device sends messages: its answer times before, during and
+//! after each attack.
 //!
 //! ```text
 //!  mon-1, which speaks ──▶ ┌──────┐   ┌──────┐
@@ -8,41 +8,40 @@
 //!  a stranger beside the cores ──────────▲
 //! ```
 //!
-//! mon-1 has tunnels already, whose handshakes are long over. So in each phase a device comes that
-//! has none.
+//! mon-1 has tunnels already, whose handshakes were made before. So in each phase another device
+//! connects for the first time.
 //!
 //! All of them share this machine, so that some of a delay is the attacker's own work.
 
 mod attackers;
-mod regular;
+mod probe_client;
 
-use std::fmt;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fmt, thread};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::Runtime;
 
 pub use self::attackers::Attack;
-use self::attackers::Ground;
-pub use self::regular::Fared;
-use self::regular::Regular;
-use crate::bench::usage::resident_bytes;
-use crate::echo::Echo;
-use crate::peer::{AckServer, exchange, message};
+use self::attackers::Targets;
+use self::probe_client::ProbeClient;
+use crate::peers::echo::Echo;
+use crate::peers::hl7::{AckServer, exchange, message};
+use crate::process::ports::free_address;
+use crate::process::usage::resident_bytes;
+use crate::process::wait;
 use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
-use crate::stack::free_address;
-use crate::wait;
+pub use probe_client::ClientStats;
 
 /// How much is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     /// Connections that are held, or are made at a time in floods a hundredth of.
     pub clients: usize,
-    /// How long each attack takes at least.
+    /// The shortest duration of each attack.
     pub time: Duration,
 }
 
@@ -53,53 +52,53 @@ pub struct Phase {
     pub attack: Option<Attack>,
     /// Connections that the attackers made.
     pub connections: usize,
-    /// The device's connection that stands.
-    pub kept: Fared,
+    /// The device's persistent connection.
+    pub persistent: ClientStats,
     /// Its messages that each have a connection of their own.
-    pub new: Fared,
-    /// How long the first message took of a device that came meanwhile, when it was answered.
+    pub new: ClientStats,
+    /// How long the first message of a new device took during the attack, when it was answered.
     pub newcomer: Option<Duration>,
     /// The most that edge and core had resident, in bytes.
     pub resident: [u64; 2],
     /// Connections that a gateway could not accept, as its own figures have it.
     pub not_accepted: usize,
     /// From the end of the attack until a new connection was served, and none was refused any more.
-    pub back: Duration,
+    pub recovered_after: Duration,
 }
 
 /// What a phase needs. The runtime is dropped last: the others have tasks on it.
-struct Stage {
+struct Setup {
     size: Size,
     site: Site,
-    ground: Ground,
-    regular: Regular,
-    /// Where devices connect that have not come yet.
+    targets: Targets,
+    probe: ProbeClient,
+    /// The ports of devices that have not connected yet.
     newcomers: Vec<SocketAddr>,
-    _wild: Echo,
+    _echo: Echo,
     runtime: Runtime,
 }
 
 /// Runs it.
 ///
 /// # Panics
-/// When the site does not come up, or the device is not served again.
+/// When the site does not start, or the device is not served again.
 pub fn run(ward: &Path, dir: &Path, size: Size) -> Vec<Phase> {
     raise_descriptors();
-    let mut stage = Stage::start(ward, dir, size);
+    let mut stage = Setup::start(ward, dir, size);
     let mut phases = Vec::from_iter(stage.phase(None));
     for attack in Attack::ALL {
         phases.extend(stage.phase(Some(attack)));
     }
     phases.extend(stage.phase(None));
-    stage.regular.stop();
+    stage.probe.stop();
     stage.site.stop();
     phases
 }
 
-impl Stage {
+impl Setup {
     fn start(ward: &Path, dir: &Path, size: Size) -> Self {
         let runtime = Runtime::new().expect("a runtime");
-        let (server, wild) = (AckServer::start(), Echo::start(runtime.handle()));
+        let (server, echo) = (AckServer::start(), Echo::start(runtime.handle()));
         let mut site = Site::start(runtime.handle(), ward, dir);
         // One for each attack, and for the quiet before and after.
         let newcomers = (0..Attack::ALL.len() + 2).map(|number| format!("new-{number}"));
@@ -109,10 +108,10 @@ impl Stage {
         let tunnel = free_address();
         let core = [
             settings::tunnel(tunnel),
-            RESULTS.at(server.address, &devices),
-            WILD.at(wild.address, &["pump-9"]),
+            RESULTS.service(server.address, &devices),
+            ATTACKED.service(echo.address, &["pump-9"]),
         ];
-        site.gateway(CORE, "core", &core.concat());
+        site.start_gateway(CORE, "core", &core.concat());
         let mut edge = String::new();
         let mut route = |device, service: settings::Service<'_>| {
             let listen = free_address();
@@ -120,25 +119,25 @@ impl Stage {
             edge += &service.route(device, listen, (tunnel, CORE));
             listen
         };
-        let device = route("pump-9", WILD);
+        let device = route("pump-9", ATTACKED);
         let mut ports: Vec<_> = devices.iter().map(|it| route(it, RESULTS)).collect();
-        site.gateway(EDGE, "edge", &edge);
+        site.start_gateway(EDGE, "edge", &edge);
         for device in &devices {
             site.device_identity(EDGE, device);
         }
-        let ground = Ground {
+        let targets = Targets {
             device,
             tunnel,
             gateways: [EDGE, CORE].map(|name| site.pid(name)),
-            stranger: attackers::stranger(&site.operator()),
+            anonymous_tls: attackers::anonymous_tls(&site.operator()),
         };
         Self {
             size,
             site,
-            ground,
-            regular: Regular::start(ports.remove(0)),
+            targets,
+            probe: ProbeClient::start(ports.remove(0)),
             newcomers: ports,
-            _wild: wild,
+            _echo: echo,
             runtime,
         }
     }
@@ -151,7 +150,7 @@ impl Stage {
                 let clients = self.size.clients;
                 Some(attackers::start(
                     &self.runtime,
-                    &self.ground,
+                    &self.targets,
                     attack,
                     clients,
                 )?)
@@ -160,12 +159,12 @@ impl Stage {
         };
         let half = self.size.time / 2;
         let first = self.resident_within(half);
-        // The attack is well under way.
+        // The attack is at full strength.
         let port = self.newcomers.pop().expect("one for each phase");
         let newcomer = thread::spawn(move || {
             let begun = sys::clock::monotonic();
             // As devices do, it tries again.
-            wait::within(NEWCOMER_PATIENCE, || {
+            wait::within(NEWCOMER_TIMEOUT, || {
                 let answered = exchange(port, &message("M1", "DOE^JANE"));
                 answered.is_ok().then(|| begun.elapsed())
             })
@@ -174,28 +173,28 @@ impl Stage {
         let newcomer = newcomer.join().expect("the device does not panic");
         // On a slow machine it lasts until there is enough to judge by.
         let is_short = attack == Some(Attack::Descriptors);
-        self.regular.speak_often(SERVED_MIN, is_short);
+        self.probe.wait_answered(SERVED_MIN, is_short);
         let ended = sys::clock::monotonic();
         let connections = attackers.map_or(0, |attackers| attackers.stop(&self.runtime));
-        let mut back = self.regular.served_after(ended);
+        let mut back = self.probe.served_after(ended);
         if is_short {
             back = back.max(self.all_accepted());
         }
-        let [kept, new] = self.regular.read(ended);
+        let [persistent, new] = self.probe.take_stats(ended);
         Some(Phase {
             attack,
             connections,
-            kept,
+            persistent,
             new,
             newcomer,
             resident: [0, 1].map(|gateway| first[gateway].max(second[gateway])),
             not_accepted: self.not_accepted() - before,
-            back: back.duration_since(ended),
+            recovered_after: back.duration_since(ended),
         })
     }
 
-    /// When a connection was refused for the last time: those that died while they waited to be
-    /// accepted take descriptors from others once more.
+    /// The time of the last refused connection: connections that died in the backlog still take
+    /// descriptors for a moment.
     fn all_accepted(&self) -> Instant {
         let (mut refused, mut last) = (self.not_accepted(), sys::clock::monotonic());
         wait::until("every connection is accepted again", || {
@@ -207,11 +206,11 @@ impl Stage {
         })
     }
 
-    /// The most that each gateway has resident in so much time.
+    /// The largest resident memory of each gateway in this time.
     fn resident_within(&self, time: Duration) -> [u64; 2] {
         let mut resident = [0; 2];
         wait::within(time, || {
-            for (most, pid) in resident.iter_mut().zip(self.ground.gateways) {
+            for (most, pid) in resident.iter_mut().zip(self.targets.gateways) {
                 *most = resident_bytes(pid).unwrap_or_default().max(*most);
             }
             None::<()>
@@ -222,7 +221,7 @@ impl Stage {
     /// Of both gateways, once they answer.
     fn not_accepted(&self) -> usize {
         let counts = [EDGE, CORE].map(|name| {
-            wait::until("a gateway tells its figures", || {
+            wait::until("the metrics of a gateway", || {
                 self.site.metric(name, "ward_accept_failures_total")
             })
         });
@@ -231,23 +230,29 @@ impl Stage {
 }
 
 impl Phase {
-    /// Compares how devices fared with what is promised.
+    /// Asserts the promised service.
     ///
     /// # Panics
-    /// When they were harmed, or the attack was none.
+    /// When a device was affected, or the attack had no effect to withstand.
     pub fn check(&self) {
-        // Nobody new can be let in without descriptors; whoever is there goes on.
+        // Without descriptors no new connection can be accepted; existing ones work.
         let is_short = self.attack == Some(Attack::Descriptors);
         assert!(!is_short || self.not_accepted > 0, "no shortage: {self}");
         assert!(self.attack.is_none() || self.connections > 100, "{self}");
-        let served = [Some(&self.kept), (!is_short).then_some(&self.new)];
+        let served = [Some(&self.persistent), (!is_short).then_some(&self.new)];
         for fared in served.into_iter().flatten() {
             assert_eq!(fared.failed, 0, "a message has no answer: {self}");
-            assert!(fared.meanwhile >= SERVED_MIN, "hardly served: {self}");
+            assert!(
+                fared.answered_during_attack >= SERVED_MIN,
+                "hardly served: {self}"
+            );
         }
         let is_let_in = is_short || self.newcomer.is_some();
         assert!(is_let_in, "a newcomer is kept out: {self}");
-        assert!(self.back <= BACK_MAX, "served too late: {self}");
+        assert!(
+            self.recovered_after <= RECOVERY_MAX,
+            "served too late: {self}"
+        );
     }
 }
 
@@ -255,8 +260,8 @@ impl Phase {
 /// may always have more.
 fn raise_descriptors() {
     let most = getrlimit(Resource::Nofile).maximum;
-    let wanted = [Some(DESCRIPTORS), most];
-    let raised = wanted.map(|limit| Rlimit {
+    let limits = [Some(DESCRIPTORS), most];
+    let raised = limits.map(|limit| Rlimit {
         current: limit,
         maximum: limit.max(most),
     });
@@ -268,7 +273,7 @@ fn raise_descriptors() {
 
 /// The heading of a table of phases.
 pub const HEADING: &str = "\
-attack               connections  kept: failed   p50   p99   max ms  new: failed   p50   p99   max ms  newcomer ms  edge  core MiB  back ms";
+attack               connections  same: failed   p50   p99   max ms  new: failed   p50   p99   max ms  newcomer ms  edge  core MiB  back ms";
 
 impl fmt::Display for Phase {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -281,10 +286,10 @@ impl fmt::Display for Phase {
             out,
             "{name:<20} {:>11}  {}     {}     {:>11} {edge:>5} {core:>5}     {:>7}",
             self.connections,
-            self.kept,
+            self.persistent,
             self.new,
-            newcomer.as_deref().unwrap_or("kept out"),
-            self.back.as_millis()
+            newcomer.as_deref().unwrap_or("refused"),
+            self.recovered_after.as_millis()
         )?;
         match self.not_accepted {
             0 => Ok(()),
@@ -293,8 +298,8 @@ impl fmt::Display for Phase {
     }
 }
 
-/// Where the device belongs that has gone wild.
-const WILD: settings::Service<'_> = settings::Service {
+/// The service of the attacking device.
+const ATTACKED: settings::Service<'_> = settings::Service {
     name: "wild",
     protocol: "hl7",
 };
@@ -304,7 +309,7 @@ const EDGE: &str = "edge-1";
 const DESCRIPTORS: u64 = 100_000;
 /// Messages of each kind that are answered during any attack.
 const SERVED_MIN: usize = 20;
-/// For so long a device tries that has come new.
-const NEWCOMER_PATIENCE: Duration = Duration::from_secs(15);
+/// How long a new device retries.
+const NEWCOMER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Until then all is as before, also on a machine that has other work.
-const BACK_MAX: Duration = Duration::from_secs(20);
+const RECOVERY_MAX: Duration = Duration::from_secs(20);

@@ -1,10 +1,10 @@
 //! Containment under load: orders against devices whose flows stream through two pairs of
 //! gateways, while all is well, while gateways are cut off from the KMS, and while they are paused.
 
-mod ground;
 mod offline;
 mod paused;
 mod rounds;
+mod setup;
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,8 +12,7 @@ use std::time::Duration;
 pub use offline::Offline;
 pub use paused::Paused;
 pub use rounds::Round;
-
-use ground::Ground;
+use setup::Setup;
 
 /// How long a gateway's lease runs (docs/adr/0014-containment.md); no setting changes it.
 pub const LEASE: Duration = Duration::from_secs(10);
@@ -27,7 +26,7 @@ pub struct Size {
     pub flows: usize,
 }
 
-/// What was seen.
+/// The results.
 pub struct Report {
     /// The devices with streaming flows, and how many flows they have.
     pub flows: (usize, usize),
@@ -37,30 +36,29 @@ pub struct Report {
     pub offline: Option<Vec<Offline>>,
     /// One a device.
     pub paused: Vec<Paused>,
-    /// Flows of other devices that were cut at any time; all that were not went on after each
-    /// order.
+    /// Flows of other devices that were cut; all others were forwarded after each order.
     pub others_cut: usize,
 }
 
 /// Runs it.
 ///
 /// # Panics
-/// When the site does not come up, or an order is never carried out.
+/// When the site does not start, or an order is never complete.
 pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
-    let mut ground = Ground::start(ward, dir, size.flows);
-    let flows = (ground.devices.len(), ground.flows().count());
+    let mut setup = Setup::start(ward, dir, size.flows);
+    let flows = (setup.devices.len(), setup.flows().count());
     let rounds = (0..size.rounds)
-        .map(|number| rounds::round(&mut ground, number))
+        .map(|number| rounds::round(&mut setup, number))
         .collect();
-    let offline = ground.site.can_cut_off().then(|| offline::run(&mut ground));
-    let paused = paused::run(&mut ground);
+    let offline = setup.site.can_cut_off().then(|| offline::run(&mut setup));
+    let paused = paused::run(&mut setup);
     let report = Report {
         flows,
         rounds,
         offline,
         paused,
-        others_cut: ground.others_cut,
+        others_cut: setup.others_cut,
     };
-    ground.stop();
+    setup.stop();
     report
 }

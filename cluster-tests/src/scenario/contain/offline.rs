@@ -1,13 +1,13 @@
-//! Gateways that are cut off from the KMS, and from nothing else: an order waits for them as long
-//! as they may go on, and they go on no longer.
+//! Gateways that are cut off from the KMS, and from nothing else: an order stays pending while they
+//! may forward, and they stop at the deadline.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use kms_client::model::ContainmentReport;
 
-use super::ground::{ALLOWANCE_S, Ground, LOOK};
-use crate::wait;
+use super::setup::{ALLOWANCE_S, POLL_TIME, Setup};
+use crate::process::wait;
 
 /// What became of one device's order.
 pub struct Offline {
@@ -17,14 +17,15 @@ pub struct Offline {
     pub pending: BTreeSet<String>,
     /// The offline allowance.
     pub allowance: Duration,
-    /// From the order to the deadline that `pending` named; `None` when no answer came before.
+    /// From the order to the deadline in `pending`; `None` when the order was complete in the first
+    /// answer.
     pub deadline: Option<Duration>,
     /// From the cut, and from the order right behind it, to the last byte at either end.
     pub last_byte: (Duration, Duration),
     /// From the order to the answer that it is complete.
     pub complete: Duration,
     /// Whether bytes arrived after the order had been answered as pending.
-    pub went_on: bool,
+    pub received_after_order: bool,
     /// Whether it was complete before the deadline.
     pub complete_early: bool,
     /// Whether a byte arrived after the deadline.
@@ -33,13 +34,14 @@ pub struct Offline {
     pub late_bytes: u64,
 }
 
-/// An order under way.
+/// An order that may be pending.
 struct Order {
     device: usize,
     cut: Instant,
     ordered: Instant,
     pending: BTreeSet<String>,
-    /// The deadline lies between these two: an answer tells how long, not since when.
+    /// The deadline is between these two: an answer has the remaining time, not the time at which
+    /// it was measured.
     after: Instant,
     before: Option<Instant>,
     /// When it was answered first.
@@ -50,37 +52,40 @@ struct Order {
 
 /// Cuts one gateway of the first pair off, then both of the second as well, with an order after
 /// each.
-pub(super) fn run(ground: &mut Ground) -> Vec<Offline> {
-    ground.stream_short();
-    let mut first = cut_and_order(ground, &FIRST, 0);
-    wait::until("the order waits for nobody who hears it", || {
-        let done = first.look(ground) || first.pending.iter().eq(FIRST.iter());
+pub(super) fn run(setup: &mut Setup) -> Vec<Offline> {
+    setup.stream_short();
+    let mut first = cut_and_order(setup, &FIRST, 0);
+    wait::until("the order waits for the gateway that is cut off", || {
+        let done = first.poll(setup) || first.pending.iter().eq(FIRST.iter());
         done.then_some(())
     });
-    let second = cut_and_order(ground, &ALL, 1);
+    let second = cut_and_order(setup, &ALL, 1);
     let mut orders = [first, second];
-    ground.until_complete(&mut orders, Order::look);
+    setup.until_complete(&mut orders, Order::poll);
     for order in &orders {
-        ground.short[order.device].wait_ended();
+        setup.short[order.device].wait_ended();
     }
-    ground.others_go_on(None, sys::clock::monotonic());
-    ground.site.mend();
+    setup.wait_others_streaming(None, sys::clock::monotonic());
+    setup.site.reopen();
     let [first, second] = orders;
-    let seen = vec![first.told(ground, &FIRST), second.told(ground, &ALL)];
-    for device in &mut ground.short {
+    let seen = vec![
+        first.into_report(setup, &FIRST),
+        second.into_report(setup, &ALL),
+    ];
+    for device in &mut setup.short {
         device.flows.clear();
     }
-    for device in &ground.short {
-        ground.release(&device.id);
+    for device in &setup.short {
+        setup.release(&device.id);
     }
     seen
 }
 
-fn cut_and_order(ground: &Ground, cut_off: &[&str], device: usize) -> Order {
-    ground.site.cut_off(cut_off);
+fn cut_and_order(setup: &Setup, cut_off: &[&str], device: usize) -> Order {
+    setup.site.cut_off(cut_off);
     let cut = sys::clock::monotonic();
     let ordered = sys::clock::monotonic();
-    let report = ground.isolate(&ground.short[device].id);
+    let report = setup.isolate(&setup.short[device].id);
     let mut order = Order {
         device,
         cut,
@@ -92,42 +97,42 @@ fn cut_and_order(ground: &Ground, cut_off: &[&str], device: usize) -> Order {
         complete: None,
         arrived: Vec::new(),
     };
-    order.take_up(ground, ordered, &report);
+    order.apply_report(setup, ordered, &report);
     order.answered = sys::clock::monotonic();
     order
 }
 
 impl Order {
     /// Asks once more; whether it is complete.
-    fn look(&mut self, ground: &Ground) -> bool {
+    fn poll(&mut self, setup: &Setup) -> bool {
         if self.complete.is_none() {
-            let asked = sys::clock::monotonic();
-            let report = ground.progress(&ground.short[self.device].id, LOOK);
-            self.take_up(ground, asked, &report);
+            let requested = sys::clock::monotonic();
+            let report = setup.progress(&setup.short[self.device].id, POLL_TIME);
+            self.apply_report(setup, requested, &report);
         }
         self.complete.is_some()
     }
 
-    fn take_up(&mut self, ground: &Ground, asked: Instant, report: &ContainmentReport) {
+    fn apply_report(&mut self, setup: &Setup, requested: Instant, report: &ContainmentReport) {
         let answered = sys::clock::monotonic();
         if report.is_complete() {
             self.complete = Some(answered);
-            self.arrived = ground.short[self.device].arrived();
+            self.arrived = setup.short[self.device].arrived();
         }
         if !report.is_complete() {
             let pending = report.pending.iter();
             self.pending = pending.map(|gateway| gateway.gateway_id.clone()).collect();
         }
         for gateway in &report.pending {
-            self.after = self.after.max(asked + gateway.remaining);
-            // What is told was rounded down.
+            self.after = self.after.max(requested + gateway.remaining);
+            // The remaining time was rounded down.
             let before = answered + gateway.remaining + Duration::from_millis(1);
             self.before = Some(self.before.map_or(before, |known| known.min(before)));
         }
     }
 
-    fn told(self, ground: &Ground, cut_off: &[&str]) -> Offline {
-        let device = &ground.short[self.device];
+    fn into_report(self, setup: &Setup, cut_off: &[&str]) -> Offline {
+        let device = &setup.short[self.device];
         let complete = self.complete.expect("it is complete");
         Offline {
             cut_off: cut_off.iter().map(ToString::to_string).collect(),
@@ -135,19 +140,25 @@ impl Order {
             allowance: Duration::from_secs(ALLOWANCE_S.into()),
             deadline: self.before.map(|before| before - self.ordered),
             last_byte: (
-                device.last().saturating_duration_since(self.cut),
-                device.last().saturating_duration_since(self.ordered),
+                device
+                    .last_received_at()
+                    .saturating_duration_since(self.cut),
+                device
+                    .last_received_at()
+                    .saturating_duration_since(self.ordered),
             ),
             complete: complete - self.ordered,
-            went_on: device.last() > self.answered,
+            received_after_order: device.last_received_at() > self.answered,
             complete_early: complete < self.after,
-            byte_after_deadline: self.before.is_some_and(|before| device.last() > before),
-            late_bytes: device.since(&self.arrived).iter().sum(),
+            byte_after_deadline: self
+                .before
+                .is_some_and(|before| device.last_received_at() > before),
+            late_bytes: device.received_since(&self.arrived).iter().sum(),
         }
     }
 }
 
-/// The core of this pair hears the order, and cuts what its edge would still forward.
+/// The core of this pair receives the order, and cuts what its edge still forwards.
 const FIRST: [&str; 1] = ["edge-1"];
-/// Of the second pair, nobody hears it.
+/// Of the second pair, neither receives it.
 const ALL: [&str; 3] = ["edge-1", "edge-2", "core-2"];

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use super::ground::{Device, Ground, LOOK};
+use super::setup::{Device, POLL_TIME, Setup};
 use crate::site::DATA_THREADS;
 
 /// What became of one device's order.
@@ -19,41 +19,41 @@ pub struct Paused {
     pub complete: Duration,
     /// Bytes that both ends wrote during the pause: what could have been forwarded after it.
     pub written: u64,
-    /// Bytes that arrived at each end of each flow after the gateways went on.
+    /// Bytes that arrived at each end of each flow after the gateways resumed.
     pub late_bytes: Vec<u64>,
     /// Writes that the gateways can have been in: one for each of their data threads.
     pub writes_max: usize,
 }
 
 impl Paused {
-    /// How many ends got bytes after the gateways went on.
+    /// How many ends received bytes after the gateways resumed.
     pub fn late_ends(&self) -> usize {
         self.late_bytes.iter().filter(|bytes| **bytes > 0).count()
     }
 }
 
 /// Pauses one gateway of the first pair and both of the second.
-pub(super) fn run(ground: &mut Ground) -> Vec<Paused> {
-    ground.stream_short();
+pub(super) fn run(setup: &mut Setup) -> Vec<Paused> {
+    setup.stream_short();
     let all = [FIRST, SECOND].concat();
-    ground.site.signal(&all, Signal::STOP);
-    let said: Vec<u64> = ground.short.iter().map(Device::said).collect();
-    let mut orders: Vec<Order> = (0..ground.short.len())
-        .map(|at| order(ground, at))
+    setup.site.signal(&all, Signal::STOP);
+    let sent: Vec<u64> = setup.short.iter().map(Device::bytes_sent).collect();
+    let mut orders: Vec<Order> = (0..setup.short.len()).map(|at| order(setup, at)).collect();
+    setup.until_complete(&mut orders, Order::poll);
+    // What was forwarded before the pause has arrived long ago, and both ends have sent more since.
+    let before: Vec<_> = setup.short.iter().map(Device::arrived).collect();
+    let written = setup.short.iter().zip(sent);
+    let written: Vec<u64> = written
+        .map(|(device, sent)| device.bytes_sent() - sent)
         .collect();
-    ground.until_complete(&mut orders, Order::look);
-    // What was forwarded before the pause has long arrived, and both ends have said more since.
-    let before: Vec<_> = ground.short.iter().map(Device::arrived).collect();
-    let written = ground.short.iter().zip(said);
-    let written: Vec<u64> = written.map(|(device, said)| device.said() - said).collect();
     let woken = sys::clock::monotonic();
-    ground.site.signal(&all, Signal::CONT);
-    for device in &ground.short {
+    setup.site.signal(&all, Signal::CONT);
+    for device in &setup.short {
         device.wait_ended();
     }
-    ground.others_go_on(None, woken);
+    setup.wait_others_streaming(None, woken);
     let names = [FIRST, SECOND];
-    let told = |order: Order| Paused {
+    let report = |order: Order| Paused {
         paused: names[order.device]
             .iter()
             .map(ToString::to_string)
@@ -61,17 +61,17 @@ pub(super) fn run(ground: &mut Ground) -> Vec<Paused> {
         pending: order.pending,
         complete: order.complete.expect("it is complete") - order.ordered,
         written: written[order.device],
-        late_bytes: ground.short[order.device].since(&before[order.device]),
+        late_bytes: setup.short[order.device].received_since(&before[order.device]),
         writes_max: names[order.device].len() * DATA_THREADS,
     };
-    let seen = orders.into_iter().map(told).collect();
-    for device in &ground.short {
-        ground.release(&device.id);
+    let seen = orders.into_iter().map(report).collect();
+    for device in &setup.short {
+        setup.release(&device.id);
     }
     seen
 }
 
-/// An order under way.
+/// An order that may be pending.
 struct Order {
     device: usize,
     ordered: Instant,
@@ -79,9 +79,9 @@ struct Order {
     complete: Option<Instant>,
 }
 
-fn order(ground: &Ground, device: usize) -> Order {
+fn order(setup: &Setup, device: usize) -> Order {
     let ordered = sys::clock::monotonic();
-    let report = ground.isolate(&ground.short[device].id);
+    let report = setup.isolate(&setup.short[device].id);
     let pending = report.pending.into_iter().map(|gateway| gateway.gateway_id);
     Order {
         device,
@@ -93,16 +93,16 @@ fn order(ground: &Ground, device: usize) -> Order {
 
 impl Order {
     /// Asks once more; whether it is complete.
-    fn look(&mut self, ground: &Ground) -> bool {
+    fn poll(&mut self, setup: &Setup) -> bool {
         if self.complete.is_none() {
-            let report = ground.progress(&ground.short[self.device].id, LOOK);
+            let report = setup.progress(&setup.short[self.device].id, POLL_TIME);
             self.complete = report.is_complete().then(sys::clock::monotonic);
         }
         self.complete.is_some()
     }
 }
 
-/// The core of this pair goes on, and cuts its half.
+/// The core of this pair runs, and cuts its half.
 const FIRST: &[&str] = &["edge-1"];
-/// Of the second pair, nobody can.
+/// Both gateways of the second pair are paused.
 const SECOND: &[&str] = &["edge-2", "core-2"];

@@ -1,9 +1,9 @@
-//! One order while all is well: how long it takes, and what it leaves alone.
+//! One order without any fault: how long it takes, and that other devices are unaffected.
 
 use std::time::Duration;
 
-use super::ground::Ground;
-use crate::wait;
+use super::setup::Setup;
+use crate::process::wait;
 
 /// What one order did.
 pub struct Round {
@@ -12,35 +12,35 @@ pub struct Round {
     /// From the order to the answer that it is complete.
     pub complete: Duration,
     /// Bytes of the device that arrived at either end after that answer. What arrives between the
-    /// answer and the look at the sockets right behind it counts as before.
+    /// answer and the read of the sockets right after it counts as before.
     pub late_bytes: u64,
 }
 
-/// Isolates one device, each in its turn, and lets it come back.
-pub(super) fn round(ground: &mut Ground, number: usize) -> Round {
-    let at = number % ground.devices.len();
-    let device = &ground.devices[at];
+/// Isolates one device and releases it again; each round takes the next device.
+pub(super) fn round(setup: &mut Setup, number: usize) -> Round {
+    let at = number % setup.devices.len();
+    let device = &setup.devices[at];
     device.wait_streaming();
     let (id, count) = (device.id.clone(), device.flows.len());
     let begun = sys::clock::monotonic();
-    let mut report = ground.isolate(&id);
+    let mut report = setup.isolate(&id);
     wait::until("the order is complete", || {
         if !report.is_complete() {
-            report = ground.progress(&id, Duration::from_secs(1));
+            report = setup.progress(&id, Duration::from_secs(1));
         }
         report.is_complete().then_some(())
     });
     let answered = sys::clock::monotonic();
-    let device = &ground.devices[at];
+    let device = &setup.devices[at];
     let arrived = device.arrived();
     device.wait_ended();
     let round = Round {
-        last_byte: device.last().saturating_duration_since(begun),
+        last_byte: device.last_received_at().saturating_duration_since(begun),
         complete: answered - begun,
-        late_bytes: device.since(&arrived).iter().sum(),
+        late_bytes: device.received_since(&arrived).iter().sum(),
     };
-    ground.others_go_on(Some(&id), answered);
-    ground.release(&id);
-    ground.devices[at].flows = ground.open(&ground.devices[at], count);
+    setup.wait_others_streaming(Some(&id), answered);
+    setup.release(&id);
+    setup.devices[at].flows = setup.open(&setup.devices[at], count);
     round
 }

@@ -5,29 +5,28 @@
 //!  device ──▶ edge ══ link ══▶ core ──▶ server that says what it hears
 //! ```
 //!
-//! Time is compressed where nothing happens. Every process has a wall clock that jumps by an hour;
-//! within that hour some devices speak, and the link fails once. So as many hours, certificates and
-//! failures pass as in days; only the silence in between is left out. What gateways measure in
-//! seconds, such as how long they hold a lost flow, takes as long as ever.
+//! Only idle time is left out. Every process has a wall clock that jumps by an hour; in each hour
+//! some devices send, and the link fails once. So as many hours, certificates and failures pass as
+//! in days. What gateways measure in seconds, such as how long they hold a lost flow, takes its
+//! full time.
 
-mod association;
+mod connection;
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fmt, fs};
 
 use fastrand::Rng;
 use futures::future::join_all;
 
-use self::association::Association;
-use crate::echo::Echo;
-use crate::link::Link;
+use self::connection::Association;
+use crate::network::faulty_link::Link;
+use crate::peers::echo::Echo;
+use crate::process::ports::free_address;
+use crate::process::wait;
 use crate::site::{Site, settings};
-use crate::stack::free_address;
-use crate::wait;
 
 /// How much is done.
 #[derive(Clone, Copy, Debug)]
@@ -36,44 +35,44 @@ pub struct Size {
     pub hours: usize,
     /// Connections of each protocol.
     pub connections: usize,
-    /// Decides who speaks when.
+    /// Decides which connection is used when.
     pub seed: u64,
 }
 
 /// What is done to connections, the worst last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Harm {
-    /// Nothing that anybody knows of.
+pub enum Fault {
+    /// No known fault.
     Nothing,
     /// Every tunnel was reset.
     Reset,
     /// The link was away for some seconds.
     Outage,
-    /// Tunnels looked open and passed nothing on.
-    Silence,
-    /// The core was stopped, and another one started in its place.
+    /// Tunnels stayed open and forwarded nothing.
+    Blackhole,
+    /// The core was stopped and started again.
     Replacement,
 }
 
-/// What was seen.
+/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// How much was done.
     pub size: Size,
-    /// How often each harm was done, and how many tunnels there were for it in all.
-    pub harms: BTreeMap<Harm, (usize, usize)>,
+    /// How often each fault was injected, and the sum of the tunnels at these times.
+    pub faults: BTreeMap<Fault, (usize, usize)>,
     /// How often each certificate was renewed, by its folder's name.
     pub renewals: BTreeMap<String, usize>,
-    /// Bytes that came back as they were said.
+    /// Bytes that came back unchanged.
     pub bytes: u64,
-    /// Connections that were lost, by protocol and the worst that they had suffered.
-    pub lost: BTreeMap<(&'static str, Harm), usize>,
+    /// Lost connections, by protocol and worst fault.
+    pub lost: BTreeMap<(&'static str, Fault), usize>,
 }
 
 /// Runs it; `None` where processes cannot have clocks of their own.
 ///
 /// # Panics
-/// When something else comes back than was said, or a device is not served again.
+/// When something else comes back than was sent, or a device is not served again.
 pub fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let mut site = Site::with_clocks(runtime.handle(), ward, dir)?;
@@ -90,44 +89,44 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
     let mut devices: Vec<_> = devices.collect();
     let mut report = Report {
         size,
-        harms: BTreeMap::new(),
+        faults: BTreeMap::new(),
         renewals: BTreeMap::new(),
         bytes: 0,
         lost: BTreeMap::new(),
     };
     let mut certificates = Certificates::of(&site);
-    runtime.block_on(speak(devices.iter_mut().collect(), &mut report));
+    runtime.block_on(exchange_all(devices.iter_mut().collect(), &mut report));
     for hour in 0..size.hours {
-        site.let_pass(HOUR);
-        let harm = harm_of(hour);
+        site.advance_clocks(HOUR);
+        let fault = fault_at(hour);
         for device in &mut devices {
-            device.suffered.insert(harm);
+            device.faults.insert(fault);
         }
-        let (times, tunnels) = report.harms.entry(harm).or_default();
+        let (times, tunnels) = report.faults.entry(fault).or_default();
         *times += 1;
         *tunnels += link.open();
-        if harm == Harm::Replacement {
+        if fault == Fault::Replacement {
             site.replace(CORE);
         }
         let moment = Duration::from_millis(random.u64(..50));
         let speakers = devices.iter_mut();
-        let speakers = speakers.filter(|_| random.usize(..SILENT_HOURS) == 0);
+        let speakers = speakers.filter(|_| random.usize(..IDLE_HOURS) == 0);
         runtime.block_on(async {
             tokio::join!(
-                speak(speakers.collect(), &mut report),
-                fail(&link, harm, moment),
-                // Whoever runs looks at its certificates once a second.
-                tokio::time::sleep(HOUR_AT_LEAST),
+                exchange_all(speakers.collect(), &mut report),
+                inject(&link, fault, moment),
+                // Each process checks its certificates once a second.
+                tokio::time::sleep(ROUND_MIN),
             )
         });
-        certificates.look(&mut report.renewals);
+        certificates.count_renewals(&mut report.renewals);
     }
-    // On a busy machine a renewal may take longer than what is left of its hour.
+    // On a busy machine a renewal may take longer than the rest of its hour.
     wait::within(wait::DEADLINE, || {
-        certificates.look(&mut report.renewals);
+        certificates.count_renewals(&mut report.renewals);
         (report.renewals_min() >= size.renewals()).then_some(())
     });
-    runtime.block_on(speak(devices.iter_mut().collect(), &mut report));
+    runtime.block_on(exchange_all(devices.iter_mut().collect(), &mut report));
     site.stop();
     Some(report)
 }
@@ -149,48 +148,48 @@ fn gateways(
             name: protocol,
             protocol,
         };
-        core += &service.at(server, &[device]);
+        core += &service.service(server, &[device]);
         edge += &service.route(device, port, (link, CORE));
         ports.push((protocol, port));
     }
-    site.gateway(CORE, "core", &core);
+    site.start_gateway(CORE, "core", &core);
     for (_, device) in PROTOCOLS {
         site.enroll(device, EDGE, None);
     }
-    site.gateway(EDGE, "edge", &edge);
+    site.start_gateway(EDGE, "edge", &edge);
     ports
 }
 
-/// Each hour has its harm.
-fn harm_of(hour: usize) -> Harm {
+/// The fault of each hour.
+fn fault_at(hour: usize) -> Fault {
     match (hour % 24, hour % 6) {
-        (10, _) => Harm::Replacement,
-        (_, 2) => Harm::Silence,
-        (_, 5) => Harm::Outage,
-        _ => Harm::Reset,
+        (10, _) => Fault::Replacement,
+        (_, 2) => Fault::Blackhole,
+        (_, 5) => Fault::Outage,
+        _ => Fault::Reset,
     }
 }
 
-async fn fail(link: &Link, harm: Harm, moment: Duration) {
+async fn inject(link: &Link, fault: Fault, moment: Duration) {
     // While some speak.
     tokio::time::sleep(moment).await;
-    match harm {
-        Harm::Nothing | Harm::Replacement => {}
-        Harm::Reset => link.reset(),
-        Harm::Silence => link.forget(),
-        Harm::Outage => link.fail(OUTAGE).await,
+    match fault {
+        Fault::Nothing | Fault::Replacement => {}
+        Fault::Reset => link.reset(),
+        Fault::Blackhole => link.blackhole(),
+        Fault::Outage => link.take_down(OUTAGE).await,
     }
 }
 
-async fn speak(speakers: Vec<&mut Association>, report: &mut Report) {
+async fn exchange_all(speakers: Vec<&mut Association>, report: &mut Report) {
     let spoken = speakers.into_iter().map(|device| async {
-        let said = device.speak().await;
-        (device.protocol, said)
+        let result = device.exchange().await;
+        (device.protocol, result)
     });
-    for (protocol, said) in join_all(spoken).await {
-        report.bytes += said.bytes;
-        if let Some(harm) = said.lost {
-            *report.lost.entry((protocol, harm)).or_default() += 1;
+    for (protocol, result) in join_all(spoken).await {
+        report.bytes += result.bytes;
+        if let Some(fault) = result.lost {
+            *report.lost.entry((protocol, fault)).or_default() += 1;
         }
     }
 }
@@ -207,12 +206,12 @@ impl Certificates {
         let folders = devices.into_iter().chain(gateways);
         let files = folders.map(|folder| (folder.join("cert.pem"), Vec::new()));
         let mut certificates = Self(files.collect());
-        certificates.look(&mut BTreeMap::new());
+        certificates.count_renewals(&mut BTreeMap::new());
         certificates
     }
 
-    /// Counts those that are others by now.
-    fn look(&mut self, renewals: &mut BTreeMap<String, usize>) {
+    /// Counts those that have changed.
+    fn count_renewals(&mut self, renewals: &mut BTreeMap<String, usize>) {
         for (file, known) in &mut self.0 {
             let now = fs::read(file).unwrap_or_default();
             let folder = file.parent().and_then(Path::file_name);
@@ -236,22 +235,25 @@ impl Report {
     /// Compares it with what is promised.
     ///
     /// # Panics
-    /// When connections were lost in vain or certificates were not renewed, and when there was
-    /// nothing that could have harmed them.
+    /// When connections were lost needlessly, certificates were not renewed, or no tunnel was open
+    /// during a fault.
     pub fn check(&self) {
-        assert_eq!(self.lost_in_vain(), 0, "lost in vain: {self}");
+        assert_eq!(self.lost_needlessly(), 0, "lost needlessly: {self}");
         let (renewed, due) = (self.renewals_min(), self.size.renewals());
         assert!(renewed >= due, "not renewed: {self}");
-        let mut tunnels = self.harms.values().map(|(_, tunnels)| *tunnels);
-        assert!(tunnels.all(|tunnels| tunnels > 0), "harmless: {self}");
+        let mut tunnels = self.faults.values().map(|(_, tunnels)| *tunnels);
+        assert!(
+            tunnels.all(|tunnels| tunnels > 0),
+            "no tunnel was open during a fault: {self}"
+        );
     }
 
-    /// Lost connections that should have gone on over another tunnel: both gateways keep what they
-    /// send of them, and both were there all the time.
-    fn lost_in_vain(&self) -> usize {
+    /// Lost connections that should have been resumed over another tunnel: both gateways have a
+    /// replay buffer for them, and ran all the time.
+    fn lost_needlessly(&self) -> usize {
         let in_vain = self.lost.iter();
         let in_vain = in_vain
-            .filter(|((protocol, harm), _)| *protocol != "tcp" && *harm != Harm::Replacement);
+            .filter(|((protocol, fault), _)| *protocol != "tcp" && *fault != Fault::Replacement);
         in_vain.map(|(_, count)| count).sum()
     }
 
@@ -275,17 +277,17 @@ impl fmt::Display for Report {
             "certificates hold for a day and are due after 9.6 hours; renewed: {:?}",
             self.renewals
         )?;
-        for (harm, (times, tunnels)) in &self.harms {
-            writeln!(out, "{harm:?}: {times} times, {tunnels} tunnels")?;
+        for (fault, (times, tunnels)) in &self.faults {
+            writeln!(out, "{fault:?}: {times} times, {tunnels} tunnels")?;
         }
-        writeln!(out, "{} bytes came back as they were said", self.bytes)?;
-        for ((protocol, harm), count) in &self.lost {
-            writeln!(out, "lost: {count:>4} of {protocol:<5} by {harm:?}")?;
+        writeln!(out, "{} bytes came back unchanged", self.bytes)?;
+        for ((protocol, fault), count) in &self.lost {
+            writeln!(out, "lost: {count:>4} of {protocol:<5} by {fault:?}")?;
         }
         write!(
             out,
-            "lost though both gateways could go on: {}",
-            self.lost_in_vain()
+            "lost though both gateways ran: {}",
+            self.lost_needlessly()
         )
     }
 }
@@ -294,7 +296,7 @@ const CORE: &str = "core-1";
 const EDGE: &str = "edge-1";
 const PROTOCOLS: [(&str, &str); 3] = [("hl7", "mon-1"), ("dicom", "ct-1"), ("tcp", "pump-1")];
 const HOUR: Duration = Duration::from_secs(3600);
-const HOUR_AT_LEAST: Duration = Duration::from_millis(1_500);
+const ROUND_MIN: Duration = Duration::from_millis(1_500);
 const OUTAGE: Duration = Duration::from_secs(3);
-/// A connection speaks in one hour of so many.
-const SILENT_HOURS: usize = 3;
+/// A connection is used in one hour of so many.
+const IDLE_HOURS: usize = 3;

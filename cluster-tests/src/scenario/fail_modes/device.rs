@@ -4,24 +4,24 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::peer::{Talk, is_late, message};
-use crate::wait;
+use crate::peers::hl7::{Hl7Client, is_timeout, message};
+use crate::process::wait;
 
 /// See the module.
 pub(super) struct Device {
     pub(super) id: String,
-    /// How its messages' control ids begin, which are nobody else's.
+    /// The prefix of its messages' control ids, which is unique.
     pub(super) prefix: String,
     /// Objects and gaps that the archive had of it before.
     pub(super) before: (usize, usize),
     address: SocketAddr,
     sent: usize,
-    live: Option<Talk>,
+    live: Option<Hl7Client>,
 }
 
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum Outcome {
     /// It was answered as ever.
     Answered,
     /// It waited, and was answered when all was well again.
@@ -32,8 +32,8 @@ pub enum Seen {
     EndedLater,
 }
 
-/// What was seen so far on each connection; one that waits is held.
-pub(super) struct Looked([Result<Seen, Talk>; 2]);
+/// The results so far; a connection without one is held open.
+pub(super) struct PendingProbe([Result<Outcome, Hl7Client>; 2]);
 
 impl Device {
     pub(super) fn new(
@@ -52,58 +52,62 @@ impl Device {
         }
     }
 
-    /// Opens the connection that it keeps, and waits until a message is answered on it.
+    /// Opens the persistent connection, and waits until a message is answered on it.
     pub(super) fn connect(&mut self) {
-        let talk = wait::until("the device is served", || {
-            let mut talk = Talk::open(self.address).ok()?;
-            talk.tell(&self.next(), WAITING).ok()?;
-            Some(talk)
+        let client = wait::until("the device is served", || {
+            let mut client = Hl7Client::open(self.address).ok()?;
+            client.exchange(&self.next(), STALLED_AFTER).ok()?;
+            Some(client)
         });
-        self.live = Some(talk);
+        self.live = Some(client);
     }
 
-    /// Sends a message on the connection that it keeps, whatever becomes of it.
+    /// Sends a message on the persistent connection and ignores the result.
     pub(super) fn send(&mut self) {
         let message = self.next();
         if let Some(live) = &mut self.live {
             // It may well be answered later, or never.
-            drop(live.tell(&message, SHORT));
+            drop(live.exchange(&message, QUICK_TIMEOUT));
         }
     }
 
-    /// Whether a message on a connection of its own is answered at once.
-    pub(super) fn knock(&mut self) -> bool {
+    /// Whether a message on a new connection is answered at once.
+    pub(super) fn is_served(&mut self) -> bool {
         let message = self.next();
-        Talk::open(self.address)
-            .and_then(|mut talk| talk.tell(&message, SHORT))
+        Hl7Client::open(self.address)
+            .and_then(|mut client| client.exchange(&message, QUICK_TIMEOUT))
             .is_ok()
     }
 
-    /// Sends a message on the connection that it keeps, and one on a new one. Where that ends it
-    /// connects again, as devices do. What is `promised` to each decides how long it waits.
-    pub(super) fn look(&mut self, promised: [Seen; 2]) -> Looked {
-        let [live_patience, patience] = promised.map(Seen::patience);
+    /// Sends a message on the persistent connection and one on a new connection. When the new one
+    /// ends, it connects again, as devices do. The `expected` outcome decides how long it waits.
+    pub(super) fn probe(&mut self, promised: [Outcome; 2]) -> PendingProbe {
+        let [live_timeout, timeout] = promised.map(Outcome::timeout);
         let live = self.live.take();
-        let live = self.say(live, live_patience);
-        let mut new = Ok(Seen::Ended);
+        let live = self.exchange(live, live_timeout);
+        let mut new = Ok(Outcome::Ended);
         for _ in 0..TRIES {
-            if let Ok(Seen::Ended) = new {
-                new = self.say(Talk::open(self.address).ok(), patience);
+            if let Ok(Outcome::Ended) = new {
+                new = self.exchange(Hl7Client::open(self.address).ok(), timeout);
             }
         }
-        Looked([live, new])
+        PendingProbe([live, new])
     }
 
-    /// Sends a message, and answers what came of it, or the connection while it waits.
-    fn say(&mut self, talk: Option<Talk>, patience: Duration) -> Result<Seen, Talk> {
+    /// Sends a message; returns the outcome, or the connection while there is none.
+    fn exchange(
+        &mut self,
+        client: Option<Hl7Client>,
+        timeout: Duration,
+    ) -> Result<Outcome, Hl7Client> {
         let message = self.next();
-        let Some(mut talk) = talk else {
-            return Ok(Seen::Ended);
+        let Some(mut client) = client else {
+            return Ok(Outcome::Ended);
         };
-        match talk.tell(&message, patience) {
-            Ok(_) => Ok(Seen::Answered),
-            Err(error) if is_late(&error) => Err(talk),
-            Err(_) => Ok(Seen::Ended),
+        match client.exchange(&message, timeout) {
+            Ok(_) => Ok(Outcome::Answered),
+            Err(error) if is_timeout(&error) => Err(client),
+            Err(_) => Ok(Outcome::Ended),
         }
     }
 
@@ -113,44 +117,44 @@ impl Device {
     }
 }
 
-impl Looked {
+impl PendingProbe {
     /// Waits for what becomes of those that wait.
-    pub(super) fn end(self) -> [Seen; 2] {
+    pub(super) fn finish(self) -> [Outcome; 2] {
         self.0.map(|seen| {
-            seen.unwrap_or_else(|mut talk| match talk.hear(wait::DEADLINE) {
-                Ok(_) => Seen::AnsweredLater,
-                Err(error) if is_late(&error) => panic!("neither an answer nor an end"),
-                Err(_) => Seen::EndedLater,
+            seen.unwrap_or_else(|mut client| match client.receive(wait::DEADLINE) {
+                Ok(_) => Outcome::AnsweredLater,
+                Err(error) if is_timeout(&error) => panic!("neither an answer nor an end"),
+                Err(_) => Outcome::EndedLater,
             })
         })
     }
 }
 
-impl Seen {
-    /// How long to wait before it is said that somebody waits.
-    fn patience(self) -> Duration {
+impl Outcome {
+    /// The time after which the outcome counts as delayed.
+    fn timeout(self) -> Duration {
         match self {
-            // On a busy machine it may take long, and is no waiting.
+            // On a busy machine an answer may take long without being delayed.
             Self::Answered | Self::Ended => wait::DEADLINE,
-            Self::AnsweredLater | Self::EndedLater => WAITING,
+            Self::AnsweredLater | Self::EndedLater => STALLED_AFTER,
         }
     }
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Outcome {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.pad(match self {
-            Self::Answered => "goes on",
-            Self::AnsweredLater => "waits, then goes on",
+            Self::Answered => "answered",
+            Self::AnsweredLater => "delayed, answered",
             Self::Ended => "ended",
-            Self::EndedLater => "waits, then ended",
+            Self::EndedLater => "delayed, ended",
         })
     }
 }
 
-/// Who hears nothing for so long, and expects that, waits.
-const WAITING: Duration = Duration::from_secs(2);
-/// Connections that a device makes before it gives up.
+/// A message without an answer for this long is delayed, where that is expected.
+const STALLED_AFTER: Duration = Duration::from_secs(2);
+/// Connections that a device opens before it gives up.
 const TRIES: usize = 4;
-/// For who asks again.
-const SHORT: Duration = Duration::from_millis(300);
+/// For calls that are repeated.
+const QUICK_TIMEOUT: Duration = Duration::from_millis(300);

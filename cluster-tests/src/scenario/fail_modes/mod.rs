@@ -1,12 +1,12 @@
-//! What devices see, and what is archived of them, while something is gone: one row for each cause
-//! and each combination of fail modes that the cause has a meaning for (ADR 0040).
+//! What devices observe, and what is archived of them, during an outage: one row for each cause and
+//! each combination of fail modes that applies to it (ADR 0040).
 //!
 //! ```text
 //! all is well ─▶ a cause begins ─▶ an alarm shows it ─▶ devices look ─▶ it ends ─▶ all is well
 //! ```
 
 mod device;
-mod ground;
+mod setup;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,25 +14,25 @@ use std::path::Path;
 use std::time::Duration;
 
 use device::Device;
-pub use device::Seen;
-use ground::{Ground, USUAL};
+pub use device::Outcome;
+use setup::{DEVICES, Setup};
 
-use crate::wait;
+use crate::process::wait;
 
-/// What is gone.
+/// The causes of an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// All nodes of the KMS stand still.
-    KmsSilent,
+    /// All nodes of the KMS are paused.
+    KmsPaused,
     /// All nodes of the KMS were killed.
     KmsKilled,
     /// The core gateway was killed.
-    CoreGone,
+    CoreKilled,
     /// The server refuses connections, and has ended those there were.
-    ServerGone,
+    ServerDown,
     /// The archive's disk is full to the last byte.
     DiskFull,
-    /// The archive's disk takes nothing and says nothing.
+    /// Writes to the archive's disk hang.
     DiskSlow,
     /// The certificates of devices are over, as the core's clock has it.
     CertificateExpired,
@@ -41,31 +41,31 @@ pub enum Cause {
 /// One device under one cause.
 #[derive(Debug)]
 pub struct Row {
-    /// What was gone.
+    /// The cause.
     pub cause: Cause,
     /// Whose flows.
     pub device: String,
     /// What a connection saw that there was before.
-    pub live: Seen,
-    /// What one saw that was opened meanwhile.
-    pub new: Seen,
-    /// Messages that the server got, and how many of them the archive has.
+    pub live: Outcome,
+    /// The outcome on a connection that was opened during the outage.
+    pub new: Outcome,
+    /// Messages that the server received, and how many of them the archive has.
     pub messages: (usize, usize),
     /// Why bytes of the device are missing there.
     pub gaps: BTreeSet<&'static str>,
-    /// The figure that told of it, and whose.
+    /// The gateway and the metric that showed it.
     pub alarm: (&'static str, &'static str),
     /// From the end of the cause until all devices were served as ever.
-    pub well_after: Duration,
+    pub recovered_after: Duration,
 }
 
 impl Cause {
     /// All of them.
     pub const ALL: [Self; 7] = [
-        Self::KmsSilent,
+        Self::KmsPaused,
         Self::KmsKilled,
-        Self::CoreGone,
-        Self::ServerGone,
+        Self::CoreKilled,
+        Self::ServerDown,
         Self::DiskFull,
         Self::DiskSlow,
         Self::CertificateExpired,
@@ -74,11 +74,11 @@ impl Cause {
     /// The figure that changes, and at which gateway.
     fn alarm(self) -> (&'static str, &'static str) {
         match self {
-            Self::KmsSilent | Self::KmsKilled => {
+            Self::KmsPaused | Self::KmsKilled => {
                 ("core-1", "ward_archive_gaps_total{cause=\"no_data_key\"}")
             }
-            Self::CoreGone => ("edge-1", "ward_core_up"),
-            Self::ServerGone => ("core-1", "ward_flows_refused_total"),
+            Self::CoreKilled => ("edge-1", "ward_core_up"),
+            Self::ServerDown => ("core-1", "ward_flows_refused_total"),
             Self::DiskFull | Self::DiskSlow => ("core-1", STALLED),
             Self::CertificateExpired => ("core-1", "ward_flows_refused_total"),
         }
@@ -88,10 +88,10 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
-            Self::KmsSilent => "KMS silent",
+            Self::KmsPaused => "KMS paused",
             Self::KmsKilled => "KMS killed",
-            Self::CoreGone => "core gone",
-            Self::ServerGone => "server gone",
+            Self::CoreKilled => "core killed",
+            Self::ServerDown => "server down",
             Self::DiskFull => "disk full",
             Self::DiskSlow => "disk slow",
             Self::CertificateExpired => "certificate expired",
@@ -99,70 +99,73 @@ impl fmt::Display for Cause {
     }
 }
 
-/// Lets each cause happen in turn. `None` where there is no disk or clock to be had, which is
-/// skipped by name.
+/// Runs one outage after the other. `None` where there is no disk or clock for it; the skip is
+/// reported.
 ///
 /// # Panics
-/// When the site does not come up, no alarm shows a cause, not all is well after it, or a device
-/// saw or an archive has something else than is promised.
+/// When the site does not start, no metric shows an outage, service does not recover, or a result
+/// differs from the promised one.
 pub fn run(ward: &Path, dir: &Path, causes: &[Cause]) -> Option<Vec<Row>> {
-    let mut ground = Ground::start(ward, dir)?;
+    let mut setup = Setup::start(ward, dir)?;
     let mut rows = Vec::new();
     for cause in causes {
-        rows.extend(suffer(&mut ground, *cause));
+        rows.extend(run_cause(&mut setup, *cause));
     }
-    ground.stop();
+    setup.stop();
     rows.iter().for_each(Row::check);
     Some(rows)
 }
 
-fn suffer(ground: &mut Ground, cause: Cause) -> Vec<Row> {
-    let mut devices = ground.devices(cause);
-    let (known, strange) = devices.split_at_mut(USUAL.len());
+fn run_cause(setup: &mut Setup, cause: Cause) -> Vec<Row> {
+    let mut devices = setup.devices(cause);
+    let (known, strange) = devices.split_at_mut(DEVICES.len());
     for device in &mut *known {
         device.connect();
         // Leaves a tunnel behind, as there is one of each device that works.
-        device.knock();
+        device.is_served();
     }
     for device in &*known {
         wait::until("the archive has a data key of the device", || {
-            ground.has_kept(device).then_some(())
+            setup.has_archived(device).then_some(())
         });
     }
     let (gateway, figure) = cause.alarm();
-    let before = wait::until("the last cause is forgotten", || {
-        let now = ground.site.metric(gateway, figure)?;
+    let before = wait::until("the former outage is over", || {
+        let now = setup.site.metric(gateway, figure)?;
         // The others only rise, or are 1 when all is well.
         (figure != STALLED || now < 1.0).then_some(now)
     });
-    let harm = ground.begin(cause);
+    let fault = setup.begin(cause);
     // These have no data key at the core: nothing was ever archived of them.
     strange.iter_mut().for_each(Device::connect);
     for device in &mut devices {
         device.send();
     }
     wait::until(&format!("{figure} shows: {cause}"), || {
-        // Most is noticed only by who asks.
-        devices[0].knock();
-        let now = ground.site.metric(gateway, figure)?;
+        // Most outages show only when a request is made.
+        devices[0].is_served();
+        let now = setup.site.metric(gateway, figure)?;
         (now.to_bits() != before.to_bits()).then_some(())
     });
-    let looked = devices.iter_mut().map(|device| {
-        let (live, new, _) = promised(cause, &device.id);
-        device.look([live, new])
+    let probes = devices.iter_mut().map(|device| {
+        let (live, new, _) = expected(cause, &device.id);
+        device.probe([live, new])
     });
-    let looked: Vec<_> = looked.collect();
-    ground.end(harm);
+    let probes: Vec<_> = probes.collect();
+    setup.end(fault);
     let ended = sys::clock::monotonic();
-    let seen: Vec<_> = looked.into_iter().map(device::Looked::end).collect();
+    let seen: Vec<_> = probes
+        .into_iter()
+        .map(device::PendingProbe::finish)
+        .collect();
     for device in &mut devices {
         wait::until("the device is served again", || {
-            device.knock().then_some(())
+            device.is_served().then_some(())
         });
     }
     let well_after = ended.elapsed();
     let rows = devices.iter().zip(seen).map(|(device, [live, new])| {
-        let (messages, gaps) = ground.kept(device);
+        let (messages, gaps) = setup.archived_messages(device);
         Row {
             cause,
             device: device.id.clone(),
@@ -171,57 +174,60 @@ fn suffer(ground: &mut Ground, cause: Cause) -> Vec<Row> {
             messages,
             gaps,
             alarm: (gateway, figure),
-            well_after,
+            recovered_after: well_after,
         }
     });
     rows.collect()
 }
 
 /// What a device sees on its connection and on a new one, and why the archive misses something.
-fn promised(cause: Cause, device: &str) -> (Seen, Seen, Option<&'static str>) {
-    let stands_still = ground::stands_still(device);
-    let goes_plain = ground::goes_plain(device);
-    let is_strange = !USUAL.contains(&device);
+fn expected(cause: Cause, device: &str) -> (Outcome, Outcome, Option<&'static str>) {
+    let must_be_archived = setup::must_be_archived(device);
+    let goes_plain = setup::may_go_plaintext(device);
+    let is_strange = !DEVICES.contains(&device);
     match cause {
-        Cause::KmsSilent | Cause::KmsKilled if is_strange && stands_still => WAITS,
-        Cause::KmsSilent | Cause::KmsKilled if is_strange => {
-            (Seen::Answered, Seen::Answered, Some("no_data_key"))
+        Cause::KmsPaused | Cause::KmsKilled if is_strange && must_be_archived => WAITS,
+        Cause::KmsPaused | Cause::KmsKilled if is_strange => {
+            (Outcome::Answered, Outcome::Answered, Some("no_data_key"))
         }
-        Cause::DiskFull | Cause::DiskSlow if stands_still => WAITS,
-        Cause::KmsSilent | Cause::KmsKilled | Cause::DiskFull | Cause::DiskSlow => {
-            (Seen::Answered, Seen::Answered, None)
+        Cause::DiskFull | Cause::DiskSlow if must_be_archived => WAITS,
+        Cause::KmsPaused | Cause::KmsKilled | Cause::DiskFull | Cause::DiskSlow => {
+            (Outcome::Answered, Outcome::Answered, None)
         }
-        Cause::CoreGone if goes_plain => (Seen::EndedLater, Seen::Answered, Some("unclean_stop")),
-        Cause::CoreGone => (Seen::EndedLater, Seen::Ended, Some("unclean_stop")),
-        Cause::ServerGone => (Seen::Ended, Seen::Ended, None),
-        Cause::CertificateExpired if goes_plain => (Seen::Answered, Seen::Answered, None),
-        Cause::CertificateExpired => (Seen::Answered, Seen::Ended, None),
+        Cause::CoreKilled if goes_plain => {
+            (Outcome::EndedLater, Outcome::Answered, Some("unclean_stop"))
+        }
+        Cause::CoreKilled => (Outcome::EndedLater, Outcome::Ended, Some("unclean_stop")),
+        Cause::ServerDown => (Outcome::Ended, Outcome::Ended, None),
+        Cause::CertificateExpired if goes_plain => (Outcome::Answered, Outcome::Answered, None),
+        Cause::CertificateExpired => (Outcome::Answered, Outcome::Ended, None),
     }
 }
 
 impl Row {
-    /// Compares what was seen with what is promised.
+    /// Compares the results with the promised ones.
     ///
     /// # Panics
     /// When it differs.
     fn check(&self) {
-        let (live, new, gap) = promised(self.cause, &self.device);
-        // How soon it hears of a core that was killed is its tunnel's business.
-        let is_ended = self.cause == Cause::CoreGone && self.live == Seen::Ended;
+        let (live, new, gap) = expected(self.cause, &self.device);
+        // It depends on the tunnel how soon the device's connection ends after a kill of the core.
+        let is_ended = self.cause == Cause::CoreKilled && self.live == Outcome::Ended;
         let seen = if is_ended { live } else { self.live };
         assert_eq!((seen, self.new), (live, new), "{self:?}");
         assert!(self.gaps.iter().copied().eq(gap), "{self:?}");
         let (got, archived) = self.messages;
         // What goes in plain text passes no archive.
-        let goes_plain = ground::goes_plain(&self.device);
-        let is_told = gap.is_some() || goes_plain && self.cause == Cause::CertificateExpired;
-        // The last message to a server that is gone is archived, and never arrives.
-        assert!(got <= archived || is_told, "{self:?}");
+        let goes_plain = setup::may_go_plaintext(&self.device);
+        let is_explained = gap.is_some() || goes_plain && self.cause == Cause::CertificateExpired;
+        // The last message to a server that is down is archived, and never arrives.
+        assert!(got <= archived || is_explained, "{self:?}");
     }
 }
 
-/// 1 while the archive's disk takes nothing.
+/// 1 while the archive's disk accepts no writes.
 const STALLED: &str = "ward_archive_stalled";
 
-/// What a device sees that stands still.
-const WAITS: (Seen, Seen, Option<&str>) = (Seen::AnsweredLater, Seen::AnsweredLater, None);
+/// The outcome for a device that must be archived while that is not possible.
+const WAITS: (Outcome, Outcome, Option<&str>) =
+    (Outcome::AnsweredLater, Outcome::AnsweredLater, None);

@@ -1,49 +1,49 @@
-//! One client: asks one node, one call after the other, chosen by chance, and takes each down.
+//! One client: makes random calls to one node, one after the other, and records each.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use common::reason::Reason;
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
-use kms_client::model::KeyType;
-use kms_client::reason::Reason;
 
-use super::asking::{Asking, told};
-use super::ground::{Ground, Sealed, What, type_of};
-use crate::cluster::Door;
+use super::calls::{SubjectClient, to_answer};
+use super::shared_state::{Sealed, SealedBytes, SharedState, type_of};
+use crate::cluster::NodeProxy;
 use crate::history::audit::digest;
 use crate::history::record::{Answer, Intent, Op, Recorder, Subject};
 
 /// See the module.
 pub(super) struct Worker {
     pub(super) number: usize,
-    /// The node that it asks, then all others.
-    pub(super) doors: Vec<Door>,
+    /// The node that it calls, then all others.
+    pub(super) nodes: Vec<NodeProxy>,
     pub(super) random: fastrand::Rng,
     pub(super) recorder: Arc<Recorder>,
-    pub(super) ground: Arc<Ground>,
+    pub(super) shared: Arc<SharedState>,
     pub(super) stop: Arc<AtomicBool>,
 }
 
 impl Worker {
-    /// Runs until it is told to stop.
+    /// Runs until `stop` is set.
     pub(super) async fn run(mut self) {
         while !self.stop.load(Ordering::Relaxed) {
             let (subject, op, sealed) = self.choose();
-            let told = self.ask(0, subject, op, sealed).await;
-            match told {
-                // Whoever cannot be served now asks for less: each write with an unknown end is one
-                // more that may still happen.
+            let answer = self.call(0, subject, op, sealed).await;
+            match answer {
+                // While there is no service, only reads are sent: each write with an unknown end is
+                // one more that may still take effect.
                 Answer::Unknown(_) => self.wait_served().await,
-                Answer::Done(_) if op.is_write() => self.ask_elsewhere(subject).await,
+                Answer::Done(_) if op.is_write() => self.use_through_another_node(subject).await,
                 Answer::Done(_) | Answer::Refused(_) => {}
             }
         }
     }
 
     /// Uses what was just changed through another node, which must know of it.
-    async fn ask_elsewhere(&mut self, subject: Subject) {
-        let door = match self.doors.len() {
+    async fn use_through_another_node(&mut self, subject: Subject) {
+        let node = match self.nodes.len() {
             1 => 0,
             all => self.random.usize(1..all),
         };
@@ -52,18 +52,18 @@ impl Worker {
             Subject::Device(_) => Op::GenerateDataKey,
             Subject::Lease => return,
         };
-        self.ask(door, subject, op, None).await;
+        self.call(node, subject, op, None).await;
     }
 
     /// Asks with a read until something is answered.
     async fn wait_served(&mut self) {
         while !self.stop.load(Ordering::Relaxed) {
             tokio::time::sleep(PAUSE).await;
-            let Some(key) = self.ground.some_key(&mut self.random) else {
+            let Some(key) = self.shared.some_key(&mut self.random) else {
                 return;
             };
-            let told = self.ask(0, Subject::Key(key), use_of(key), None).await;
-            if !matches!(told, Answer::Unknown(_)) {
+            let answer = self.call(0, Subject::Key(key), use_of(key), None).await;
+            if !matches!(answer, Answer::Unknown(_)) {
                 return;
             }
         }
@@ -71,17 +71,17 @@ impl Worker {
 
     fn choose(&mut self) -> (Subject, Op, Option<Sealed>) {
         let roll = self.random.u32(..1_000);
-        let key = self.ground.some_key(&mut self.random);
-        let device = self.ground.some_device(&mut self.random);
+        let key = self.shared.some_key(&mut self.random);
+        let device = self.shared.some_device(&mut self.random);
         let (Some(key), Some(device)) = (key, device) else {
             return match self.random.bool() {
-                true => (Subject::Key(self.ground.new_key()), Op::Create, None),
-                false => (Subject::Device(self.ground.new_device()), Op::Create, None),
+                true => (Subject::Key(self.shared.new_key()), Op::Create, None),
+                false => (Subject::Device(self.shared.new_device()), Op::Create, None),
             };
         };
         let op = match roll {
-            0..20 => return (Subject::Key(self.ground.new_key()), Op::Create, None),
-            20..75 => return (Subject::Device(self.ground.new_device()), Op::Create, None),
+            0..20 => return (Subject::Key(self.shared.new_key()), Op::Create, None),
+            20..75 => return (Subject::Device(self.shared.new_device()), Op::Create, None),
             75..130 => return (Subject::Device(device), Op::Revoke, None),
             130..150 => return (Subject::Device(device), Op::Isolate, None),
             150..170 => return (Subject::Device(device), Op::Release, None),
@@ -90,7 +90,7 @@ impl Worker {
             350..490 => Op::Enable,
             490..630 => return self.change_version(key),
             630..655 => Op::Rotate,
-            // Few keys, since each has a policy of its own.
+            // Few keys, since each has its own policy.
             655..675 => return (Subject::Key(key % POLICIES), Op::Forbid, None),
             675..700 => return (Subject::Key(key % POLICIES), Op::Permit, None),
             700..770 => use_of(key),
@@ -100,9 +100,9 @@ impl Worker {
         (Subject::Key(key), op, None)
     }
 
-    /// Ends a version that made something, or lets it be used again.
+    /// Disables a version that was used, or enables it again.
     fn change_version(&mut self, key: usize) -> (Subject, Op, Option<Sealed>) {
-        let sealed = self.ground.some_sealed(&mut self.random);
+        let sealed = self.shared.some_sealed(&mut self.random);
         let of_key = sealed.filter(|it| matches!(it.subject, Subject::Key(_)));
         let (subject, version) =
             of_key.map_or((Subject::Key(key), 1), |it| (it.subject, it.version));
@@ -114,25 +114,25 @@ impl Worker {
     }
 
     fn open(&mut self, key: usize) -> (Subject, Op, Option<Sealed>) {
-        let Some(sealed) = self.ground.some_sealed(&mut self.random) else {
+        let Some(sealed) = self.shared.some_sealed(&mut self.random) else {
             return (Subject::Key(key), use_of(key), None);
         };
         (sealed.subject, opening(&sealed), Some(sealed))
     }
 
-    /// Asks one of the nodes, and takes it down.
-    pub(super) async fn ask(
+    /// Calls one of the nodes, and records the call.
+    pub(super) async fn call(
         &self,
-        door: usize,
+        node: usize,
         subject: Subject,
         op: Op,
         sealed: Option<Sealed>,
     ) -> Answer {
-        let door = &self.doors[door];
-        let member = door.member();
+        let node = &self.nodes[node];
+        let member = node.member();
         let intent = Intent {
             client: self.number,
-            node: door.node,
+            node: node.node,
             subject,
             op,
         };
@@ -149,22 +149,22 @@ impl Worker {
             true => String::new(),
             false => digest(&context),
         };
-        let asking = Asking {
-            client: &door.client(),
-            ground: &self.ground,
+        let subject_client = SubjectClient {
+            client: &node.client(),
+            shared: &self.shared,
             subject,
         };
-        let mut told = told(asking.call(op, sealed, context).await);
-        // Whoever took the node's place meanwhile is not who was asked.
+        let mut answer = to_answer(subject_client.call(op, sealed, context).await);
+        // The node may have been replaced in the meantime: then another member answered.
         let foreign = Reason::CertificateForeign;
-        if told == Answer::Refused(foreign) && door.member() != member {
-            told = Answer::Unknown(foreign);
+        if answer == Answer::Refused(foreign) && node.member() != member {
+            answer = Answer::Unknown(foreign);
         }
-        self.recorder.end(&begun, intent, digest, told);
-        if op == Op::Create && matches!(told, Answer::Done(_)) {
-            self.ground.made(subject);
+        self.recorder.end(&begun, intent, digest, answer);
+        if op == Op::Create && matches!(answer, Answer::Done(_)) {
+            self.shared.add(subject);
         }
-        told
+        answer
     }
 }
 
@@ -179,11 +179,11 @@ pub(super) fn use_of(key: usize) -> Op {
 
 /// The call that opens what was sealed.
 pub(super) fn opening(sealed: &Sealed) -> Op {
-    match sealed.what {
-        What::Blob(_) => Op::Decrypt(sealed.version),
-        What::DataKey(_) => Op::Unwrap(sealed.version),
-        What::Signature(_) => Op::Verify(sealed.version),
-        What::Mac(_) => Op::VerifyMac(sealed.version),
+    match sealed.bytes {
+        SealedBytes::Blob(_) => Op::Decrypt(sealed.version),
+        SealedBytes::DataKey(_) => Op::Unwrap(sealed.version),
+        SealedBytes::Signature(_) => Op::Verify(sealed.version),
+        SealedBytes::Mac(_) => Op::VerifyMac(sealed.version),
     }
 }
 

@@ -1,5 +1,5 @@
-//! A gateway without devices: acknowledges every order, and asks every node for leases, each of
-//! which is taken down.
+//! A gateway without devices: acknowledges every order, and requests leases from every node. Each
+//! call is recorded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
 
-use crate::cluster::Door;
+use crate::cluster::NodeProxy;
 use crate::history::record::{Answer, Intent, Op, Recorder, Subject};
 
 /// Acknowledges orders until it is dropped.
@@ -33,7 +33,7 @@ pub(super) async fn acknowledge(client: Client, number: usize, recorder: Arc<Rec
             op: Op::Acknowledge(epoch),
         };
         let begun = recorder.begin();
-        // Where it fails, who ordered it waits for the lease to end instead.
+        // When it fails, the order is complete after the lease has expired.
         let answer = match client
             .acknowledge_containment(&change.device_id, epoch)
             .await
@@ -45,25 +45,25 @@ pub(super) async fn acknowledge(client: Client, number: usize, recorder: Arc<Rec
     }
 }
 
-/// Asks one node for leases until it is told to stop.
-pub(super) struct Lessee {
+/// Requests leases from one node until `stop` is set.
+pub(super) struct LeaseClient {
     pub(super) number: usize,
-    pub(super) door: Door,
+    pub(super) node: NodeProxy,
     pub(super) recorder: Arc<Recorder>,
     pub(super) stop: Arc<AtomicBool>,
 }
 
-impl Lessee {
+impl LeaseClient {
     pub(super) async fn run(self) {
         let intent = Intent {
             client: self.number,
-            node: self.door.node,
+            node: self.node.node,
             subject: Subject::Lease,
             op: Op::Renew,
         };
         while !self.stop.load(Ordering::Relaxed) {
             let begun = self.recorder.begin();
-            let answer = match self.door.client().renew_lease().await {
+            let answer = match self.node.client().renew_lease().await {
                 Ok(lease) => Answer::Done(lease.index),
                 Err(error) => Answer::Unknown(error.reason()),
             };

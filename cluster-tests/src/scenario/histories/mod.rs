@@ -1,16 +1,16 @@
-//! Histories: clients on all nodes while harm is done to the cluster, every call taken down, and
-//! all checkers over it.
+//! Histories: clients call all nodes while faults are injected, every call is recorded, and all
+//! checkers run over them. `tests/histories` runs short ones, `just scenario histories` any number.
 //!
-//! What is asked and what is harmed comes from one seed. Real processes do not repeat to the
-//! instruction; a violation leaves the calls, the findings and what the nodes said.
+//! One seed decides the calls and the faults. Real processes do not repeat exactly; after a
+//! violation the calls, the findings and the logs of the nodes are saved.
 
-mod asking;
+mod calls;
 mod client;
+mod final_read;
 mod gateway;
-mod ground;
-mod harm;
-mod last_look;
+mod nemesis;
 mod report;
+mod shared_state;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,100 +21,106 @@ use std::time::Duration;
 use sys::task::{AbortOnDrop, spawn_on};
 use tokio::runtime::Runtime;
 
-pub use self::harm::Harm;
-pub use self::report::{Report, Total};
-
 use self::client::Worker;
-use self::gateway::Lessee;
-use self::ground::Ground;
-use self::harm::Harmer;
-use self::last_look::LastLook;
-use crate::cluster::{Cluster, Equipment, Plan};
+use self::final_read::FinalRead;
+use self::gateway::LeaseClient;
+use self::nemesis::Nemesis;
+pub use self::report::{Report, Total};
+use self::shared_state::SharedState;
+use crate::cluster::{Cluster, FaultSupport, Plan};
 use crate::history::audit::Logs;
 use crate::history::check::{Evidence, Verdict, check};
 use crate::history::record::{self, Answer, Call, Recorder};
-use crate::tool::text;
-use crate::wait;
+use crate::process::tool::path_text;
+use crate::process::wait;
+pub use nemesis::ClusterFault;
 
-/// How large a history is, and what is done meanwhile.
+/// The size of a history, and its faults.
 #[derive(Clone, Debug)]
 pub struct Size {
-    /// Of everything that is left to chance.
+    /// The seed of everything random.
     pub seed: u64,
     /// Nodes.
     pub nodes: usize,
     /// Calls at least.
     pub calls: usize,
-    /// The kinds of harm.
-    pub harms: Vec<Harm>,
+    /// The kinds of faults.
+    pub faults: Vec<ClusterFault>,
 }
 
-/// Runs one history below `root`, and leaves it in `keep` if something is wrong. `None` where the
-/// harm cannot be done here, which is skipped by name.
+/// Runs one history below `root`, and saves its files in `save_to` after a violation. `None` where
+/// a fault cannot be injected on this machine; the skip is reported.
 ///
 /// # Panics
-/// When the cluster does not come up at first.
-pub fn run(ward: &Path, root: &Path, keep: &Path, size: &Size) -> Option<Report> {
+/// When the cluster does not start.
+pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Report> {
     let begun = sys::clock::monotonic();
     let runtime = Runtime::new().expect("a runtime");
     let mut cluster = Cluster::start(runtime.handle(), &plan(ward, root, size))?;
     let recorder = Arc::new(Recorder::default());
     let load = Load::start(&runtime, &cluster, &recorder, size);
-    let ground = Arc::clone(&load.ground);
+    let shared = Arc::clone(&load.shared);
     let gateway_joined = load.gateway_joined;
-    let mut harmer = Harmer::new(size);
+    let mut nemesis = Nemesis::new(size);
     let mut recovers = true;
     while recovers && recorder.count() < size.calls {
-        harmer.round(&mut cluster);
-        // Each harm ends with a cluster that serves.
-        recovers = wait_served(&mut harmer, &mut cluster, &recorder);
+        nemesis.round(&mut cluster);
+        // After each fault the cluster must serve again.
+        recovers = wait_served(&mut nemesis, &mut cluster, &recorder);
     }
     load.stop(&runtime);
-    let look = recovers.then(|| LastLook::take(&runtime, &cluster, &recorder, &ground));
+    let final_read = recovers.then(|| FinalRead::take(&runtime, &cluster, &recorder, &shared));
     let calls = recorder.calls();
     let mut verdict = check(&Evidence {
         calls: &calls,
         gateway_joined,
-        last: look.as_ref().map_or(&[], |look| &look.keys),
+        last: final_read
+            .as_ref()
+            .map_or(&[], |final_read| &final_read.keys),
         logs: &read_logs(&cluster),
-        disks_were_full: size.harms.contains(&Harm::DiskFull),
+        disks_were_full: size.faults.contains(&ClusterFault::DiskFull),
     });
-    add_ends(&mut verdict, &mut harmer, &mut cluster, look.as_ref());
+    add_process_failures(
+        &mut verdict,
+        &mut nemesis,
+        &mut cluster,
+        final_read.as_ref(),
+    );
     if !verdict.violations.is_empty() {
-        leave(root, &keep.join(size.seed.to_string()), &calls, &verdict);
+        save_failure(root, &save_to.join(size.seed.to_string()), &calls, &verdict);
     } else {
         cluster.stop();
     }
     Some(Report {
         calls: counts(&calls),
-        harm: harmer.done,
-        crashes: harmer.crashes,
+        faults: nemesis.done,
+        crashes: nemesis.crashes,
         verdict,
         time: begun.elapsed(),
     })
 }
 
-/// Adds what is wrong beside the answers: nodes that ended or panicked, a cluster that does not
+/// Adds violations beside the answers: nodes that ended or panicked, a cluster that does not
 /// recover.
-fn add_ends(
+fn add_process_failures(
     verdict: &mut Verdict,
-    harmer: &mut Harmer,
+    nemesis: &mut Nemesis,
     cluster: &mut Cluster,
-    look: Option<&LastLook>,
+    final_read: Option<&FinalRead>,
 ) {
-    match look {
+    match final_read {
         None => verdict.found("recovery", &"the cluster does not serve again"),
-        Some(look) => {
-            let unanswered = look.unanswered.iter();
+        Some(final_read) => {
+            let unanswered = final_read.unanswered.iter();
             unanswered.for_each(|it| verdict.found("recovery", it));
         }
     }
-    harmer.start_missing(cluster);
-    let ended = harmer.ended.iter();
+    nemesis.start_missing(cluster);
+    let ended = nemesis.ended.iter();
     ended.for_each(|it| verdict.found("process", it));
     for node in cluster.numbers() {
-        let said = cluster.said(node);
-        let panics = said.lines().filter(|line| line.contains("panicked at"));
+        let log = cluster.log_text(node);
+        let panics = log.lines().filter(|line| line.contains("panicked at"));
         panics.for_each(|line| verdict.found("process", &line));
     }
 }
@@ -129,17 +135,17 @@ fn read_logs(cluster: &Cluster) -> Logs {
 }
 
 fn plan(ward: &Path, root: &Path, size: &Size) -> Plan {
-    let needs = |kinds: &[Harm]| kinds.iter().any(|kind| size.harms.contains(kind));
+    let needs = |kinds: &[ClusterFault]| kinds.iter().any(|kind| size.faults.contains(kind));
     Plan {
         ward: ward.to_owned(),
         root: root.to_owned(),
         nodes: size.nodes,
-        equipment: Equipment {
+        fault_support: FaultSupport {
             relays: false,
-            network: needs(&Harm::WAYS),
-            disk_bytes: needs(&Harm::DISKS).then_some(DISK_BYTES),
-            frail_disks: false,
-            clocks: needs(&Harm::CLOCKS),
+            network: needs(&ClusterFault::NETWORK),
+            disk_bytes: needs(&ClusterFault::DISKS).then_some(DISK_BYTES),
+            failing_disks: false,
+            clocks: needs(&ClusterFault::CLOCKS),
             snapshot_entries: Some(SNAPSHOT_ENTRIES),
         },
     }
@@ -148,7 +154,7 @@ fn plan(ward: &Path, root: &Path, size: &Size) -> Plan {
 /// The clients, and the gateway.
 struct Load {
     stop: Arc<AtomicBool>,
-    ground: Arc<Ground>,
+    shared: Arc<SharedState>,
     tasks: Vec<tokio::task::JoinHandle<()>>,
     /// When the gateway had joined, on the recorder's clock.
     gateway_joined: u64,
@@ -158,7 +164,7 @@ struct Load {
 impl Load {
     fn start(runtime: &Runtime, cluster: &Cluster, recorder: &Arc<Recorder>, size: &Size) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let ground = Arc::new(Ground::default());
+        let shared = Arc::new(SharedState::default());
         let mut tasks = Vec::new();
         for number in 0..CLIENTS {
             let own = number % size.nodes + 1;
@@ -166,13 +172,13 @@ impl Load {
             nodes.sort_by_key(|node| *node != own);
             let operator = &cluster.tool.operator;
             let doors = nodes.into_iter();
-            let doors = doors.map(|node| cluster.door(operator, node, DEADLINE));
+            let doors = doors.map(|node| cluster.node_proxy(operator, node, DEADLINE));
             let worker = Worker {
                 number,
-                doors: doors.collect(),
+                nodes: doors.collect(),
                 random: fastrand::Rng::with_seed(size.seed ^ (1 << 32) ^ number as u64),
                 recorder: Arc::clone(recorder),
-                ground: Arc::clone(&ground),
+                shared: Arc::clone(&shared),
                 stop: Arc::clone(&stop),
             };
             tasks.push(spawn_on(runtime.handle(), "client", worker.run()));
@@ -180,20 +186,20 @@ impl Load {
         let identity = enroll_gateway(cluster);
         let gateway_joined = recorder.now();
         for node in cluster.numbers() {
-            let lessee = Lessee {
+            let lease_client = LeaseClient {
                 number: CLIENTS + 1 + node,
-                door: cluster.door(&identity, node, DEADLINE),
+                node: cluster.node_proxy(&identity, node, DEADLINE),
                 recorder: Arc::clone(recorder),
                 stop: Arc::clone(&stop),
             };
-            tasks.push(spawn_on(runtime.handle(), "lessee", lessee.run()));
+            tasks.push(spawn_on(runtime.handle(), "lessee", lease_client.run()));
         }
         let client = cluster.client_as(&identity, None, DEADLINE);
         let number = CLIENTS + 1;
         let acknowledging = gateway::acknowledge(client, number, Arc::clone(recorder));
         Self {
             stop,
-            ground,
+            shared,
             tasks,
             gateway_joined,
             _acknowledging: AbortOnDrop(spawn_on(runtime.handle(), "gateway", acknowledging)),
@@ -212,16 +218,16 @@ fn enroll_gateway(cluster: &Cluster) -> PathBuf {
     let folder = cluster.root().join("gateway");
     cluster.tool.enroll(
         &["--role", "edge", "--id", "edge-1"],
-        &["--role", "edge", "--out", &text(&folder)],
+        &["--role", "edge", "--out", &path_text(&folder)],
     );
     folder
 }
 
-/// Waits until every node has answered a client again; answers whether that came.
-fn wait_served(harmer: &mut Harmer, cluster: &mut Cluster, recorder: &Recorder) -> bool {
+/// Waits until every node has answered a client again; returns whether that happened.
+fn wait_served(nemesis: &mut Nemesis, cluster: &mut Cluster, recorder: &Recorder) -> bool {
     let from = recorder.now();
     let served = wait::within(wait::DEADLINE, || {
-        harmer.start_missing(cluster);
+        nemesis.start_missing(cluster);
         let served = recorder.nodes_served_since(from);
         cluster
             .numbers()
@@ -231,17 +237,17 @@ fn wait_served(harmer: &mut Harmer, cluster: &mut Cluster, recorder: &Recorder) 
     served.is_some()
 }
 
-/// Leaves what somebody needs to understand what went wrong.
-fn leave(root: &Path, keep: &Path, calls: &[Call], verdict: &Verdict) {
-    fs::create_dir_all(keep).expect("a folder");
-    record::write(calls, &keep.join("history.jsonl")).expect("a file");
+/// Saves what is needed to investigate a violation.
+fn save_failure(root: &Path, save_to: &Path, calls: &[Call], verdict: &Verdict) {
+    fs::create_dir_all(save_to).expect("a folder");
+    record::write(calls, &save_to.join("history.jsonl")).expect("a file");
     let found = verdict.violations.iter();
     let lines = found.map(|(checker, what)| format!("{checker}: {what}\n"));
     let text: String = lines.collect();
-    fs::write(keep.join("violations.txt"), text).expect("a file");
+    fs::write(save_to.join("violations.txt"), text).expect("a file");
     for entry in fs::read_dir(root).expect("a folder").flatten() {
         if entry.path().extension().is_some_and(|it| it == "log") {
-            fs::copy(entry.path(), keep.join(entry.file_name())).expect("a file");
+            fs::copy(entry.path(), save_to.join(entry.file_name())).expect("a file");
         }
     }
 }
@@ -249,12 +255,12 @@ fn leave(root: &Path, keep: &Path, calls: &[Call], verdict: &Verdict) {
 fn counts(calls: &[Call]) -> [usize; 3] {
     let mut counts = [0; 3];
     for call in calls {
-        let place = match call.answer {
+        let index = match call.answer {
             Answer::Done(_) => 0,
             Answer::Refused(_) => 1,
             Answer::Unknown(_) => 2,
         };
-        counts[place] += 1;
+        counts[index] += 1;
     }
     counts
 }

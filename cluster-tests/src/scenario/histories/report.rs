@@ -1,32 +1,32 @@
-//! What was seen, of one history and of many.
+//! The results of one history and of many.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use super::Harm;
+use super::ClusterFault;
 use crate::history::check::Verdict;
 
-/// What was seen in one history.
+/// The results of one history.
 pub struct Report {
     /// Calls by how they ended: done, refused, unknown.
     pub calls: [usize; 3],
-    /// How often which harm was done.
-    pub harm: BTreeMap<Harm, usize>,
+    /// How often each fault was injected.
+    pub faults: BTreeMap<ClusterFault, usize>,
     /// How often a node ended at which of its named points.
     pub crashes: BTreeMap<&'static str, usize>,
-    /// What the checkers say.
+    /// What the checkers found.
     pub verdict: Verdict,
-    /// How long it took.
+    /// The duration.
     pub time: Duration,
 }
 
-/// What was seen in several.
+/// The results of several.
 #[derive(Default)]
 pub struct Total {
     histories: usize,
     calls: [usize; 3],
-    harm: BTreeMap<Harm, usize>,
+    faults: BTreeMap<ClusterFault, usize>,
     crashes: BTreeMap<&'static str, usize>,
     revocations: usize,
     shown: usize,
@@ -50,14 +50,14 @@ impl Total {
         for (sum, count) in self.calls.iter_mut().zip(report.calls) {
             *sum += count;
         }
-        for (harm, count) in &report.harm {
-            *self.harm.entry(*harm).or_default() += count;
+        for (fault, count) in &report.faults {
+            *self.faults.entry(*fault).or_default() += count;
         }
         for (point, count) in &report.crashes {
             *self.crashes.entry(point).or_default() += count;
         }
         self.revocations += report.verdict.revocations;
-        self.shown += report.verdict.shown;
+        self.shown += report.verdict.enforced;
         self.leases += report.verdict.leases;
         self.contained += report.verdict.contained;
         for (checker, _) in &report.verdict.violations {
@@ -73,12 +73,12 @@ impl fmt::Display for Report {
         write!(
             f,
             "{done} done, {refused} refused, {unknown} without answer; {} revocations, {} of them \
-             seen to refuse, {} leases, {} orders complete; {:?}; {:.1} s; violations {}",
+             tested by a later use, {} leases, {} orders complete; {:?}; {:.1} s; violations {}",
             self.verdict.revocations,
-            self.verdict.shown,
+            self.verdict.enforced,
             self.verdict.leases,
             self.verdict.contained,
-            self.harm,
+            self.faults,
             self.time.as_secs_f64(),
             self.verdict.violations.len()
         )?;
@@ -95,14 +95,14 @@ impl fmt::Display for Total {
         write!(
             f,
             "{} histories, {} calls ({done} done, {refused} refused, {unknown} without answer), \
-             {} revocations, {} of them seen to refuse, {} leases, {} orders complete, {:?}, ended at {:?}, {:.0} s; violations {:?}",
+             {} revocations, {} of them tested by a later use, {} leases, {} orders complete, {:?}, ended at {:?}, {:.0} s; violations {:?}",
             self.histories,
             done + refused + unknown,
             self.revocations,
             self.shown,
             self.leases,
             self.contained,
-            self.harm,
+            self.faults,
             self.crashes,
             self.time.as_secs_f64(),
             self.violations

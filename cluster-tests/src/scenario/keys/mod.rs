@@ -1,8 +1,7 @@
-//! Many keys: how fast they are made, what they take, and how long a node takes to be whole again
-//! after a stop, without its applied state, and without its disk.
+//! Many keys: how fast they are created, the memory and disk they take, and how long a node takes
+//! to have all of them again after a stop, without its applied state, and without its disk.
 
-mod check;
-mod fill;
+pub(crate) mod check;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,32 +11,31 @@ use kms_client::Client;
 use rustix::process::Pid;
 use sys::log::FILTER;
 
-use crate::bench::usage;
-use crate::files;
-use crate::sniff::contains;
+use crate::cluster::Sample;
+use crate::cluster::keys::create_keys;
+use crate::network::capture::contains;
+use crate::process::files;
+use crate::process::usage;
 use crate::stack::{Plan, Stack};
-
-pub use check::Sample;
-pub(crate) use fill::fill;
 
 /// How much is done.
 #[derive(Clone, Copy)]
 pub struct Size {
     /// Keys to make.
     pub keys: usize,
-    /// How long a start may take, and then a node to become whole.
-    pub patience: Duration,
+    /// The longest time for a start, and for a node to have all keys after it.
+    pub timeout: Duration,
 }
 
 const NODES: u64 = 3;
 
-/// What was seen.
+/// The results.
 pub struct Report {
     /// Keys made.
     pub keys: usize,
-    /// How long that took.
+    /// How long their creation took.
     pub filling: Duration,
-    /// Calls that were made again, for want of a leader or of time.
+    /// Calls that were repeated because there was no leader or no answer in time.
     pub repeated: usize,
     /// Bytes that each node had resident before the first key.
     pub empty: Vec<u64>,
@@ -45,8 +43,8 @@ pub struct Report {
     pub stages: Vec<Stage>,
     /// Bytes on the disk of a node: log, applied state, snapshots, audit log.
     pub disk: Vec<(&'static str, u64)>,
-    /// The snapshot that the node without a disk was given, as its log says; `None` when Raft's log
-    /// was enough.
+    /// The snapshot that the node without a disk received, according to its log; `None` when Raft's
+    /// log was enough.
     pub snapshot_bytes: Option<u64>,
 }
 
@@ -54,10 +52,10 @@ pub struct Report {
 pub struct Stage {
     /// What had happened.
     pub what: &'static str,
-    /// From the start of `ward up` to its word that it is up.
+    /// From the start of `ward up` until it is ready.
     pub ready: Duration,
     /// From there until every node is a voter and has every key.
-    pub whole: Duration,
+    pub complete: Duration,
     /// Bytes that each node has resident.
     pub resident: Vec<u64>,
     /// How many keys each node lists.
@@ -66,30 +64,30 @@ pub struct Stage {
     pub opened: (usize, usize),
 }
 
-/// Runs it; `told` hears how far it is.
+/// Runs it; `progress` gets a line for each step.
 ///
 /// # Panics
-/// When the stack does not come up, or a key is not acknowledged.
-pub fn run(ward: &Path, dir: &Path, size: Size, told: &mut dyn FnMut(&str)) -> Report {
-    let Size { keys, patience } = size;
-    let plan = Plan::new(ward, dir.join("data")).patience(patience);
-    let plan = plan.log(&format!("{FILTER},{TELLS_SNAPSHOTS}"));
+/// When the stack does not start, or a key is not acknowledged.
+pub fn run(ward: &Path, dir: &Path, size: Size, progress: &mut dyn FnMut(&str)) -> Report {
+    let Size { keys, timeout } = size;
+    let plan = Plan::new(ward, dir.join("data")).start_timeout(timeout);
+    let plan = plan.log(&format!("{FILTER},{SNAPSHOT_LOG}"));
     let stack = plan.start();
     let empty = resident(&stack);
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let client = Client::open(stack.dir()).expect("the operator's identity");
     let start = sys::clock::monotonic();
-    let (samples, repeated) = runtime.block_on(fill(&client, keys, told));
+    let (samples, repeated) = runtime.block_on(create_keys(&client, keys, progress));
     let filling = start.elapsed();
     drop(client);
 
-    let mut story = Story {
+    let mut recorder = StageRecorder {
         stages: Vec::new(),
-        patience,
+        timeout,
         samples,
-        told,
+        progress,
     };
-    story.stage("the last key was made", &stack, Duration::ZERO);
+    recorder.stage("the last key was made", &stack, Duration::ZERO);
     let mut plan = stack.stop();
     let disk = disk_of(&plan.dir.join("node-1"));
     let state = |node: u64| format!("node-{node}/state");
@@ -103,11 +101,11 @@ pub fn run(ward: &Path, dir: &Path, size: Size, told: &mut dyn FnMut(&str)) -> R
         for folder in lost {
             fs::remove_dir_all(plan.dir.join(folder)).expect("it was there");
         }
-        // What it says from now on is of this start.
-        forget(&plan);
+        // The log is then of this start only.
+        delete_logs(&plan);
         let start = sys::clock::monotonic();
         let stack = plan.start();
-        story.stage(what, &stack, start.elapsed());
+        recorder.stage(what, &stack, start.elapsed());
         plan = stack.stop();
     }
     Report {
@@ -115,39 +113,39 @@ pub fn run(ward: &Path, dir: &Path, size: Size, told: &mut dyn FnMut(&str)) -> R
         filling,
         repeated,
         empty,
-        stages: story.stages,
+        stages: recorder.stages,
         disk,
         snapshot_bytes: was_given_a_snapshot(&plan)
             .then(|| bytes_below(&plan.dir.join("node-2/snapshots"))),
     }
 }
 
-/// What is told of stage after stage.
-struct Story<'a> {
+/// Measures stage after stage.
+struct StageRecorder<'a> {
     stages: Vec<Stage>,
-    patience: Duration,
+    timeout: Duration,
     samples: Vec<Sample>,
-    told: &'a mut dyn FnMut(&str),
+    progress: &'a mut dyn FnMut(&str),
 }
 
-impl Story<'_> {
+impl StageRecorder<'_> {
     fn stage(&mut self, what: &'static str, stack: &Stack, ready: Duration) {
         let start: Instant = sys::clock::monotonic();
-        let nodes = check::until_whole(stack, self.patience);
-        let whole = start.elapsed();
-        let (counted, opened) = check::all(stack, &nodes, &self.samples);
+        let nodes = check::wait_complete(stack, self.timeout);
+        let complete = start.elapsed();
+        let (counted, opened) = check::count_and_decrypt(stack, &nodes, &self.samples);
         let stage = Stage {
             what,
             ready,
-            whole,
+            complete,
             resident: resident(stack),
             counted,
             opened,
         };
-        (self.told)(&format!(
+        (self.progress)(&format!(
             "{what}: ready after {:.1} s, whole {:.1} s later",
             ready.as_secs_f64(),
-            whole.as_secs_f64()
+            complete.as_secs_f64()
         ));
         self.stages.push(stage);
     }
@@ -165,7 +163,7 @@ fn disk_of(node: &Path) -> Vec<(&'static str, u64)> {
         .to_vec()
 }
 
-/// The bytes of all files below a folder that nobody writes to.
+/// The bytes of all files below a folder that is not written to.
 fn bytes_below(folder: &Path) -> u64 {
     let bytes = |path: PathBuf| fs::metadata(path).expect("a file of ours").len();
     files::below(folder).into_iter().map(bytes).sum()
@@ -178,7 +176,7 @@ fn logs(plan: &Plan) -> impl Iterator<Item = PathBuf> {
     [log, old].into_iter().filter(|path| path.exists())
 }
 
-fn forget(plan: &Plan) {
+fn delete_logs(plan: &Plan) {
     for log in logs(plan) {
         fs::remove_file(log).expect("a file of ours");
     }
@@ -187,14 +185,14 @@ fn forget(plan: &Plan) {
 fn was_given_a_snapshot(plan: &Plan) -> bool {
     let read = |log| fs::read(log).expect("a log");
     let logs: Vec<Vec<u8>> = logs(plan).map(read).collect();
-    let said = |words| logs.iter().any(|log| contains(log, words));
-    assert!(said(STOPPED), "positive control: it says what it does");
-    said(GIVEN)
+    let is_logged = |text| logs.iter().any(|log| contains(log, text));
+    assert!(is_logged(STOPPED), "positive control: it says what it does");
+    is_logged(INSTALLED)
 }
 
-/// Who says in a log that a snapshot came from another node.
-const TELLS_SNAPSHOTS: &str = "openraft::core=info";
-/// What it says when its node stops.
+/// The log filter that shows snapshots from other nodes.
+const SNAPSHOT_LOG: &str = "openraft::core=info";
+/// The line that a node logs when it stops.
 const STOPPED: &[u8] = b"RaftCore shutdown complete";
-/// What it says when it has put up a snapshot of another node.
-const GIVEN: &[u8] = b"Done install complete snapshot";
+/// The line that a node logs when it has installed another node's snapshot.
+const INSTALLED: &[u8] = b"Done install complete snapshot";

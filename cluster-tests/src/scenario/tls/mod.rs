@@ -1,10 +1,10 @@
-//! Everything of a site that speaks TLS: what scanners find there, and what those are given who
-//! should be given nothing.
+//! Every TLS port of a site: what scanners find, and whether clients without authorization are
+//! refused.
 
-mod papers;
+mod attempts;
+mod credentials;
 mod pki;
 mod scans;
-mod tries;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,54 +12,54 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use self::papers::Papers;
-use self::pki::Hospital;
+use self::attempts::{TestedPort, TestedRequest};
+use self::credentials::TestCredentials;
+use self::pki::TestPki;
 pub use self::scans::{Scan, TOOLS, accepted, is_installed};
-use self::tries::{Ask, Door};
-use crate::peer::AckServer;
+use crate::peers::hl7::AckServer;
+use crate::process::ports::free_address;
+use crate::process::wait;
 use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
-use crate::stack::free_address;
-use crate::wait;
 
-/// What was seen.
+/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// One a scanner and port; scanners that are not installed have none.
     pub scans: Vec<Scan>,
-    /// Who should be refused: how often each was, by door and reason.
+    /// Correct refusals, by port and reason.
     pub refused: BTreeMap<(&'static str, String), usize>,
-    /// Who should be refused and was not: who, where and how.
-    pub served: Vec<String>,
+    /// Clients that should have been refused: which, where and how.
+    pub wrongly_served: Vec<String>,
     /// Who should be served and was not, before or after.
-    pub kept_out: Vec<String>,
+    pub wrongly_refused: Vec<String>,
 }
 
-/// Runs it; `None` where the site cannot have clocks of its own.
+/// Runs it; `None` where the site cannot have its own clocks.
 ///
 /// # Panics
-/// When the site does not come up.
+/// When the site does not start.
 pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let server = AckServer::start();
     let mut site = Site::with_clocks(runtime.handle(), ward, &dir.join("site"))?;
-    let hospital = Hospital::new(&dir.join("pki"));
+    let pki = TestPki::new(&dir.join("pki"));
     let expired = expired(&mut site, &server);
-    let [segment, tunnel] = gateways(&mut site, &server, &hospital);
-    let doors = doors(&site, segment, tunnel);
+    let [segment, tunnel] = gateways(&mut site, &server, &pki);
+    let doors = tested_ports(&site, segment, tunnel);
     let scans = scans::run(&site, segment, tunnel);
     let mut report = Report {
         scans,
         refused: BTreeMap::new(),
-        served: Vec::new(),
-        kept_out: Vec::new(),
+        wrongly_served: Vec::new(),
+        wrongly_refused: Vec::new(),
     };
-    let people = papers::all(&site, &hospital, &expired);
+    let credentials = credentials::all(&site, &pki, &expired);
     runtime.block_on(async {
-        tries::honest(&doors, &people, &mut report).await;
-        tries::wrong(&doors, &people, &mut report).await;
-        // Those who were kept out have kept nobody else out.
-        tries::honest(&doors, &people, &mut report).await;
+        attempts::authorized(&doors, &credentials, &mut report).await;
+        attempts::unauthorized(&doors, &credentials, &mut report).await;
+        // The refused clients have not blocked the others.
+        attempts::authorized(&doors, &credentials, &mut report).await;
     });
     site.stop();
     Some(report)
@@ -67,9 +67,9 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
 
 /// Enrols an operator and a device, and lets their certificates expire: the site is a day and a
 /// half older when this returns.
-fn expired(site: &mut Site, server: &AckServer) -> Vec<Papers> {
+fn expired(site: &mut Site, server: &AckServer) -> Vec<TestCredentials> {
     let folder = site.home("late");
-    let out = crate::tool::text(&folder);
+    let out = crate::process::tool::path_text(&folder);
     let tool = &site.cluster.tool;
     tool.enroll(
         &["--role", "operator", "--id", "late"],
@@ -78,16 +78,16 @@ fn expired(site: &mut Site, server: &AckServer) -> Vec<Papers> {
     site.enroll("late-1", "edge-0", None);
     // Nobody is there, which its certificate does not need.
     let route = RESULTS.route("late-1", free_address(), (server.address, "core-1"));
-    site.gateway("edge-0", "edge", &route);
+    site.start_gateway("edge-0", "edge", &route);
     let device = site.device_identity("edge-0", "late-1");
     let expired = [("expired operator", folder), ("expired device", device)];
-    let expired = expired.map(|(name, folder)| Papers::read(name, &folder));
+    let expired = expired.map(|(name, folder)| TestCredentials::read(name, &folder));
     site.stop_gateways();
     let operator = site.operator().join("cert.pem");
     let certificate = || std::fs::read(&operator).expect("the operator's certificate");
     let former = certificate();
-    site.let_pass(A_DAY_AND_A_HALF);
-    // Who asks has an expired one renewed, as soon as the node that answers has followed.
+    site.advance_clocks(A_DAY_AND_A_HALF);
+    // A call renews an expired certificate, as soon as the clock of the node has followed.
     wait::until("the operator's certificate is renewed", || {
         site.cluster.tool.json(&["device", "list"]);
         (certificate() != former).then_some(())
@@ -96,48 +96,48 @@ fn expired(site: &mut Site, server: &AckServer) -> Vec<Papers> {
 }
 
 /// Starts the gateways; answers where the segment's devices connect, and where edges do.
-fn gateways(site: &mut Site, server: &AckServer, hospital: &Hospital) -> [SocketAddr; 2] {
-    let [segment, tunnel] = crate::stack::free_addresses();
-    let service = RESULTS.at(server.address, &["mon-1", "late-1"]);
-    site.gateway("core-1", "core", &(settings::tunnel(tunnel) + &service));
+fn gateways(site: &mut Site, server: &AckServer, pki: &TestPki) -> [SocketAddr; 2] {
+    let [segment, tunnel] = crate::process::ports::free_addresses();
+    let service = RESULTS.service(server.address, &["mon-1", "late-1"]);
+    site.start_gateway("core-1", "core", &(settings::tunnel(tunnel) + &service));
     for device in ["mon-1", "mon-2"] {
         site.enroll(device, "edge-1", None);
     }
     let edge = [
-        hospital.segment(),
+        pki.segment(),
         RESULTS.route("mon-1", segment, (tunnel, "core-1")),
         "tls = \"ward-3\"\n".into(),
         RESULTS.route("mon-2", free_address(), (tunnel, "core-1")),
     ];
-    site.gateway("edge-1", "edge", &edge.concat());
+    site.start_gateway("edge-1", "edge", &edge.concat());
     [segment, tunnel]
 }
 
-/// Everywhere somebody is to be known by a certificate.
-fn doors(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<Door> {
+/// Every port that authenticates clients by certificate.
+fn tested_ports(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<TestedPort> {
     let mut doors = vec![
-        Door {
+        TestedPort {
             name: "segment",
             address: segment,
-            ask: Ask::Message,
+            request: TestedRequest::Message,
         },
-        Door {
+        TestedPort {
             name: "tunnel",
             address: tunnel,
-            ask: Ask::Open,
+            request: TestedRequest::Open,
         },
     ];
     for node in site.cluster.numbers() {
         let listen = site.cluster.listen(node);
-        doors.push(Door {
+        doors.push(TestedPort {
             name: "api",
             address: listen.api,
-            ask: Ask::Call("/ward.v1.KeyService/ListKeys"),
+            request: TestedRequest::Call("/ward.v1.KeyService/ListKeys"),
         });
-        doors.push(Door {
+        doors.push(TestedPort {
             name: "peer",
             address: listen.peer,
-            ask: Ask::Call("/ward.peer.v1.PeerService/GetNodeStatus"),
+            request: TestedRequest::Call("/ward.peer.v1.PeerService/GetNodeStatus"),
         });
     }
     doors
@@ -147,20 +147,29 @@ impl Report {
     /// Compares it with what is promised.
     ///
     /// # Panics
-    /// When a scanner found something or did not get through to a port, or when somebody was served
-    /// or kept out who should not be.
+    /// When a scanner found something or did not reach a port, or when a client was served or
+    /// refused wrongly.
     pub fn check(&self) {
         for scan in &self.scans {
             assert_eq!(scan.findings, [""; 0], "{} at {}", scan.tool, scan.port);
-            assert!(!scan.cut_short, "it never got through: {scan}");
-            assert!(scan.checks >= CHECKS_MIN, "it reached nothing: {scan}");
+            assert!(!scan.cut_short, "the scan is incomplete: {scan}");
+            assert!(
+                scan.checks >= CHECKS_MIN,
+                "the scan reached nothing: {scan}"
+            );
         }
-        assert_eq!(self.served, [""; 0], "somebody has got in");
-        assert_eq!(self.kept_out, [""; 0], "who may is served");
+        assert_eq!(
+            self.wrongly_served, [""; 0],
+            "clients were served without authorization"
+        );
+        assert_eq!(
+            self.wrongly_refused, [""; 0],
+            "authorized clients are served"
+        );
         assert!(self.refusals() >= REFUSALS_MIN, "{self}");
     }
 
-    /// How many were refused who should be.
+    /// The number of correct refusals.
     fn refusals(&self) -> usize {
         self.refused.values().sum()
     }
@@ -171,16 +180,16 @@ impl fmt::Display for Report {
         for scan in &self.scans {
             writeln!(out, "{scan}")?;
         }
-        for ((door, reason), count) in &self.refused {
-            writeln!(out, "{door:<8} {count:>5} refused: {reason}")?;
+        for ((port, reason), count) in &self.refused {
+            writeln!(out, "{port:<8} {count:>5} refused: {reason}")?;
         }
-        for served in &self.served {
-            writeln!(out, "SERVED {served}")?;
+        for served in &self.wrongly_served {
+            writeln!(out, "WRONGLY SERVED {served}")?;
         }
-        for kept_out in &self.kept_out {
-            writeln!(out, "KEPT OUT {kept_out}")?;
+        for refused_client in &self.wrongly_refused {
+            writeln!(out, "WRONGLY REFUSED {refused_client}")?;
         }
-        let (refused, served) = (self.refusals(), self.served.len());
+        let (refused, served) = (self.refusals(), self.wrongly_served.len());
         write!(
             out,
             "{} tries: {refused} refused, {served} served",
@@ -189,9 +198,9 @@ impl fmt::Display for Report {
     }
 }
 
-/// Whatever a scanner looks at, it says more of a port that it has reached.
+/// A scanner reports more checks than this for any port that it has reached.
 const CHECKS_MIN: usize = 8;
-/// Fewer than there are wrong papers, doors and manners.
+/// Fewer than there are combinations of credentials, ports and variants.
 const REFUSALS_MIN: usize = 200;
 
 /// All but nodes have certificates for a day.

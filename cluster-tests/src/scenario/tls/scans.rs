@@ -1,9 +1,8 @@
-//! What sslscan and testssl.sh, which nobody here wrote, find at a port.
+//! The findings of two third-party scanners, sslscan and testssl.sh, at each port.
 
-use std::fmt;
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
-use std::thread;
+use std::{fmt, thread};
 
 use crate::site::Site;
 
@@ -17,17 +16,17 @@ pub struct Scan {
     pub tool: &'static str,
     /// What listens there.
     pub port: &'static str,
-    /// What is wrong there; of testssl.sh everything that it calls low or worse.
+    /// What must be mended; of testssl.sh everything that it rates low or worse.
     pub findings: Vec<String>,
     /// What it found and is accepted: see [`accepted`].
     pub accepted: Vec<String>,
-    /// Everything that it had to say in order.
+    /// The number of checks that passed.
     pub checks: usize,
-    /// Whether it was hung up on before it was through.
+    /// Whether the port closed the connection before the scan was complete.
     pub cut_short: bool,
 }
 
-/// What testssl.sh says of every certificate that is not for the web, and why it is right here.
+/// What testssl.sh reports of every certificate that is not for the web, and why it is right here.
 const ACCEPTED: [(&str, &str); 11] = [
     (
         "engine_problem",
@@ -84,7 +83,7 @@ struct Port {
     tls12: bool,
 }
 
-/// Lets each scanner look at each port, all ports at a time.
+/// Runs each scanner at each port, all at the same time.
 pub(super) fn run(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<Scan> {
     let listen = site.cluster.listen(1);
     let ports = [
@@ -101,8 +100,9 @@ pub(super) fn run(site: &Site, segment: SocketAddr, tunnel: SocketAddr) -> Vec<S
     });
     let scanners = [(TOOLS[0], sslscan as fn(Port) -> Scan), (TOOLS[1], testssl)];
     let installed = scanners.into_iter().filter(|(tool, _)| is_installed(tool));
-    let scans = installed
-        .flat_map(|(_, scan)| ports.map(|port| thread::spawn(move || patiently(scan, port))));
+    let scans = installed.flat_map(|(_, scan)| {
+        ports.map(|port| thread::spawn(move || scan_again_if_cut(scan, port)))
+    });
     let scans: Vec<_> = scans.collect();
     let scans = scans.into_iter();
     scans
@@ -116,9 +116,9 @@ pub fn is_installed(tool: &str) -> bool {
     version.is_ok()
 }
 
-/// A node lets one address shake hands only so often, and ten scans are going on; and sslscan gives
-/// up when it is refused before it has sent all that it meant to. So who was cut short tries again.
-fn patiently(scan: fn(Port) -> Scan, port: Port) -> Scan {
+/// A node limits handshakes by address, and ten scans run at once; and sslscan gives up when it is
+/// refused early. So an incomplete scan is repeated.
+fn scan_again_if_cut(scan: fn(Port) -> Scan, port: Port) -> Scan {
     let mut found = scan(port);
     for _ in 0..3 {
         if found.cut_short {
@@ -137,8 +137,8 @@ fn sslscan(port: Port) -> Scan {
     let mut scan = Scan::new("sslscan", port);
     scan.cut_short = report.contains("ERROR") || errors.contains("ERROR");
     for line in report.lines() {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let right = match words[..] {
+        let columns: Vec<&str> = line.split_whitespace().collect();
+        let right = match columns[..] {
             ["TLSv1.2", state @ ("enabled" | "disabled")] => (state == "enabled") == port.tls12,
             ["TLSv1.3", "enabled"] => true,
             [_, "enabled"] | ["TLSv1.3", "disabled"] => false,
@@ -189,16 +189,16 @@ fn testssl(port: Port) -> Scan {
     let found: Vec<serde_json::Value> = serde_json::from_slice(&found).expect("JSON");
     let mut scan = Scan::new("testssl", port);
     for one in &found {
-        let word = |name: &str| one[name].as_str().unwrap_or_default();
-        let (id, severity) = (word("id"), word("severity"));
-        let told = format!("{id}: {severity}, {}", word("finding"));
-        // Behind a space, it says which of several certificates it means.
+        let field = |name: &str| one[name].as_str().unwrap_or_default();
+        let (id, severity) = (field("id"), field("severity"));
+        let text = format!("{id}: {severity}, {}", field("finding"));
+        // What follows a space names one of several certificates.
         let id = id.split_whitespace().next().unwrap_or_default();
         match severity {
             "DEBUG" => {}
             "OK" | "INFO" => scan.checks += 1,
-            _ if ACCEPTED.iter().any(|(accepted, _)| *accepted == id) => scan.accepted.push(told),
-            _ => scan.findings.push(told),
+            _ if ACCEPTED.iter().any(|(accepted, _)| *accepted == id) => scan.accepted.push(text),
+            _ => scan.findings.push(text),
         }
     }
     let mut findings = scan.findings.iter();

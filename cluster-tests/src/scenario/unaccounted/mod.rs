@@ -6,8 +6,8 @@
 //!                       └──▶ archive            what was kept, and what is known to be missing
 //! ```
 //!
-//! Half of the devices are archived as `observe` says, half as `durable` does. After the last kill
-//! the books are compared: the devices', the server's and the archive's.
+//! Half of the devices are archived in the mode `observe`, half in `durable`. After the last kill
+//! the records of the devices, the server and the archive are compared.
 
 mod archive;
 mod devices;
@@ -20,12 +20,12 @@ use fastrand::Rng;
 use kms_client::Client;
 
 use self::archive::{Archived, Kill};
-use self::devices::{Devices, Sent, Told};
-use crate::peer::{AckServer, END};
+use self::devices::{Devices, SendOutcome, Sent};
+use crate::peers::hl7::{AckServer, END};
+use crate::process::ports::free_address;
+use crate::process::wait;
 use crate::site::Site;
 use crate::site::settings::{self, RESULTS};
-use crate::stack::free_address;
-use crate::wait;
 
 /// How much is done.
 #[derive(Clone, Copy, Debug)]
@@ -34,50 +34,49 @@ pub struct Size {
     pub messages: usize,
     /// Kills of the core among them.
     pub kills: usize,
-    /// Decides when they come.
+    /// Decides when the kills come.
     pub seed: u64,
 }
 
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fate {
-    /// The archive has it whole.
+pub enum MessageOutcome {
+    /// The archive has it completely.
     Archived,
-    /// The archive tells that something of this device, or of any, is missing from then, around a
-    /// kill.
+    /// The archive has a gap of this device, or of an unknown one, at that time and around a kill.
     InAGap,
-    /// Its device was told that nobody answered, and the server never had it.
+    /// Its connection ended without an answer, and the server never received it.
     NeverArrived,
-    /// None of these; or its device was told nothing; or the answer to a durable device came, and
-    /// the archive does not have its request.
+    /// None of these; or the device got neither an answer nor an end; or a durable device got its
+    /// answer, and the archive does not have the request.
     Unaccounted,
 }
 
-/// What was seen.
+/// The results.
 #[derive(Debug)]
 pub struct Report {
     /// How much was done.
     pub size: Size,
-    /// Messages of the devices that are observed: whether each was answered, and its fate.
+    /// Messages of the devices in the mode `observe`: whether each was answered, and its outcome.
     pub observed: Tally,
     /// The same of those whose archive is durable.
     pub durable: Tally,
     /// Messages that the server had more than once, though each was sent once.
-    pub doubled: usize,
-    /// Gaps that the archive tells of.
+    pub duplicates: usize,
+    /// Gaps in the archive.
     pub gaps: usize,
     /// Gaps behind a stop that no kill explains, which excuse nothing.
     pub unexplained: usize,
 }
 
-/// How many messages, by whether they were answered and by their fate.
+/// How many messages, by whether they were answered and by their outcome.
 #[derive(Debug, Default)]
-pub struct Tally(pub BTreeMap<(bool, Fate), usize>);
+pub struct Tally(pub BTreeMap<(bool, MessageOutcome), usize>);
 
 /// Runs it.
 ///
 /// # Panics
-/// When a gateway does not come back, or the archive cannot be read.
+/// When a gateway does not start again, or the archive cannot be read.
 pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let server = AckServer::start();
@@ -96,7 +95,10 @@ pub fn run(ward: &Path, dir: &Path, size: Size) -> Report {
         site.kill(CORE);
         site.restart(CORE);
         let over_ms = sys::clock::wall_ms();
-        kills.push(Kill { at_ms, over_ms });
+        kills.push(Kill {
+            at_ms,
+            served_again_ms: over_ms,
+        });
     }
     let sent = devices.finish();
     site.stop_gateways();
@@ -124,9 +126,9 @@ fn gateways(site: &mut Site, server: &AckServer) -> Vec<(String, std::net::Socke
         settings::tunnel(tunnel),
         settings::archive(&archive),
         durable,
-        RESULTS.at(server.address, &all),
+        RESULTS.service(server.address, &all),
     ];
-    site.gateway(CORE, "core", &core.concat());
+    site.start_gateway(CORE, "core", &core.concat());
     let entries = all.iter().map(|it| ((*it).to_owned(), free_address()));
     let entries: Vec<_> = entries.collect();
     let mut edge = String::new();
@@ -134,7 +136,7 @@ fn gateways(site: &mut Site, server: &AckServer) -> Vec<(String, std::net::Socke
         site.enroll(device, "edge-1", None);
         edge += &RESULTS.route(device, *listen, (tunnel, CORE));
     }
-    site.gateway("edge-1", "edge", &edge);
+    site.start_gateway("edge-1", "edge", &edge);
     entries
 }
 
@@ -144,42 +146,47 @@ fn compare(size: Size, sent: &[Sent], archived: &Archived, received: &[u8]) -> R
     let [mut observed, mut durable] = [(); 2].map(|()| Tally::default());
     for message in sent {
         let is_durable = DURABLE.contains(&message.device.as_str());
-        let fate = fate(message, is_durable, archived, &arrived);
+        let outcome = outcome_of(message, is_durable, archived, &arrived);
         let tally = if is_durable {
             &mut durable
         } else {
             &mut observed
         };
-        let is_answered = message.told == Told::Answer;
-        *tally.0.entry((is_answered, fate)).or_default() += 1;
+        let is_answered = message.outcome == SendOutcome::Answer;
+        *tally.0.entry((is_answered, outcome)).or_default() += 1;
     }
     Report {
         size,
         observed,
         durable,
-        doubled: received.len() - arrived.len(),
+        duplicates: received.len() - arrived.len(),
         gaps: archived.gaps.len(),
         unexplained: archived.unexplained,
     }
 }
 
-fn fate(message: &Sent, is_durable: bool, archived: &Archived, arrived: &HashSet<&[u8]>) -> Fate {
-    if message.told == Told::Nothing {
-        return Fate::Unaccounted;
+fn outcome_of(
+    message: &Sent,
+    is_durable: bool,
+    archived: &Archived,
+    arrived: &HashSet<&[u8]>,
+) -> MessageOutcome {
+    if message.outcome == SendOutcome::Nothing {
+        return MessageOutcome::Unaccounted;
     }
-    if archived.whole.contains(&message.bytes) {
-        return Fate::Archived;
+    if archived.complete.contains(&message.bytes) {
+        return MessageOutcome::Archived;
     }
-    let is_answered = message.told == Told::Answer;
+    let is_answered = message.outcome == SendOutcome::Answer;
     if is_answered && is_durable {
-        return Fate::Unaccounted;
+        return MessageOutcome::Unaccounted;
     }
-    if archived.misses(message) {
-        return Fate::InAGap;
+    if archived.has_gap_for(message) {
+        return MessageOutcome::InAGap;
     }
     match is_answered || arrived.contains(message.bytes.as_slice()) {
-        true => Fate::Unaccounted,
-        false => Fate::NeverArrived,
+        true => MessageOutcome::Unaccounted,
+        false => MessageOutcome::NeverArrived,
     }
 }
 
@@ -197,9 +204,9 @@ fn messages(stream: &[u8]) -> Vec<&[u8]> {
 }
 
 impl Tally {
-    /// How many messages have this fate.
-    fn count(&self, fate: Fate) -> usize {
-        let with = self.0.iter().filter(|((_, its), _)| *its == fate);
+    /// How many messages have this outcome.
+    fn count(&self, outcome: MessageOutcome) -> usize {
+        let with = self.0.iter().filter(|((_, its), _)| *its == outcome);
         with.map(|(_, count)| count).sum()
     }
 }
@@ -208,14 +215,14 @@ impl Report {
     /// Compares it with what is promised.
     ///
     /// # Panics
-    /// When a message is unaccounted for or came twice, and when few were archived at all.
+    /// When a message is unaccounted for or arrived twice, and when few were archived at all.
     pub fn check(&self) {
         for tally in [&self.observed, &self.durable] {
-            assert_eq!(tally.count(Fate::Unaccounted), 0, "{self}");
+            assert_eq!(tally.count(MessageOutcome::Unaccounted), 0, "{self}");
             let all: usize = tally.0.values().sum();
-            assert!(tally.count(Fate::Archived) > all / 2, "{self}");
+            assert!(tally.count(MessageOutcome::Archived) > all / 2, "{self}");
         }
-        assert_eq!(self.doubled, 0, "{self}");
+        assert_eq!(self.duplicates, 0, "{self}");
     }
 }
 
@@ -233,12 +240,12 @@ impl fmt::Display for Report {
             self.gaps, self.unexplained
         )?;
         for (mode, tally) in [("observe", &self.observed), ("durable", &self.durable)] {
-            for ((is_answered, fate), count) in &tally.0 {
-                let told = if *is_answered { "answered" } else { "reset" };
-                writeln!(out, "{mode:<8} {told:<9} {count:>7} {fate:?}")?;
+            for ((is_answered, outcome), count) in &tally.0 {
+                let result = if *is_answered { "answered" } else { "reset" };
+                writeln!(out, "{mode:<8} {result:<9} {count:>7} {outcome:?}")?;
             }
         }
-        write!(out, "delivered more than once: {}", self.doubled)
+        write!(out, "delivered more than once: {}", self.duplicates)
     }
 }
 
@@ -250,14 +257,14 @@ const DURABLE: [&str; 2] = ["pump-1", "pump-2"];
 mod tests {
     use super::*;
 
-    /// A message that is nowhere, with what its device was told.
-    fn nowhere(told: Told) -> Sent {
+    /// A message that is nowhere, with its result for the device.
+    fn nowhere(result: SendOutcome) -> Sent {
         Sent {
             device: "mon-1".into(),
             bytes: b"nowhere".to_vec(),
             from_ms: 10,
             to_ms: 20,
-            told,
+            outcome: result,
         }
     }
 
@@ -265,15 +272,15 @@ mod tests {
     fn what_is_nowhere_is_unaccounted_for_unless_it_was_told() {
         let (archived, nobody) = (Archived::default(), HashSet::new());
         let somebody = HashSet::from([&b"nowhere"[..]]);
-        for (told, arrived, expected) in [
-            (Told::Answer, &nobody, Fate::Unaccounted),
-            (Told::Answer, &somebody, Fate::Unaccounted),
-            (Told::End, &somebody, Fate::Unaccounted),
-            (Told::Nothing, &nobody, Fate::Unaccounted),
-            (Told::End, &nobody, Fate::NeverArrived),
+        for (result, arrived, expected) in [
+            (SendOutcome::Answer, &nobody, MessageOutcome::Unaccounted),
+            (SendOutcome::Answer, &somebody, MessageOutcome::Unaccounted),
+            (SendOutcome::End, &somebody, MessageOutcome::Unaccounted),
+            (SendOutcome::Nothing, &nobody, MessageOutcome::Unaccounted),
+            (SendOutcome::End, &nobody, MessageOutcome::NeverArrived),
         ] {
-            let fate = fate(&nowhere(told), false, &archived, arrived);
-            assert_eq!(fate, expected, "{told:?}");
+            let outcome = outcome_of(&nowhere(result), false, &archived, arrived);
+            assert_eq!(outcome, expected, "{result:?}");
         }
     }
 
@@ -281,30 +288,30 @@ mod tests {
     fn a_gap_excuses_nothing_unless_a_kill_explains_it() {
         let kills = [Kill {
             at_ms: 100_000,
-            over_ms: 101_000,
+            served_again_ms: 101_000,
         }];
-        // The archive has everything up to 99 s, or its disk took nothing since 70 s.
-        for (kept_until_ms, from_ms, to_ms, is_explained) in [
+        // The archive has everything up to 99 s, or its disk accepted nothing since 70 s.
+        for (archived_until_ms, from_ms, to_ms, is_explained) in [
             (99_000, 99_500, 100_900, true),
             (99_000, 70_100, 100_900, false),
             (99_000, 99_500, 200_000, false),
             (70_000, 70_100, 100_900, true),
             (70_000, 10, 100_900, false),
         ] {
-            let kept = Sent {
-                to_ms: kept_until_ms,
-                ..nowhere(Told::Answer)
+            let archived_message = Sent {
+                to_ms: archived_until_ms,
+                ..nowhere(SendOutcome::Answer)
             };
             for after_kill in [true, false] {
                 let mut archived = Archived::default();
-                archived.whole.insert(kept.bytes.clone());
+                archived.complete.insert(archived_message.bytes.clone());
                 archived.gaps.push(archive::Missing {
                     after_kill,
                     device: None,
                     from_ms,
                     to_ms,
                 });
-                archived.explain(&kills, std::slice::from_ref(&kept));
+                archived.explain(&kills, std::slice::from_ref(&archived_message));
                 let excuses = is_explained || !after_kill;
                 assert_eq!(!archived.gaps.is_empty(), excuses, "{from_ms}");
             }
@@ -320,14 +327,17 @@ mod tests {
             from_ms: 15,
             to_ms: 16,
         });
-        for (is_durable, expected) in [(false, Fate::InAGap), (true, Fate::Unaccounted)] {
-            let fate = fate(
-                &nowhere(Told::Answer),
+        for (is_durable, expected) in [
+            (false, MessageOutcome::InAGap),
+            (true, MessageOutcome::Unaccounted),
+        ] {
+            let outcome = outcome_of(
+                &nowhere(SendOutcome::Answer),
                 is_durable,
                 &archived,
                 &HashSet::new(),
             );
-            assert_eq!(fate, expected);
+            assert_eq!(outcome, expected);
         }
     }
 }

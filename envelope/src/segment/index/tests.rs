@@ -1,7 +1,7 @@
-//! Indexes and records of deletions: what they say of a segment, a frozen vector, and damage.
+//! Indexes and records of deletions: their content, a frozen vector, and damage.
 
 use super::super::{
-    CloseCause, Deletion, FlowClosed, FlowOpened, Gap, GapCause, IndexBuilder, Mark, Range,
+    CloseCause, CommitMark, Deletion, FlowClosed, FlowOpened, Gap, GapCause, IndexBuilder, Range,
     SegmentHeader, Trailer, append,
 };
 use super::*;
@@ -54,7 +54,7 @@ fn fragment(number: u8, bytes: &[u8], first: bool, last: bool) -> Entry<'_> {
 
 fn opened(device: &str, open: Option<ObjectId>) -> Entry<'static> {
     let opened = FlowOpened {
-        carried: open.is_some(),
+        continued: open.is_some(),
         at_ms: 11,
         covered: [0; 2],
         open: [open, None],
@@ -111,7 +111,7 @@ fn an_index_says_everything_but_the_payload() {
         fragment(1, &second, true, true),
         fragment(2, b"more", false, false),
         Entry::Gap(FLOW, gap),
-        Entry::Mark(Mark { at_ms: 60 }),
+        Entry::Mark(CommitMark { at_ms: 60 }),
     ];
     let (summary, index, offsets) = index(None, &entries);
     let (header, read) = parsed(&index).unwrap();
@@ -136,21 +136,21 @@ fn an_index_says_everything_but_the_payload() {
 
     let mut outline = header.outline(&index).unwrap();
     for (entry, offset) in entries[..5].iter().zip(offsets) {
-        let (outlined, rest) = Outlined::next(outline).unwrap();
+        let (outlined, rest) = IndexedEntry::next(outline).unwrap();
         outline = rest;
         assert_eq!(outlined.offset, offset);
-        let (Entry::Fragment(whole), Entry::Fragment(kept)) = (entry, &outlined.entry) else {
+        let (Entry::Fragment(whole), Entry::Fragment(body)) = (entry, &outlined.entry) else {
             assert_eq!(outlined.entry, *entry);
             continue;
         };
         assert_eq!(outlined.fragment_bytes, whole.bytes.len());
         assert_eq!(
-            (kept.object, kept.first, kept.trailer),
+            (body.object, body.first, body.trailer),
             (whole.object, whole.first, whole.trailer)
         );
         let prologue = whole.bytes.len() - if whole.first { 6 } else { 4 };
         assert_eq!(
-            kept.bytes,
+            body.bytes,
             &whole.bytes[..prologue],
             "without a sealed byte"
         );
@@ -159,7 +159,7 @@ fn an_index_says_everything_but_the_payload() {
 }
 
 #[test]
-fn who_goes_on_is_known_from_the_segment_before() {
+fn devices_of_continued_flows_are_known_from_the_segment_before() {
     let bytes = begins(2, "mon-1");
     let (before, ..) = index(None, &[fragment(2, &bytes, true, false)]);
     let tail = [fragment(2, b"end", false, true)];
@@ -179,9 +179,9 @@ fn who_goes_on_is_known_from_the_segment_before() {
     };
     let (cut, ..) = index(Some(&before), &[Entry::FlowClosed(FLOW, closed)]);
     assert!(cut.open.is_empty());
-    let (carried, ..) = index(None, &[opened("mon-1", Some(object(2)))]);
-    assert_eq!(carried.open.len(), 1);
-    assert_eq!(carried.open[0].bytes, 0, "nothing came of it");
+    let (continued, ..) = index(None, &[opened("mon-1", Some(object(2)))]);
+    assert_eq!(continued.open.len(), 1);
+    assert_eq!(continued.open[0].bytes, 0, "nothing came of it");
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn a_deletion_comes_back_and_a_torn_one_is_none() {
     }
 }
 
-/// A record as it was before open objects said how many bytes they have.
+/// A record of the former layout, where open objects have no sizes.
 fn without_sizes(deletion: &Deletion) -> Vec<u8> {
     let mut bytes = Vec::new();
     deletion.append(&mut bytes);
@@ -255,7 +255,7 @@ fn without_sizes(deletion: &Deletion) -> Vec<u8> {
 
 // Mutation: an open object is always read with its size.
 #[test]
-fn a_record_of_before_there_were_sizes_is_read() {
+fn a_record_without_sizes_is_read() {
     let mut deletion = deletion();
     assert_eq!(deletion.summary.open.len(), 1);
     let old = without_sizes(&deletion);

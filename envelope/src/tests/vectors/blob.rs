@@ -6,10 +6,8 @@ use super::{
     bytes, context_in, context_json, context_of, counted, frozen, key, key_in, number, plaintext,
     text,
 };
-use crate::{
-    blob::{self, BlobHeader, Purpose},
-    id::{KeyId, KeyVersion},
-};
+use crate::blob::{self, BlobHeader, Purpose};
+use crate::id::{KeyId, KeyVersion};
 
 #[test]
 fn blobs_are_frozen() {

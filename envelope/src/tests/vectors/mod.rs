@@ -16,12 +16,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::{
-    context::{EncryptionContext, reserved},
-    id::{DataKeyId, ObjectId},
-    object::Prologue,
-    secret::SecretKey,
-};
+use crate::context::{EncryptionContext, reserved};
+use crate::id::{DataKeyId, ObjectId};
+use crate::object::Prologue;
+use crate::secret::SecretKey;
 
 /// Demands that `made` is what is frozen under `name`, and returns the frozen vectors.
 fn frozen(name: &str, format: &str, made: Vec<Value>) -> Vec<Value> {
@@ -31,9 +29,9 @@ fn frozen(name: &str, format: &str, made: Vec<Value>) -> Vec<Value> {
         .collect();
     // Compared as values: the order of a JSON object's members is not part of a vector, and another
     // crate of the same build may change how they are ordered.
-    let mut kept: Value =
+    let mut stored: Value =
         std::fs::read(&path).map_or(Value::Null, |bytes| serde_json::from_slice(&bytes).unwrap());
-    if kept != made {
+    if stored != made {
         let candidate = std::env::temp_dir().join(format!("ward-vectors-{name}"));
         let text = serde_json::to_string_pretty(&made).unwrap() + "\n";
         std::fs::write(&candidate, text).unwrap();
@@ -44,7 +42,7 @@ fn frozen(name: &str, format: &str, made: Vec<Value>) -> Vec<Value> {
             candidate.display()
         );
     }
-    serde_json::from_value(kept["vectors"].take()).unwrap()
+    serde_json::from_value(stored["vectors"].take()).unwrap()
 }
 
 /// Bytes that are easy to make in any language: `first`, `first + 1`, …

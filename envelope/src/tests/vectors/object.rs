@@ -4,13 +4,11 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
 use super::{bytes, counted, frozen, key, key_in, number, plaintext, prologue, text};
-use crate::{
-    object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES, Sealer},
-    secret::{SecretKey, SecretVec},
-};
+use crate::object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES, Sealer};
+use crate::secret::{SecretKey, SecretVec};
 
-/// Sealed bytes of longer objects are made again rather than kept.
-const KEPT_PLAINTEXT_BYTES_MAX: usize = 16 * 1024;
+/// Sealed bytes of longer objects are made again rather than stored.
+const STORED_PLAINTEXT_BYTES_MAX: usize = 16 * 1024;
 
 #[test]
 fn objects_are_frozen() {
@@ -52,7 +50,7 @@ fn make() -> Vec<Value> {
         .map(|plaintext_bytes| {
             let (data_key, salt, prologue) = (key(0x61), counted(0xA0), prologue());
             let sealed = seal(&data_key, salt, &prologue, &plaintext(plaintext_bytes));
-            let kept = plaintext_bytes <= KEPT_PLAINTEXT_BYTES_MAX;
+            let is_short = plaintext_bytes <= STORED_PLAINTEXT_BYTES_MAX;
             json!({
                 "comment": "plaintext byte n is n mod 251",
                 "data_key": hex::encode(data_key.expose()),
@@ -60,7 +58,7 @@ fn make() -> Vec<Value> {
                 "prologue": hex::encode(prologue.encode()),
                 "plaintext_bytes": plaintext_bytes,
                 "object_sha256": hex::encode(digest(&SHA256, &sealed)),
-                "object": kept.then(|| hex::encode(&sealed)),
+                "object": is_short.then(|| hex::encode(&sealed)),
             })
         })
         .to_vec()

@@ -3,10 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{bytes, counted, frozen, key, key_in, number, plaintext, text};
-use crate::{
-    id::{ClusterId, KeyId, KeyVersion},
-    record::{self, KeyType, RecordHeader, RecordPurpose},
-};
+use crate::id::{ClusterId, KeyId, KeyVersion};
+use crate::record::{self, KeyType, RecordHeader, RecordPurpose};
 
 #[test]
 fn records_are_frozen() {

@@ -6,13 +6,11 @@ use super::{
     bytes, context_in, context_json, context_of, counted, frozen, key, key_in, object, plaintext,
     prologue, text,
 };
-use crate::{
-    blob::{self, BlobHeader, Purpose},
-    id::{KeyId, KeyVersion},
-    object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES},
-    secret::{SecretKey, SecretVec},
-    stream::StreamHeader,
-};
+use crate::blob::{self, BlobHeader, Purpose};
+use crate::id::{KeyId, KeyVersion};
+use crate::object::{Opener, Prologue, SALT_AND_COMMITMENT_BYTES};
+use crate::secret::{SecretKey, SecretVec};
+use crate::stream::StreamHeader;
 
 #[test]
 fn streams_are_frozen() {

@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{bytes, counted, frozen, key, number, text};
-use crate::{id::ClusterId, token::JoinToken};
+use crate::id::ClusterId;
+use crate::token::JoinToken;
 
 #[test]
 fn tokens_are_frozen() {

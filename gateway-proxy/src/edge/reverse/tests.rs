@@ -2,28 +2,28 @@
 
 use std::net::Ipv4Addr;
 
-use kms_client::identity::Role;
-use kms_client::testing::Authority;
-use kms_client::tls::{ALPN_TUNNEL, Dates, ExpectedPeer, client_config, server_config};
+use common::identity::Role;
+use common::testing::Authority;
+use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, client_config, server_config};
 use tokio::net::TcpListener;
 
 use super::*;
+use crate::admission::DeviceTable;
 use crate::config::Core;
-use crate::contain::Gates;
-use crate::drain;
-use crate::edge::{Credentials, Pulse};
-use crate::limits::{LEG_USER_TIMEOUT, PING_TIMEOUT};
+use crate::drain::Drain;
+use crate::edge::{CoreHealth, Credentials};
+use crate::limits::{LOCAL_USER_TIMEOUT, PING_TIMEOUT};
 use crate::tunnel::handshake;
 
 /// A tunnel that an edge has on offer, both ends of it.
-async fn on_offer(drain: Watcher) -> (Offered, Box<Tunnel>, Box<Tunnel>) {
+async fn on_offer(drain: Drain) -> (OfferedTunnel, Box<Tunnel>, Box<Tunnel>) {
     let authority = Authority::new("ward.test");
     let device = authority.identity(Role::Device, "ct-1");
     let core = authority.identity(Role::Gateway, "core");
     let expected = |role| ExpectedPeer::of(authority.trust_domain(), &[role]);
     let edge_tls = client_config(&device, expected(Role::Gateway), ALPN_TUNNEL).unwrap();
     let devices = expected(Role::Device);
-    let core_tls = server_config(&core, devices, Dates::Checked, ALPN_TUNNEL).unwrap();
+    let core_tls = server_config(&core, devices, ExpiryCheck::Checked, ALPN_TUNNEL).unwrap();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let route = ReverseRoute {
         device: "ct-1".parse().unwrap(),
@@ -34,24 +34,28 @@ async fn on_offer(drain: Watcher) -> (Offered, Box<Tunnel>, Box<Tunnel>) {
             address: listener.local_addr().unwrap().to_string().parse().unwrap(),
         },
         service: "back".parse().unwrap(),
-        user_timeout: LEG_USER_TIMEOUT,
+        user_timeout: LOCAL_USER_TIMEOUT,
     };
     let credentials = Credentials::default();
     credentials.replace(Arc::new(edge_tls));
-    let reach = Reach::new(&route.device, credentials, Pulse::new(route.core.clone()));
-    let pool = Arc::new(Pool::new(Arc::clone(&reach)));
+    let connector = CoreConnector::new(
+        &route.device,
+        credentials,
+        CoreHealth::new(route.core.clone()),
+    );
+    let pool = Arc::new(TunnelPool::new(Arc::clone(&connector)));
     let accept = async {
         let (tcp, _) = listener.accept().await.unwrap();
         handshake::accept(tcp, Arc::new(core_tls)).await.unwrap()
     };
-    let (taken, (at_core, _)) = tokio::join!(pool.fresh(), accept);
-    let Taken {
+    let (taken, (at_core, _)) = tokio::join!(pool.connect_new(), accept);
+    let PooledTunnel {
         mut tunnel, made, ..
     } = taken.unwrap();
     tunnel.inbox.offer();
-    let offered = Offered {
-        shared: EdgeShared::new(Gates::default()),
-        reverse: ReverseShared::new(route, reach),
+    let offered = OfferedTunnel {
+        shared: EdgeContext::new(DeviceTable::default()),
+        reverse: ReverseContext::new(route, connector),
         pool,
         made,
         drain,
@@ -61,10 +65,10 @@ async fn on_offer(drain: Watcher) -> (Offered, Box<Tunnel>, Box<Tunnel>) {
 }
 
 #[tokio::test]
-async fn a_core_that_drains_is_no_trouble() {
-    let (_trigger, watcher) = drain::new();
+async fn a_draining_core_is_no_problem_of_the_route() {
+    let drain = Drain::default();
     for drains in [true, false] {
-        let (mut offered, mut tunnel, mut core) = on_offer(watcher.clone()).await;
+        let (mut offered, mut tunnel, mut core) = on_offer(drain.clone()).await;
         if drains {
             core.go_away().unwrap();
             std::future::poll_fn(|context| core.poll_flush(context))
@@ -78,28 +82,28 @@ async fn a_core_that_drains_is_no_trouble() {
 }
 
 #[tokio::test]
-async fn a_ping_is_answered_by_its_own_answer_alone() {
-    let (_trigger, watcher) = drain::new();
-    let (offered, mut tunnel, mut core) = on_offer(watcher).await;
+async fn a_ping_is_answered_by_its_own_pong_only() {
+    let drain = Drain::default();
+    let (offered, mut tunnel, mut core) = on_offer(drain).await;
     let earlier = offered.pool.ping(&mut tunnel).unwrap();
-    hear(&mut tunnel, &mut core).await;
+    exchange(&mut tunnel, &mut core).await;
     let ping = offered.pool.ping(&mut tunnel).unwrap();
     assert!(!ping.is_answered(&mut tunnel), "that was for {earlier:?}");
-    hear(&mut tunnel, &mut core).await;
+    exchange(&mut tunnel, &mut core).await;
     assert!(ping.is_answered(&mut tunnel));
     assert!(!ping.is_overdue(sys::clock::monotonic()));
     assert!(ping.is_overdue(sys::clock::monotonic() + PING_TIMEOUT));
 }
 
 /// Hears what the core answers.
-async fn hear(tunnel: &mut Tunnel, core: &mut Tunnel) {
+async fn exchange(tunnel: &mut Tunnel, core: &mut Tunnel) {
     let answering = async {
         loop {
-            core.hear().await.unwrap();
+            core.read_more().await.unwrap();
         }
     };
     tokio::select! {
-        heard = tunnel.hear() => heard.unwrap(),
+        received = tunnel.read_more() => received.unwrap(),
         () = answering => {}
     }
 }

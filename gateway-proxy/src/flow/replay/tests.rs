@@ -1,25 +1,25 @@
 //! However often a tunnel is cut, and at whichever byte: what was sent is delivered once, in order,
 //! and ends as it ended. Without sockets: both sides' books, and real frames between them.
 
+use common::ids::FlowId;
 use proptest::prelude::*;
 
 use super::*;
-use crate::frame::{self, Control, FlowNumber, Parser};
-use crate::ids::FlowId;
-use crate::tunnel::inbox::{End, Inbox};
+use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
+use crate::tunnel::receive::{Frame, Parser, ReceiveState, TunnelSide};
 
 /// One side of a flow, as its pumps keep it.
 struct Side {
-    end: End,
-    inbox: Inbox,
+    end: TunnelSide,
+    inbox: ReceiveState,
     parser: Parser,
-    replay: Replay,
-    /// What its leg sends in all.
+    replay: ReplayBuffer,
+    /// What its local connection sends in all.
     stream: Vec<u8>,
     has_ended: bool,
-    /// What its leg has got.
+    /// What its local connection has got.
     delivered: Vec<u8>,
-    heard_end: bool,
+    received_end: bool,
     /// On its way to the other side.
     wire: Vec<u8>,
 }
@@ -27,27 +27,27 @@ struct Side {
 const NUMBER: FlowNumber = FlowNumber(1);
 
 impl Side {
-    fn new(end: End, stream: Vec<u8>, bytes_max: usize) -> Self {
+    fn new(end: TunnelSide, stream: Vec<u8>, bytes_max: usize) -> Self {
         Self {
             end,
-            inbox: Inbox::new(end),
+            inbox: ReceiveState::new(end),
             parser: Parser::default(),
-            replay: Replay::new(bytes_max),
+            replay: ReplayBuffer::new(bytes_max),
             stream,
             has_ended: false,
             delivered: Vec::new(),
-            heard_end: false,
+            received_end: false,
             wire: Vec::new(),
         }
     }
 
-    /// The next tunnel's inbox, as it stands once both have agreed.
+    /// The inbox of the next tunnel, once both sides have agreed.
     fn join(&mut self) {
-        (self.inbox, self.parser) = (Inbox::new(self.end), Parser::default());
+        (self.inbox, self.parser) = (ReceiveState::new(self.end), Parser::default());
         self.wire.clear();
-        if self.end == End::Edge {
+        if self.end == TunnelSide::Edge {
             self.inbox.begin();
-            put(&mut self.inbox, Control::OpenOk);
+            put(&mut self.inbox, ControlFrame::OpenOk);
         } else {
             let (flow, key) = (FlowId::random(), frame::ResumeKey::random());
             let resume = frame::Resume {
@@ -55,27 +55,29 @@ impl Side {
                 key,
                 offset: 0,
             };
-            put(&mut self.inbox, Control::Resume(resume));
+            put(&mut self.inbox, ControlFrame::Resume(resume));
             self.inbox.accept().unwrap();
         }
         let flow = self.inbox.flow().unwrap();
-        flow.go_on(self.delivered.len() as u64).unwrap();
+        flow.resume_at(self.delivered.len() as u64).unwrap();
     }
 
-    fn say(&mut self, control: &Control) {
+    fn write_frame(&mut self, control: &ControlFrame) {
         frame::write(NUMBER, control, &mut self.wire);
     }
 
-    /// Sends what the leg sends next, as far as it may.
+    /// Sends what the local connection sends next, as far as it may.
     fn send(&mut self, most: usize) {
         let sent = self.replay.sent() as usize;
-        let count = most.min(self.replay.room()).min(self.stream.len() - sent);
+        let count = most
+            .min(self.replay.capacity())
+            .min(self.stream.len() - sent);
         if count > 0 {
             self.replay.push(&self.stream[sent..][..count]);
             self.write_data(self.stream[sent..][..count].to_vec());
         } else if sent == self.stream.len() && !self.has_ended {
             self.has_ended = true;
-            self.say(&Control::Fin {
+            self.write_frame(&ControlFrame::Fin {
                 offset: sent as u64,
             });
         }
@@ -88,14 +90,14 @@ impl Side {
     }
 
     /// Delivers what has come.
-    fn hear(&mut self, mut bytes: &[u8]) {
+    fn receive(&mut self, mut bytes: &[u8]) {
         while let Some(item) = self.parser.next(&mut bytes).unwrap() {
             self.inbox.put(item).unwrap();
         }
         let flow = self.inbox.flow().unwrap();
         self.delivered.extend_from_slice(flow.data.filled());
         flow.data.consume(flow.data.len());
-        self.heard_end |= flow.fin;
+        self.received_end |= flow.fin;
         if let Some(offset) = flow.take_delivered() {
             self.replay.delivered(offset).unwrap();
         }
@@ -103,21 +105,23 @@ impl Side {
 
     /// What a flow sends first over another tunnel.
     fn catch_up(&mut self, offset: u64) -> bool {
-        if !self.replay.go_on(offset) {
+        if !self.replay.resume_at(offset) {
             return false;
         }
-        let kept: Vec<_> = self.replay.kept().map(<[u8]>::to_vec).collect();
-        kept.into_iter().for_each(|piece| self.write_data(piece));
+        let unacknowledged: Vec<_> = self.replay.unacknowledged().map(<[u8]>::to_vec).collect();
+        unacknowledged
+            .into_iter()
+            .for_each(|piece| self.write_data(piece));
         if self.has_ended {
             let offset = self.replay.sent();
-            self.say(&Control::Fin { offset });
+            self.write_frame(&ControlFrame::Fin { offset });
         }
         true
     }
 }
 
-fn put(inbox: &mut Inbox, control: Control) {
-    let item = frame::Item::Control {
+fn put(inbox: &mut ReceiveState, control: ControlFrame) {
+    let item = Frame::Control {
         flow: NUMBER,
         control,
     };
@@ -128,7 +132,7 @@ fn put(inbox: &mut Inbox, control: Control) {
 enum Step {
     Send(bool, usize),
     /// So many bytes of the wire arrive.
-    Hear(bool, usize),
+    Receive(bool, usize),
     Receipt(bool),
     Cut,
 }
@@ -136,26 +140,26 @@ enum Step {
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         6 => (any::<bool>(), 1..900_usize).prop_map(|(side, most)| Step::Send(side, most)),
-        6 => (any::<bool>(), 1..900_usize).prop_map(|(side, most)| Step::Hear(side, most)),
+        6 => (any::<bool>(), 1..900_usize).prop_map(|(side, most)| Step::Receive(side, most)),
         2 => any::<bool>().prop_map(Step::Receipt),
         1 => Just(Step::Cut),
     ];
     prop::collection::vec(step, 0..200)
 }
 
-/// Runs the steps, and then lets everything arrive. Answers whether the flow could always go on.
+/// Runs the steps, and then delivers everything. Returns whether the flow could always be resumed.
 fn run(sides: &mut [Side; 2], steps: &[Step]) -> bool {
     sides.iter_mut().for_each(Side::join);
-    let last = [false, true].map(|side| [Step::Send(side, 900), Step::Hear(!side, 9_000)]);
+    let last = [false, true].map(|side| [Step::Send(side, 900), Step::Receive(!side, 9_000)]);
     let last = [last.concat(), [false, true].map(Step::Receipt).to_vec()].concat();
     let last = last.iter().cycle().take(6 * 100);
     for step in steps.iter().chain(last) {
         match *step {
             Step::Send(side, most) => sides[usize::from(side)].send(most),
-            Step::Hear(side, most) => {
+            Step::Receive(side, most) => {
                 let from = &mut sides[usize::from(!side)].wire;
                 let arrived: Vec<u8> = from.drain(..most.min(from.len())).collect();
-                sides[usize::from(side)].hear(&arrived);
+                sides[usize::from(side)].receive(&arrived);
             }
             Step::Receipt(side) => {
                 let side = &mut sides[usize::from(side)];
@@ -183,24 +187,24 @@ fn streams() -> [Vec<u8>; 2] {
 proptest! {
     // Mutation: what was delivered and not acknowledged is sent again as if it were new.
     #[test]
-    fn what_is_kept_arrives_once_and_whole(steps in steps(), bytes_max in 100..4_000_usize) {
+    fn buffered_bytes_arrive_exactly_once(steps in steps(), bytes_max in 100..4_000_usize) {
         let [one, other] = streams();
         let mut sides = [
-            Side::new(End::Edge, one.clone(), bytes_max),
-            Side::new(End::Core, other.clone(), bytes_max),
+            Side::new(TunnelSide::Edge, one.clone(), bytes_max),
+            Side::new(TunnelSide::Core, other.clone(), bytes_max),
         ];
         prop_assert!(run(&mut sides, &steps));
         prop_assert!(sides[1].delivered == one && sides[0].delivered == other);
-        prop_assert!(sides.iter().all(|side| side.heard_end));
+        prop_assert!(sides.iter().all(|side| side.received_end));
     }
 
-    // Mutation: a flow that keeps nothing goes on although bytes were lost.
+    // Mutation: a flow without a buffer is resumed although bytes were lost.
     #[test]
-    fn what_is_not_kept_arrives_whole_or_is_known_to_be_lost(steps in steps()) {
+    fn without_a_buffer_bytes_arrive_or_their_loss_is_detected(steps in steps()) {
         let [one, other] = streams();
         let mut sides = [
-            Side::new(End::Edge, one.clone(), 0),
-            Side::new(End::Core, other.clone(), 0),
+            Side::new(TunnelSide::Edge, one.clone(), 0),
+            Side::new(TunnelSide::Core, other.clone(), 0),
         ];
         let goes_on = run(&mut sides, &steps);
         prop_assert!(one.starts_with(&sides[1].delivered));
@@ -212,42 +216,42 @@ proptest! {
 }
 
 #[test]
-fn no_peer_has_delivered_what_was_never_sent_or_less_than_it_said() {
-    let mut replay = Replay::new(1000);
+fn invalid_offsets_of_a_peer_are_refused() {
+    let mut replay = ReplayBuffer::new(1000);
     replay.push(&[1; 500]);
-    assert_eq!(replay.delivered(501), Err(Impossible));
+    assert_eq!(replay.delivered(501), Err(InvalidOffset));
     assert_eq!(replay.delivered(200), Ok(()));
-    assert_eq!(replay.delivered(199), Err(Impossible));
-    assert!(!replay.go_on(199));
-    assert!(replay.go_on(300));
-    assert_eq!(replay.kept().map(<[u8]>::len).sum::<usize>(), 200);
-    assert_eq!(replay.room(), 800);
+    assert_eq!(replay.delivered(199), Err(InvalidOffset));
+    assert!(!replay.resume_at(199));
+    assert!(replay.resume_at(300));
+    assert_eq!(replay.unacknowledged().map(<[u8]>::len).sum::<usize>(), 200);
+    assert_eq!(replay.capacity(), 800);
 }
 
 #[test]
-fn a_flow_without_memory_keeps_nothing_until_everything_was_delivered() {
-    let mut replay = Replay::new(1000);
+fn without_memory_nothing_is_buffered_until_everything_was_delivered() {
+    let mut replay = ReplayBuffer::new(1000);
     replay.push(&[1; 10]);
-    replay.forfeit();
+    replay.disable();
     replay.push(&[2; 10]);
-    assert_eq!(replay.room(), usize::MAX, "it waits for no ACK");
-    assert!(!replay.go_on(5));
+    assert_eq!(replay.capacity(), usize::MAX, "it waits for no ACK");
+    assert!(!replay.resume_at(5));
     replay.push(&[3; 10]);
-    assert_eq!(replay.kept().count(), 0);
-    assert!(replay.go_on(30));
+    assert_eq!(replay.unacknowledged().count(), 0);
+    assert!(replay.resume_at(30));
     replay.push(&[4; 10]);
-    assert!(replay.go_on(35), "it keeps again");
+    assert!(replay.resume_at(35), "it keeps again");
 }
 
 // Mutation: each window ends with whatever is left of it, in a record of its own.
 #[test]
 fn a_window_does_not_end_with_a_tiny_record() {
     let bytes_max = 1 << 20;
-    let mut replay = Replay::new(bytes_max);
+    let mut replay = ReplayBuffer::new(bytes_max);
     replay.push(&vec![1; bytes_max - DATA_BYTES_MAX]);
-    assert_eq!(replay.room(), DATA_BYTES_MAX);
+    assert_eq!(replay.capacity(), DATA_BYTES_MAX);
     replay.push(&[1; 1]);
-    assert_eq!(replay.room(), 0);
+    assert_eq!(replay.capacity(), 0);
     replay.delivered(bytes_max as u64 / 4).unwrap();
-    assert_eq!(replay.room(), bytes_max / 4 + DATA_BYTES_MAX - 1);
+    assert_eq!(replay.capacity(), bytes_max / 4 + DATA_BYTES_MAX - 1);
 }

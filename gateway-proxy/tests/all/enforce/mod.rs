@@ -1,5 +1,5 @@
-//! Routes with rules: what is not allowed never reaches the server, and the device is told in its
-//! protocol's words. In TLS: `leg_tls/rules.rs`.
+//! Routes with rules: what is not allowed never reaches the server, and the device gets the error
+//! message of its protocol. In TLS: `local_tls/rules.rs`.
 
 mod peers;
 
@@ -7,14 +7,14 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 
 use crate::pair::{Setup, pass};
-use crate::resume::{is_reset, kept};
+use crate::resume::{is_reset, resumable};
 
 /// A pair whose device keeps to these rules.
 pub(crate) fn with_rules(protocol: &'static str, allow: &'static str) -> Setup {
     Setup {
         protocol,
         allow: Some(allow),
-        ..kept()
+        ..resumable()
     }
 }
 
@@ -35,19 +35,19 @@ pub(crate) const RESULTS: &str = r#"hl7 = ["ORU^R01"]"#;
 
 // Mutation: what is refused goes into the tunnel, and the flow ends behind it.
 #[test]
-fn what_is_not_allowed_never_reaches_the_server() {
+fn a_forbidden_message_never_reaches_the_server() {
     let pair = with_rules("hl7", RESULTS).start();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, &message("ORU^R01"));
     pass(&mut server, &mut device, &message("ACK"));
     device.write_all(&message("ADT^A08")).unwrap();
-    // HL7 has no words for it, and an answer would be the application's.
+    // HL7 has no such message, and an answer would be the application's.
     is_reset(&mut device);
     assert_eq!(until_reset(&mut server), b"");
 }
 
 #[test]
-fn nothing_of_an_undecided_message_does_either() {
+fn no_byte_of_an_undecided_message_reaches_the_server() {
     let pair = with_rules("hl7", RESULTS).start();
     let (mut device, mut server) = pair.connect();
     let refused = message("ADT^A08");

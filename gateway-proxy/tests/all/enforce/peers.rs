@@ -1,4 +1,4 @@
-//! Devices that nobody here wrote: DCMTK, Mosquitto and curl. What is not installed is skipped by
+//! Devices of other implementations: DCMTK, Mosquitto and curl. What is not installed is skipped by
 //! name.
 
 use std::io::{Read, Write};
@@ -6,10 +6,10 @@ use std::net::TcpStream;
 use std::process::{Command, Output, Stdio};
 
 use super::with_rules;
-use crate::leg_tls::peers::{IMAGE, Running, are_installed, dcmtk};
+use crate::local_tls::peers::{IMAGE, Running, are_installed, dcmtk};
 use crate::pair::{Pair, Setup, accept, nobody, until};
 
-/// A pair in front of a server, which is told its port.
+/// A pair in front of a server, which gets its port as argument.
 fn before(
     protocol: &'static str,
     allow: &'static str,
@@ -28,9 +28,9 @@ fn before(
     (server, setup.start())
 }
 
-fn said(output: &Output) -> String {
-    let said = [&output.stdout[..], &output.stderr].concat();
-    String::from_utf8_lossy(&said).into_owned()
+fn output_text(output: &Output) -> String {
+    let output = [&output.stdout[..], &output.stderr].concat();
+    String::from_utf8_lossy(&output).into_owned()
 }
 
 #[test]
@@ -58,27 +58,27 @@ fn dcmtk_is_told_which_title_is_refused_and_aborted_for_a_class() {
         device
     };
     let echo = call("echoscu", "CT-1", "PACS").output().unwrap();
-    assert!(echo.status.success(), "{}", said(&echo));
+    assert!(echo.status.success(), "{}", output_text(&echo));
     let calling = call("echoscu", "CT-2", "PACS").output().unwrap();
     assert!(
-        said(&calling).contains("Calling AE Title Not Recognized"),
+        output_text(&calling).contains("Calling AE Title Not Recognized"),
         "{}",
-        said(&calling)
+        output_text(&calling)
     );
     let called = call("echoscu", "CT-1", "RIS").output().unwrap();
     assert!(
-        said(&called).contains("Called AE Title Not Recognized"),
+        output_text(&called).contains("Called AE Title Not Recognized"),
         "{}",
-        said(&called)
+        output_text(&called)
     );
     let store = call("storescu", "CT-1", "PACS")
         .arg(&file)
         .output()
         .unwrap();
     assert!(
-        said(&store).contains("Peer aborted Association"),
+        output_text(&store).contains("Peer aborted Association"),
         "{}",
-        said(&store)
+        output_text(&store)
     );
 }
 
@@ -102,13 +102,13 @@ fn mosquitto_is_told_that_it_is_not_authorized() {
     };
     for version in ["311", "5"] {
         let allowed = publish(version, "ward-3/mon-1/hr");
-        assert!(allowed.status.success(), "{}", said(&allowed));
+        assert!(allowed.status.success(), "{}", output_text(&allowed));
     }
     let refused = publish("5", "ward-4/mon-1/hr");
     assert!(
-        said(&refused).contains("Not authorized"),
+        output_text(&refused).contains("Not authorized"),
         "{}",
-        said(&refused)
+        output_text(&refused)
     );
 }
 

@@ -4,18 +4,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error::Error;
+use common::identity::{Identity, IdentityDir, Role};
+use common::reason::Reason;
+use common::testing::{Authority, Validity};
+use common::tls::ExpiryCheck;
 use tokio::time::timeout;
 
 use super::node::{Node, refusal as refusal_with};
 use super::{Behaviour, Cluster};
 use crate::client::Client;
 use crate::client::nodes::Route;
-use crate::error::Error;
-use crate::identity::{Identity, IdentityDir, Role};
 use crate::model::WatchEventKind;
-use crate::reason::Reason;
-use crate::testing::{Authority, Life};
-use crate::tls::Dates;
 
 async fn refusal(cluster: &Cluster, identity: Identity) -> Error {
     let client = Client::builder()
@@ -79,13 +79,13 @@ async fn an_expired_certificate_is_named_whether_tls_or_the_node_refuses_it() {
     let mut nodes = Vec::new();
     for id in 1..=2 {
         let identity = authority.identity(Role::Node, &id.to_string());
-        nodes.push(Node::start_as(&authority, id, &identity, Dates::Checked).await);
+        nodes.push(Node::start_as(&authority, id, &identity, ExpiryCheck::Checked).await);
     }
     let cluster = Cluster { authority, nodes };
     let expired = || {
         cluster
             .authority
-            .identity_for(Role::Operator, "first", Life::OVER)
+            .identity_for(Role::Operator, "first", Validity::OVER)
     };
     assert_eq!(
         refusal(&cluster, expired()).await.reason(),
@@ -102,7 +102,7 @@ async fn an_expired_certificate_is_named_whether_tls_or_the_node_refuses_it() {
         .behave(Behaviour::Refuse(Reason::CertificateExpired));
     let expired = lenient
         .authority
-        .identity_for(Role::Operator, "first", Life::OVER);
+        .identity_for(Role::Operator, "first", Validity::OVER);
     assert_eq!(
         refusal(&lenient, expired).await.reason(),
         Reason::CertificateExpired
@@ -113,8 +113,8 @@ async fn an_expired_certificate_is_named_whether_tls_or_the_node_refuses_it() {
 #[tokio::test]
 async fn an_expired_node_is_named_and_another_serves() {
     let authority = Authority::new("ward.test");
-    let stale = authority.identity_for(Role::Node, "1", Life::OVER);
-    let stale = Node::start_as(&authority, 1, &stale, Dates::Checked).await;
+    let stale = authority.identity_for(Role::Node, "1", Validity::OVER);
+    let stale = Node::start_as(&authority, 1, &stale, ExpiryCheck::Checked).await;
     let mut cluster = Cluster {
         authority,
         nodes: vec![stale],
@@ -129,7 +129,7 @@ async fn an_expired_node_is_named_and_another_serves() {
 }
 
 #[tokio::test]
-async fn who_has_renewed_before_does_not_take_a_node_s_expired_certificate_for_its_own() {
+async fn an_expired_certificate_of_a_node_is_not_taken_for_the_client_s() {
     let cluster = Cluster::start().await;
     let temporary = tempfile::tempdir().unwrap();
     folder(&cluster, temporary.path());
@@ -167,7 +167,7 @@ async fn a_refusal_that_comes_after_a_renewal_is_of_the_certificate_that_was_sho
 async fn another_node_on_a_known_address_is_not_taken_for_it() {
     let authority = Authority::new("ward.test");
     let other = authority.identity(Role::Node, "7");
-    let node = Node::start_as(&authority, 1, &other, Dates::Checked).await;
+    let node = Node::start_as(&authority, 1, &other, ExpiryCheck::Checked).await;
     let cluster = Cluster {
         authority,
         nodes: vec![node],
@@ -195,7 +195,7 @@ async fn a_renewed_certificate_is_for_the_same_key_and_is_stored() {
 }
 
 #[tokio::test]
-async fn who_is_told_that_its_certificate_has_expired_renews_it_and_asks_again() {
+async fn a_client_with_an_expired_certificate_renews_it_and_repeats_the_call() {
     let cluster = Cluster::start().await;
     let temporary = tempfile::tempdir().unwrap();
     let (dir, first) = folder(&cluster, temporary.path());
@@ -219,7 +219,7 @@ async fn who_is_told_that_its_certificate_has_expired_renews_it_and_asks_again()
 
 /// One node refuses the certificate; the others, which are asked later, are away.
 #[tokio::test]
-async fn who_only_watches_renews_whichever_node_says_that_its_certificate_has_expired() {
+async fn a_client_that_only_watches_renews_its_expired_certificate() {
     let cluster = Cluster::start().await;
     let temporary = tempfile::tempdir().unwrap();
     folder(&cluster, temporary.path());

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use common::identity::{IdentityDir, NodeId, Role};
 use ward_proto::v1;
 
 use super::{Cluster, dead_address, endpoint, until};
 use crate::client::Client;
-use crate::identity::{IdentityDir, NodeId, Role};
-use crate::model::{Ailment, NodeRole};
+use crate::model::{NodeProblem, NodeRole};
 
 fn node_status(id: u64, address: &str, role: v1::NodeRole) -> v1::NodeStatus {
     v1::NodeStatus {
@@ -28,19 +28,19 @@ fn node_status(id: u64, address: &str, role: v1::NodeRole) -> v1::NodeStatus {
     }
 }
 
-fn tell_status(cluster: &Cluster) {
-    for teller in &cluster.nodes {
+fn set_status(cluster: &Cluster) {
+    for node in &cluster.nodes {
         let followers = cluster.nodes.iter();
         let nodes = followers
             .map(|node| node_status(node.id, &node.address, v1::NodeRole::Follower))
             .collect();
-        *teller.shared.status.lock().unwrap() = v1::GetClusterStatusResponse {
+        *node.shared.status.lock().unwrap() = v1::GetClusterStatusResponse {
             cluster_id: Bytes::from_static(&[9; 16]),
             leader: 2,
             nodes,
             gateways: vec![],
             applied: Some(v1::Applied { index: 5 }),
-            served_by: teller.id,
+            served_by: node.id,
             health: Some(v1::ClusterHealth {
                 healthy: false,
                 failure_tolerance: 1,
@@ -71,9 +71,9 @@ fn folder(cluster: &Cluster, path: &std::path::Path) -> IdentityDir {
 #[tokio::test]
 async fn a_status_is_read_and_its_addresses_are_written_back() {
     let cluster = Cluster::start().await;
-    tell_status(&cluster);
-    for teller in &cluster.nodes {
-        let mut status = teller.shared.status.lock().unwrap();
+    set_status(&cluster);
+    for node in &cluster.nodes {
+        let mut status = node.shared.status.lock().unwrap();
         status.nodes[2].join_address = "127.0.0.1:7303".into();
     }
     let temporary = tempfile::tempdir().unwrap();
@@ -90,7 +90,10 @@ async fn a_status_is_read_and_its_addresses_are_written_back() {
     let status = client.cluster_status().await.unwrap();
     assert_eq!(status.leader, Some(NodeId(2)));
     // What a newer node finds wrong is not taken for health.
-    assert_eq!(status.nodes[0].ailments, [Ailment::Sealed, Ailment::Other]);
+    assert_eq!(
+        status.nodes[0].ailments,
+        [NodeProblem::Sealed, NodeProblem::Other]
+    );
     assert_eq!(status.health.unwrap().told_by, Some(NodeId(2)));
     assert_eq!((status.served_by, status.applied_index), (NodeId(1), 5));
     assert_eq!(status.nodes[0].role, NodeRole::Follower);
@@ -105,9 +108,9 @@ async fn a_status_is_read_and_its_addresses_are_written_back() {
 }
 
 #[tokio::test]
-async fn after_a_node_was_not_found_the_list_is_asked_for_anew() {
+async fn the_list_of_nodes_is_refreshed_after_a_node_was_not_reached() {
     let cluster = Cluster::start().await;
-    tell_status(&cluster);
+    set_status(&cluster);
     let temporary = tempfile::tempdir().unwrap();
     let dir = folder(&cluster, temporary.path());
     let dead = dead_address().await;
@@ -138,9 +141,9 @@ async fn a_list_that_another_process_writes_is_read_while_a_call_waits() {
 }
 
 #[tokio::test]
-async fn a_folder_that_nobody_wrote_takes_back_nothing_that_was_learned() {
+async fn an_unchanged_folder_does_not_replace_a_newer_list() {
     let cluster = Cluster::start().await;
-    tell_status(&cluster);
+    set_status(&cluster);
     let temporary = tempfile::tempdir().unwrap();
     let dir = folder(&cluster, temporary.path());
     let old = [cluster.node(1).endpoint(), endpoint(2, "127.0.0.1:1")];
@@ -157,7 +160,7 @@ async fn a_folder_that_nobody_wrote_takes_back_nothing_that_was_learned() {
 }
 
 #[tokio::test]
-async fn what_the_caller_gave_is_not_replaced_by_the_folder() {
+async fn the_folder_does_not_replace_the_caller_s_list() {
     let cluster = Cluster::start().await;
     let temporary = tempfile::tempdir().unwrap();
     let dir = folder(&cluster, temporary.path());

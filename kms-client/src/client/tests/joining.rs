@@ -1,16 +1,17 @@
 //! Joining: the token's cluster and no other.
 
+use common::identity::{IdentityDir, NodeId, Role, spki_sha256};
+use common::join::NodeAddresses;
+use common::reason::Reason;
+use common::testing::Authority;
+use common::tls::join_server_config;
 use envelope::id::ClusterId;
 use envelope::secret::SecretKey;
 use envelope::token::JoinToken;
 
 use super::node::{Behaviour, Node};
 use crate::client::Client;
-use crate::identity::{IdentityDir, NodeId, Role, spki_sha256};
-use crate::join::{NodeAddresses, join};
-use crate::reason::Reason;
-use crate::testing::Authority;
-use crate::tls::join_server_config;
+use crate::join::join;
 
 fn token(authority: &Authority) -> JoinToken {
     JoinToken {
@@ -79,7 +80,7 @@ async fn another_clusters_node_never_sees_the_token() {
 }
 
 #[tokio::test]
-async fn a_refused_token_is_said_to_be_so() {
+async fn a_refused_token_has_its_reason() {
     let authority = Authority::new("ward.test");
     let listener = listener(&authority).await;
     listener.behave(Behaviour::Refuse(Reason::TokenInvalid));

@@ -4,7 +4,6 @@ mod certificates;
 mod endpoints;
 mod joining;
 mod node;
-mod older;
 mod retry;
 mod routes;
 mod services;
@@ -13,10 +12,11 @@ mod watching;
 
 use std::time::Duration;
 
+use common::identity::{Endpoint, NodeId, Role};
+use common::testing::Authority;
+
 use self::node::{Behaviour, Node};
 use crate::client::{Client, ClientBuilder};
-use crate::identity::{Endpoint, NodeId, Role};
-use crate::testing::Authority;
 
 /// Three nodes and who may call them.
 struct Cluster {

@@ -6,6 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use common::identity::{Endpoint, Identity, Role};
+use common::reason::{LEADER_METADATA, REASON_METADATA, Reason};
+use common::testing::Authority;
+use common::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use rustls::ServerConfig;
 use sys::task::AbortOnDrop;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -27,10 +31,6 @@ use ward_proto::v1::key_service_server::KeyServiceServer;
 use ward_proto::v1::watch_service_server::WatchServiceServer;
 
 use super::endpoint;
-use crate::identity::{Endpoint, Identity, Role};
-use crate::reason::{LEADER_METADATA, REASON_METADATA, Reason};
-use crate::testing::Authority;
-use crate::tls::{self, ALPN_H2, Dates, ExpectedPeer};
 
 /// What a node does with a call.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ pub(super) struct Shared {
     pub(super) seen: Mutex<Vec<Seen>>,
     /// What the node says of the cluster.
     pub(super) status: Mutex<v1::GetClusterStatusResponse>,
-    pub(super) statuses_told: Mutex<usize>,
+    pub(super) status_calls: Mutex<usize>,
     /// What a watch tells after its Resync; each change is told to open watches.
     pub(super) events: watch::Sender<Option<v1::WatchEvent>>,
     /// Moves to end every open watch.
@@ -140,7 +140,7 @@ pub(super) struct Node {
 impl Node {
     pub(super) async fn start(authority: &Authority, id: u64) -> Self {
         let identity = authority.identity(Role::Node, &id.to_string());
-        Self::start_as(authority, id, &identity, Dates::LeftToTheServer).await
+        Self::start_as(authority, id, &identity, ExpiryCheck::LeftToTheServer).await
     }
 
     /// Starts a node under an identity that may not be its own.
@@ -148,7 +148,7 @@ impl Node {
         authority: &Authority,
         id: u64,
         identity: &Identity,
-        dates: Dates,
+        dates: ExpiryCheck,
     ) -> Self {
         let callers = [Role::Operator, Role::App, Role::Gateway];
         let expected = ExpectedPeer::of(authority.trust_domain(), &callers);
@@ -163,7 +163,7 @@ impl Node {
             behaviour: Mutex::new(Behaviour::Serve),
             seen: Mutex::default(),
             status: Mutex::default(),
-            statuses_told: Mutex::default(),
+            status_calls: Mutex::default(),
             events: watch::Sender::new(None),
             end_watches: watch::Sender::new(0),
             authority: authority.clone(),
@@ -190,8 +190,8 @@ impl Node {
         *self.shared.index.lock().unwrap() = index;
     }
 
-    pub(super) fn statuses_told(&self) -> usize {
-        *self.shared.statuses_told.lock().unwrap()
+    pub(super) fn status_calls(&self) -> usize {
+        *self.shared.status_calls.lock().unwrap()
     }
 
     pub(super) fn seen(&self) -> Vec<Seen> {

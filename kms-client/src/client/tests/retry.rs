@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use common::reason::Reason;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use super::{Behaviour, Cluster, dead_address, endpoint};
 use crate::client::Client;
 use crate::limits::ATTEMPT_MAX;
-use crate::reason::Reason;
 
 #[tokio::test]
-async fn one_intent_keeps_its_key_over_all_attempts_and_the_next_has_another() {
+async fn all_attempts_of_a_write_have_one_idempotency_key() {
     let cluster = Cluster::start().await;
     for id in 1..=3 {
         cluster
@@ -54,9 +54,18 @@ async fn a_final_refusal_is_answered_at_once() {
     }
 }
 
+// Mutation: sent as 0, the revision creates an alias.
+#[tokio::test]
+async fn a_revision_that_no_alias_has_is_refused_without_a_call() {
+    let cluster = Cluster::start().await;
+    let moved = cluster.client().move_alias("alias/x", "billing", 0).await;
+    assert_eq!(moved.unwrap_err().reason(), Reason::InvalidArgument);
+    assert_eq!((1..=3).map(|id| cluster.calls(id)).sum::<usize>(), 0);
+}
+
 // Mutation: QUOTA that is final leaves the other nodes' parts unused.
 #[tokio::test]
-async fn what_is_refused_for_one_node_alone_is_asked_of_the_next_and_not_waited_for() {
+async fn a_refusal_of_one_node_alone_is_retried_at_the_next_without_a_pause() {
     for reason in [Reason::VersionNewer, Reason::Quota] {
         let cluster = Cluster::start().await;
         let refuses = Behaviour::Refuse(reason);
@@ -73,7 +82,7 @@ async fn what_is_refused_for_one_node_alone_is_asked_of_the_next_and_not_waited_
 }
 
 #[tokio::test]
-async fn a_last_try_that_was_cut_short_does_not_hide_what_was_answered_before() {
+async fn a_timeout_at_the_deadline_does_not_hide_an_earlier_refusal() {
     let cluster = Cluster::start().await;
     cluster.others(0, &Behaviour::RefuseThenHang(Reason::AuditUnavailable));
     let client = cluster.builder().deadline(Duration::from_secs(1)).open();
@@ -108,7 +117,7 @@ async fn a_passing_refusal_is_answered_by_its_own_name_when_time_is_up() {
 }
 
 #[tokio::test]
-async fn nobody_there_is_unavailable_and_names_the_address() {
+async fn an_unreachable_node_is_unavailable_and_its_address_is_named() {
     let cluster = Cluster::start().await;
     let dead = dead_address().await;
     let client = cluster.builder().endpoints(vec![endpoint(1, &dead)]);
@@ -120,7 +129,7 @@ async fn nobody_there_is_unavailable_and_names_the_address() {
 }
 
 #[tokio::test]
-async fn silence_ends_at_the_deadline_which_the_node_is_told() {
+async fn a_call_ends_at_the_deadline_which_is_sent_to_the_node() {
     let cluster = Cluster::start().await;
     cluster.others(0, &Behaviour::Hang);
     let client = cluster
@@ -154,7 +163,7 @@ async fn a_node_that_hangs_does_not_use_up_the_others_time() {
 
 // Mutation: without pings a node that stands still keeps a call for as long as a slow one may.
 #[tokio::test]
-async fn a_node_that_stands_still_is_left_before_a_slow_one_is() {
+async fn a_node_that_hangs_is_left_before_a_slow_one() {
     let cluster = Cluster::start().await;
     let (address, frozen) = relay(cluster.node(1).endpoint().api).await;
     let mut endpoints = cluster.endpoints();

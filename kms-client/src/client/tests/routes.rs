@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use common::reason::Reason;
+
 use super::{Behaviour, Cluster, dead_address, endpoint};
-use crate::reason::Reason;
 
 #[tokio::test]
 async fn an_operator_verb_follows_the_leaders_address_and_remembers_it() {
@@ -65,11 +66,11 @@ async fn nodes_that_point_at_each_other_end_at_the_deadline() {
 #[tokio::test]
 async fn a_leader_that_does_not_answer_is_no_leader() {
     let cluster = Cluster::start().await;
-    let gone = dead_address().await;
+    let dead = dead_address().await;
     for number in 1..=3 {
         cluster
             .node(number)
-            .behave(Behaviour::PointTo(gone.clone()));
+            .behave(Behaviour::PointTo(dead.clone()));
     }
     let client = cluster
         .builder()
@@ -78,7 +79,7 @@ async fn a_leader_that_does_not_answer_is_no_leader() {
         .unwrap();
     let refused = client.create_key("billing").await.unwrap_err();
     assert_eq!(refused.reason(), Reason::NoLeader, "{refused}");
-    assert!(refused.message().contains(&gone), "{refused}");
+    assert!(refused.message().contains(&dead), "{refused}");
 }
 
 // Mutation: the last round's NO_LEADER is answered, though its time was up before any leader's is.

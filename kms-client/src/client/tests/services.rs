@@ -228,7 +228,7 @@ impl ClusterService for Shared {
         &self,
         _: Request<v1::GetClusterStatusRequest>,
     ) -> Result<Response<v1::GetClusterStatusResponse>, Status> {
-        *self.statuses_told.lock().unwrap() += 1;
+        *self.status_calls.lock().unwrap() += 1;
         Ok(Response::new(self.status.lock().unwrap().clone()))
     }
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use common::identity::NodeId;
+use common::reason::Reason;
 use ward_proto::v1;
 
 use super::{Behaviour, Cluster, until};
-use crate::identity::NodeId;
-use crate::reason::Reason;
 
 /// Node 1 is named as the leader, and says of itself that it has this role.
 fn status(cluster: &Cluster, role: v1::NodeRole) -> v1::GetClusterStatusResponse {
@@ -28,14 +28,14 @@ fn status(cluster: &Cluster, role: v1::NodeRole) -> v1::GetClusterStatusResponse
     }
 }
 
-fn tell(cluster: &Cluster, status: &v1::GetClusterStatusResponse) {
+fn set_status(cluster: &Cluster, status: &v1::GetClusterStatusResponse) {
     for node in &cluster.nodes {
         *node.shared.status.lock().unwrap() = status.clone();
     }
 }
 
 /// Whose leadership was to move, in each attempt at the third node; 0 for whoever leads.
-fn asked(cluster: &Cluster) -> Vec<u64> {
+fn requested_formers(cluster: &Cluster) -> Vec<u64> {
     let seen = cluster.node(3).seen();
     let seen = seen
         .iter()
@@ -46,14 +46,14 @@ fn asked(cluster: &Cluster) -> Vec<u64> {
 
 // Mutation: without a leader to name, each attempt moves leadership from whoever leads by then.
 #[tokio::test]
-async fn without_a_leader_nobody_is_asked_to_move_it() {
+async fn without_a_leader_no_transfer_is_requested() {
     let cluster = Cluster::start().await;
     let nobody = v1::GetClusterStatusResponse {
         leader: 0,
         ..status(&cluster, v1::NodeRole::Candidate)
     };
-    for told in [nobody, status(&cluster, v1::NodeRole::Follower)] {
-        tell(&cluster, &told);
+    for reported in [nobody, status(&cluster, v1::NodeRole::Follower)] {
+        set_status(&cluster, &reported);
         let builder = cluster.builder().deadline(Duration::from_millis(300));
         let client = builder.open().unwrap();
         let refused = client.transfer_leadership(None).await.unwrap_err();
@@ -70,34 +70,34 @@ async fn a_leader_that_is_elected_meanwhile_is_the_one_to_move_from_however_ofte
     let refusal = Behaviour::RefuseTimes(2, Reason::NoLeader);
     cluster.node(3).behave(refusal);
     // Node 1 leads no longer, as it says; not all have heard.
-    tell(&cluster, &status(&cluster, v1::NodeRole::Follower));
+    set_status(&cluster, &status(&cluster, v1::NodeRole::Follower));
     let client = cluster.client();
     let moving = client.transfer_leadership(None);
     let elected = async {
         until("the status is read", || {
-            (1..=3).any(|id| cluster.node(id).statuses_told() > 0)
+            (1..=3).any(|id| cluster.node(id).status_calls() > 0)
         })
         .await;
-        tell(&cluster, &status(&cluster, v1::NodeRole::Leader));
+        set_status(&cluster, &status(&cluster, v1::NodeRole::Leader));
     };
     let (moved, ()) = tokio::join!(moving, elected);
     let moved = moved.unwrap();
     assert_eq!((moved.former, moved.leader), (Some(NodeId(1)), NodeId(3)));
     assert!(moved.moved());
-    assert_eq!(asked(&cluster), [1, 1, 1]);
+    assert_eq!(requested_formers(&cluster), [1, 1, 1]);
 }
 
 // Mutation: "leads now" is said of one that led already.
 #[tokio::test]
-async fn who_leads_already_is_told_apart_from_who_leads_now() {
+async fn a_transfer_to_the_present_leader_moves_nothing() {
     let cluster = Cluster::start().await;
     let client = cluster.client();
     for (former, moved) in [(1, true), (3, false)] {
-        let mut told = status(&cluster, v1::NodeRole::Follower);
-        told.leader = former;
+        let mut reported = status(&cluster, v1::NodeRole::Follower);
+        reported.leader = former;
         let at = usize::try_from(former).unwrap() - 1;
-        told.nodes[at].role = v1::NodeRole::Leader.into();
-        tell(&cluster, &told);
+        reported.nodes[at].role = v1::NodeRole::Leader.into();
+        set_status(&cluster, &reported);
         let transfer = client.transfer_leadership(Some(NodeId(3))).await.unwrap();
         assert_eq!(transfer.former, Some(NodeId(former)));
         assert_eq!((transfer.leader, transfer.moved()), (NodeId(3), moved));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use common::reason::Reason;
 use tokio::time::timeout;
 use ward_proto::v1;
 
@@ -10,7 +11,6 @@ use super::{Behaviour, Cluster, until};
 use crate::client::Watch;
 use crate::data_keys::DataKeyCache;
 use crate::model::{KeyState, WatchEventKind};
-use crate::reason::Reason;
 
 fn key_changed(state: v1::KeyState) -> Option<v1::WatchEvent> {
     let change = v1::KeyChanged {
@@ -35,7 +35,7 @@ async fn next(watch: &mut Watch) -> WatchEventKind {
 }
 
 #[tokio::test]
-async fn changes_are_told_and_a_broken_stream_is_opened_again_with_a_resync() {
+async fn a_watch_yields_changes_and_a_resync_after_reconnecting() {
     let cluster = Cluster::start().await;
     let mut watch = cluster.client().watch();
     assert_eq!(next(&mut watch).await, WatchEventKind::Resync);
@@ -66,7 +66,7 @@ async fn changes_are_told_and_a_broken_stream_is_opened_again_with_a_resync() {
 }
 
 #[tokio::test]
-async fn a_silent_stream_is_given_up() {
+async fn a_stream_without_heartbeats_is_replaced() {
     let cluster = Cluster::start().await;
     let mut watch = cluster.client().watch();
     assert_eq!(next(&mut watch).await, WatchEventKind::Resync);
@@ -75,7 +75,7 @@ async fn a_silent_stream_is_given_up() {
 }
 
 #[tokio::test]
-async fn giving_up_waiting_again_and_again_still_opens_the_stream() {
+async fn a_cancelled_wait_does_not_restart_the_stream() {
     let cluster = Cluster::start().await;
     cluster.node(1).behave(Behaviour::Refuse(Reason::Sealed));
     let mut watch = cluster.client().watch();

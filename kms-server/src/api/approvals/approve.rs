@@ -2,36 +2,37 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use envelope::approval::Statement;
+use common::reason::Reason;
+use envelope::approval::ApprovalStatement;
 use envelope::signature::{self, Algorithm};
-use kms_client::reason::Reason;
 use ring::digest::{SHA256, digest};
 use ward_proto::admin::v1::{
     ApproveRequestRequest, ApproveRequestResponse, RejectRequestRequest, RejectRequestResponse,
 };
 
-use super::read::{alive, id, resource, told};
-use crate::api::call::Call;
+use super::read::{approval_message, parse_id, unexpired};
+use crate::api::approval_draft::resource;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{ApproveRequest, Command, Refusal, RejectRequest};
-use crate::policy::{Action, Facts, Resource};
-use crate::state::ApprovalId;
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::Refusal;
+use crate::state::commands::{ApproveRequest, Command, RejectRequest};
 
-/// Serves ApproveRequest. The audit record holds all that was signed, and the signature.
+/// Serves ApproveRequest. The audit record has all that was signed, and the signature.
 pub(crate) async fn approve(
-    call: &Call,
+    call: &RequestContext,
     request: ApproveRequestRequest,
-) -> Result<ApproveRequestResponse, Failure> {
+) -> Result<ApproveRequestResponse, ApiError> {
     let action = Action::ApproveRequest;
-    let approval_id = id(&request.approval_id)?;
+    let approval_id = parse_id(&request.approval_id)?;
     let request_sha256 = <[u8; 32]>::try_from(&*request.request_sha256)
-        .map_err(|_| Failure::invalid("the SHA-256 of a request has 32 bytes"))?;
+        .map_err(|_| ApiError::invalid("the SHA-256 of a request has 32 bytes"))?;
     if request.signature.len() > SIGNATURE_BYTES_MAX {
-        return Err(not_signed());
+        return Err(signature_invalid());
     }
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &resource(&approval_id));
     record.order = Some(evidence(&request));
     let command = ApproveRequest {
@@ -42,16 +43,16 @@ pub(crate) async fn approve(
         spki_sha256: call.caller.spki_sha256,
     };
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
         verify(call, &command, &request)?;
         Ok((authorized, Command::ApproveRequest(command.clone())))
     })
     .await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let (made, _durable) = call.finish(record, made).await?;
     let approved = call
         .node
         .replica
-        .read(|index| index.approval(&approval_id).map(told));
+        .read(|index| index.approval(&approval_id).map(approval_message));
     Ok(ApproveRequestResponse {
         approval: approved,
         applied: convert::applied(made.index),
@@ -60,34 +61,34 @@ pub(crate) async fn approve(
 
 /// Serves RejectRequest.
 pub(crate) async fn reject(
-    call: &Call,
+    call: &RequestContext,
     request: RejectRequestRequest,
-) -> Result<RejectRequestResponse, Failure> {
+) -> Result<RejectRequestResponse, ApiError> {
     let action = Action::RejectRequest;
-    let approval_id = id(&request.approval_id)?;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let approval_id = parse_id(&request.approval_id)?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &resource(&approval_id));
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
         let command = RejectRequest { approval_id };
         Ok((authorized, Command::RejectRequest(command)))
     })
     .await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let (made, _durable) = call.finish(record, made).await?;
     Ok(RejectRequestResponse {
         applied: convert::applied(made.index),
     })
 }
 
-/// Verifies that the caller's own key signed what waits here, as it is.
+/// Verifies that the caller's own key signed the request that is stored here, unchanged.
 fn verify(
-    call: &Call,
+    call: &RequestContext,
     command: &ApproveRequest,
     request: &ApproveRequestRequest,
-) -> Result<(), Failure> {
-    let waiting = alive(call, &command.approval_id)?;
+) -> Result<(), ApiError> {
+    let stored = unexpired(call, &command.approval_id)?;
     if digest(&SHA256, &request.public_key).as_ref() != call.caller.spki_sha256 {
-        return Err(Failure::invalid(
+        return Err(ApiError::invalid(
             "the public key is not that of the caller's certificate; sign with your own",
         ));
     }
@@ -98,28 +99,28 @@ fn verify(
     );
     if signed
         != (
-            waiting.request_sha256,
-            waiting.target_revision,
-            waiting.expires_ms,
+            stored.request_sha256,
+            stored.target_revision,
+            stored.expires_ms,
         )
     {
         return Err(Refusal::Conflict.into());
     }
-    let statement = Statement {
+    let statement = ApprovalStatement {
         cluster_id: &call.node.cluster_id,
         approval_id: &command.approval_id,
-        proposer: &waiting.proposer,
-        request_sha256: &waiting.request_sha256,
-        target_revision: waiting.target_revision,
-        expires_ms: waiting.expires_ms,
+        proposer: &stored.proposer,
+        request_sha256: &stored.request_sha256,
+        target_revision: stored.target_revision,
+        expires_ms: stored.expires_ms,
     };
     let (key, signature) = (&request.public_key, &request.signature);
     signature::verify(Algorithm::EcdsaP256, key, &statement.encode(), signature)
-        .map_err(|_| not_signed())
+        .map_err(|_| signature_invalid())
 }
 
-/// What an auditor verifies the approval by, beside the approver's certificate. Never longer than a
-/// field of a record may be.
+/// What an auditor needs to verify the approval, beside the approver's certificate. It fits a field
+/// of an audit record.
 fn evidence(request: &ApproveRequestRequest) -> String {
     format!(
         "request={} revision={} expires={} signature={}",
@@ -130,15 +131,10 @@ fn evidence(request: &ApproveRequestRequest) -> String {
     )
 }
 
-fn not_signed() -> Failure {
+fn signature_invalid() -> ApiError {
     let message = "the signature is not one of this request by the caller's key";
-    Failure::new(Reason::VerifyFailed, message)
+    ApiError::new(Reason::VerifyFailed, message)
 }
 
-/// How an approval is written down where it is used.
-pub(crate) fn note(approval_id: &ApprovalId, approver: &str) -> String {
-    format!("{} by operator/{approver}", resource(approval_id))
-}
-
-/// An ECDSA signature over P-256 has at most 72, in DER.
+/// An ECDSA signature over P-256 has at most 72 bytes in DER.
 const SIGNATURE_BYTES_MAX: usize = 80;

@@ -1,16 +1,15 @@
-//! Approvals: what a policy lets nobody do alone waits here for a second operator.
+//! Approvals: a request for which a policy demands two operators waits until a second one approves
+//! it.
 //!
 //! ```text
-//!  decide ─▶ APPROVAL_REQUIRED? ─▶ decide as if approved ─▶ an approval of this very request? ─▶
-//!     no: keep the request, answer its id            yes: propose the command with the approval
+//!  decide ─▶ APPROVAL_REQUIRED? ─▶ decide as if approved ─▶ does this request have an approval? ─▶
+//!     no: store the request, return its id           yes: propose the command with the approval
 //! ```
 //!
-//! Only [`crate::api::write`] asks and uses; a handler knows nothing of it.
+//! [`crate::api::propose`] does this for every write; handlers do not see it.
 
 mod approve;
-mod question;
 mod read;
 
-pub(crate) use approve::{approve, note, reject};
-pub(super) use question::{Question, WriteRequest, required};
+pub(crate) use approve::{approve, reject};
 pub(crate) use read::{describe, list};

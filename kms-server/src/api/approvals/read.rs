@@ -1,24 +1,27 @@
-//! ListApprovals and DescribeApproval: what waits, as the leader has it.
+//! ListApprovals and DescribeApproval: requests that wait for a second operator, or are approved.
 
 use bytes::Bytes;
 use ward_proto::admin::v1::{
-    Approval, DescribeApprovalRequest, DescribeApprovalResponse, ListApprovalsResponse,
+    Approval, DescribeApprovalRequest, DescribeApprovalResponse, ListApprovalsRequest,
+    ListApprovalsResponse,
 };
 
-use crate::api::call::Call;
+use crate::api::approval_draft::resource;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::command::Refusal;
-use crate::keyring::Place;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
 use crate::policy::Action;
-use crate::state::{ApprovalId, ApprovalRecord};
+use crate::state::{ApprovalId, ApprovalRecord, RecordPath, Refusal};
 
 /// Serves ListApprovals.
-pub(crate) async fn list(call: &Call) -> Result<ListApprovalsResponse, Failure> {
-    permit(call, "ListApprovals", "cluster").await?;
+pub(crate) async fn list(
+    call: &RequestContext,
+    _: ListApprovalsRequest,
+) -> Result<ListApprovalsResponse, ApiError> {
+    authorize(call, "ListApprovals", "cluster").await?;
     let approvals = call.node.replica.read(|index| {
         let now_ms = index.counters().time_ms;
-        index.approvals(now_ms).map(told).collect()
+        index.approvals(now_ms).map(approval_message).collect()
     });
     let applied = convert::applied(call.node.replica.applied_index());
     Ok(ListApprovalsResponse { approvals, applied })
@@ -26,29 +29,32 @@ pub(crate) async fn list(call: &Call) -> Result<ListApprovalsResponse, Failure> 
 
 /// Serves DescribeApproval.
 pub(crate) async fn describe(
-    call: &Call,
+    call: &RequestContext,
     request: DescribeApprovalRequest,
-) -> Result<DescribeApprovalResponse, Failure> {
-    let id = id(&request.approval_id)?;
-    permit(call, "DescribeApproval", &resource(&id)).await?;
-    let found = alive(call, &id)?;
+) -> Result<DescribeApprovalResponse, ApiError> {
+    let id = parse_id(&request.approval_id)?;
+    authorize(call, "DescribeApproval", &resource(&id)).await?;
+    let found = unexpired(call, &id)?;
     let opened = call
         .node
-        .vault
-        .open_record(&Place::approval(&id), &found.sealed)?;
+        .crypto
+        .open_record(&RecordPath::approval(&id), &found.sealed)?;
     Ok(DescribeApprovalResponse {
-        approval: Some(told(&found)),
+        approval: Some(approval_message(&found)),
         request: Bytes::copy_from_slice(opened.expose()),
         cluster_id: Bytes::copy_from_slice(call.node.cluster_id.as_bytes()),
         applied: convert::applied(call.node.replica.applied_index()),
     })
 }
 
-/// A request that waits or is approved.
+/// A request that waits or is approved, unless its time is over.
 ///
 /// # Errors
 /// APPROVAL_NOT_FOUND.
-pub(super) fn alive(call: &Call, id: &ApprovalId) -> Result<ApprovalRecord, Failure> {
+pub(super) fn unexpired(
+    call: &RequestContext,
+    id: &ApprovalId,
+) -> Result<ApprovalRecord, ApiError> {
     let found = call.node.replica.read(|index| {
         let now_ms = index.counters().time_ms;
         let found = index.approval(id).filter(|it| it.expires_ms > now_ms);
@@ -57,8 +63,8 @@ pub(super) fn alive(call: &Call, id: &ApprovalId) -> Result<ApprovalRecord, Fail
     found.ok_or_else(|| Refusal::ApprovalNotFound.into())
 }
 
-/// As the contract has it.
-pub(super) fn told(record: &ApprovalRecord) -> Approval {
+/// An approval as a message of the contract.
+pub(super) fn approval_message(record: &ApprovalRecord) -> Approval {
     let approver = record.approver.as_ref();
     Approval {
         approval_id: Bytes::copy_from_slice(&record.approval_id),
@@ -72,18 +78,15 @@ pub(super) fn told(record: &ApprovalRecord) -> Approval {
     }
 }
 
+/// Reads the id of an approval.
+///
 /// # Errors
 /// INVALID_ARGUMENT.
-pub(super) fn id(bytes: &[u8]) -> Result<ApprovalId, Failure> {
-    ApprovalId::try_from(bytes).map_err(|_| Failure::invalid("the id of an approval has 16 bytes"))
+pub(super) fn parse_id(bytes: &[u8]) -> Result<ApprovalId, ApiError> {
+    ApprovalId::try_from(bytes).map_err(|_| ApiError::invalid("the id of an approval has 16 bytes"))
 }
 
-/// How audit records name an approval.
-pub(super) fn resource(id: &ApprovalId) -> String {
-    format!("approval/{}", hex::encode(id))
-}
-
-async fn permit(call: &Call, verb: &str, resource: &str) -> Result<(), Failure> {
+async fn authorize(call: &RequestContext, verb: &str, resource: &str) -> Result<(), ApiError> {
     let record = call.record(verb, resource);
-    call.permit_reading(record, Action::ReadApprovals).await
+    call.authorize_read(record, Action::ReadApprovals).await
 }

@@ -1,38 +1,29 @@
-//! AnnounceGateway: records where the calling gateway is reached and that it runs.
+//! AnnounceGateway: records the address of the calling gateway, and that it runs.
 
-use serde::{Deserialize, Serialize};
 use ward_proto::v1::{AnnounceGatewayRequest, AnnounceGatewayResponse};
 
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::forward::{self, Handed, HandedCaller};
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{AnnounceGateway, Command};
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{Announcement, ForwardedCaller, ForwardedWrite};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::api::{convert, forward};
 use crate::config::HostPort;
-use crate::policy::{Action, Facts, Resource};
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::GatewayRole;
-
-/// What a gateway says of itself.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Announcement {
-    pub(crate) role: GatewayRole,
-    pub(crate) address: String,
-    pub(crate) pid: u32,
-}
+use crate::state::commands::{AnnounceGateway, Command};
 
 /// Serves AnnounceGateway.
 pub(crate) async fn announce(
-    call: &Call,
+    call: &RequestContext,
     request: AnnounceGatewayRequest,
-) -> Result<AnnounceGatewayResponse, Failure> {
+) -> Result<AnnounceGatewayResponse, ApiError> {
     let role = match request.role.as_str() {
         "edge" => GatewayRole::Edge,
         "core" => GatewayRole::Core,
-        _ => return Err(Failure::invalid("a gateway is `edge` or `core`")),
+        _ => return Err(ApiError::invalid("a gateway is `edge` or `core`")),
     };
     if !request.address.is_empty() && request.address.parse::<HostPort>().is_err() {
-        return Err(Failure::invalid(
+        return Err(ApiError::invalid(
             "a gateway's address is host:port, or empty",
         ));
     }
@@ -41,27 +32,31 @@ pub(crate) async fn announce(
         address: request.address,
         pid: request.pid,
     };
-    let handed = Handed::AnnounceGateway(HandedCaller::of(call), announcement);
-    let (_, index) = forward::to_leader(&call.node, handed).await?;
+    let write =
+        ForwardedWrite::AnnounceGateway(ForwardedCaller::of(&call.caller, call.peer), announcement);
+    let (_, index) = forward::to_leader(&call.node, write).await?;
     Ok(AnnounceGatewayResponse {
         applied: convert::applied(index),
     })
 }
 
-/// Records it, on the leader. Repeating it does the same again, so no answer is kept.
+/// Records it, on the leader. A repetition does the same again.
 ///
 /// # Errors
 /// DENIED for callers that are no gateways.
-pub(crate) async fn on_leader(call: &Call, announcement: &Announcement) -> Result<u64, Failure> {
+pub(crate) async fn on_leader(
+    call: &RequestContext,
+    announcement: &Announcement,
+) -> Result<u64, ApiError> {
     let action = Action::AnnounceGateway;
     let mut record = call.record(action.name(), call.caller.id.id());
     let made = propose(
         call,
-        &Intent::repeatable(),
+        &WriteIntent::repeatable(),
         OnConflict::Retry,
         &mut record,
         |_barrier| {
-            let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
+            let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
             let command = AnnounceGateway {
                 gateway_id: call.caller.id.id().to_owned(),
                 role: announcement.role,
@@ -72,6 +67,6 @@ pub(crate) async fn on_leader(call: &Call, announcement: &Announcement) -> Resul
         },
     )
     .await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let (made, _durable) = call.finish(record, made).await?;
     Ok(made.index)
 }

@@ -1,13 +1,17 @@
-//! Judges the cluster: what is wrong with each node, and how many voters may still fail.
+//! Computes the cluster's health: what is wrong with each node, and how many more voters may fail.
 //!
-//! What a node knows of itself is in its own status; whether it is heard and keeps up, only the
-//! leader knows. Pure, so that every case can be tried.
+//! A node reports its own status. Only the leader knows whether a node responds and keeps up.
+//! Nothing here does I/O, so tests cover every case.
 
 use ward_proto::peer::v1::{LeaderView, MemberContact};
 use ward_proto::v1::{Ailment, ClusterHealth, NodeStatus};
 
-/// Completes the status of each node by what its leader, `by`, sees, and judges the whole.
-pub(super) fn judge(nodes: &mut [NodeStatus], by: u64, view: Option<&LeaderView>) -> ClusterHealth {
+/// Completes the status of each node with what its leader, `by`, observes, and computes the health.
+pub(super) fn compute_health(
+    nodes: &mut [NodeStatus],
+    by: u64,
+    view: Option<&LeaderView>,
+) -> ClusterHealth {
     let Some(view) = view else {
         return ClusterHealth::default();
     };
@@ -44,15 +48,16 @@ fn complete(node: &mut NodeStatus, contact: &MemberContact) {
     }
 }
 
-/// A quorum must be left that can store writes, and one voter that can lead: whichever fail.
+/// How many voters may fail, whichever they are: a quorum that can store writes must remain, and
+/// one voter that can lead.
 fn tolerance(nodes: &[NodeStatus], view: &LeaderView) -> u32 {
     let voters = || nodes.iter().filter(|node| node.voter);
     let quorum = voters().count() / 2 + 1;
     let is_full = |node: &NodeStatus| contact(view, node.node_id).is_some_and(|it| it.full);
-    let there = voters().filter(|node| !has_any(node, &NO_VOTE) && !is_full(node));
-    let there = there.count();
+    let storing = voters().filter(|node| !has_any(node, &NO_VOTE) && !is_full(node));
+    let storing = storing.count();
     let able = voters().filter(|node| !has_any(node, &NO_LEADER)).count();
-    let left = there.saturating_sub(quorum).min(able.saturating_sub(1));
+    let left = storing.saturating_sub(quorum).min(able.saturating_sub(1));
     u32::try_from(left).unwrap_or(u32::MAX)
 }
 
@@ -60,7 +65,7 @@ fn has_any(node: &NodeStatus, ailments: &[Ailment]) -> bool {
     node.ailments().any(|ailment| ailments.contains(&ailment))
 }
 
-/// Whose log and vote cannot be counted on.
+/// A voter with one of these may not store writes or vote.
 const NO_VOTE: [Ailment; 5] = [
     Ailment::Silent,
     Ailment::Behind,
@@ -69,7 +74,7 @@ const NO_VOTE: [Ailment; 5] = [
     Ailment::Leaving,
 ];
 
-/// Under whom the cluster would not serve.
+/// A leader with one of these would not serve.
 const NO_LEADER: [Ailment; 9] = [
     Ailment::Unreachable,
     Ailment::Silent,
@@ -86,13 +91,13 @@ const NO_LEADER: [Ailment; 9] = [
 mod tests {
     use super::*;
 
-    /// A leader, 1, that hears all others and sees them keep up.
-    struct Seen {
+    /// A cluster whose leader, node 1, is in contact with all others, which keep up.
+    struct Cluster {
         nodes: Vec<NodeStatus>,
         view: LeaderView,
     }
 
-    impl Seen {
+    impl Cluster {
         fn of(voters: u64) -> Self {
             let node = |node_id| NodeStatus {
                 node_id,
@@ -117,26 +122,26 @@ mod tests {
             }
         }
 
-        fn says(mut self, node: u64, ailment: Ailment) -> Self {
+        fn with_problem(mut self, node: u64, ailment: Ailment) -> Self {
             self.nodes[at(node)].push_ailments(ailment);
             self
         }
 
-        fn sees(mut self, node: u64, change: impl FnOnce(&mut MemberContact)) -> Self {
+        fn with_contact(mut self, node: u64, change: impl FnOnce(&mut MemberContact)) -> Self {
             change(&mut self.view.members[at(node) - 1]);
             self
         }
 
-        fn learns(mut self, node: u64) -> Self {
+        fn with_learner(mut self, node: u64) -> Self {
             self.nodes[at(node)].voter = false;
-            self.sees(node, |it| it.steady_ms = None)
+            self.with_contact(node, |it| it.steady_ms = None)
         }
 
         #[track_caller]
         fn check(mut self, healthy: bool, failure_tolerance: u32) {
-            let health = judge(&mut self.nodes, 1, Some(&self.view));
-            let judged = (health.healthy, health.failure_tolerance);
-            assert_eq!(judged, (healthy, failure_tolerance));
+            let health = compute_health(&mut self.nodes, 1, Some(&self.view));
+            let computed = (health.healthy, health.failure_tolerance);
+            assert_eq!(computed, (healthy, failure_tolerance));
         }
     }
 
@@ -144,7 +149,7 @@ mod tests {
         usize::try_from(node).unwrap() - 1
     }
 
-    fn silent(contact: &mut MemberContact) {
+    fn unresponsive(contact: &mut MemberContact) {
         contact.heard = false;
     }
 
@@ -153,58 +158,82 @@ mod tests {
     }
 
     #[test]
-    fn of_so_many_healthy_voters_so_many_may_fail() {
+    fn a_minority_of_healthy_voters_may_fail() {
         for (voters, tolerance) in [(1, 0), (2, 0), (3, 1), (4, 1), (5, 2), (7, 3)] {
-            Seen::of(voters).check(true, tolerance);
+            Cluster::of(voters).check(true, tolerance);
         }
     }
 
     #[test]
-    fn a_voter_that_is_gone_is_one_less_to_fail() {
-        Seen::of(5).sees(2, silent).check(false, 1);
-        Seen::of(5).sees(2, silent).sees(3, silent).check(false, 0);
-        Seen::of(3).sees(2, silent).sees(3, silent).check(false, 0);
-        Seen::of(3)
-            .sees(2, |it| it.steady_ms = None)
+    fn an_unresponsive_voter_reduces_the_tolerance() {
+        Cluster::of(5).with_contact(2, unresponsive).check(false, 1);
+        Cluster::of(5)
+            .with_contact(2, unresponsive)
+            .with_contact(3, unresponsive)
             .check(false, 0);
-        Seen::of(5).sees(2, |it| it.leaving = true).check(false, 1);
+        Cluster::of(3)
+            .with_contact(2, unresponsive)
+            .with_contact(3, unresponsive)
+            .check(false, 0);
+        Cluster::of(3)
+            .with_contact(2, |it| it.steady_ms = None)
+            .check(false, 0);
+        Cluster::of(5)
+            .with_contact(2, |it| it.leaving = true)
+            .check(false, 1);
     }
 
-    // Mutation: votes alone say that a cluster may lose the only node that can open its keys.
+    // Mutation: by votes alone, a cluster may lose the only node that can open its keys.
     #[test]
-    fn one_that_can_lead_must_be_left() {
+    fn a_voter_that_can_lead_must_remain() {
         let sealed = Ailment::Sealed;
-        Seen::of(3).says(2, sealed).check(false, 1);
-        Seen::of(3).says(2, sealed).says(3, sealed).check(false, 0);
-        Seen::of(5)
-            .says(2, sealed)
-            .says(3, sealed)
-            .says(4, sealed)
+        Cluster::of(3).with_problem(2, sealed).check(false, 1);
+        Cluster::of(3)
+            .with_problem(2, sealed)
+            .with_problem(3, sealed)
+            .check(false, 0);
+        Cluster::of(5)
+            .with_problem(2, sealed)
+            .with_problem(3, sealed)
+            .with_problem(4, sealed)
             .check(false, 1);
-        Seen::of(3).says(2, Ailment::ClockBehind).check(false, 1);
-        // The leader hears it; that the serving node does not is no vote lost.
-        Seen::of(3).says(2, Ailment::Unreachable).check(false, 1);
+        Cluster::of(3)
+            .with_problem(2, Ailment::ClockBehind)
+            .check(false, 1);
+        // The leader reaches it, so its vote counts, though the serving node does not reach it.
+        Cluster::of(3)
+            .with_problem(2, Ailment::Unreachable)
+            .check(false, 1);
     }
 
     // Mutation: the tolerance is 1 while the loss of either healthy node ends all ordinary writes.
     #[test]
-    fn a_voter_with_a_full_disk_is_one_less_to_fail() {
+    fn a_voter_with_a_full_disk_reduces_the_tolerance() {
         let storage = Ailment::StorageFull;
-        // One that is almost full still stores what another leads.
-        Seen::of(3).says(2, storage).check(false, 1);
-        Seen::of(3).says(2, storage).sees(2, full).check(false, 0);
-        Seen::of(5).says(2, storage).sees(2, full).check(false, 1);
+        // One that is almost full still stores writes, but does not lead.
+        Cluster::of(3).with_problem(2, storage).check(false, 1);
+        Cluster::of(3)
+            .with_problem(2, storage)
+            .with_contact(2, full)
+            .check(false, 0);
+        Cluster::of(5)
+            .with_problem(2, storage)
+            .with_contact(2, full)
+            .check(false, 1);
     }
 
     #[test]
-    fn a_learner_that_catches_up_is_healthy_and_counts_for_nothing() {
-        Seen::of(4).learns(4).check(true, 1);
-        Seen::of(4).learns(4).sees(4, silent).check(false, 1);
+    fn a_learner_that_catches_up_is_healthy_and_does_not_change_the_tolerance() {
+        Cluster::of(4).with_learner(4).check(true, 1);
+        Cluster::of(4)
+            .with_learner(4)
+            .with_contact(4, unresponsive)
+            .check(false, 1);
     }
 
     #[test]
-    fn without_the_leaders_word_nothing_is_promised() {
-        let health = judge(&mut Seen::of(3).nodes, 1, None);
+    fn without_the_leaders_view_the_health_is_unknown() {
+        let health = compute_health(&mut Cluster::of(3).nodes, 1, None);
         assert!(!health.healthy && health.failure_tolerance == 0 && health.told_by == 0);
     }
 }

@@ -1,38 +1,38 @@
-//! RemoveNode: takes a member out for good.
+//! RemoveNode: removes a member for ever.
 //!
-//! Only the leader does it, and never to itself: one that is to be removed hands over first and
-//! names its successor. Raft could let a leader go that commits its own removal, but then nobody
-//! could be told how that ended.
+//! Only the leader does it, and never to itself: a leader that is to be removed first transfers its
+//! leadership, and names the next leader. Raft would let a leader commit its own removal, but then
+//! no node could tell the caller the result.
 
 use std::sync::Arc;
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use ward_proto::admin::v1::{RemoveNodeRequest, RemoveNodeResponse};
 
-use crate::api::call::{Call, settle};
+use super::fitness::better_leader;
+use crate::api::context::NodeContext;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::write::{Intent, OnConflict, propose};
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::{RequestContext, finish};
 use crate::audit::AuditRecord;
-use crate::command::{Command, Proposal, RemoveNode};
-use crate::node::context::Node;
-use crate::node::succession;
-use crate::policy::{Action, Facts, Resource};
-use crate::raft::peer::Fitness;
-use crate::state::NodeId;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::raft::peer::LeaderFitness;
+use crate::state::commands::{Command, RemoveNode};
+use crate::state::{NodeId, Proposal};
 
 /// Serves RemoveNode.
 pub(crate) async fn remove(
-    call: &Call,
+    call: &RequestContext,
     request: RemoveNodeRequest,
-) -> Result<RemoveNodeResponse, Failure> {
+) -> Result<RemoveNodeResponse, ApiError> {
     let action = Action::RemoveNode;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let node_id = NodeId(request.node_id);
     let mut record = call.record(action.name(), &resource(node_id));
     let made = attempt(call, node_id, &intent, &mut record).await;
-    let (index, _durable) = call.settle(record, made).await?;
-    // Decided and recorded; what is left is Raft's.
+    let (index, _durable) = call.finish(record, made).await?;
+    // Decided and recorded; Raft does the rest.
     call.node.replica.wait_removed(node_id).await?;
     let members = call.node.replica.status().members;
     let voters = members.iter().filter(|member| member.voter);
@@ -43,79 +43,80 @@ pub(crate) async fn remove(
 }
 
 async fn attempt(
-    call: &Call,
+    call: &RequestContext,
     node_id: NodeId,
-    intent: &Intent,
+    intent: &WriteIntent,
     record: &mut AuditRecord,
-) -> Result<u64, Failure> {
+) -> Result<u64, ApiError> {
     let (action, replica) = (Action::RemoveNode, &call.node.replica);
-    let _turn = replica.begin_removal().await;
-    let leaving = replica.is_leaving(node_id);
-    if leaving || node_id == call.node.id {
+    let _lock = replica.begin_removal().await;
+    let is_leaving = replica.is_leaving(node_id);
+    if is_leaving || node_id == call.node.id {
         let barrier = call.barrier().await?;
-        match call.permit(record, action, Resource::Cluster, Facts::None) {
-            // Nothing is removed here: the successor asks for the approval, or it was had before.
+        match call.authorize_recorded(record, action, Resource::Cluster, RequestAttributes::None) {
+            // Nothing is removed here: the next leader demands the approval, or the removal had
+            // one.
             Err(failure) if failure.reason == Reason::ApprovalRequired => {}
-            permitted => drop(permitted?),
+            authorized => drop(authorized?),
         }
         replica.check_removal(node_id)?;
         if node_id == call.node.id {
-            return Err(step_aside(&call.node).await);
+            return Err(transfer_leadership(&call.node).await);
         }
-        // It was decided before; the caller waits for the end of it.
+        // An earlier request decided it; this caller only waits.
         return Ok(barrier.index());
     }
     replica.wait_removable(node_id).await;
     let made = propose(call, intent, OnConflict::Retry, record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
         replica.check_removal(node_id)?;
         Ok((authorized, Command::RemoveNode(RemoveNode { node_id })))
     });
     Ok(made.await?.index)
 }
 
-/// Hands over and names the successor; the caller's client goes there.
-async fn step_aside(node: &Node) -> Failure {
-    let Some(heir) = succession::heir_above(node, Fitness::Unfit).await else {
+/// Transfers leadership, and names the next leader, where the caller's client repeats the request.
+async fn transfer_leadership(node: &NodeContext) -> ApiError {
+    let Some(target) = better_leader(node, LeaderFitness::Unfit).await else {
         let message = "the leader is to be removed, and no other voter can lead now; see that one \
                        is up, unsealed and able to write its audit log";
-        return Failure::new(Reason::QuorumAtRisk, message);
+        return ApiError::new(Reason::QuorumAtRisk, message);
     };
-    let leader = node.replica.hand_over_to(heir).await;
+    let leader = node.replica.transfer_to(target).await;
     let member = leader.and_then(|leader| node.replica.member(leader));
-    Failure::not_leader(member.map(|member| member.addresses.api))
+    ApiError::not_leader(member.map(|member| member.addresses.api))
 }
 
-/// Removes the former self of a node that joined again, without anybody asking: whoever made the
-/// join token was permitted to. Leaves an audit record of this node's.
+/// Removes the member that a node has replaced by joining. No operator requests it: the one who
+/// made the join token was permitted to remove nodes. The audit record names this node.
 pub(crate) async fn remove_replaced(
-    node: &Arc<Node>,
-    former: NodeId,
+    node: &Arc<NodeContext>,
+    replaced: NodeId,
     by: NodeId,
-) -> Result<(), Failure> {
+) -> Result<(), ApiError> {
     let own = node.identity.load().id().to_string();
     let now_ms = sys::clock::wall_ms();
     let action = Action::RemoveNode.name();
-    let mut record = AuditRecord::new(now_ms, &own, action, &resource(former));
+    let mut record = AuditRecord::new(now_ms, &own, action, &resource(replaced));
     record.applied_index = node.replica.applied_index();
-    let turn = node.replica.begin_removal().await;
+    let lock = node.replica.begin_removal().await;
     let made = async {
         node.replica.read_barrier().await?;
-        node.replica.check_removal(former)?;
-        let command = Command::RemoveNode(RemoveNode { node_id: former });
+        node.replica.check_removal(replaced)?;
+        let command = Command::RemoveNode(RemoveNode { node_id: replaced });
         Ok(node
             .replica
             .propose(Proposal::internal(now_ms, command))
             .await?)
     };
     let made = made.await;
-    drop(turn);
-    settle(node, record, made).await?;
-    tracing::info!(%former, %by, "a dead member is removed: another node joined in its place");
+    drop(lock);
+    finish(node, record, made).await?;
+    tracing::info!(former = %replaced, %by, "removed a member that another node has replaced");
     Ok(())
 }
 
-/// How audit records name a node.
+/// The name of a node in audit records.
 pub(super) fn resource(node: NodeId) -> String {
     format!("node/{node}")
 }

@@ -1,7 +1,7 @@
-//! GetClusterStatus: nodes and gateways as the serving node sees them; sealed nodes serve it too.
+//! GetClusterStatus: nodes and gateways, as the serving node sees them. Sealed nodes serve it, too.
 //!
-//! Each node is asked about itself, and the leader's answer holds what it sees of the others. So
-//! any node can tell how the cluster does, as long as it reaches the leader.
+//! Each node reports its own status, and the leader also what it observes of the others. So every
+//! node that reaches the leader can report the cluster's health.
 
 use std::collections::HashMap;
 
@@ -9,50 +9,59 @@ use bytes::Bytes;
 use futures::future::join_all;
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
-    Ailment, GatewayHealth, GatewayStatus, GetClusterStatusResponse, NodeRole, NodeStatus,
+    Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
+    NodeRole, NodeStatus,
 };
 
 use super::{health, node_status};
-use crate::api::call::Call;
+use crate::api::context::NodeContext;
 use crate::api::convert;
-use crate::api::failure::Failure;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
 use crate::containment::Leases;
 use crate::limits::PEER_STATUS_TIMEOUT;
-use crate::node::context::Node;
-use crate::policy::{Action, Facts, Resource};
-use crate::replica::MemberStatus;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::raft::MemberStatus;
 
-/// Serves GetClusterStatus. It tells nothing secret and must be told when nothing else can be,
-/// so it leaves no audit record.
-pub(crate) async fn status(call: &Call) -> Result<GetClusterStatusResponse, Failure> {
+/// Serves GetClusterStatus. It has no secrets and must work when nothing else does, so it leaves no
+/// audit record.
+pub(crate) async fn status(
+    call: &RequestContext,
+    _: GetClusterStatusRequest,
+) -> Result<GetClusterStatusResponse, ApiError> {
     // A sealed node cannot open added policies; the built-in ones let everyone see the cluster.
-    if !call.node.vault.is_sealed() {
-        call.authorize(Action::GetClusterStatus, Resource::Cluster, Facts::None)
-            .map(drop)?;
+    if !call.node.crypto.is_sealed() {
+        call.authorize(
+            Action::GetClusterStatus,
+            Resource::Cluster,
+            RequestAttributes::None,
+        )
+        .map(drop)?;
     }
     Ok(gather(&call.node).await)
 }
 
-/// Asks every member; takes no longer than one that does not answer is waited for.
-pub(crate) async fn gather(node: &Node) -> GetClusterStatusResponse {
+/// Queries every member at once, each with a timeout.
+pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     let known = node.replica.status();
-    let told = join_all(known.members.iter().map(|member| ask(node, member))).await;
+    let queries = known.members.iter().map(|member| query(node, member));
+    let reports = join_all(queries).await;
     let leader = known.leader.map_or(0, |leader| leader.0);
     let mut view = None;
-    let (mut nodes, mut heard) = (Vec::new(), Vec::new());
-    for member in told {
+    let (mut nodes, mut gateway_reports) = (Vec::new(), Vec::new());
+    for member in reports {
         if member.status.node_id == leader {
             view = member.leader_view;
         }
         nodes.push(member.status);
-        heard.extend(member.gateways);
+        gateway_reports.extend(member.gateways);
     }
-    let health = health::judge(&mut nodes, leader, view.as_ref());
+    let health = health::compute_health(&mut nodes, leader, view.as_ref());
     GetClusterStatusResponse {
         cluster_id: Bytes::copy_from_slice(node.cluster_id.as_bytes()),
         leader,
         nodes,
-        gateways: gateways(node, newest(heard)),
+        gateways: gateways(node, newest(gateway_reports)),
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
         health: Some(health),
@@ -60,45 +69,44 @@ pub(crate) async fn gather(node: &Node) -> GetClusterStatusResponse {
     }
 }
 
-/// A member's own word.
-struct Told {
+/// What a member reports.
+struct MemberReport {
     status: NodeStatus,
-    /// What it sees of the others, if it leads.
+    /// What it observes of the others, if it leads.
     leader_view: Option<LeaderView>,
     gateways: Vec<HeardGateway>,
 }
 
-/// Asks a member, or tells what is known of one that does not answer in time.
-async fn ask(node: &Node, known: &MemberStatus) -> Told {
-    let mut told = if known.node_id == node.id {
-        Told {
+/// Queries a member. If it does not respond in time, the report has what this node knows of it.
+async fn query(node: &NodeContext, known: &MemberStatus) -> MemberReport {
+    let mut report = if known.node_id == node.id {
+        MemberReport {
             status: node_status::own(node),
             leader_view: node.replica.leader_view(),
-            gateways: node.leases.heard(sys::clock::monotonic()),
+            gateways: node.leases.gateway_health(sys::clock::monotonic()),
         }
     } else {
-        let question = node.peers.status(known.node_id, &known.member);
-        let answer = tokio::time::timeout(PEER_STATUS_TIMEOUT, question).await;
-        match answer {
+        let response = node.peers.status(known.node_id, &known.member);
+        match tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await {
             Ok(Ok(GetNodeStatusResponse {
                 status: Some(status),
                 leader_view,
                 gateways,
                 ..
-            })) => Told {
+            })) => MemberReport {
                 status,
                 leader_view,
                 gateways,
             },
-            Ok(Ok(_) | Err(_)) | Err(_) => Told {
+            Ok(Ok(_) | Err(_)) | Err(_) => MemberReport {
                 status: unreachable(known),
                 leader_view: None,
                 gateways: Vec::new(),
             },
         }
     };
-    told.status.voter = known.voter;
-    told
+    report.status.voter = known.voter;
+    report
 }
 
 fn unreachable(known: &MemberStatus) -> NodeStatus {
@@ -112,10 +120,10 @@ fn unreachable(known: &MemberStatus) -> NodeStatus {
     }
 }
 
-/// How each gateway was when any node heard it last, and it said so.
-fn newest(heard: Vec<HeardGateway>) -> HashMap<String, GatewayHealth> {
+/// The newest health that each gateway reported to any node.
+fn newest(reports: Vec<HeardGateway>) -> HashMap<String, GatewayHealth> {
     let mut newest = HashMap::<_, GatewayHealth>::new();
-    for HeardGateway { gateway_id, health } in heard {
+    for HeardGateway { gateway_id, health } in reports {
         let Some(health) = health else {
             continue;
         };
@@ -127,7 +135,10 @@ fn newest(heard: Vec<HeardGateway>) -> HashMap<String, GatewayHealth> {
     newest
 }
 
-fn gateways(node: &Node, mut heard: HashMap<String, GatewayHealth>) -> Vec<GatewayStatus> {
+fn gateways(
+    node: &NodeContext,
+    mut reported: HashMap<String, GatewayHealth>,
+) -> Vec<GatewayStatus> {
     node.replica.read(|index| {
         let status = index.gateways().map(|gateway| GatewayStatus {
             gateway_id: gateway.gateway_id.clone(),
@@ -135,7 +146,7 @@ fn gateways(node: &Node, mut heard: HashMap<String, GatewayHealth>) -> Vec<Gatew
             address: gateway.address.clone(),
             pid: gateway.pid,
             announced_ms: gateway.announced_ms,
-            health: heard.remove(&gateway.gateway_id),
+            health: reported.remove(&gateway.gateway_id),
         });
         status.collect()
     })

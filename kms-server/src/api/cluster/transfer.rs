@@ -1,136 +1,146 @@
-//! TransferLeadership: lets another voter lead.
+//! TransferLeadership: makes another voter the leader.
 //!
-//! Everything that could keep the other one from leading is looked at before Raft is told, because
-//! from then on this leader takes no writes. The record is in this node's audit log, whoever leads
-//! when it is written.
+//! Everything that could keep the other voter from leading is checked first, because this leader
+//! accepts no writes once the transfer has begun. The audit record is in this node's log, whoever
+//! leads when it is written.
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 use ward_proto::admin::v1::{TransferLeadershipRequest, TransferLeadershipResponse};
 
+use super::fitness;
 use super::remove_node::resource;
-use crate::api::call::Call;
+use crate::api::context::NodeContext;
 use crate::api::convert;
-use crate::api::failure::Failure;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
-use crate::node::context::Node;
-use crate::node::succession;
-use crate::policy::{Action, Facts, Resource};
-use crate::raft::peer::Fitness;
-use crate::replica::TransferError;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::raft::TransferError;
+use crate::raft::peer::LeaderFitness;
 use crate::state::NodeId;
 
 /// Serves TransferLeadership.
 pub(crate) async fn transfer(
-    call: &Call,
+    call: &RequestContext,
     request: TransferLeadershipRequest,
-) -> Result<TransferLeadershipResponse, Failure> {
+) -> Result<TransferLeadershipResponse, ApiError> {
     let whom = match request.node_id {
         0 => "cluster".to_owned(),
         node => resource(NodeId(node)),
     };
     let mut record = call.record(Action::TransferLeadership.name(), &whom);
     let made = attempt(call, &request, &mut record).await;
-    let ((leader, index), _durable) = call.settle(record, made).await?;
+    let ((leader, index), _durable) = call.finish(record, made).await?;
     Ok(TransferLeadershipResponse {
         leader: leader.0,
         applied: convert::applied(index),
     })
 }
 
-/// Who leads at the end, and an index that this one has confirmed.
+/// The leader afterwards, and an index that it has confirmed.
 async fn attempt(
-    call: &Call,
+    call: &RequestContext,
     request: &TransferLeadershipRequest,
     record: &mut AuditRecord,
-) -> Result<(NodeId, u64), Failure> {
+) -> Result<(NodeId, u64), ApiError> {
     let node = &*call.node;
     let barrier = call.barrier().await?;
     let action = Action::TransferLeadership;
-    let _authorized = call.permit(record, action, Resource::Cluster, Facts::None)?;
+    let _authorized =
+        call.authorize_recorded(record, action, Resource::Cluster, RequestAttributes::None)?;
     // Another request, or an election, may have been faster: a barrier passes on a follower too.
     if !node.leads() {
         return Err(elsewhere(node));
     }
-    let heir = match choose(node, request).await {
-        // Who leads no longer cannot tell of any other whether it could.
+    let target = match choose_target(node, request).await {
+        // A former leader does not know whether others can lead.
         Err(_) if !node.leads() => return Err(elsewhere(node)),
         chosen => chosen?,
     };
-    if heir == node.id {
-        return Ok((heir, barrier.index()));
+    if target == node.id {
+        return Ok((target, barrier.index()));
     }
-    let leader = node.replica.hand_over_to(heir).await;
-    if leader != Some(heir) {
+    let leader = node.replica.transfer_to(target).await;
+    if leader != Some(target) {
         let leader = leader.and_then(|it| Some((it, node.replica.member(it)?)));
-        return Err(TransferError::NotTaken { node: heir, leader }.into());
+        return Err(TransferError::NotTaken {
+            node: target,
+            leader,
+        }
+        .into());
     }
-    // A round of its own: it does not only stand in the votes, it leads.
+    // The new leader confirms it with a round of messages: it has not only won the vote.
     let confirmed = call.barrier().await?.index();
-    tracing::info!(%heir, "another node leads, as was asked for");
-    Ok((heir, confirmed))
+    tracing::info!(heir = %target, "leadership was transferred as requested");
+    Ok((target, confirmed))
 }
 
-/// Sends the caller to whoever leads now.
-fn elsewhere(node: &Node) -> Failure {
+/// Sends the caller to the present leader.
+fn elsewhere(node: &NodeContext) -> ApiError {
     let leader = node.replica.leader().filter(|(it, _)| *it != node.id);
-    Failure::not_leader(leader.map(|(_, member)| member.addresses.api))
+    ApiError::not_leader(leader.map(|(_, member)| member.addresses.api))
 }
 
-/// Who is to lead; this leader itself where nothing is to be done.
-async fn choose(node: &Node, request: &TransferLeadershipRequest) -> Result<NodeId, Failure> {
+/// The next leader; this node where nothing is left to do.
+async fn choose_target(
+    node: &NodeContext,
+    request: &TransferLeadershipRequest,
+) -> Result<NodeId, ApiError> {
     match request.node_id {
-        // The first attempt's answer was lost, or somebody else was faster.
+        // The response to an earlier attempt was lost, or another operator was faster.
         0 if ![0, node.id.0].contains(&request.from_node_id) => Ok(node.id),
-        0 => fittest(node).await,
-        named => checked(node, NodeId(named)).await,
+        0 => fittest_target(node).await,
+        named => check_target(node, NodeId(named)).await,
     }
 }
 
-/// The fittest voter that has caught up and is no less fit than this leader, which would be led to
-/// hand over again otherwise.
-async fn fittest(node: &Node) -> Result<NodeId, Failure> {
-    let heirs = node.replica.heirs();
-    // A new leader waits for the answers of all of them at once.
-    let checks = heirs.iter().map(|heir| node.replica.wait_heir(*heir));
+/// The fittest voter that has caught up. It is at least as fit as this leader, or else it would
+/// soon transfer leadership again.
+async fn fittest_target(node: &NodeContext) -> Result<NodeId, ApiError> {
+    let targets = node.replica.transfer_targets();
+    // All at once: each check may wait.
+    let checks = targets
+        .iter()
+        .map(|target| node.replica.wait_transfer_target(*target));
     let checked = futures::future::join_all(checks).await;
-    let able = heirs.into_iter().zip(checked);
-    let able = able.filter_map(|(heir, checked)| checked.is_ok().then_some(heir));
-    let heir = succession::fittest(node, able.collect(), Fitness::Unable).await;
-    match heir.filter(|(fitness, _)| shortcoming(*fitness, node.fitness()).is_none()) {
-        Some((_, heir)) => Ok(heir),
+    let able = targets.into_iter().zip(checked);
+    let able = able.filter_map(|(target, checked)| checked.is_ok().then_some(target));
+    let found = fitness::fittest(node, able.collect(), LeaderFitness::Unable).await;
+    match found.filter(|(fitness, _)| shortcoming(*fitness, node.fitness()).is_none()) {
+        Some((_, target)) => Ok(target),
         None => {
             let message = "no other voter can lead as well now; `ward cluster status` shows what \
                            is wrong with each";
-            Err(Failure::new(Reason::CannotLead, message))
+            Err(ApiError::new(Reason::CannotLead, message))
         }
     }
 }
 
-/// The node that was named, once it could lead.
-async fn checked(node: &Node, heir: NodeId) -> Result<NodeId, Failure> {
-    if heir == node.id {
-        return Ok(heir);
+/// The named node, if it can lead.
+async fn check_target(node: &NodeContext, target: NodeId) -> Result<NodeId, ApiError> {
+    if target == node.id {
+        return Ok(target);
     }
-    node.replica.wait_heir(heir).await?;
-    let fitness = succession::fitness_of(node, heir).await;
+    node.replica.wait_transfer_target(target).await?;
+    let fitness = fitness::fitness_of(node, target).await;
     match shortcoming(fitness, node.fitness()) {
-        None => Ok(heir),
+        None => Ok(target),
         Some(what) => {
-            let message = format!("node_id {heir} {what}, or name another");
-            Err(Failure::new(Reason::CannotLead, message))
+            let message = format!("node_id {target} {what}, or name another");
+            Err(ApiError::new(Reason::CannotLead, message))
         }
     }
 }
 
-/// Why a node this fit does not take over from a leader that is so fit; none where it can.
-fn shortcoming(fitness: Fitness, leaders: Fitness) -> Option<&'static str> {
-    if fitness == Fitness::Unable {
+/// Why a node does not take over from a leader, by the fitness of both; none where it does.
+fn shortcoming(fitness: LeaderFitness, leaders: LeaderFitness) -> Option<&'static str> {
+    if fitness == LeaderFitness::Unable {
         return Some("is sealed, about to stop, or does not answer; unseal or start it");
     }
     if fitness >= leaders {
         return None;
     }
-    Some(if fitness == Fitness::Unfit {
+    Some(if fitness == LeaderFitness::Unfit {
         "is less fit than the leader: it cannot write its audit log or has no room on its disk; \
          look there"
     } else {
@@ -140,20 +150,21 @@ fn shortcoming(fitness: Fitness, leaders: Fitness) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use LeaderFitness::{ClockBehind, Fit, Unable, Unfit};
+
     use super::*;
-    use Fitness::{ClockBehind, Fit, Unable, Unfit};
 
     #[track_caller]
-    fn check(fitness: Fitness, leaders: Fitness, expected: Option<&str>) {
+    fn check(fitness: LeaderFitness, leaders: LeaderFitness, expected: Option<&str>) {
         match (shortcoming(fitness, leaders), expected) {
             (None, None) => {}
-            (Some(said), Some(words)) => assert!(said.contains(words), "{said}"),
-            (said, _) => panic!("{fitness:?} after {leaders:?}: {said:?}"),
+            (Some(message), Some(part)) => assert!(message.contains(part), "{message}"),
+            (message, _) => panic!("{fitness:?} after {leaders:?}: {message:?}"),
         }
     }
 
     #[test]
-    fn who_is_less_fit_than_the_leader_does_not_take_over() {
+    fn a_node_that_is_less_fit_than_the_leader_does_not_take_over() {
         check(
             Unfit,
             Fit,
@@ -175,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_as_fit_or_fitter_takes_over() {
+    fn a_node_that_is_at_least_as_fit_as_the_leader_takes_over() {
         for (fitness, leaders) in [
             (Fit, Fit),
             (Fit, ClockBehind),

@@ -1,105 +1,120 @@
-//! Watch: changes of keys and devices as this node applies them, and a heartbeat every second.
+//! Watch: sends changes of keys and devices as this node applies them, and a heartbeat every
+//! second.
 //!
-//! Nothing is queued for a slow watcher but the bounded channel of changes: who lags behind it
-//! is told to forget everything, which is always safe.
+//! Only the bounded channel of changes queues for a slow watcher. One that falls behind gets a
+//! resync: it drops all that it has cached, which is always safe.
 //!
-//! A stream says "nothing else changed" only where that is so in the whole cluster: its beginning
-//! and each heartbeat stand behind a read barrier. A node that is cut off ends its streams, so
-//! that caches go to one that is not, and keep nothing that was taken away meanwhile. A heartbeat
-//! names the index of its barrier: every change up to there has been told before it.
+//! A stream must not miss a change that another node has confirmed. So its beginning and each
+//! heartbeat follow a read barrier. A node that is cut off ends its streams, and caches connect to
+//! another. A heartbeat has the index of its barrier: the stream has sent every change up to there
+//! before it.
 //!
-//! Every watcher is told of every key, for it may hold a data key of any; only who may list the
-//! keys is told their names. Caches withdraw by id.
+//! Every watcher gets the changes of every key, since it may hold data keys of any. It gets the
+//! names of keys only if it may list them; caches find their entries by id.
 
 use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use common::reason::Reason;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{self, Stream, StreamExt};
-use kms_client::reason::Reason;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::time::{Interval, MissedTickBehavior};
-use tonic::Status;
-use ward_proto::v1::watch_event::Event as Told;
-use ward_proto::v1::{FlowPolicies, FormerIncarnation, Heartbeat, KeyChanged, Resync, WatchEvent};
+use tonic::{Request, Response, Status};
+use ward_proto::v1::watch_event::Event as Message;
+use ward_proto::v1::watch_service_server::WatchService;
+use ward_proto::v1::{
+    FlowPolicies, FormerIncarnation, Heartbeat, KeyChanged, Resync, WatchEvent, WatchRequest,
+};
 
-use crate::api::call::{Call, check_caller, settle_unsecret};
 use crate::api::caller::Caller;
-use crate::api::convert;
-use crate::api::devices;
-use crate::api::failure::Failure;
+use crate::api::context::{Api, NodeContext};
+use crate::api::error::ApiError;
+use crate::api::request::{RequestContext, check_caller, finish_public};
+use crate::api::{convert, devices, policy_refresh};
 use crate::limits::WATCH_HEARTBEAT;
-use crate::node::context::Node;
-use crate::node::policies;
-use crate::policy::{Action, Facts, Resource};
-use crate::replica::{Change, Event};
-use crate::shares::{Full, Share};
-use crate::state::Role;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::{Change, Event, Role};
+use common::limiter::{KeyedPermit, LimitReached};
 
-/// What Watch answers.
-pub(crate) type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> + Send>>;
+/// The stream of Watch.
+type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> + Send>>;
 
-/// Serves Watch.
-pub(crate) async fn watch(node: &Arc<Node>, call: &Call) -> Result<WatchStream, Failure> {
+#[tonic::async_trait]
+impl WatchService for Api {
+    type WatchStream = WatchStream;
+
+    async fn watch(&self, request: Request<WatchRequest>) -> Result<Response<WatchStream>, Status> {
+        let call = RequestContext::begin(&self.node, &request)?;
+        Ok(Response::new(watch(&self.node, &call).await?))
+    }
+}
+
+async fn watch(node: &Arc<NodeContext>, call: &RequestContext) -> Result<WatchStream, ApiError> {
     let mut record = call.record(Action::Watch.name(), "cluster");
-    let permitted = call.permit(&mut record, Action::Watch, Resource::Cluster, Facts::None);
-    // Who caches must learn what is taken away, also while an audit log is full.
-    let _authorized = settle_unsecret(node, record, permitted).await?;
-    let place = node.watches.take(call.caller.id.to_string());
-    let place = place.map_err(no_place)?;
-    let watcher = Watcher::new(call, place);
-    // After the watcher listens, so that what the barrier has not seen is told as a change.
+    let permitted = call.authorize_recorded(
+        &mut record,
+        Action::Watch,
+        Resource::Cluster,
+        RequestAttributes::None,
+    );
+    // Caches must learn of revocations, also while the audit log is full.
+    let _authorized = finish_public(node, record, permitted).await?;
+    let permit = node.watches.try_acquire(call.caller.id.to_string());
+    let permit = permit.map_err(watch_refusal)?;
+    let watcher = Watcher::new(call, permit);
+    // After the watcher has subscribed, so that it gets every change that comes after the barrier.
     call.barrier().await?;
     Ok(stream::unfold(watcher, Watcher::next).boxed())
 }
 
-/// What is answered when there is no place for another watch.
-pub(crate) fn no_place(full: Full) -> Failure {
+/// The refusal of a watch over the limit.
+pub(crate) fn watch_refusal(full: LimitReached) -> ApiError {
     match full {
-        Full::Own => Failure::new(
+        LimitReached::Own => ApiError::new(
             Reason::Quota,
             "this identity has as many watches here as one may have; end one",
         ),
-        Full::All => Failure::new(
+        LimitReached::All => ApiError::new(
             Reason::Overloaded,
-            "this node has no room for another watch; ask another",
+            "this node has as many watches as it can; ask another",
         ),
     }
 }
 
 /// One open stream.
 struct Watcher {
-    node: Arc<Node>,
+    node: Arc<NodeContext>,
     caller: Caller,
     changes: Receiver<Change>,
     heartbeat: Interval,
-    /// Runs while a heartbeat is due; changes go on being told meanwhile.
-    barrier: Option<BoxFuture<'static, Result<u64, Failure>>>,
-    /// The barrier was passed at this index; what was changed up to there is told first.
-    due: Option<u64>,
-    /// A change that came after it.
-    after: Option<Change>,
-    /// The greatest index that was told of.
-    told_index: u64,
-    /// Identities of gateways and devices that have changed since the last heartbeat; of gateways'
-    /// watchers alone.
-    touched: BTreeSet<(Role, String)>,
-    /// Whether this watcher is told of devices; looked at again when policies change.
+    /// Runs when a heartbeat is due; changes are sent meanwhile.
+    barrier: Option<BoxFuture<'static, Result<u64, ApiError>>>,
+    /// The index of the barrier; changes up to there are sent before the heartbeat.
+    barrier_index: Option<u64>,
+    /// A change after that index, which follows the heartbeat.
+    next_change: Option<Change>,
+    /// The greatest index of a sent change.
+    sent_index: u64,
+    /// Gateways and devices whose identity has changed since the last heartbeat; only for watchers
+    /// that are gateways.
+    changed_identities: BTreeSet<(Role, String)>,
+    /// Whether this watcher gets changes of devices; checked again when policies change.
     sees_devices: bool,
-    /// Whether it is told the names of keys; looked at again when policies change.
+    /// Whether it gets the names of keys; checked again when policies change.
     sees_names: bool,
     begun: bool,
     ended: bool,
-    _place: Share<String>,
+    _permit: KeyedPermit<String>,
 }
 
 impl Watcher {
-    /// Listens for changes before the first event leaves, so that none falls between.
-    fn new(call: &Call, place: Share<String>) -> Self {
+    /// Subscribes to changes before the first message leaves, so that none is missed.
+    fn new(call: &RequestContext, permit: KeyedPermit<String>) -> Self {
         let node = &call.node;
         let mut heartbeat = tokio::time::interval(WATCH_HEARTBEAT);
         heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -109,15 +124,15 @@ impl Watcher {
             changes: node.replica.changes(),
             heartbeat,
             barrier: None,
-            due: None,
-            after: None,
-            told_index: 0,
-            touched: BTreeSet::new(),
+            barrier_index: None,
+            next_change: None,
+            sent_index: 0,
+            changed_identities: BTreeSet::new(),
             sees_devices: may(call, Action::ListDevices),
             sees_names: may(call, Action::ListKeys),
             begun: false,
             ended: false,
-            _place: place,
+            _permit: permit,
         }
     }
 
@@ -125,41 +140,41 @@ impl Watcher {
         if self.ended {
             return None;
         }
-        let told = self.told().await;
-        // The caller's status counts for every message, not only for the first.
-        let honoured = check_caller(&self.node, &self.caller);
-        let told = told.and_then(|told| honoured.map(|()| told));
-        // A change is told just before its index is published.
-        let applied_index = self.node.replica.applied_index().max(self.told_index);
-        // Read behind the index, so that they are at least as new as it says.
-        let told = told.and_then(|told| self.with_policies(told));
-        self.ended = told.is_err();
-        let event = told.map(|event| WatchEvent {
+        let message = self.next_message().await;
+        // Checked for every message, not only for the first.
+        let accepted = check_caller(&self.node, &self.caller);
+        let message = message.and_then(|message| accepted.map(|()| message));
+        // A change is sent right before its index is published.
+        let applied_index = self.node.replica.applied_index().max(self.sent_index);
+        // Read after the index, so that they are at least as new.
+        let message = message.and_then(|message| self.with_policies(message));
+        self.ended = message.is_err();
+        let event = message.map(|event| WatchEvent {
             applied_index,
             event: Some(event),
         });
         Some((event.map_err(Status::from), self))
     }
 
-    async fn told(&mut self) -> Result<Told, Failure> {
+    async fn next_message(&mut self) -> Result<Message, ApiError> {
         if !self.begun {
             self.begun = true;
             return Ok(resync());
         }
         loop {
-            let change = match self.due {
+            let change = match self.barrier_index {
                 Some(through_index) => match self.next_until(through_index)? {
                     Some(change) => change,
                     None => {
-                        self.due = None;
-                        let former = self.newly_former();
-                        return Ok(Told::Heartbeat(Heartbeat {
+                        self.barrier_index = None;
+                        let former = self.ended_incarnations();
+                        return Ok(Message::Heartbeat(Heartbeat {
                             through_index,
                             former,
                         }));
                     }
                 },
-                None => match self.after.take() {
+                None => match self.next_change.take() {
                     Some(change) => change,
                     None => tokio::select! {
                         () = self.node.draining.cancelled() => return Err(stops()),
@@ -172,25 +187,25 @@ impl Watcher {
                             self.barrier = Some(barrier(Arc::clone(&self.node)).boxed());
                             continue;
                         }
-                        fresh = passed(&mut self.barrier) => {
+                        index = passed(&mut self.barrier) => {
                             self.barrier = None;
-                            self.due = Some(fresh?);
+                            self.barrier_index = Some(index?);
                             continue;
                         }
                     },
                 },
             };
-            self.told_index = self.told_index.max(change.index);
-            if let Some(told) = self.tell(&change.event) {
-                return Ok(told);
+            self.sent_index = self.sent_index.max(change.index);
+            if let Some(message) = self.message_of(&change.event) {
+                return Ok(message);
             }
         }
     }
 
-    /// The next change up to an index that is applied here. Its changes wait in the channel since
-    /// before the index was published, so that an empty channel has none.
-    fn next_until(&mut self, index: u64) -> Result<Option<Change>, Failure> {
-        let next = match self.after.take() {
+    /// The next change up to an applied index. Changes enter the channel before their index is
+    /// published, so an empty channel has no more of them.
+    fn next_until(&mut self, index: u64) -> Result<Option<Change>, ApiError> {
+        let next = match self.next_change.take() {
             Some(change) => change,
             None => match self.changes.try_recv() {
                 Ok(change) => change,
@@ -200,18 +215,18 @@ impl Watcher {
             },
         };
         if next.index > index {
-            self.after = Some(next);
+            self.next_change = Some(next);
             return Ok(None);
         }
         Ok(Some(next))
     }
 
-    /// What is told of a change; none when no cache depends on it.
-    fn tell(&mut self, event: &Event) -> Option<Told> {
+    /// The message about a change; none if no cache depends on it.
+    fn message_of(&mut self, event: &Event) -> Option<Message> {
         match event {
             Event::Key(key_id) => self.node.replica.read(|index| {
                 let key = index.key(key_id)?;
-                Some(Told::KeyChanged(KeyChanged {
+                Some(Message::KeyChanged(KeyChanged {
                     key_id: Bytes::copy_from_slice(key_id.as_bytes()),
                     name: match self.sees_names {
                         true => key.name.clone(),
@@ -225,9 +240,11 @@ impl Watcher {
             Event::Device(device_id) if self.sees_devices => self.node.replica.read(|index| {
                 let device = index.device(device_id)?;
                 let order = index.containment(device_id);
-                Some(Told::DeviceChanged(devices::told(device, order)))
+                Some(Message::DeviceChanged(devices::device_changed(
+                    device, order,
+                )))
             }),
-            // Permissions may be less now, or anything may have changed.
+            // The watcher may have fewer permissions now, or anything may have changed.
             Event::Policy | Event::Everything => {
                 let call = self.call();
                 self.sees_devices = may(&call, Action::ListDevices);
@@ -237,7 +254,7 @@ impl Watcher {
             Event::Identity(role @ (Role::Gateway | Role::Device), id)
                 if self.caller.role == Role::Gateway =>
             {
-                self.touched.insert((*role, id.clone()));
+                self.changed_identities.insert((*role, id.clone()));
                 None
             }
             Event::Device(_)
@@ -248,11 +265,11 @@ impl Watcher {
         }
     }
 
-    /// The incarnations that ended among the identities that have changed since the last heartbeat.
-    fn newly_former(&mut self) -> Vec<FormerIncarnation> {
-        let touched = std::mem::take(&mut self.touched);
+    /// The incarnations that have ended since the last heartbeat.
+    fn ended_incarnations(&mut self) -> Vec<FormerIncarnation> {
+        let changed = std::mem::take(&mut self.changed_identities);
         self.node.replica.read(|index| {
-            let ended = touched.iter().filter_map(|(role, id)| {
+            let ended = changed.iter().filter_map(|(role, id)| {
                 let ended = index.ended_incarnation(*role, id);
                 (ended > 0).then(|| former(*role, id, ended))
             });
@@ -260,13 +277,13 @@ impl Watcher {
         })
     }
 
-    /// Tells gateways with each resync which policies decide flows now, which is what a change of
-    /// policies brings, and whose certificates are refused.
-    fn with_policies(&self, mut told: Told) -> Result<Told, Failure> {
-        if let Told::Resync(resync) = &mut told
+    /// Adds to a resync for gateways the policies on flows, since a change of policies causes a
+    /// resync, and the identities whose certificates are refused.
+    fn with_policies(&self, mut message: Message) -> Result<Message, ApiError> {
+        if let Message::Resync(resync) = &mut message
             && self.caller.role == Role::Gateway
         {
-            policies::refresh(&self.node)?;
+            policy_refresh::refresh(&self.node)?;
             let texts = self.node.policies.flow_policies().to_vec();
             resync.flow_policies = Some(FlowPolicies { texts });
             resync.former = self.node.replica.read(|index| {
@@ -276,28 +293,28 @@ impl Watcher {
                     .collect()
             });
         }
-        Ok(told)
+        Ok(message)
     }
 
-    fn call(&self) -> Call {
-        Call::on_behalf(&self.node, self.caller.clone(), None)
+    fn call(&self) -> RequestContext {
+        RequestContext::on_behalf(&self.node, self.caller.clone(), None)
     }
 }
 
-/// What a resync says to those who decide no flows.
-fn resync() -> Told {
-    Told::Resync(Resync::default())
+/// A resync without policies on flows.
+fn resync() -> Message {
+    Message::Resync(Resync::default())
 }
 
 fn former(role: Role, id: &str, through: u32) -> FormerIncarnation {
-    let role: kms_client::identity::Role = role.into();
+    let role: common::identity::Role = role.into();
     FormerIncarnation {
         identity: format!("{role}/{id}"),
         through,
     }
 }
 
-/// Changes were missed: as if everything had changed, at an index that is told in any case.
+/// Stands for missed changes: anything may have changed.
 fn lagged() -> Change {
     Change {
         index: 0,
@@ -305,23 +322,23 @@ fn lagged() -> Change {
     }
 }
 
-fn stops() -> Failure {
-    Failure::new(Reason::Unavailable, "this node stops; ask another")
+fn stops() -> ApiError {
+    ApiError::new(Reason::Unavailable, "this node stops; ask another")
 }
 
-fn may(call: &Call, action: Action) -> bool {
-    call.authorize(action, Resource::Cluster, Facts::None)
+fn may(call: &RequestContext, action: Action) -> bool {
+    call.authorize(action, Resource::Cluster, RequestAttributes::None)
         .is_ok()
 }
 
-async fn barrier(node: Arc<Node>) -> Result<u64, Failure> {
+async fn barrier(node: Arc<NodeContext>) -> Result<u64, ApiError> {
     Ok(node.replica.read_barrier().await?.index())
 }
 
-/// Waits for the barrier that runs; for ever when none does.
+/// Waits for the barrier that runs, or for ever if none does.
 async fn passed(
-    barrier: &mut Option<BoxFuture<'static, Result<u64, Failure>>>,
-) -> Result<u64, Failure> {
+    barrier: &mut Option<BoxFuture<'static, Result<u64, ApiError>>>,
+) -> Result<u64, ApiError> {
     match barrier {
         Some(running) => running.await,
         None => std::future::pending().await,

@@ -1,31 +1,61 @@
-//! Batch: many uses of keys in one request, each decided, done and recorded by itself.
+//! Batch and UseKeys: many uses of keys in one request or on one stream. Each is authorized,
+//! executed and recorded by itself.
 //!
-//! They are served at once: they wait for the same read barrier, and their audit records are synced
-//! together, as with requests that come at one moment.
+//! The uses run concurrently. They share read barriers, and one sync covers their audit records, as
+//! for requests that arrive at the same time.
 
+use std::pin::Pin;
+use std::sync::Arc;
+
+use common::reason::Reason;
 use futures::future::join_all;
-use kms_client::reason::Reason;
+use futures::stream::{Stream, StreamExt};
+use prost::Message;
+use tonic::{Request, Response, Status, Streaming};
 use ward_proto::v1::batch_item::Use;
 use ward_proto::v1::batch_result::Result as Made;
-use ward_proto::v1::{BatchItem, BatchRefusal, BatchRequest, BatchResponse, BatchResult};
-
-use super::held::Held;
-use super::{
-    decrypt, encrypt, generate_data_key, generate_mac, generate_random, generate_wrapped,
-    re_encrypt, sign, unwrap_data_key, verify, verify_mac,
+use ward_proto::v1::batch_service_server::BatchService;
+use ward_proto::v1::{
+    BatchItem, BatchRefusal, BatchRequest, BatchResponse, BatchResult, UseKeysRequest,
+    UseKeysResponse,
 };
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
 
-/// Serves Batch.
-pub(crate) async fn batch(call: &Call, request: BatchRequest) -> Result<BatchResponse, Failure> {
+use super::{PendingResponse, data_keys, decrypt, encrypt, re_encrypt, signatures};
+use crate::api::context::Api;
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::request::{RequestContext, count_response};
+use crate::limits::{REQUEST_BYTES_MAX, REQUEST_DEADLINE, USES_PER_STREAM_MAX};
+use common::limiter::LimitReached;
+
+#[tonic::async_trait]
+impl BatchService for Api {
+    async fn batch(
+        &self,
+        request: Request<BatchRequest>,
+    ) -> Result<Response<BatchResponse>, Status> {
+        let call = RequestContext::begin(&self.node, &request)?;
+        Ok(Response::new(batch(&call, request.into_inner()).await?))
+    }
+
+    type UseKeysStream = UseStream;
+
+    async fn use_keys(
+        &self,
+        request: Request<Streaming<UseKeysRequest>>,
+    ) -> Result<Response<UseStream>, Status> {
+        let call = RequestContext::begin(&self.node, &request)?;
+        Ok(Response::new(use_keys(call, request.into_inner())?))
+    }
+}
+
+async fn batch(call: &RequestContext, request: BatchRequest) -> Result<BatchResponse, ApiError> {
     check(&request.items)?;
-    let held = join_all(request.items.into_iter().map(|item| serve(call, item))).await;
-    // Once the last is recorded, and not each when it is: they leave together.
-    let release = |held: Result<Held<Made>, Failure>| held?.release(call);
-    let made: Vec<_> = held.into_iter().map(release).collect();
-    if let Some(failure) = passing(&made) {
+    let pending = join_all(request.items.into_iter().map(|item| serve(call, item))).await;
+    // Released together, after the last audit record is durable.
+    let release = |pending: Result<PendingResponse<Made>, ApiError>| pending?.release(call);
+    let made: Vec<_> = pending.into_iter().map(release).collect();
+    if let Some(failure) = common_refusal(&made) {
         return Err(failure.clone());
     }
     let results = made.into_iter().map(|made| BatchResult {
@@ -37,8 +67,8 @@ pub(crate) async fn batch(call: &Call, request: BatchRequest) -> Result<BatchRes
     })
 }
 
-/// Why one item was not done.
-pub(super) fn refused(failure: Failure) -> Made {
+/// The result of an item that failed.
+fn refused(failure: ApiError) -> Made {
     Made::Refused(BatchRefusal {
         reason: failure.reason.to_string(),
         message: failure.message,
@@ -48,24 +78,26 @@ pub(super) fn refused(failure: Failure) -> Made {
     })
 }
 
-/// Refuses what is more than one request may ask for.
-fn check(items: &[BatchItem]) -> Result<(), Failure> {
+/// Refuses a request beyond the limits.
+fn check(items: &[BatchItem]) -> Result<(), ApiError> {
     if items.is_empty() || items.len() > ITEMS_MAX {
-        return Err(Failure::invalid("a batch has 1 to 256 items; send several"));
+        return Err(ApiError::invalid(
+            "a batch has 1 to 256 items; send several",
+        ));
     }
     let data_keys: u64 = items.iter().map(data_keys).sum();
     if data_keys > DATA_KEYS_MAX {
-        let message = "a batch asks for at most 1 000 data keys in all; send several";
-        return Err(Failure::invalid(message));
+        let message = "a batch has at most 1 000 data keys in all; send several";
+        return Err(ApiError::invalid(message));
     }
     Ok(())
 }
 
 fn data_keys(item: &BatchItem) -> u64 {
-    let wanted = |count: u32| u64::from(count.max(1));
+    let requested = |count: u32| u64::from(count.max(1));
     match &item.r#use {
-        Some(Use::GenerateDataKey(asked)) => wanted(asked.count),
-        Some(Use::GenerateDataKeyWithoutPlaintext(asked)) => wanted(asked.count),
+        Some(Use::GenerateDataKey(request)) => requested(request.count),
+        Some(Use::GenerateDataKeyWithoutPlaintext(request)) => requested(request.count),
         Some(
             Use::Encrypt(_)
             | Use::Decrypt(_)
@@ -81,11 +113,11 @@ fn data_keys(item: &BatchItem) -> u64 {
     }
 }
 
-/// What kept all of them from being done and may pass, or does not count at another node: that one
-/// may do them.
-fn passing(made: &[Result<Made, Failure>]) -> Option<&Failure> {
+/// The refusal of the whole batch, if all items failed for the same reason, and another node or a
+/// later attempt may succeed.
+fn common_refusal(made: &[Result<Made, ApiError>]) -> Option<&ApiError> {
     let first = made.first()?.as_ref().err()?;
-    let same = |made: &Result<Made, Failure>| {
+    let same = |made: &Result<Made, ApiError>| {
         made.as_ref()
             .is_err_and(|failure| failure.reason == first.reason)
     };
@@ -93,47 +125,154 @@ fn passing(made: &[Result<Made, Failure>]) -> Option<&Failure> {
     (elsewhere && made.iter().all(same)).then_some(first)
 }
 
-/// Does one item, up to the last look.
-pub(super) async fn serve(call: &Call, item: BatchItem) -> Result<Held<Made>, Failure> {
-    let nothing = || Failure::invalid("an item asks for nothing; say what to do");
-    Ok(match item.r#use.ok_or_else(nothing)? {
-        Use::Encrypt(asked) => encrypt::encrypt(call, asked).await?.map(Made::Encrypt),
-        Use::Decrypt(asked) => decrypt::decrypt(call, asked).await?.map(Made::Decrypt),
-        Use::ReEncrypt(asked) => {
-            let held = re_encrypt::re_encrypt(call, asked).await?;
-            held.map(Made::ReEncrypt)
+/// Executes one item, up to the last check.
+async fn serve(call: &RequestContext, item: BatchItem) -> Result<PendingResponse<Made>, ApiError> {
+    let empty = || ApiError::invalid("an item is empty; say what to do");
+    Ok(match item.r#use.ok_or_else(empty)? {
+        Use::Encrypt(request) => encrypt(call, request).await?.map(Made::Encrypt),
+        Use::Decrypt(request) => decrypt(call, request).await?.map(Made::Decrypt),
+        Use::ReEncrypt(request) => {
+            let pending = re_encrypt(call, request).await?;
+            pending.map(Made::ReEncrypt)
         }
-        Use::GenerateDataKey(asked) => {
-            let held = generate_data_key::generate_data_key(call, asked).await?;
-            held.map(Made::GenerateDataKey)
+        Use::GenerateDataKey(request) => {
+            let pending = data_keys::generate_data_key(call, request).await?;
+            pending.map(Made::GenerateDataKey)
         }
-        Use::GenerateDataKeyWithoutPlaintext(asked) => {
-            let held = generate_wrapped::generate_wrapped(call, asked).await?;
-            held.map(Made::GenerateDataKeyWithoutPlaintext)
+        Use::GenerateDataKeyWithoutPlaintext(request) => {
+            let pending = data_keys::generate_wrapped(call, request).await?;
+            pending.map(Made::GenerateDataKeyWithoutPlaintext)
         }
-        Use::UnwrapDataKey(asked) => {
-            let held = unwrap_data_key::unwrap_data_key(call, asked).await?;
-            held.map(Made::UnwrapDataKey)
+        Use::UnwrapDataKey(request) => {
+            let pending = data_keys::unwrap_data_key(call, request).await?;
+            pending.map(Made::UnwrapDataKey)
         }
-        Use::Sign(asked) => sign::sign(call, asked).await?.map(Made::Sign),
-        Use::Verify(asked) => verify::verify(call, asked).await?.map(Made::Verify),
-        Use::GenerateMac(asked) => {
-            let held = generate_mac::generate_mac(call, asked).await?;
-            held.map(Made::GenerateMac)
+        Use::Sign(request) => signatures::sign(call, request).await?.map(Made::Sign),
+        Use::Verify(request) => signatures::verify(call, request).await?.map(Made::Verify),
+        Use::GenerateMac(request) => {
+            let pending = signatures::generate_mac(call, request).await?;
+            pending.map(Made::GenerateMac)
         }
-        Use::VerifyMac(asked) => {
-            let held = verify_mac::verify_mac(call, asked).await?;
-            held.map(Made::VerifyMac)
+        Use::VerifyMac(request) => {
+            let pending = signatures::verify_mac(call, request).await?;
+            pending.map(Made::VerifyMac)
         }
-        Use::GenerateRandom(asked) => {
-            let held = generate_random::generate_random(call, asked).await?;
-            held.map(Made::GenerateRandom)
+        Use::GenerateRandom(request) => {
+            let pending = data_keys::generate_random(call, request).await?;
+            pending.map(Made::GenerateRandom)
         }
     })
 }
 
 const ITEMS_MAX: usize = 256;
 const DATA_KEYS_MAX: u64 = 1_000;
+
+/// The stream of UseKeys.
+type UseStream = Pin<Box<dyn Stream<Item = Result<UseKeysResponse, Status>> + Send>>;
+
+/// Serves UseKeys. The stream ends when the client ends its side, when the node stops, and when the
+/// caller's identity ends. Uses that were read before get their responses.
+fn use_keys<S>(call: RequestContext, requests: S) -> Result<UseStream, ApiError>
+where
+    S: Stream<Item = Result<UseKeysRequest, Status>> + Send + 'static,
+{
+    let permit = call
+        .node
+        .use_streams
+        .try_acquire(call.caller.id.to_string());
+    let permit = permit.map_err(stream_refusal)?;
+    let call = Arc::new(call);
+    let stop = call.node.draining.clone().cancelled_owned();
+    let responses = requests.take_until(stop).map(move |request| {
+        let call = Arc::clone(&call);
+        async move { respond(&call, request?).await }
+    });
+    let responses = responses.buffer_unordered(USES_PER_STREAM_MAX);
+    let responses = responses.map(move |response| {
+        let _until_the_stream_ends = &permit;
+        response
+    });
+    Ok(responses.boxed())
+}
+
+/// The refusal of a stream over the limit.
+fn stream_refusal(full: LimitReached) -> ApiError {
+    match full {
+        LimitReached::Own => ApiError::new(
+            Reason::Quota,
+            "this identity has as many streams here as one may have; end one",
+        ),
+        LimitReached::All => ApiError::new(
+            Reason::Overloaded,
+            "this node has as many streams as it can; ask another",
+        ),
+    }
+}
+
+/// Executes one use and returns its response.
+///
+/// # Errors
+/// When the caller's identity has ended, which ends the stream.
+async fn respond(
+    call: &RequestContext,
+    request: UseKeysRequest,
+) -> Result<UseKeysResponse, Status> {
+    call.check_caller()?;
+    let began = sys::clock::monotonic();
+    let item = request.item.unwrap_or_default();
+    let verb = item.r#use.as_ref().map(verb_name);
+    let made = serve_in_limits(call, item).await;
+    if let Some(verb) = verb {
+        let reason = made.as_ref().err().map(|failure| failure.reason);
+        count_response(verb, reason.map_or("OK", Reason::as_str), began);
+    }
+    let result = made.unwrap_or_else(refused);
+    Ok(UseKeysResponse {
+        number: request.number,
+        result: Some(BatchResult {
+            result: Some(result),
+        }),
+        applied: convert::applied(call.node.replica.applied_index()),
+    })
+}
+
+/// As a request by itself: with the same limits, deadline and last check.
+async fn serve_in_limits(call: &RequestContext, item: BatchItem) -> Result<Made, ApiError> {
+    call.node.rate.check(&call.caller.spki_sha256)?;
+    if item.encoded_len() > REQUEST_BYTES_MAX {
+        return Err(ApiError::invalid(
+            "a use has at most 128 KiB, as a request by itself; make it smaller",
+        ));
+    }
+    let _permit = call.node.permits.take()?;
+    if call.node.crypto.is_sealed() {
+        let message = "this node is sealed: it lacks the root key; ask another node";
+        return Err(ApiError::new(Reason::Sealed, message));
+    }
+    let pending = tokio::time::timeout(REQUEST_DEADLINE, serve(call, item));
+    let pending = pending.await.map_err(|_elapsed| {
+        let message = "no answer in time; ask again";
+        ApiError::new(Reason::Deadline, message)
+    })?;
+    pending?.release(call)
+}
+
+/// As the table of verbs has it, for the metrics.
+fn verb_name(usage: &Use) -> &'static str {
+    match usage {
+        Use::Encrypt(_) => "Encrypt",
+        Use::Decrypt(_) => "Decrypt",
+        Use::ReEncrypt(_) => "ReEncrypt",
+        Use::GenerateDataKey(_) => "GenerateDataKey",
+        Use::GenerateDataKeyWithoutPlaintext(_) => "GenerateDataKeyWithoutPlaintext",
+        Use::UnwrapDataKey(_) => "UnwrapDataKey",
+        Use::Sign(_) => "Sign",
+        Use::Verify(_) => "Verify",
+        Use::GenerateMac(_) => "GenerateMac",
+        Use::VerifyMac(_) => "VerifyMac",
+        Use::GenerateRandom(_) => "GenerateRandom",
+    }
+}
 
 #[cfg(test)]
 mod tests {
@@ -142,18 +281,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_node_is_asked_only_for_what_it_may_do() {
-        let refused = |reason| Err(Failure::new(reason, "x"));
+    fn a_batch_is_refused_only_if_another_attempt_may_serve_all_items() {
+        let refused = |reason| Err(ApiError::new(reason, "x"));
         let done = || Ok(Made::Verify(VerifyResponse::default()));
-        let passes = |made: &[Result<Made, Failure>]| passing(made).is_some();
-        assert!(passes(&[
+        let is_refused = |made: &[Result<Made, ApiError>]| common_refusal(made).is_some();
+        assert!(is_refused(&[
             refused(Reason::NoQuorum),
             refused(Reason::NoQuorum)
         ]));
-        assert!(passes(&[refused(Reason::Quota), refused(Reason::Quota)]));
-        assert!(!passes(&[refused(Reason::NoQuorum), done()]));
-        assert!(!passes(&[done(), refused(Reason::NoQuorum)]));
-        assert!(!passes(&[
+        assert!(is_refused(&[
+            refused(Reason::Quota),
+            refused(Reason::Quota)
+        ]));
+        assert!(!is_refused(&[refused(Reason::NoQuorum), done()]));
+        assert!(!is_refused(&[done(), refused(Reason::NoQuorum)]));
+        assert!(!is_refused(&[
             refused(Reason::KeyDisabled),
             refused(Reason::KeyDisabled)
         ]));

@@ -1,20 +1,465 @@
-//! Using keys. Every verb: barrier → authorize → quota → vault → audit durable → held → epoch
-//! again → answer.
+//! Verbs that use keys. Each passes a read barrier, the policies, the quota and the engine; then
+//! its audit record becomes durable, and its response leaves after a last check.
+//!
+//! Here are Encrypt, Decrypt and ReEncrypt, and below them what all of these verbs share.
 
 pub(crate) mod batch;
-pub(crate) mod decrypt;
-pub(crate) mod encrypt;
-pub(crate) mod generate_data_key;
-pub(crate) mod generate_mac;
-pub(crate) mod generate_random;
-pub(crate) mod generate_wrapped;
-mod held;
-mod quota;
-pub(crate) mod re_encrypt;
-pub(crate) mod rewrap_data_keys;
-pub(crate) mod sign;
-pub(crate) mod unwrap_data_key;
-mod use_key;
-pub(crate) mod use_keys;
-pub(crate) mod verify;
-pub(crate) mod verify_mac;
+pub(crate) mod data_keys;
+pub(crate) mod signatures;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use common::reason::Reason;
+use envelope::blob::BlobHeader;
+use envelope::context::EncryptionContext;
+use envelope::id::KeyVersion;
+use envelope::secret::SecretBytes;
+use ward_proto::v1::{
+    DecryptRequest, DecryptResponse, EncryptRequest, EncryptResponse, KeyRef, ReEncryptRequest,
+    ReEncryptResponse, key_ref,
+};
+
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup, refuse_unknown};
+use crate::api::request::{RequestContext, write_record};
+use crate::audit::{AuditRecord, ContextDigest};
+use crate::crypto::{Destination, Source, UnauditedSecret};
+use crate::policy::{Action, Authorized, RequestAttributes};
+use crate::quota::{Cost, Exceeded};
+use crate::raft::ReadBarrier;
+use crate::state::{KeyUsage, QuotaClass, QuotaLimit, Refusal};
+
+/// Serves Encrypt.
+pub(crate) async fn encrypt(
+    call: &RequestContext,
+    request: EncryptRequest,
+) -> Result<PendingResponse<EncryptResponse>, ApiError> {
+    let context = convert::context(request.context)?;
+    let mut record = begin_record(call, Action::Encrypt, &context);
+    let sealed = seal(
+        call,
+        request.key.as_ref(),
+        &request.plaintext,
+        &context,
+        &mut record,
+    )
+    .await;
+    let ((blob, used), _durable) = call.finish(record, sealed).await?;
+    let response = EncryptResponse {
+        blob: blob.into(),
+        key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
+        key_version: used.key.version.0,
+        applied: convert::applied(call.node.replica.applied_index()),
+    };
+    Ok(PendingResponse::new(response, [used]))
+}
+
+async fn seal(
+    call: &RequestContext,
+    key: Option<&KeyRef>,
+    plaintext: &[u8],
+    context: &EncryptionContext,
+    record: &mut AuditRecord,
+) -> Result<(Vec<u8>, AuthorizedKey), ApiError> {
+    let barrier = call.barrier().await?;
+    let used = use_key(
+        call,
+        &barrier,
+        Action::Encrypt,
+        key,
+        single_use(context),
+        record,
+    )?;
+    let usable = used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?;
+    let blob = call
+        .node
+        .crypto
+        .encrypt(&used.authorized, &usable, context, plaintext)?;
+    Ok((blob, used))
+}
+
+/// Serves Decrypt.
+pub(crate) async fn decrypt(
+    call: &RequestContext,
+    request: DecryptRequest,
+) -> Result<PendingResponse<DecryptResponse>, ApiError> {
+    let context = convert::context(request.context)?;
+    let mut record = begin_record(call, Action::Decrypt, &context);
+    let opened = open(call, &request.blob, &context, &mut record).await;
+    let ((plaintext, used), durable) = call.finish(record, opened).await?;
+    let response = DecryptResponse {
+        plaintext: Bytes::copy_from_slice(plaintext.release(&durable).expose()),
+        key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
+        key_version: used.key.version.0,
+        applied: convert::applied(call.node.replica.applied_index()),
+    };
+    Ok(PendingResponse::new(response, [used]))
+}
+
+async fn open(
+    call: &RequestContext,
+    blob: &[u8],
+    context: &EncryptionContext,
+    record: &mut AuditRecord,
+) -> Result<(UnauditedSecret<SecretBytes>, AuthorizedKey), ApiError> {
+    let barrier = call.barrier().await?;
+    let used = use_key_of_blob(
+        call,
+        &barrier,
+        Action::Decrypt,
+        blob,
+        single_use(context),
+        record,
+    )?;
+    let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
+    let plaintext = call
+        .node
+        .crypto
+        .decrypt(&used.authorized, &usable, context, blob)?;
+    Ok((plaintext, used))
+}
+
+/// The audit records of ReEncrypt: of what was opened, and of what was sealed.
+struct Records {
+    from: AuditRecord,
+    to: AuditRecord,
+}
+
+/// Serves ReEncrypt. It leaves a record for each key: they are two uses with a permission each.
+pub(crate) async fn re_encrypt(
+    call: &RequestContext,
+    request: ReEncryptRequest,
+) -> Result<PendingResponse<ReEncryptResponse>, ApiError> {
+    let contexts = (
+        convert::context(request.source_context)?,
+        convert::context(request.context)?,
+    );
+    let mut records = Records {
+        from: begin_record(call, Action::ReEncryptFrom, &contexts.0),
+        to: begin_record(call, Action::ReEncryptTo, &contexts.1),
+    };
+    let moved = move_blob(call, &request.blob, request.key, &contexts, &mut records).await;
+    let Records { from, to } = records;
+    // Where the source was refused, the destination was not looked up.
+    let reached = !to.resource.is_empty() || to.key_id.is_some();
+    let ((blob, from, to), _durable) = if reached {
+        let noted = write_record(&call.node, from, moved.as_ref().err()).await;
+        let settled = call.finish(to, moved).await?;
+        noted?;
+        settled
+    } else {
+        call.finish(from, moved).await?
+    };
+    let response = ReEncryptResponse {
+        blob: blob.into(),
+        key_id: Bytes::copy_from_slice(to.key.key_id.as_bytes()),
+        key_version: to.key.version.0,
+        applied: convert::applied(call.node.replica.applied_index()),
+    };
+    Ok(PendingResponse::new(response, [from, to]))
+}
+
+async fn move_blob(
+    call: &RequestContext,
+    blob: &[u8],
+    destination: Option<KeyRef>,
+    (source_context, context): &(EncryptionContext, EncryptionContext),
+    records: &mut Records,
+) -> Result<(Vec<u8>, AuthorizedKey, AuthorizedKey), ApiError> {
+    let barrier = call.barrier().await?;
+    let attributes = single_use(source_context);
+    let action = Action::ReEncryptFrom;
+    let from = use_key_of_blob(call, &barrier, action, blob, attributes, &mut records.from)?;
+    let destination = destination.unwrap_or_else(|| own_key(&from));
+    let to = use_key(
+        call,
+        &barrier,
+        Action::ReEncryptTo,
+        Some(&destination),
+        single_use(context),
+        &mut records.to,
+    )?;
+    let source = Source {
+        authorized: &from.authorized,
+        key: from.key.usable(KeyUsage::EncryptDecrypt)?,
+        context: source_context,
+        blob,
+    };
+    let target = Destination {
+        authorized: &to.authorized,
+        key: to.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?,
+        context,
+    };
+    let moved = call.node.crypto.re_encrypt(&source, &target)?;
+    Ok((moved, from, to))
+}
+
+fn own_key(from: &AuthorizedKey) -> KeyRef {
+    let id = Bytes::copy_from_slice(from.key.key_id.as_bytes());
+    KeyRef {
+        by: Some(key_ref::By::KeyId(id)),
+    }
+}
+
+/// Finds the key of a reference, checks that the caller may use it, and counts the use. `record`
+/// names the key first, so that the record of a refusal does too.
+///
+/// # Errors
+/// DENIED comes before KEY_NOT_FOUND, so that other callers do not learn whether a name exists.
+fn use_key(
+    call: &RequestContext,
+    barrier: &ReadBarrier,
+    action: Action,
+    reference: Option<&KeyRef>,
+    attributes: RequestAttributes<'_>,
+    record: &mut AuditRecord,
+) -> Result<AuthorizedKey, ApiError> {
+    use_key_version(call, barrier, action, (reference, 0), attributes, record)
+}
+
+/// As [`use_key`], for one version of the key; 0 means the primary.
+///
+/// # Errors
+/// As [`use_key`]; callers that may use the key also get KEY_NOT_FOUND for an unknown version.
+fn use_key_version(
+    call: &RequestContext,
+    barrier: &ReadBarrier,
+    action: Action,
+    (reference, version): (Option<&KeyRef>, u32),
+    attributes: RequestAttributes<'_>,
+    record: &mut AuditRecord,
+) -> Result<AuthorizedKey, ApiError> {
+    key_lookup::record_reference(record, reference);
+    record.key_version = (version != 0).then_some(KeyVersion(version));
+    let found = call
+        .node
+        .replica
+        .read(|index| ResolvedKey::by_version(index, barrier, reference, version));
+    match found {
+        Ok(lookup) => {
+            let missing = || Refusal::VersionNotFound.into();
+            authorize(call, action, lookup, attributes, record, missing)
+        }
+        Err(unknown) => Err(refuse_unknown(call, action, reference, attributes, unknown)),
+    }
+}
+
+/// As [`use_key`], for the key and the version that a blob names.
+///
+/// # Errors
+/// DENIED; OPEN_FAILED when there is no such key or version, as for any blob that does not open.
+fn use_key_of_blob(
+    call: &RequestContext,
+    barrier: &ReadBarrier,
+    action: Action,
+    blob: &[u8],
+    attributes: RequestAttributes<'_>,
+    record: &mut AuditRecord,
+) -> Result<AuthorizedKey, ApiError> {
+    let header = BlobHeader::parse(blob).map_err(|_| open_failed())?;
+    let (key_id, version) = (header.key_id, header.key_version);
+    (record.key_id, record.key_version) = (Some(key_id), Some(version));
+    let found = call
+        .node
+        .replica
+        .read(|index| ResolvedKey::by_blob(index, barrier, key_id, version));
+    let lookup = found.ok_or_else(open_failed)?;
+    authorize(call, action, lookup, attributes, record, open_failed)
+}
+
+/// The key is authorized first: other callers do not learn which versions it has.
+fn authorize(
+    call: &RequestContext,
+    action: Action,
+    lookup: VersionLookup,
+    attributes: RequestAttributes<'_>,
+    record: &mut AuditRecord,
+    missing: fn() -> ApiError,
+) -> Result<AuthorizedKey, ApiError> {
+    let (key, missing) = match lookup {
+        VersionLookup::Found(key) => {
+            record.key_version = Some(key.version);
+            (key, None)
+        }
+        VersionLookup::Missing(key) => (key, Some(missing)),
+    };
+    let permitted = key_lookup::authorize_found(call, action, key, attributes, record)?;
+    charge_quota(call, action, attributes)?;
+    match missing {
+        None => Ok(permitted),
+        Some(refusal) => Err(refusal()),
+    }
+}
+
+/// Begins the audit record of a use under `context`.
+fn begin_record(call: &RequestContext, action: Action, context: &EncryptionContext) -> AuditRecord {
+    let mut record = call.record(action.name(), "");
+    record.context = Some(ContextDigest::of(context));
+    record
+}
+
+/// A signature or MAC is verified with the version that made it, never with whichever fits.
+///
+/// # Errors
+/// INVALID_ARGUMENT when the request names no version.
+fn check_version_is_named(version: u32) -> Result<(), ApiError> {
+    match version {
+        0 => Err(ApiError::invalid(
+            "name the version that made it: it came with the answer",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// The same refusal for everything that does not open.
+fn open_failed() -> ApiError {
+    ApiError::new(Reason::OpenFailed, envelope::OpenFailed.to_string())
+}
+
+/// What policies see of a use of one item.
+fn single_use(encryption: &EncryptionContext) -> RequestAttributes<'_> {
+    RequestAttributes::Use {
+        encryption,
+        count: 1,
+    }
+}
+
+/// A response that leaves only if everything that permitted it still holds after its audit record
+/// is durable.
+#[must_use = "release it"]
+pub(crate) struct PendingResponse<T> {
+    response: T,
+    grants: Vec<ResponseGrant>,
+}
+
+/// What permitted a response.
+enum ResponseGrant {
+    /// The use of a key.
+    Key(AuthorizedKey),
+    /// The policies alone.
+    Policies(Authorized),
+}
+
+impl<T> PendingResponse<T> {
+    /// Holds back a response that these grants permitted.
+    fn new<G: Into<ResponseGrant>>(response: T, grants: impl IntoIterator<Item = G>) -> Self {
+        let grants = grants.into_iter().map(Into::into).collect();
+        Self { response, grants }
+    }
+
+    /// Converts the response, which is still held back.
+    fn map<U>(self, make: impl FnOnce(T) -> U) -> PendingResponse<U> {
+        PendingResponse {
+            response: make(self.response),
+            grants: self.grants,
+        }
+    }
+
+    /// Releases the response after the last check: of the caller, the policies' epoch and the
+    /// key's.
+    ///
+    /// # Errors
+    /// When any of them has changed since the decision.
+    pub(crate) fn release(self, call: &RequestContext) -> Result<T, ApiError> {
+        call.check_caller()?;
+        for grant in &self.grants {
+            match grant {
+                ResponseGrant::Key(used) => {
+                    call.check_policies(&used.authorized)?;
+                    let replica = &call.node.replica;
+                    replica.read(|index| used.key.recheck(index))?;
+                }
+                ResponseGrant::Policies(authorized) => call.check_policies(authorized)?,
+            }
+        }
+        Ok(self.response)
+    }
+}
+
+impl From<AuthorizedKey> for ResponseGrant {
+    fn from(used: AuthorizedKey) -> Self {
+        Self::Key(used)
+    }
+}
+
+impl From<Authorized> for ResponseGrant {
+    fn from(authorized: Authorized) -> Self {
+        Self::Policies(authorized)
+    }
+}
+
+/// Counts the use against the caller's quota: after authorization, so that a denied use costs
+/// nothing, and before the key is used, so that a blob that does not open costs as much as one that
+/// does.
+///
+/// # Errors
+/// QUOTA, with when to try again.
+fn charge_quota(
+    call: &RequestContext,
+    action: Action,
+    attributes: RequestAttributes<'_>,
+) -> Result<(), ApiError> {
+    let (role, id) = (call.caller.role, call.caller.id.id());
+    if !role.has_quotas() {
+        return Ok(());
+    }
+    let replica = &call.node.replica;
+    let Some(quota) = replica.read(|index| index.quota_of(role, id).cloned()) else {
+        return Ok(());
+    };
+    let cost = Cost::new(action, attributes.count());
+    let (nodes, now) = (replica.members_count(), sys::clock::boottime());
+    let charged = call
+        .node
+        .quotas
+        .charge((role, id), &quota, cost, nodes, now);
+    charged.map_err(|exceeded| {
+        let class = match &exceeded {
+            Exceeded::Used { limit, .. } | Exceeded::TooMany { limit, .. } => limit.class,
+            Exceeded::TooManyIdentities => QuotaClass::Uses,
+        };
+        let labels = [("role", role.as_str()), ("class", class.name())];
+        metrics::counter!("ward_quota_refused_total", &labels).increment(1);
+        quota_refusal(&exceeded)
+    })
+}
+
+fn quota_refusal(exceeded: &Exceeded) -> ApiError {
+    match exceeded {
+        Exceeded::Used { limit, wait } => {
+            let seconds = wait.as_millis().div_ceil(1_000).max(1);
+            let message = format!(
+                "this identity has used up its quota at this node, {}; try again in {seconds} s, \
+                 or ask an operator for more",
+                describe_limit(limit)
+            );
+            ApiError {
+                retry_after: Some((*wait).max(Duration::from_millis(1))),
+                ..ApiError::new(Reason::Quota, message)
+            }
+        }
+        Exceeded::TooMany { limit, share } => {
+            let message = format!(
+                "that is more at once than this identity's quota allows, {}, of which this node \
+                 serves {share}; ask for fewer, or ask an operator for more",
+                describe_limit(limit)
+            );
+            ApiError::new(Reason::Quota, message)
+        }
+        Exceeded::TooManyIdentities => {
+            let message = "this node counts the uses of as many identities as it can; ask another";
+            ApiError::new(Reason::Overloaded, message)
+        }
+    }
+}
+
+fn describe_limit(limit: &QuotaLimit) -> String {
+    format!(
+        "{} {} in {} s by the whole cluster",
+        limit.amount,
+        limit.class.name(),
+        limit.window_s
+    )
+}

@@ -1,12 +1,8 @@
-//! The inventory: telling about devices, enrolling and containing them.
+//! Devices: their inventory, enrolment and containment.
 
-pub(crate) mod contain;
-pub(crate) mod describe;
-pub(crate) mod enroll;
-mod inventory;
-pub(crate) mod list;
-pub(crate) mod move_device;
-pub(crate) mod progress;
+pub(crate) mod changes;
+pub(crate) mod containment;
+pub(crate) mod reads;
 pub(crate) mod resource;
 
-pub(crate) use inventory::told;
+pub(crate) use reads::device_changed;

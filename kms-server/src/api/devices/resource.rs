@@ -1,26 +1,26 @@
-//! A device as this node knows it, and in the words of the policies, whether or not it is enrolled.
+//! A device as this node knows it, and as policies see it, whether or not it is enrolled.
 
-use kms_client::reason::Reason;
+use common::reason::Reason;
 
-use crate::api::call::Call;
-use crate::api::failure::Failure;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
 use crate::policy::{DeviceRef, Resource};
 use crate::state::{DeviceRecord, Index};
 
-/// A device that was asked about. What is decided for it and what is told of it come from the same
-/// look at the state.
+/// A device that a request names. The decision about it and the response use the same read of the
+/// state.
 pub(crate) struct DeviceResource {
     id: String,
     record: Option<DeviceRecord>,
 }
 
 /// The device as this node knows it now.
-pub(crate) fn of(call: &Call, device_id: &str) -> DeviceResource {
+pub(crate) fn of(call: &RequestContext, device_id: &str) -> DeviceResource {
     let replica = &call.node.replica;
     replica.read(|index| within(index, device_id))
 }
 
-/// The device as a state has it.
+/// The device in a given state.
 pub(super) fn within(index: &Index, device_id: &str) -> DeviceResource {
     DeviceResource {
         id: device_id.to_owned(),
@@ -29,7 +29,7 @@ pub(super) fn within(index: &Index, device_id: &str) -> DeviceResource {
 }
 
 impl DeviceResource {
-    /// For the engine.
+    /// The device as policies see it.
     pub(crate) fn as_resource(&self) -> Resource<'_> {
         let gateway = self.record.as_ref().map(|device| device.gateway.as_str());
         Resource::Device(DeviceRef {
@@ -38,14 +38,14 @@ impl DeviceResource {
         })
     }
 
-    /// What is stored of it.
+    /// Its record.
     ///
     /// # Errors
     /// DEVICE_NOT_FOUND.
-    pub(crate) fn record(&self) -> Result<&DeviceRecord, Failure> {
+    pub(crate) fn record(&self) -> Result<&DeviceRecord, ApiError> {
         self.record.as_ref().ok_or_else(|| {
             let message = "no such device; list the devices for what there is";
-            Failure::new(Reason::DeviceNotFound, message)
+            ApiError::new(Reason::DeviceNotFound, message)
         })
     }
 }

@@ -1,42 +1,37 @@
-//! AnchorArchive: a gateway lets the cluster follow the ledger of its archive. The leader writes it
-//! down and records it in its audit log, so that every former anchor can be found there.
+//! AnchorArchive: the cluster follows the ledger of a gateway's archive. The leader also writes
+//! each anchor into its audit log, so that every earlier one can be found there.
 
 use envelope::id::ArchiveId;
-use envelope::segment::{LEDGER_ENTRY_BYTES, LedgerChain};
-use kms_client::model::LEDGER_PART_ENTRIES;
-use serde::{Deserialize, Serialize};
+use envelope::segment::{LEDGER_ENTRY_BYTES, LEDGER_PART_ENTRIES, LedgerChain};
 use ward_proto::v1::{AnchorArchiveRequest, AnchorArchiveResponse, LedgerPart};
 
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::forward::{self, Handed, HandedCaller};
-use crate::api::rewraps::report::permitted;
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{AnchorArchive, Command};
-use crate::policy::{Action, Facts, Resource};
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite, ReportedLedger};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::api::rewraps::report::authorize_gateway;
+use crate::api::{convert, forward};
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::commands::{AnchorArchive, Command};
 
-/// What a gateway tells.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Told(pub(crate) AnchorArchive);
-
-/// Serves AnchorArchive. Who only asks leaves no audit record: nothing of it is secret.
+/// Serves AnchorArchive. A request that only reads leaves no audit record: nothing in it is secret.
 pub(crate) async fn anchor(
-    call: &Call,
+    call: &RequestContext,
     request: AnchorArchiveRequest,
-) -> Result<AnchorArchiveResponse, Failure> {
+) -> Result<AnchorArchiveResponse, ApiError> {
     let archive = ArchiveId::try_from(request.archive_id.as_ref());
-    let archive = archive.map_err(|_| Failure::invalid("an archive's id has 16 bytes"))?;
+    let archive = archive.map_err(|_| ApiError::invalid("an archive's id has 16 bytes"))?;
     let index = match request.part {
         Some(part) => {
-            let told = Told(read(call, archive, part)?);
-            let handed = Handed::AnchorArchive(HandedCaller::of(call), told);
-            let (_, index) = forward::to_leader(&call.node, handed).await?;
-            call.wait_for(index).await?;
+            let ledger = ReportedLedger(read(call, archive, part)?);
+            let write =
+                ForwardedWrite::AnchorArchive(ForwardedCaller::of(&call.caller, call.peer), ledger);
+            let (_, index) = forward::to_leader(&call.node, write).await?;
+            call.wait_applied(index).await?;
             index
         }
         None => {
-            permitted(call, Action::AnchorArchive).await?;
+            authorize_gateway(call, Action::AnchorArchive).await?;
             call.node.replica.applied_index()
         }
     };
@@ -64,39 +59,46 @@ pub(crate) async fn anchor(
 /// Records it, on the leader.
 ///
 /// # Errors
-/// DENIED for callers that are no core gateways; CONFLICT where the entries do not follow what the
-/// state has, or the archive is another gateway's.
-pub(crate) async fn on_leader(call: &Call, told: Told) -> Result<u64, Failure> {
+/// DENIED for callers that are not core gateways; CONFLICT if the entries do not continue the
+/// ledger in the state, or the archive is another gateway's.
+pub(crate) async fn on_leader(
+    call: &RequestContext,
+    reported: ReportedLedger,
+) -> Result<u64, ApiError> {
     let action = Action::AnchorArchive;
-    let told = AnchorArchive {
-        // Nobody tells for another one.
+    let command = AnchorArchive {
+        // A gateway reports only its own archive.
         gateway_id: call.caller.id.id().to_owned(),
-        ..told.0
+        ..reported.0
     };
-    let mut record = call.record(action.name(), &told.gateway_id);
-    let reaches = told.reaches();
-    record.count = u32::try_from(reaches.entries - told.after).unwrap_or(u32::MAX);
+    let mut record = call.record(action.name(), &command.gateway_id);
+    let reaches = command.reaches();
+    record.count = u32::try_from(reaches.entries - command.after).unwrap_or(u32::MAX);
     record.order = Some(format!(
         "archive {} entries {} head {}",
-        hex::encode(told.archive_id),
+        hex::encode(command.archive_id),
         reaches.entries,
         hex::encode(reaches.head)
     ));
-    let (intent, again) = (Intent::repeatable(), OnConflict::Retry);
+    let (intent, again) = (WriteIntent::repeatable(), OnConflict::Retry);
     let made = propose(call, &intent, again, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
-        Ok((authorized, Command::AnchorArchive(told.clone())))
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        Ok((authorized, Command::AnchorArchive(command.clone())))
     });
     let made = made.await.map(|made| made.index);
-    Ok(call.settle(record, made).await?.0)
+    Ok(call.finish(record, made).await?.0)
 }
 
-fn read(call: &Call, archive: ArchiveId, part: LedgerPart) -> Result<AnchorArchive, Failure> {
+fn read(
+    call: &RequestContext,
+    archive: ArchiveId,
+    part: LedgerPart,
+) -> Result<AnchorArchive, ApiError> {
     let bytes = part.entries.len();
     if !bytes.is_multiple_of(LEDGER_ENTRY_BYTES) || bytes > LEDGER_PART_ENTRIES * LEDGER_ENTRY_BYTES
     {
-        return Err(Failure::invalid(
-            "tell at most 256 entries of 64 bytes at once",
+        return Err(ApiError::invalid(
+            "send at most 256 entries of 64 bytes at once",
         ));
     }
     let head = part.head.as_ref().try_into();
@@ -104,7 +106,7 @@ fn read(call: &Call, archive: ArchiveId, part: LedgerPart) -> Result<AnchorArchi
         gateway_id: call.caller.id.id().to_owned(),
         archive_id: *archive.as_bytes(),
         after: part.after,
-        head: head.map_err(|_| Failure::invalid("a head has 32 bytes"))?,
+        head: head.map_err(|_| ApiError::invalid("a head has 32 bytes"))?,
         entries: part.entries.into(),
     })
 }

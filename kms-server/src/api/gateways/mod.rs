@@ -1,7 +1,6 @@
-//! What gateways alone ask for: leases, acknowledgements of containment orders, and that the
-//! cluster follows their archives' ledgers.
+//! Verbs for gateways: leases, acknowledgements of containment orders, and the ledgers of archives.
+//! And their revocation, for operators.
 
-pub(crate) mod acknowledge;
 pub(crate) mod anchor;
-pub(crate) mod renew_lease;
+pub(crate) mod containment;
 pub(crate) mod revoke;

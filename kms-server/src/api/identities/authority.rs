@@ -1,15 +1,16 @@
-//! Takes up the cluster's authority for one issuance; its key is dropped with it.
+//! Opens the cluster's certificate authority to issue one certificate. Its key is dropped
+//! afterwards.
 
+use common::reason::Reason;
 use envelope::secret::SecretBytes;
-use kms_client::reason::Reason;
 
-use crate::api::failure::Failure;
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
 use crate::ca::Authority;
-use crate::keyring::Place;
-use crate::node::context::Node;
+use crate::state::RecordPath;
 
-/// The authority, and all its certificates for whoever shall trust it.
-pub(crate) struct Opened {
+/// The authority, and its certificates for programs that shall trust it.
+pub(crate) struct OpenedAuthority {
     /// Issues.
     pub(crate) authority: Authority,
     /// Newest first.
@@ -20,24 +21,24 @@ pub(crate) struct Opened {
 ///
 /// # Errors
 /// When the cluster has not begun, this node is sealed, or the record does not open.
-pub(crate) fn open(node: &Node) -> Result<Opened, Failure> {
+pub(crate) fn open(node: &NodeContext) -> Result<OpenedAuthority, ApiError> {
     let stored = node.replica.read(|index| {
         let cluster = index.cluster()?;
         Some((cluster.ca_key.clone(), cluster.ca_certificates.clone()))
     });
     let (sealed, certificates_der) = stored.ok_or_else(not_begun)?;
-    let key: SecretBytes = node.vault.open_record(&Place::ca_key(), &sealed)?;
+    let key: SecretBytes = node.crypto.open_record(&RecordPath::ca_key(), &sealed)?;
     let newest = certificates_der.first().ok_or_else(not_begun)?;
     let authority = Authority::open(newest, key)?;
-    Ok(Opened {
+    Ok(OpenedAuthority {
         authority,
         certificates_der,
     })
 }
 
-/// The failure of a node that has not caught up with the cluster's beginning.
-pub(crate) fn not_begun() -> Failure {
-    Failure::new(
+/// The refusal of a node that has not yet applied the first entry of the log.
+pub(crate) fn not_begun() -> ApiError {
+    ApiError::new(
         Reason::Unavailable,
         "this node has not caught up with the cluster; try again",
     )

@@ -1,38 +1,38 @@
-//! CreateJoinToken: an invitation, of which the cluster keeps only a hash.
+//! CreateJoinToken: makes a token with which a program joins. The cluster stores only its hash.
 
+use common::identity::{Role, SpiffeId, spki_sha256};
 use envelope::secret::SecretKey;
 use envelope::token::JoinToken;
-use kms_client::identity::{Role, SpiffeId, spki_sha256};
 use rustls_pki_types::CertificateDer;
 use ward_proto::admin::v1::{CreateJoinTokenRequest, CreateJoinTokenResponse};
 use zeroize::Zeroizing;
 
 use super::authority;
-use crate::api::call::Call;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{Command, CreateJoinToken};
-use crate::policy::{Action, Facts, Resource};
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::NodeId;
+use crate::state::commands::{Command, CreateJoinToken};
 
 /// Serves CreateJoinToken.
 ///
-/// A repetition makes another token: the first one's secret is known to nobody any more, and it
-/// ends by itself.
+/// A repetition makes another token: nobody knows the secret of the first one any more, and it
+/// expires.
 pub(crate) async fn create(
-    call: &Call,
+    call: &RequestContext,
     request: CreateJoinTokenRequest,
-) -> Result<CreateJoinTokenResponse, Failure> {
+) -> Result<CreateJoinTokenResponse, ApiError> {
     let action = Action::CreateJoinToken;
     let role: Role = request
         .role
         .parse()
-        .map_err(|_| Failure::invalid("a token is for role node, gateway, app or operator"))?;
+        .map_err(|_| ApiError::invalid("a token is for role node, gateway, app or operator"))?;
     check_id(call, role, &request.id)?;
     let replaces = (request.replaces != 0).then_some(NodeId(request.replaces));
     if replaces.is_some() && role != Role::Node {
-        return Err(Failure::invalid("only a node joins in another one's place"));
+        return Err(ApiError::invalid("only a node can replace a node"));
     }
     let token = new_token(call, role, &request)?;
     let expires_ms = token.expires_ms;
@@ -41,19 +41,23 @@ pub(crate) async fn create(
         None => format!("{role}/{}", request.id),
     };
     let mut record = call.record(action.name(), &resource);
-    let facts = Facts::Invite {
+    let facts = RequestAttributes::Invite {
         role: role.as_str(),
     };
     let made = propose(
         call,
-        &Intent::repeatable_request(&request),
+        &WriteIntent::repeatable_request(&request),
         OnConflict::Retry,
         &mut record,
         |_barrier| {
             let authorized = call.authorize(action, Resource::Cluster, facts)?;
             if replaces.is_some() {
-                // The former member will be removed without anybody asking again.
-                drop(call.authorize(Action::RemoveNode, Resource::Cluster, Facts::None)?);
+                // The cluster will remove the replaced member without another request.
+                drop(call.authorize(
+                    Action::RemoveNode,
+                    Resource::Cluster,
+                    RequestAttributes::None,
+                )?);
             }
             let command = CreateJoinToken {
                 secret_sha256: secret_hash(&token.secret),
@@ -66,10 +70,10 @@ pub(crate) async fn create(
         },
     )
     .await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let (made, _durable) = call.finish(record, made).await?;
     let text: Zeroizing<String> = token
         .encode()
-        .map_err(|_| Failure::internal("a join token cannot be written"))?;
+        .map_err(|_| ApiError::internal("a join token cannot be written"))?;
     let applied = convert::applied(made.index);
     Ok(CreateJoinTokenResponse {
         token: text.as_str().to_owned(),
@@ -78,12 +82,12 @@ pub(crate) async fn create(
     })
 }
 
-fn check_id(call: &Call, role: Role, id: &str) -> Result<(), Failure> {
+fn check_id(call: &RequestContext, role: Role, id: &str) -> Result<(), ApiError> {
     if role == Role::Node {
         return if id.is_empty() {
             Ok(())
         } else {
-            Err(Failure::invalid(
+            Err(ApiError::invalid(
                 "the cluster gives nodes their ids; leave the id empty",
             ))
         };
@@ -91,21 +95,25 @@ fn check_id(call: &Call, role: Role, id: &str) -> Result<(), Failure> {
     let domain = call.caller.id.trust_domain();
     SpiffeId::new(domain, role, id)
         .map(drop)
-        .map_err(|error| Failure::invalid(error.message()))
+        .map_err(|error| ApiError::invalid(error.message()))
 }
 
 fn new_token(
-    call: &Call,
+    call: &RequestContext,
     role: Role,
     request: &CreateJoinTokenRequest,
-) -> Result<JoinToken, Failure> {
+) -> Result<JoinToken, ApiError> {
     let number = role
         .code()
-        .ok_or_else(|| Failure::invalid("devices do not join: enrol them"))?;
+        .ok_or_else(|| ApiError::invalid("devices do not join: enrol them"))?;
     let ttl_ms = match request.ttl_ms {
         0 => TTL_DEFAULT_MS,
-        asked if asked <= TTL_MAX_MS => asked,
-        _ => return Err(Failure::invalid("a join token lives at most 24 hours")),
+        ttl_ms if ttl_ms <= TTL_MAX_MS => ttl_ms,
+        _ => {
+            return Err(ApiError::invalid(
+                "a join token is valid for at most 24 hours",
+            ));
+        }
     };
     let newest = call.node.replica.read(|index| {
         let cluster = index.cluster();
@@ -113,7 +121,7 @@ fn new_token(
     });
     let newest = CertificateDer::from(newest.ok_or_else(authority::not_begun)?);
     let ca_spki_sha256 = spki_sha256(&newest)
-        .map_err(|_| Failure::internal("the authority's certificate is malformed"))?;
+        .map_err(|_| ApiError::internal("the authority's certificate is malformed"))?;
     Ok(JoinToken {
         cluster_id: call.node.cluster_id,
         role: number,
@@ -124,7 +132,7 @@ fn new_token(
     })
 }
 
-/// What the cluster keeps of a token's secret.
+/// The hash of a token's secret, which the cluster stores.
 pub(super) fn secret_hash(secret: &SecretKey) -> [u8; 32] {
     let mut hash = [0; 32];
     hash.copy_from_slice(ring::digest::digest(&ring::digest::SHA256, secret.expose()).as_ref());

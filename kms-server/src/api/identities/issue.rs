@@ -1,54 +1,33 @@
 //! IssueCertificate: a caller's own renewal, or a device's through its edge gateway.
 //!
-//! Any node takes the request; the leader signs, after the state has recorded the public key.
+//! Any node accepts the request. The leader signs, after the state has recorded the public key.
 
 use bytes::Bytes;
-use kms_client::identity::{Role, SpiffeId};
-use kms_client::reason::Reason;
-use serde::{Deserialize, Serialize};
+use common::identity::{Role, SpiffeId};
+use common::reason::Reason;
 use ward_proto::v1::{IssueCertificateRequest, IssueCertificateResponse};
 
 use super::{authority, marks};
-use crate::api::call::{Call, settle_unsecret};
-use crate::api::convert;
 use crate::api::devices::resource;
-use crate::api::failure::Failure;
-use crate::api::forward::{self, Answer, Handed};
-use crate::api::write::{Intent, OnConflict, propose};
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{Certificate, ForwardedResult, ForwardedWrite, IssueRequest};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::{RequestContext, finish_public};
+use crate::api::{convert, forward};
 use crate::ca::{CertificateRequest, Issued};
-use crate::command::{Command, RecordCertificate};
-use crate::policy::{Action, Authorized, Facts, Resource};
-
-/// What a certificate was asked for.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Wanted {
-    /// PKCS#10, DER.
-    pub(crate) csr_der: Vec<u8>,
-    /// The device; empty for the caller itself.
-    pub(crate) device_id: String,
-}
-
-/// A certificate that was issued, as nodes hand it to each other.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Certificate {
-    /// DER.
-    pub(crate) der: Vec<u8>,
-    /// The authority's, newest first.
-    pub(crate) ca_der: Vec<Vec<u8>>,
-    /// Milliseconds since 1970-01-01 UTC.
-    pub(crate) not_after_ms: u64,
-}
+use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::state::commands::{Command, RecordCertificate};
 
 /// Serves IssueCertificate.
 pub(crate) async fn issue(
-    call: &Call,
+    call: &RequestContext,
     request: IssueCertificateRequest,
-) -> Result<IssueCertificateResponse, Failure> {
-    let wanted = Wanted {
+) -> Result<IssueCertificateResponse, ApiError> {
+    let request = IssueRequest {
         csr_der: request.csr_der.to_vec(),
         device_id: request.device_id,
     };
-    let (certificate, index) = renew(call, wanted).await?;
+    let (certificate, index) = renew(call, request).await?;
     Ok(IssueCertificateResponse {
         certificate_der: certificate.der.into(),
         ca_der: certificate.ca_der.into_iter().map(Bytes::from).collect(),
@@ -57,17 +36,29 @@ pub(crate) async fn issue(
     })
 }
 
-/// Gets a certificate from the leader, wherever that is; the node's own renewal uses this too.
+/// Gets a certificate from the leader. The renewal of the node's own certificate uses this, too.
 ///
 /// # Errors
-/// What the leader refused, or that there is none.
-pub(crate) async fn renew(call: &Call, wanted: Wanted) -> Result<(Certificate, u64), Failure> {
-    let handed = Handed::IssueCertificate(forward::HandedCaller::of(call), wanted);
-    match forward::to_leader(&call.node, handed).await? {
-        (Answer::Certificate(certificate), index) => Ok((certificate, index)),
-        (Answer::Announced | Answer::Joined(_) | Answer::Acknowledged | Answer::Reported, _) => {
-            Err(Failure::internal("the leader answered another verb"))
-        }
+/// The leader's refusal, or NO_LEADER.
+pub(crate) async fn renew(
+    call: &RequestContext,
+    request: IssueRequest,
+) -> Result<(Certificate, u64), ApiError> {
+    let write = ForwardedWrite::IssueCertificate(
+        crate::api::forwarded_write::ForwardedCaller::of(&call.caller, call.peer),
+        request,
+    );
+    match forward::to_leader(&call.node, write).await? {
+        (ForwardedResult::Certificate(certificate), index) => Ok((certificate, index)),
+        (
+            ForwardedResult::Announced
+            | ForwardedResult::Joined(_)
+            | ForwardedResult::Acknowledged
+            | ForwardedResult::Reported,
+            _,
+        ) => Err(ApiError::internal(
+            "the leader returned the result of another verb",
+        )),
     }
 }
 
@@ -75,13 +66,16 @@ pub(crate) async fn renew(call: &Call, wanted: Wanted) -> Result<(Certificate, u
 ///
 /// # Errors
 /// DENIED, CERTIFICATE_EXPIRED, DEVICE_NOT_FOUND, INVALID_ARGUMENT for the request.
-pub(crate) async fn on_leader(call: &Call, wanted: &Wanted) -> Result<(Certificate, u64), Failure> {
-    let subject = Subject::of(call, wanted)?;
+pub(crate) async fn on_leader(
+    call: &RequestContext,
+    request: &IssueRequest,
+) -> Result<(Certificate, u64), ApiError> {
+    let subject = Subject::of(call, request)?;
     let mut record = call.record(subject.action.name(), &subject.id.to_string());
     let mut issued = None;
     let made = propose(
         call,
-        &Intent::repeatable(),
+        &WriteIntent::repeatable(),
         OnConflict::Retry,
         &mut record,
         |_barrier| {
@@ -97,14 +91,15 @@ pub(crate) async fn on_leader(call: &Call, wanted: &Wanted) -> Result<(Certifica
         },
     )
     .await;
-    let made = if subject.keeps_key(call) {
-        // Whoever contains a device may have to renew first.
-        settle_unsecret(&call.node, record, made).await?
+    let made = if subject.has_same_key(call) {
+        // An operator who has to contain a device may have to renew first, also while the disk is
+        // full.
+        finish_public(&call.node, record, made).await?
     } else {
-        call.settle(record, made).await?.0
+        call.finish(record, made).await?.0
     };
     let (issued, ca_der) =
-        issued.ok_or_else(|| Failure::internal("a certificate was recorded but not made"))?;
+        issued.ok_or_else(|| ApiError::internal("a certificate was recorded but not made"))?;
     let certificate = Certificate {
         der: issued.der.to_vec(),
         ca_der,
@@ -113,10 +108,10 @@ pub(crate) async fn on_leader(call: &Call, wanted: &Wanted) -> Result<(Certifica
     Ok((certificate, made.index))
 }
 
-/// A certificate and the authority's own, newest first.
-type Made = (Issued, Vec<Vec<u8>>);
+/// A certificate, and the authority's own, newest first.
+type IssuedWithAuthority = (Issued, Vec<Vec<u8>>);
 
-/// Whom the certificate shall name, and the key it shall be for.
+/// The identity and the public key of a certificate.
 struct Subject {
     id: SpiffeId,
     action: Action,
@@ -124,12 +119,12 @@ struct Subject {
 }
 
 impl Subject {
-    fn of(call: &Call, wanted: &Wanted) -> Result<Self, Failure> {
-        let request = CertificateRequest::verify(&wanted.csr_der)?;
-        let own = wanted.device_id.is_empty();
+    fn of(call: &RequestContext, issue: &IssueRequest) -> Result<Self, ApiError> {
+        let request = CertificateRequest::verify(&issue.csr_der)?;
+        let own = issue.device_id.is_empty();
         if call.caller.expired && !(own && request.spki_sha256() == call.caller.spki_sha256) {
             let message = "an expired certificate can only be renewed with its own key; join again";
-            return Err(Failure::new(Reason::CertificateExpired, message));
+            return Err(ApiError::new(Reason::CertificateExpired, message));
         }
         if own {
             let id = call.caller.id.clone();
@@ -140,8 +135,8 @@ impl Subject {
             });
         }
         let domain = call.caller.id.trust_domain();
-        let id = SpiffeId::new(domain, Role::Device, &wanted.device_id)
-            .map_err(|error| Failure::invalid(error.message()))?;
+        let id = SpiffeId::new(domain, Role::Device, &issue.device_id)
+            .map_err(|error| ApiError::invalid(error.message()))?;
         Ok(Self {
             id,
             action: Action::IssueDeviceCertificate,
@@ -149,13 +144,13 @@ impl Subject {
         })
     }
 
-    /// Whether it is for the caller's own key, which the cluster honours already.
-    fn keeps_key(&self, call: &Call) -> bool {
+    /// Whether it is for the caller's present key, which the cluster already accepts.
+    fn has_same_key(&self, call: &RequestContext) -> bool {
         self.action == Action::RenewCertificate
             && self.request.spki_sha256() == call.caller.spki_sha256
     }
 
-    fn decide(&self, call: &Call) -> Result<(Authorized, Made), Failure> {
+    fn decide(&self, call: &RequestContext) -> Result<(Authorized, IssuedWithAuthority), ApiError> {
         let authorized = self.authorize(call)?;
         let opened = authority::open(&call.node)?;
         let marks = marks::of_renewed(&call.node, &self.id, &call.caller);
@@ -166,11 +161,11 @@ impl Subject {
         Ok((authorized, (issued, opened.certificates_der)))
     }
 
-    fn authorize(&self, call: &Call) -> Result<Authorized, Failure> {
+    fn authorize(&self, call: &RequestContext) -> Result<Authorized, ApiError> {
         if self.action == Action::RenewCertificate {
-            return call.authorize(self.action, Resource::Cluster, Facts::None);
+            return call.authorize(self.action, Resource::Cluster, RequestAttributes::None);
         }
         let device = resource::of(call, self.id.id());
-        call.authorize(self.action, device.as_resource(), Facts::None)
+        call.authorize(self.action, device.as_resource(), RequestAttributes::None)
     }
 }

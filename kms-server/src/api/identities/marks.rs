@@ -1,24 +1,24 @@
-//! What a certificate says beside the identity, as the state has it: the names of a node, the
+//! What a certificate has beside the identity, from the state: the host names of a node, the
 //! incarnation of a gateway or device.
 
-use kms_client::identity::{Incarnation, SpiffeId};
+use common::identity::{Incarnation, SpiffeId};
 
 use crate::api::caller::Caller;
+use crate::api::context::NodeContext;
 use crate::ca::{Marks, ServerNames};
-use crate::node::context::Node;
 use crate::state::{Index, Role, SpkiHash};
 
-/// Of who has just joined with this public key, a node under this API address. None when the
-/// identity has another key by now: a certificate would name an incarnation that is not its own.
+/// For a program that has just joined with this public key; `api_address` is a node's. None if the
+/// identity has another key by now: the certificate would name the incarnation of that one.
 pub(super) fn of_joined(
-    node: &Node,
+    node: &NodeContext,
     id: &SpiffeId,
     spki_sha256: &SpkiHash,
     api_address: &str,
 ) -> Option<Marks> {
     let role: Role = id.role().into();
     node.replica.read(|index| {
-        let is_current = index.honours(role, id.id(), spki_sha256) == Some(true);
+        let is_current = index.accepts(role, id.id(), spki_sha256) == Some(true);
         is_current.then(|| Marks {
             names: names(id, api_address),
             lineage: own(index, id),
@@ -26,8 +26,8 @@ pub(super) fn of_joined(
     })
 }
 
-/// Of who renews its own certificate, or of a device for which its gateway asks.
-pub(super) fn of_renewed(node: &Node, id: &SpiffeId, caller: &Caller) -> Marks {
+/// For an identity that renews its certificate, or a device whose gateway requests one.
+pub(super) fn of_renewed(node: &NodeContext, id: &SpiffeId, caller: &Caller) -> Marks {
     let status = node.replica.status();
     let mut members = status.members.iter();
     let member = members.find(|it| it.node_id.to_string() == id.id());
@@ -51,7 +51,7 @@ fn names(id: &SpiffeId, api_address: &str) -> ServerNames {
     }
 }
 
-/// Only these two are looked at by others than nodes.
+/// Gateways check the incarnations of these two roles; nodes check identities in the state.
 fn own(index: &Index, id: &SpiffeId) -> Vec<Incarnation> {
     let role: Role = id.role().into();
     match role {
@@ -64,7 +64,7 @@ fn own(index: &Index, id: &SpiffeId) -> Vec<Incarnation> {
     }
 }
 
-/// The gateway whose key a device's certificate is for: it asks, or the device does with that key.
+/// The gateway that holds a device's key: it makes the request, or the device does with that key.
 fn holder(index: &Index, device: &SpiffeId, caller: &Caller) -> Option<Incarnation> {
     let (id, number) = match caller.role {
         Role::Gateway => {
@@ -79,7 +79,7 @@ fn holder(index: &Index, device: &SpiffeId, caller: &Caller) -> Option<Incarnati
         Role::Node | Role::App | Role::Operator => return None,
     };
     Some(Incarnation {
-        role: kms_client::identity::Role::Gateway,
+        role: common::identity::Role::Gateway,
         id,
         number,
     })

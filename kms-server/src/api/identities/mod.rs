@@ -1,4 +1,4 @@
-//! Who may call: join tokens, joining, and certificates.
+//! Identities: join tokens, joining and certificates.
 
 pub(crate) mod authority;
 pub(crate) mod create_token;

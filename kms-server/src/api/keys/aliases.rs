@@ -1,4 +1,4 @@
-//! PutAlias and DeleteAlias, by compare-and-swap; ListAliases, perhaps stale.
+//! PutAlias and DeleteAlias, by compare-and-swap, and ListAliases, which may be stale.
 
 use bytes::Bytes;
 use envelope::id::KeyId;
@@ -7,31 +7,28 @@ use ward_proto::admin::v1::{
 };
 use ward_proto::v1::{self as proto, ListAliasesRequest, ListAliasesResponse};
 
-use crate::api::call::{Call, write_record};
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::key_ref::FoundKey;
+use crate::api::error::ApiError;
+use crate::api::key_lookup::{AuthorizedKey, ResolvedKey, authorize_found, authorize_key};
 use crate::api::page::Page;
-use crate::api::permitted::{Permitted, permit, permitted};
-use crate::api::write::{Intent, OnConflict, propose_noting};
+use crate::api::propose::{OnConflict, WriteIntent, propose_recorded};
+use crate::api::request::{RequestContext, write_record};
 use crate::audit::AuditRecord;
-use crate::command::{
-    Command, DeleteAlias, Outcome, PutAlias, Refusal, check_delete, check_put, is_alias,
-};
 use crate::limits::PAGE_SCAN_MAX;
-use crate::policy::{Action, Authorized, Facts, Resource};
-use crate::replica::{Applied, ReadBarrier};
-use crate::state::{AliasRecord, Index};
+use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::raft::{Applied, ReadBarrier};
+use crate::state::commands::{Command, DeleteAlias, PutAlias, check_delete, check_put};
+use crate::state::{AliasRecord, Index, Outcome, Refusal, is_alias};
 
-/// Serves PutAlias. A move leaves a record for each key: the one that loses the alias, and the one
-/// that gets it.
+/// Serves PutAlias. Moving an alias leaves an audit record for each key: the one that loses the
+/// alias, and the one that gets it.
 pub(crate) async fn put(
-    call: &Call,
+    call: &RequestContext,
     request: PutAliasRequest,
-) -> Result<PutAliasResponse, Failure> {
+) -> Result<PutAliasResponse, ApiError> {
     check_name(&request.name)?;
     let action = Action::PutAlias;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut gets = call.record(action.name(), "");
     gets.order = Some(format!("gets={}", request.name));
     let mut loses = call.record(action.name(), "");
@@ -39,7 +36,7 @@ pub(crate) async fn put(
     let decide = |barrier: &ReadBarrier, gets: &mut AuditRecord| {
         decide_put(call, &request, barrier, gets, &mut loses)
     };
-    let made = propose_noting(call, &intent, OnConflict::Refuse, &mut gets, decide).await;
+    let made = propose_recorded(call, &intent, OnConflict::Refuse, &mut gets, decide).await;
     let made = made.and_then(|made| Put::of(call, made));
     if let Ok(put) = &made {
         gets.resource.clone_from(&put.key.name);
@@ -51,7 +48,7 @@ pub(crate) async fn put(
         true => None,
         false => Some(write_record(&call.node, loses, made.as_ref().err()).await),
     };
-    let (put, _durable) = call.settle(gets, made).await?;
+    let (put, _durable) = call.finish(gets, made).await?;
     noted.transpose()?;
     Ok(PutAliasResponse {
         alias: Some(proto::Alias {
@@ -66,26 +63,26 @@ pub(crate) async fn put(
 
 /// Serves DeleteAlias.
 pub(crate) async fn delete(
-    call: &Call,
+    call: &RequestContext,
     request: DeleteAliasRequest,
-) -> Result<DeleteAliasResponse, Failure> {
+) -> Result<DeleteAliasResponse, ApiError> {
     check_name(&request.name)?;
     let action = Action::DeleteAlias;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &request.name);
     record.order = Some(format!("loses={}", request.name));
     let expected_revision = request.expected_revision;
     let decide = |barrier: &ReadBarrier, record: &mut AuditRecord| {
         let check = |alias: Option<&_>| check_delete(alias, expected_revision).map(Some);
-        let authorized = may_lose(call, action, &request.name, barrier, check, record)?;
+        let authorized = authorize_removal(call, action, &request.name, barrier, check, record)?;
         let command = DeleteAlias {
             name: request.name.clone(),
             expected_revision,
         };
         Ok((authorized, Command::DeleteAlias(command)))
     };
-    let made = propose_noting(call, &intent, OnConflict::Refuse, &mut record, decide).await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let made = propose_recorded(call, &intent, OnConflict::Refuse, &mut record, decide).await;
+    let (made, _durable) = call.finish(record, made).await?;
     Ok(DeleteAliasResponse {
         applied: convert::applied(made.index),
     })
@@ -93,15 +90,20 @@ pub(crate) async fn delete(
 
 /// Serves ListAliases.
 pub(crate) async fn list(
-    call: &Call,
+    call: &RequestContext,
     request: ListAliasesRequest,
-) -> Result<ListAliasesResponse, Failure> {
-    call.wait_for(request.read.as_ref().map_or(0, |read| read.min_index))
+) -> Result<ListAliasesResponse, ApiError> {
+    call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
         .await?;
     let action = Action::ListAliases;
     let mut record = call.record(action.name(), "cluster");
-    let permitted = call.permit(&mut record, action, Resource::Cluster, Facts::None);
-    let (_authorized, _durable) = call.settle(record, permitted).await?;
+    let permitted = call.authorize_recorded(
+        &mut record,
+        action,
+        Resource::Cluster,
+        RequestAttributes::None,
+    );
+    let (_authorized, _durable) = call.finish(record, permitted).await?;
     let page = Page::new(request.page_size, request.page_token);
     let applied = convert::applied(call.node.replica.applied_index());
     let aliases = call.node.replica.read(|index| {
@@ -119,7 +121,7 @@ pub(crate) async fn list(
     })
 }
 
-/// What a put made, whatever became of the alias since.
+/// The outcome of PutAlias. The alias may have changed since.
 struct Put {
     key: Named,
     revision: u64,
@@ -134,14 +136,14 @@ struct Named {
 }
 
 impl Put {
-    fn of(call: &Call, made: Applied) -> Result<Self, Failure> {
+    fn of(call: &RequestContext, made: Applied) -> Result<Self, ApiError> {
         let Outcome::AliasPut {
             key_id,
             revision,
             former,
         } = made.outcome
         else {
-            return Err(Failure::internal("a write answered as another verb"));
+            return Err(ApiError::internal("a write answered as another verb"));
         };
         Ok(Self {
             key: Named::of(call, key_id)?,
@@ -153,28 +155,35 @@ impl Put {
 }
 
 impl Named {
-    fn of(call: &Call, id: KeyId) -> Result<Self, Failure> {
+    fn of(call: &RequestContext, id: KeyId) -> Result<Self, ApiError> {
         let name = |index: &Index| index.key(&id).map(|key| key.name.clone());
         let name = call.node.replica.read(name);
-        let name = name.ok_or_else(|| Failure::internal("an alias of a key that is not there"))?;
+        let name = name.ok_or_else(|| ApiError::internal("an alias of a key that is not there"))?;
         Ok(Self { id, name })
     }
 }
 
-/// Who moves an alias takes it from one key and gives it to another: both are asked for.
+/// Moving an alias takes it from one key and gives it to another. Both must be permitted.
 fn decide_put(
-    call: &Call,
+    call: &RequestContext,
     request: &PutAliasRequest,
     barrier: &ReadBarrier,
     gets: &mut AuditRecord,
     loses: &mut AuditRecord,
-) -> Result<(Authorized, Command), Failure> {
+) -> Result<(Authorized, Command), ApiError> {
     let (action, reference) = (Action::PutAlias, request.key.as_ref());
-    // The first decision guards the write: the second was made under its policies or newer ones.
-    let Permitted { key, authorized } =
-        permitted(call, barrier, action, reference, Facts::None, gets)?;
+    // The first decision becomes the write's precondition: the second was made under the same
+    // policies or newer ones.
+    let AuthorizedKey { key, authorized } = authorize_key(
+        call,
+        barrier,
+        action,
+        reference,
+        RequestAttributes::None,
+        gets,
+    )?;
     let check = |alias: Option<&_>| check_put(alias, request.expected_revision);
-    let _former = may_lose(call, action, &request.name, barrier, check, loses)?;
+    let _former = authorize_removal(call, action, &request.name, barrier, check, loses)?;
     let command = PutAlias {
         name: request.name.clone(),
         key_id: key.key_id,
@@ -183,42 +192,43 @@ fn decide_put(
     Ok((authorized, Command::PutAlias(command)))
 }
 
-/// Whether the key that has the alias may lose it; where no key has it, whether its name may be
-/// used.
+/// Checks that the caller may take the alias from the key that has it, or use the name if no key
+/// has it.
 ///
-/// `check` compares the revision in the read that finds the key: what is permitted is to take the
-/// alias from this key, and apply compares the same revision again. One that comes only later might
-/// be that of a key which the caller may take nothing from.
-fn may_lose(
-    call: &Call,
+/// `check` compares the alias's revision in the same read that finds the key, and apply compares it
+/// again. So the alias is never taken from another key than the one that was authorized.
+fn authorize_removal(
+    call: &RequestContext,
     action: Action,
     name: &str,
     _barrier: &ReadBarrier,
     check: impl FnOnce(Option<&AliasRecord>) -> Result<Option<KeyId>, Refusal>,
     record: &mut AuditRecord,
-) -> Result<Authorized, Failure> {
+) -> Result<Authorized, ApiError> {
     let (found, checked) = call.node.replica.read(|index| {
         let alias = index.alias(name);
         let key = alias.and_then(|alias| index.key(&alias.key_id?));
-        let found = key.and_then(|key| FoundKey::of_primary(index, key));
+        let found = key.and_then(|key| ResolvedKey::of_primary(index, key));
         (found, check(alias))
     });
     let authorized = match found {
-        Some(key) => permit(call, action, key, Facts::None, record)?.authorized,
+        Some(key) => {
+            authorize_found(call, action, key, RequestAttributes::None, record)?.authorized
+        }
         None => {
             let named = Resource::key(name);
-            call.authorize(action, named, Facts::None)?
+            call.authorize(action, named, RequestAttributes::None)?
         }
     };
-    // Who may not take it does not learn its revision.
+    // After the authorization: other callers do not learn the revision.
     checked?;
     Ok(authorized)
 }
 
-fn check_name(name: &str) -> Result<(), Failure> {
+fn check_name(name: &str) -> Result<(), ApiError> {
     match is_alias(name) {
         true => Ok(()),
-        false => Err(Failure::invalid(
+        false => Err(ApiError::invalid(
             "an alias is `alias/` and a name of letters, digits and `/ - . _`, at most 128 in all",
         )),
     }

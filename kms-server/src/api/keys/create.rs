@@ -1,4 +1,5 @@
-//! CreateKey and CreateTypedKey: a key with its first version, sealed here before it is proposed.
+//! CreateKey and CreateTypedKey: a key with its first version, which is sealed before it is
+//! proposed.
 
 use envelope::id::{KeyId, KeyVersion};
 use ward_proto::admin::v1::{
@@ -7,20 +8,19 @@ use ward_proto::admin::v1::{
 use ward_proto::v1::{self as proto, WriteOptions};
 
 use super::current;
-use crate::api::approvals::WriteRequest;
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::write::{Intent, OnConflict, key_of, propose};
-use crate::command::{ALIAS_PREFIX, Command, CreateKey, CreateTypedKey, is_key_name};
-use crate::policy::{Action, Facts, Resource};
-use crate::state::{KeyType, Labels};
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, key_of, propose};
+use crate::api::request::RequestContext;
+use crate::api::{ApprovableRequest, convert};
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::commands::{Command, CreateKey, CreateTypedKey};
+use crate::state::{ALIAS_PREFIX, KeyType, Labels, is_key_name};
 
 /// Serves CreateKey.
 pub(crate) async fn create(
-    call: &Call,
+    call: &RequestContext,
     request: CreateKeyRequest,
-) -> Result<CreateKeyResponse, Failure> {
+) -> Result<CreateKeyResponse, ApiError> {
     let (key, index) = make(
         call,
         &request.name,
@@ -37,12 +37,12 @@ pub(crate) async fn create(
 
 /// Serves CreateTypedKey.
 pub(crate) async fn create_typed(
-    call: &Call,
+    call: &RequestContext,
     request: CreateTypedKeyRequest,
-) -> Result<CreateTypedKeyResponse, Failure> {
+) -> Result<CreateTypedKeyResponse, ApiError> {
     let kind = Kind {
-        key_type: convert::wanted_type(request.key_type)?,
-        labels: convert::wanted_labels(&request.labels)?,
+        key_type: convert::parse_key_type(request.key_type)?,
+        labels: convert::parse_labels(&request.labels)?,
     };
     let write = request.write.as_ref();
     let (key, index) = make(call, &request.name, &kind, &request, write).await?;
@@ -52,58 +52,64 @@ pub(crate) async fn create_typed(
     })
 }
 
-async fn make<M: WriteRequest>(
-    call: &Call,
+async fn make<M: ApprovableRequest>(
+    call: &RequestContext,
     name: &str,
     kind: &Kind,
     request: &M,
     write: Option<&WriteOptions>,
-) -> Result<(proto::Key, u64), Failure> {
+) -> Result<(proto::Key, u64), ApiError> {
     let action = Action::CreateKey;
     check_name(name)?;
-    let intent = Intent::new(call, action.name(), request, write)?;
+    let intent = WriteIntent::new(call, action.name(), request, write)?;
     let mut record = call.record(action.name(), name);
     let key_id = KeyId::random();
     let resource = Resource::key(name);
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, resource, Facts::None)?;
+        let authorized = call.authorize(action, resource, RequestAttributes::None)?;
         Ok((authorized, command(call, kind, key_id, name)?))
     })
     .await;
-    let (made, _durable) = call.settle(record, made).await?;
+    let (made, _durable) = call.finish(record, made).await?;
     Ok((current(call, key_of(&made.outcome)?)?, made.index))
 }
 
-/// Checks what a new key shall be called.
+/// Checks the name of a new key.
 ///
 /// # Errors
 /// INVALID_ARGUMENT, with the alphabet.
-pub(super) fn check_name(name: &str) -> Result<(), Failure> {
+pub(super) fn check_name(name: &str) -> Result<(), ApiError> {
     if name.starts_with(ALIAS_PREFIX) {
-        return Err(Failure::invalid(
+        return Err(ApiError::invalid(
             "names that begin with `alias/` are aliases; make the key under another one",
         ));
     }
     if !is_key_name(name) {
-        return Err(Failure::invalid(
+        return Err(ApiError::invalid(
             "a key's name has 1 to 128 letters, digits and `/ - . _`",
         ));
     }
     Ok(())
 }
 
-/// What the key shall be, beside its name.
+/// The attributes of a new key, beside its name.
 #[derive(Default)]
 struct Kind {
     key_type: KeyType,
     labels: Labels,
 }
 
-/// Seals the first version. Members of every format know the command for the common kind.
-fn command(call: &Call, kind: &Kind, key_id: KeyId, name: &str) -> Result<Command, Failure> {
-    let (vault, now_ms) = (&call.node.vault, sys::clock::wall_ms());
+/// Seals the first version. A key of the common kind gets the older command, which members of every
+/// format know.
+fn command(
+    call: &RequestContext,
+    kind: &Kind,
+    key_id: KeyId,
+    name: &str,
+) -> Result<Command, ApiError> {
+    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
     let key_type = kind.key_type;
-    let made = vault.new_key_version(key_type, key_id, KeyVersion(1), name, now_ms)?;
+    let made = crypto.new_key_version(key_type, key_id, KeyVersion(1), name, now_ms)?;
     let key = CreateKey {
         key_id,
         name: name.to_owned(),

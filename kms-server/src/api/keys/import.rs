@@ -1,4 +1,5 @@
-//! GetImportParameters and ImportKey: material that is sealed where it is, and opened here once.
+//! GetImportParameters and ImportKey: key material is encrypted at its source, and decrypted here
+//! once.
 
 use bytes::Bytes;
 use envelope::id::KeyId;
@@ -8,42 +9,44 @@ use ward_proto::admin::v1::{
 
 use super::create::check_name;
 use super::current;
-use crate::api::call::Call;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::write::{Intent, OnConflict, key_of, propose, propose_noting};
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, key_of, propose, propose_recorded};
+use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
-use crate::command::{
-    Command, CreateImport, CreateKey, CreateTypedKey, ImportKey, Outcome, Refusal,
-};
-use crate::policy::{Action, Authorized, Facts, Resource};
-use crate::replica::{Applied, ReadBarrier};
-use crate::state::{IMPORT_LIFE_MAX_MS, ImportId, ImportRecord, Labels};
-use crate::vault::VaultError;
+use crate::crypto::CryptoError;
+use crate::policy::{Action, Authorized, RequestAttributes, Resource};
+use crate::raft::{Applied, ReadBarrier};
+use crate::state::commands::{Command, CreateImport, CreateKey, CreateTypedKey, ImportKey};
+use crate::state::{IMPORT_TTL_MAX_MS, ImportId, ImportRecord, Labels, Outcome, Refusal};
 
 /// Serves GetImportParameters.
 pub(crate) async fn parameters(
-    call: &Call,
+    call: &RequestContext,
     request: GetImportParametersRequest,
-) -> Result<GetImportParametersResponse, Failure> {
+) -> Result<GetImportParametersResponse, ApiError> {
     let action = Action::GetImportParameters;
     let name = &*request.name;
     check_name(name)?;
-    let key_type = convert::wanted_type(request.key_type)?;
-    let life_ms = match request.ttl_ms {
-        0 => LIFE_DEFAULT_MS,
-        asked if asked <= IMPORT_LIFE_MAX_MS => asked,
-        _longer => return Err(Failure::invalid("import parameters live at most 24 hours")),
+    let key_type = convert::parse_key_type(request.key_type)?;
+    let ttl_ms = match request.ttl_ms {
+        0 => TTL_DEFAULT_MS,
+        ttl_ms if ttl_ms <= IMPORT_TTL_MAX_MS => ttl_ms,
+        _longer => {
+            return Err(ApiError::invalid(
+                "import parameters are valid for at most 24 hours",
+            ));
+        }
     };
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), name);
     let import_id = new_id()?;
     let resource = Resource::key(name);
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
-        let authorized = call.authorize(action, resource, Facts::None)?;
+        let authorized = call.authorize(action, resource, RequestAttributes::None)?;
         let made = call
             .node
-            .vault
+            .crypto
             .new_import(&import_id, sys::clock::wall_ms())?;
         let command = CreateImport {
             import_id,
@@ -53,70 +56,70 @@ pub(crate) async fn parameters(
             id: call.caller.id.id().to_owned(),
             public_key: made.public_key,
             sealed: made.sealed,
-            expires_ms: call.now_ms().saturating_add(life_ms),
+            expires_ms: call.now_ms().saturating_add(ttl_ms),
         };
         Ok((authorized, Command::CreateImport(Box::new(command))))
     })
     .await;
-    let made = made.and_then(|made| told(call, &made));
-    let (answer, _durable) = call.settle(record, made).await?;
+    let made = made.and_then(|made| import_parameters(call, &made));
+    let (answer, _durable) = call.finish(record, made).await?;
     Ok(answer)
 }
 
 /// Serves ImportKey.
 pub(crate) async fn import(
-    call: &Call,
+    call: &RequestContext,
     request: ImportKeyRequest,
-) -> Result<ImportKeyResponse, Failure> {
+) -> Result<ImportKeyResponse, ApiError> {
     let action = Action::ImportKey;
     let import_id = ImportId::try_from(&*request.import_id)
-        .map_err(|_| Failure::invalid("the id of an import has 16 bytes"))?;
+        .map_err(|_| ApiError::invalid("the id of an import has 16 bytes"))?;
     if request.wrapped.len() > WRAPPED_BYTES_MAX {
-        return Err(Failure::invalid(
+        return Err(ApiError::invalid(
             "wrapped material has at most 4 096 bytes; seal the key alone",
         ));
     }
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), "");
     let key_id = KeyId::random();
     let decide = |barrier: &ReadBarrier, record: &mut AuditRecord| {
         decide(call, barrier, &import_id, &request.wrapped, key_id, record)
     };
-    let made = propose_noting(call, &intent, OnConflict::Refuse, &mut record, decide).await;
+    let made = propose_recorded(call, &intent, OnConflict::Refuse, &mut record, decide).await;
     let made = made.and_then(|made| Ok((current(call, key_of(&made.outcome)?)?, made.index)));
     if let Ok((key, _)) = &made {
-        // A repetition found no import: it was not decided again.
+        // A repetition is not decided again, and so has found no import.
         record.resource.clone_from(&key.name);
     }
-    let ((key, index), _durable) = call.settle(record, made).await?;
+    let ((key, index), _durable) = call.finish(record, made).await?;
     Ok(ImportKeyResponse {
         key: Some(key),
         applied: convert::applied(index),
     })
 }
 
-/// Opens the material for the import that is under way, and seals it as a key's.
+/// Opens the material for the import that it belongs to, and seals it as that of a key.
 fn decide(
-    call: &Call,
+    call: &RequestContext,
     _barrier: &ReadBarrier,
     import_id: &ImportId,
     wrapped: &[u8],
     key_id: KeyId,
     record: &mut AuditRecord,
-) -> Result<(Authorized, Command), Failure> {
+) -> Result<(Authorized, Command), ApiError> {
     let import = call
         .node
         .replica
         .read(|index| index.import(import_id).cloned());
-    // Who may import nothing does not learn what is under way.
+    // Authorized before the import is checked: other callers do not learn which imports exist.
     let name = import.as_ref().map_or("", |import| &import.name);
     record.resource = name.to_owned();
     let resource = Resource::key(name);
-    let authorized = call.authorize(Action::ImportKey, resource, Facts::None)?;
+    let authorized = call.authorize(Action::ImportKey, resource, RequestAttributes::None)?;
     let import = import.filter(|import| may_use(call, import));
     let import = import.ok_or(Refusal::ImportInvalid)?;
     let wall_ms = sys::clock::wall_ms();
-    let opened = call.node.vault.import(&import, wrapped, key_id, wall_ms)?;
+    let opened = call.node.crypto.import(&import, wrapped, key_id, wall_ms)?;
     let known = call.node.replica.read(|index| {
         let mut fingerprints = opened.fingerprints.iter();
         fingerprints.any(|it| index.is_known_material(it))
@@ -140,16 +143,19 @@ fn decide(
     Ok((authorized, Command::ImportKey(Box::new(command))))
 }
 
-/// Whether the import is the caller's, and not over.
-fn may_use(call: &Call, import: &ImportRecord) -> bool {
+/// Whether the import is the caller's, and has not expired.
+fn may_use(call: &RequestContext, import: &ImportRecord) -> bool {
     let own = (import.role, &*import.id) == (call.caller.role, call.caller.id.id());
     own && call.now_ms() < import.expires_ms
 }
 
-/// The parameters that a write made, or made first.
-fn told(call: &Call, made: &Applied) -> Result<GetImportParametersResponse, Failure> {
+/// The parameters that a write made; a repetition gets those of the first attempt.
+fn import_parameters(
+    call: &RequestContext,
+    made: &Applied,
+) -> Result<GetImportParametersResponse, ApiError> {
     let Outcome::ImportCreated { import_id } = made.outcome else {
-        return Err(Failure::internal("a write answered as another verb"));
+        return Err(ApiError::internal("a write answered as another verb"));
     };
     let import = call
         .node
@@ -165,14 +171,14 @@ fn told(call: &Call, made: &Applied) -> Result<GetImportParametersResponse, Fail
     })
 }
 
-fn new_id() -> Result<ImportId, Failure> {
+fn new_id() -> Result<ImportId, ApiError> {
     use ring::rand::{SecureRandom, SystemRandom};
     let mut id = ImportId::default();
     let made = SystemRandom::new().fill(&mut id);
-    made.map_err(|_| VaultError::NoRandom)?;
+    made.map_err(|_| CryptoError::NoRandom)?;
     Ok(id)
 }
 
-const LIFE_DEFAULT_MS: u64 = 60 * 60 * 1_000;
-/// A private key as PKCS#8 has some hundred.
+const TTL_DEFAULT_MS: u64 = 60 * 60 * 1_000;
+/// A private key in PKCS#8 has some hundred bytes.
 const WRAPPED_BYTES_MAX: usize = 4_096;

@@ -1,42 +1,42 @@
-//! ExplainDecision: how a request would be decided, and by which policies. Nothing is done.
+//! ExplainDecision: how a request would be decided, and by which policies. It changes nothing.
 
+use common::decision::DecisionOutcome;
+use common::flow_policy::{CONNECT, CONNECT_PLAIN, Flow, FlowPolicies};
+use common::identity::Role;
 use envelope::context::EncryptionContext;
-use kms_client::flow_policy::{CONNECT, CONNECT_PLAIN};
-use kms_client::identity::Role;
 use ward_proto::admin::v1::explain_decision_request::Resource as Named;
 use ward_proto::admin::v1::{
     Decision, ExplainDecisionRequest, ExplainDecisionResponse, PolicyDraft,
 };
 
-use super::explain_flow;
 use super::put::check_form;
-use super::read::permit;
-use crate::api::call::Call;
+use super::read::authorize;
 use crate::api::convert::{self, check_id};
 use crate::api::devices::resource::{self, DeviceResource};
-use crate::api::failure::Failure;
-use crate::api::key_ref::FoundKey;
-use crate::api::principal;
-use crate::command::is_key_name;
-use crate::node::policies::{refresh, with_text};
+use crate::api::error::ApiError;
+use crate::api::key_lookup::ResolvedKey;
+use crate::api::policy_refresh::{refresh, try_policy};
+use crate::api::request::{self, RequestContext};
 use crate::policy::{
-    Action, Circumstances, DeniedBecause, Engine, Facts, Principal, Request, Resource,
+    Action, DenialReason, Engine, Principal, Request, RequestAttributes, RequestEnvironment,
+    Resource,
 };
+use crate::state::is_key_name;
 
 /// Serves ExplainDecision.
 pub(crate) async fn explain(
-    call: &Call,
+    call: &RequestContext,
     request: ExplainDecisionRequest,
-) -> Result<ExplainDecisionResponse, Failure> {
-    permit(call, "ExplainDecision", "cluster").await?;
+) -> Result<ExplainDecisionResponse, ApiError> {
+    authorize(call, "ExplainDecision", "cluster").await?;
     let applied = convert::applied(call.node.replica.applied_index());
     let draft = request.draft.as_ref();
-    let draft = draft.map(|draft| drafted(call, draft)).transpose()?;
+    let draft = draft.map(|draft| engine_with(call, draft)).transpose()?;
     refresh(&call.node)?;
     let engine = draft.as_ref().unwrap_or(&call.node.policies);
     let (decision, policies) = match [CONNECT, CONNECT_PLAIN].contains(&&*request.action) {
-        true => explain_flow::told(call, engine, request)?,
-        false => told(engine, &Question::read(call, request)?.request()),
+        true => explain_flow(call, engine, request)?,
+        false => explain_request(engine, &ExplainedRequest::read(call, request)?.request()),
     };
     Ok(ExplainDecisionResponse {
         decision: decision.into(),
@@ -45,14 +45,15 @@ pub(crate) async fn explain(
     })
 }
 
-/// Decides as if the draft were in force.
-fn drafted(call: &Call, draft: &PolicyDraft) -> Result<Engine, Failure> {
+/// An engine in which the draft is in force.
+fn engine_with(call: &RequestContext, draft: &PolicyDraft) -> Result<Engine, ApiError> {
     check_form(&draft.policy_id, &draft.text)?;
-    let set = with_text(&call.node, &draft.policy_id, &draft.text)?;
+    let set = try_policy(&call.node, &draft.policy_id, &draft.text)?;
     Ok(Engine::new(set))
 }
 
-fn told(engine: &Engine, request: &Request<'_>) -> (Decision, Vec<String>) {
+/// How the request would be decided, and by which policies.
+fn explain_request(engine: &Engine, request: &Request<'_>) -> (Decision, Vec<String>) {
     match engine.authorize(request) {
         Ok(authorized) => (Decision::Allowed, authorized.policies().to_vec()),
         Err(denied) if engine.would_permit_approved(request) => {
@@ -60,94 +61,96 @@ fn told(engine: &Engine, request: &Request<'_>) -> (Decision, Vec<String>) {
         }
         Err(denied) => {
             let decision = match denied.because {
-                DeniedBecause::NoPolicy => Decision::NotPermitted,
-                DeniedBecause::Forbidden => Decision::Forbidden,
-                DeniedBecause::Evaluation => Decision::NotEvaluated,
-                DeniedBecause::Impossible => Decision::Impossible,
+                DenialReason::NoPolicy => Decision::NotPermitted,
+                DenialReason::Forbidden => Decision::Forbidden,
+                DenialReason::Evaluation => Decision::NotEvaluated,
+                DenialReason::Impossible => Decision::Impossible,
             };
             (decision, denied.policies.to_vec())
         }
     }
 }
 
-/// What somebody might ask for, as it would be asked now.
-struct Question {
+/// A request that somebody could make now.
+struct ExplainedRequest {
     principal: Principal,
     action: Action,
-    on: On,
+    target: ExplainTarget,
     context: EncryptionContext,
     count: u32,
     invited: Option<Role>,
-    circumstances: Circumstances,
+    circumstances: RequestEnvironment,
 }
 
-/// What it would be done to.
-enum On {
+/// The resource of the request.
+enum ExplainTarget {
     Cluster,
-    /// A key that there is.
-    Key(FoundKey),
-    /// A key that is to be made.
+    /// An existing key.
+    Key(ResolvedKey),
+    /// The name of a key that does not exist.
     NoKey(String),
     Device(DeviceResource),
 }
 
-impl Question {
+impl ExplainedRequest {
+    /// Reads the fields.
+    ///
     /// # Errors
-    /// INVALID_ARGUMENT for what no request could say.
-    fn read(call: &Call, request: ExplainDecisionRequest) -> Result<Self, Failure> {
+    /// INVALID_ARGUMENT for a request that nobody could make.
+    fn read(call: &RequestContext, request: ExplainDecisionRequest) -> Result<Self, ApiError> {
         let role = parse_role(&request.role)?;
         check_id(&request.id)?;
         let action = Action::named(&request.action).ok_or_else(|| {
-            let message = "no such action; the schema names all that there are, such as Decrypt";
-            Failure::invalid(message)
+            let message = "no such action; the schema lists them, such as Decrypt";
+            ApiError::invalid(message)
         })?;
-        let on = match request.resource {
-            None => On::Cluster,
+        let target = match request.resource {
+            None => ExplainTarget::Cluster,
             Some(Named::DeviceId(id)) => {
                 check_id(&id)?;
-                On::Device(resource::of(call, &id))
+                ExplainTarget::Device(resource::of(call, &id))
             }
             Some(Named::KeyName(name)) => key(call, name)?,
             Some(Named::Service(_)) => {
-                let message = "only Connect is asked for of a service: name a key or a device";
-                return Err(Failure::invalid(message));
+                let message = "only Connect has a service as its resource: name a key or a device";
+                return Err(ApiError::invalid(message));
             }
         };
         let invited = Some(request.invited_role).filter(|role| !role.is_empty());
         Ok(Self {
-            principal: principal::named(&call.node, role.into(), &request.id),
+            principal: request::principal_named(&call.node, role.into(), &request.id),
             action,
-            on,
+            target,
             context: convert::context(request.context)?,
             count: request.count.max(1),
-            circumstances: Circumstances {
+            circumstances: RequestEnvironment {
                 approved: request.approved,
                 now_ms: match request.now_ms {
                     0 => sys::clock::wall_ms(),
-                    asked => asked,
+                    now_ms => now_ms,
                 },
             },
             invited: invited.map(|role| parse_role(&role)).transpose()?,
         })
     }
 
-    /// For the engine.
+    /// As the policy engine takes it.
     fn request(&self) -> Request<'_> {
-        let resource = match &self.on {
-            On::Cluster => Resource::Cluster,
-            On::Key(key) => key.resource(),
-            On::NoKey(name) => Resource::key(name),
-            On::Device(device) => device.as_resource(),
+        let resource = match &self.target {
+            ExplainTarget::Cluster => Resource::Cluster,
+            ExplainTarget::Key(key) => key.resource(),
+            ExplainTarget::NoKey(name) => Resource::key(name),
+            ExplainTarget::Device(device) => device.as_resource(),
         };
         let facts = match self.invited {
-            Some(role) => Facts::Invite {
+            Some(role) => RequestAttributes::Invite {
                 role: role.as_str(),
             },
-            None if self.action.has_context() => Facts::Use {
+            None if self.action.has_context() => RequestAttributes::Use {
                 encryption: &self.context,
                 count: self.count,
             },
-            None => Facts::None,
+            None => RequestAttributes::None,
         };
         Request {
             principal: &self.principal,
@@ -159,22 +162,77 @@ impl Question {
     }
 }
 
-pub(super) fn parse_role(role: &str) -> Result<Role, Failure> {
+fn parse_role(role: &str) -> Result<Role, ApiError> {
     role.parse()
-        .map_err(|_| Failure::invalid("a role is node, gateway, device, app or operator"))
+        .map_err(|_| ApiError::invalid("a role is node, gateway, device, app or operator"))
 }
 
 /// The key of a name or an alias, whether or not it exists.
-fn key(call: &Call, name: String) -> Result<On, Failure> {
+fn key(call: &RequestContext, name: String) -> Result<ExplainTarget, ApiError> {
     let found = call.node.replica.read(|index| {
         let key = index.key_by_name_or_alias(&name)?;
-        FoundKey::of_primary(index, key)
+        ResolvedKey::of_primary(index, key)
     });
     match found {
-        Some(key) => Ok(On::Key(key)),
-        None if is_key_name(&name) => Ok(On::NoKey(name)),
-        None => Err(Failure::invalid(
+        Some(key) => Ok(ExplainTarget::Key(key)),
+        None if is_key_name(&name) => Ok(ExplainTarget::NoKey(name)),
+        None => Err(ApiError::invalid(
             "a key's name has 1 to 128 letters, digits and `/ - . _`",
         )),
     }
+}
+
+/// How gateways would decide about a flow, and by which policies.
+///
+/// # Errors
+/// INVALID_ARGUMENT for a flow that no gateway could have.
+fn explain_flow(
+    call: &RequestContext,
+    engine: &Engine,
+    request: ExplainDecisionRequest,
+) -> Result<(Decision, Vec<String>), ApiError> {
+    let role = parse_role(&request.role)?;
+    check_id(&request.id)?;
+    let Some(Named::Service(service)) = &request.resource else {
+        let message = "a device connects to a service: name one";
+        return Err(ApiError::invalid(message));
+    };
+    if request.protocol.is_empty() {
+        let message = "name the protocol, as a gateway's settings do: hl7, dicom, tcp, …";
+        return Err(ApiError::invalid(message));
+    }
+    if role != Role::Device {
+        return Ok((Decision::Impossible, Vec::new()));
+    }
+    let gateway = call.node.replica.read(|index| {
+        let device = index.device(&request.id)?;
+        Some(device.gateway.clone()).filter(|gateway| !gateway.is_empty())
+    });
+    let policies = FlowPolicies::read(engine.flow_policies());
+    let policies = policies.map_err(|error| {
+        tracing::error!(%error, "the policies about flows are refused");
+        ApiError::internal("the policies about flows are refused")
+    })?;
+    let flow = Flow {
+        device: &request.id,
+        gateway: gateway.as_deref(),
+        service,
+        protocol: &request.protocol,
+        now_ms: match request.now_ms {
+            0 => sys::clock::wall_ms(),
+            now_ms => now_ms,
+        },
+    };
+    let decision = match request.action == CONNECT_PLAIN {
+        true => policies.decide_plain(&flow),
+        false => policies.decide(&flow),
+    };
+    let ruling = match decision.ruling {
+        DecisionOutcome::Allowed => Decision::Allowed,
+        DecisionOutcome::NotPermitted => Decision::NotPermitted,
+        DecisionOutcome::Forbidden => Decision::Forbidden,
+        DecisionOutcome::NotEvaluated => Decision::NotEvaluated,
+        DecisionOutcome::Impossible | DecisionOutcome::ApprovalRequired => Decision::Impossible,
+    };
+    Ok((ruling, decision.policies))
 }

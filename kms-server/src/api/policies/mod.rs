@@ -1,8 +1,7 @@
-//! Policies that the hospital adds: written, listed, told, tried. Operators alone get here.
+//! Policies that the hospital adds: operators put, list, read, delete and try them.
 
 mod explain;
-mod explain_flow;
-mod plain;
+mod plaintext;
 mod put;
 mod read;
 

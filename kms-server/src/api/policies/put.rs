@@ -1,4 +1,5 @@
-//! PutPolicy: a policy is read, held against the schema, tried on its author, sealed, replicated.
+//! PutPolicy and DeletePolicy. A new policy is parsed, checked against the schema and with its
+//! author, and then sealed and replicated.
 
 use std::borrow::Cow;
 
@@ -6,41 +7,40 @@ use ward_proto::admin::v1::{
     DeletePolicyRequest, DeletePolicyResponse, PutPolicyRequest, PutPolicyResponse,
 };
 
-use super::plain;
-use crate::api::call::{Call, settle_revocation};
+use super::plaintext;
 use crate::api::convert::{self, check_id};
-use crate::api::failure::Failure;
-use crate::api::principal::{named, principal};
+use crate::api::error::ApiError;
+use crate::api::policy_refresh::{PutError, try_policy};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::{RequestContext, finish_revocation, principal, principal_named};
 use crate::api::unknown;
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{Command, DeletePolicy, PutEndingPolicy, PutPolicy, Refusal};
-use crate::keyring::Place;
-use crate::node::policies::{PutError, with_text};
 use crate::policy::{
-    Action, Authorized, Circumstances, Engine, Facts, PolicySet, PolicyText, Request, Resource,
+    Action, Authorized, Engine, PolicySet, PolicyText, Request, RequestAttributes,
+    RequestEnvironment, Resource,
 };
-use crate::state::{IdentityState, Index, Role};
+use crate::state::commands::{Command, DeletePolicy, PutEndingPolicy, PutPolicy};
+use crate::state::{IdentityState, Index, RecordPath, Refusal, Role};
 
 /// Serves PutPolicy.
 pub(crate) async fn put(
-    call: &Call,
+    call: &RequestContext,
     request: PutPolicyRequest,
-) -> Result<PutPolicyResponse, Failure> {
+) -> Result<PutPolicyResponse, ApiError> {
     check_form(&request.policy_id, &request.text)?;
     let action = Action::PutPolicy;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &request.policy_id);
     let decide = |_barrier: &_| decide(call, &request);
     let made = propose(call, &intent, OnConflict::Retry, &mut record, decide).await;
-    // Nobody can look up later what a policy said that was replaced or deleted.
-    let noted = if made.is_ok() {
+    // The audit log keeps the text, since the policy may be replaced or deleted later.
+    let text_recorded = if made.is_ok() {
         call.record_text(&record, &request.text).await
     } else {
         Ok(())
     };
-    // The change stands, whatever became of its text: the call is recorded all the same.
-    let (made, _durable) = call.settle(record, made).await?;
-    noted?;
+    // The change is applied: it is recorded also if its text could not be.
+    let (made, _durable) = call.finish(record, made).await?;
+    text_recorded?;
     let (revision, ends_ms) = call.node.replica.read(|index| {
         let id = &request.policy_id;
         (index.policy_revision(id), index.policy_end(id))
@@ -53,8 +53,15 @@ pub(crate) async fn put(
     })
 }
 
-fn decide(call: &Call, request: &PutPolicyRequest) -> Result<(Authorized, Command), Failure> {
-    let mut authorized = call.authorize(Action::PutPolicy, Resource::Cluster, Facts::None)?;
+fn decide(
+    call: &RequestContext,
+    request: &PutPolicyRequest,
+) -> Result<(Authorized, Command), ApiError> {
+    let mut authorized = call.authorize(
+        Action::PutPolicy,
+        Resource::Cluster,
+        RequestAttributes::None,
+    )?;
     let (node, id) = (&call.node, &request.policy_id);
     let (known, expected_revision, count) = node.replica.read(|index| {
         let known = index.policy(id).is_some();
@@ -62,23 +69,23 @@ fn decide(call: &Call, request: &PutPolicyRequest) -> Result<(Authorized, Comman
     });
     if !known && count >= POLICIES_MAX {
         let message = "a cluster has at most 64 policies; replace one, or put several into one";
-        return Err(Failure::invalid(message));
+        return Err(ApiError::invalid(message));
     }
-    let set = check_known(id, &request.text, node.replica.read(Index::format_version))?;
-    let text = match plain::device(id, &set)? {
+    let set = check_format(id, &request.text, node.replica.read(Index::format_version))?;
+    let text = match plaintext::device(id, &set)? {
         None => Cow::Borrowed(&*request.text),
         Some(device) => {
-            let (ordered, text) = plain::ending(call, request, &device)?;
-            authorized = ordered;
+            let (order, text) = plaintext::with_end(call, request, &device)?;
+            authorized = order;
             text.into()
         }
     };
-    keeps_its_author(call, with_text(node, id, &text)?)?;
+    check_author_can_undo(call, try_policy(node, id, &text)?)?;
     let put = PutPolicy {
         policy_id: id.clone(),
         expected_revision,
-        sealed: node.vault.seal_record(
-            &Place::policy(id),
+        sealed: node.crypto.seal_record(
+            &RecordPath::policy(id),
             expected_revision + 1,
             sys::clock::wall_ms(),
             text.as_bytes(),
@@ -94,20 +101,21 @@ fn decide(call: &Call, request: &PutPolicyRequest) -> Result<(Authorized, Comman
     Ok((authorized, command))
 }
 
-/// Serves DeletePolicy. A `forbid` goes as a `permit` does, so it is a change like another; but an
-/// order for plain text only takes something away when it goes, which waits for nobody.
+/// Serves DeletePolicy. Deleting a `forbid` may give rights, so it is a change like any other.
+/// Deleting a plaintext order only takes rights away, which needs no second operator and no audit
+/// log.
 pub(crate) async fn delete(
-    call: &Call,
+    call: &RequestContext,
     request: DeletePolicyRequest,
-) -> Result<DeletePolicyResponse, Failure> {
+) -> Result<DeletePolicyResponse, ApiError> {
     let (action, policy_id) = (Action::DeletePolicy, &request.policy_id);
     check_id(policy_id)?;
-    let intent = Intent::new(call, action.name(), &request, request.write.as_ref())?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), policy_id);
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let ends_plain = plain::is_order(policy_id);
-        let asked = if ends_plain { Action::EndPlain } else { action };
-        let authorized = call.authorize(asked, Resource::Cluster, Facts::None)?;
+        let is_order = plaintext::is_order_id(policy_id);
+        let required = if is_order { Action::EndPlain } else { action };
+        let authorized = call.authorize(required, Resource::Cluster, RequestAttributes::None)?;
         if call
             .node
             .replica
@@ -115,8 +123,8 @@ pub(crate) async fn delete(
         {
             return Err(Refusal::PolicyNotFound.into());
         }
-        if !ends_plain {
-            keeps_its_author(call, with_text(&call.node, policy_id, "")?)?;
+        if !is_order {
+            check_author_can_undo(call, try_policy(&call.node, policy_id, "")?)?;
         }
         let policy_id = policy_id.clone();
         Ok((
@@ -125,9 +133,9 @@ pub(crate) async fn delete(
         ))
     })
     .await;
-    let made = match plain::is_order(&request.policy_id) {
-        true => settle_revocation(&call.node, record, made).await?,
-        false => call.settle(record, made).await?.0,
+    let made = match plaintext::is_order_id(&request.policy_id) {
+        true => finish_revocation(&call.node, record, made).await?,
+        false => call.finish(record, made).await?.0,
     };
     Ok(DeletePolicyResponse {
         applied: convert::applied(made.index),
@@ -138,16 +146,16 @@ pub(crate) async fn delete(
 ///
 /// # Errors
 /// INVALID_ARGUMENT.
-pub(super) fn check_form(policy_id: &str, text: &str) -> Result<(), Failure> {
+pub(super) fn check_form(policy_id: &str, text: &str) -> Result<(), ApiError> {
     check_id(policy_id)?;
     if text.len() > TEXT_BYTES_MAX {
         let message = "a policy's text has at most 32 KiB; write several policies";
-        return Err(Failure::invalid(message));
+        return Err(ApiError::invalid(message));
     }
     Ok(())
 }
 
-impl From<PutError> for Failure {
+impl From<PutError> for ApiError {
     fn from(error: PutError) -> Self {
         match error {
             PutError::Refused(error) => Self::invalid(error.to_string()),
@@ -160,9 +168,9 @@ impl From<PutError> for Failure {
     }
 }
 
-/// Refuses a policy that a member of the state's format may not be able to read: there nothing at
-/// all would be permitted any more.
-fn check_known(id: &str, text: &str, format: u32) -> Result<PolicySet, Failure> {
+/// Refuses a policy that an older member may be unable to read: that member would permit nothing at
+/// all.
+fn check_format(id: &str, text: &str, format: u32) -> Result<PolicySet, ApiError> {
     let set = PolicySet::with(&[PolicyText { name: id, text }], 0).map_err(PutError::Refused)?;
     match set.format().map_err(PutError::Refused)? <= format {
         true => Ok(set),
@@ -170,46 +178,46 @@ fn check_known(id: &str, text: &str, format: u32) -> Result<PolicySet, Failure> 
     }
 }
 
-/// Refuses a policy that would keep its author from changing it again, now or when the author's
-/// certificate is over: a `forbid` that is too wide could be undone by nobody. One that asks for a
-/// second operator can be undone by two.
-fn keeps_its_author(call: &Call, set: PolicySet) -> Result<(), Failure> {
+/// Refuses a policy that its author could not change again, now or after the present certificate
+/// expires: nobody could undo a `forbid` that is too wide. One that demands a second operator can
+/// be undone by two.
+fn check_author_can_undo(call: &RequestContext, set: PolicySet) -> Result<(), ApiError> {
     let author = principal(&call.node, &call.caller);
     let engine = Engine::new(set);
     for (action, lost) in [
         (Action::PutPolicy, "change no policy any more"),
         (Action::RenewCertificate, "not renew your certificate"),
     ] {
-        let asked = engine.authorize(&Request {
+        let decision = engine.authorize(&Request {
             principal: &author,
             action,
             resource: Resource::Cluster,
-            facts: Facts::None,
+            facts: RequestAttributes::None,
             circumstances: now(action.is_change()),
         });
-        if asked.is_err() {
+        if decision.is_err() {
             let message = format!("with this policy you could {lost}; forbid less");
-            return Err(Failure::invalid(message));
+            return Err(ApiError::invalid(message));
         }
     }
     let alone = engine.authorize(&Request {
         principal: &author,
         action: Action::PutPolicy,
         resource: Resource::Cluster,
-        facts: Facts::None,
+        facts: RequestAttributes::None,
         circumstances: now(false),
     });
     match alone.is_ok() || has_approver(call, &engine) {
         true => Ok(()),
-        false => Err(Failure::invalid(
+        false => Err(ApiError::invalid(
             "with this policy you need a second operator, and there is none who could approve: let \
              one join whom you did not invite yourself",
         )),
     }
 }
 
-/// Whether there is an operator who could approve what this one asks for.
-fn has_approver(call: &Call, engine: &Engine) -> bool {
+/// Whether another operator could approve this one's requests.
+fn has_approver(call: &RequestContext, engine: &Engine) -> bool {
     let author = call.caller.id.id();
     let others: Vec<_> = call.node.replica.read(|index| {
         let others = index.identities(Role::Operator).filter(|other| {
@@ -220,41 +228,44 @@ fn has_approver(call: &Call, engine: &Engine) -> bool {
         others.map(|other| other.id.clone()).collect()
     });
     others.iter().any(|other| {
-        let principal = named(&call.node, Role::Operator, other);
-        let asked = engine.authorize(&Request {
+        let principal = principal_named(&call.node, Role::Operator, other);
+        let decision = engine.authorize(&Request {
             principal: &principal,
             action: Action::ApproveRequest,
             resource: Resource::Cluster,
-            facts: Facts::None,
+            facts: RequestAttributes::None,
             circumstances: now(false),
         });
-        asked.is_ok()
+        decision.is_ok()
     })
 }
 
-fn now(approved: bool) -> Circumstances {
-    Circumstances {
+fn now(approved: bool) -> RequestEnvironment {
+    RequestEnvironment {
         now_ms: sys::clock::wall_ms(),
         approved,
     }
 }
 
-/// Bytes of a policy's text: far more than one needs, and less than a request may have.
+/// More than a policy needs, and less than a request may have.
 const TEXT_BYTES_MAX: usize = 32 * 1_024;
-/// All of them are read at each change, and listed in one answer.
+/// Every node reads them all at each change, and one response lists them all.
 const POLICIES_MAX: usize = 64;
 
 #[cfg(test)]
 mod tests {
-    use kms_client::reason::Reason;
+    use common::reason::Reason;
 
     use super::*;
+    use crate::state::FORMAT_FIRST;
 
     #[test]
-    fn a_policy_that_names_a_newer_action_waits_for_the_format() {
+    fn a_policy_is_refused_in_a_state_of_an_older_format() {
         let text = r#"@id("x") permit (principal, action == Ward::Action::"Sign", resource);"#;
-        let refused = check_known("x", text, 1).map(drop).unwrap_err();
+        let refused = check_format("x", text, FORMAT_FIRST - 1)
+            .map(drop)
+            .unwrap_err();
         assert_eq!(refused.reason, Reason::VersionNewer);
-        assert!(check_known("x", text, 2).is_ok());
+        assert!(check_format("x", text, FORMAT_FIRST).is_ok());
     }
 }

@@ -1,40 +1,43 @@
-//! ListPolicies and DescribePolicy: what the hospital added, as the leader has it.
+//! ListPolicies and DescribePolicy: the policies that the hospital has added.
 
 use ward_proto::admin::v1::{
-    DescribePolicyRequest, DescribePolicyResponse, ListPoliciesResponse, Policy,
+    DescribePolicyRequest, DescribePolicyResponse, ListPoliciesRequest, ListPoliciesResponse,
+    Policy,
 };
 
-use crate::api::call::Call;
 use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::command::Refusal;
-use crate::keyring::Place;
-use crate::node::policies::refresh;
+use crate::api::error::ApiError;
+use crate::api::policy_refresh::refresh;
+use crate::api::request::RequestContext;
 use crate::policy::Action;
+use crate::state::{RecordPath, Refusal};
 
 /// Serves ListPolicies.
-pub(crate) async fn list(call: &Call) -> Result<ListPoliciesResponse, Failure> {
-    permit(call, "ListPolicies", "cluster").await?;
+pub(crate) async fn list(
+    call: &RequestContext,
+    _: ListPoliciesRequest,
+) -> Result<ListPoliciesResponse, ApiError> {
+    authorize(call, "ListPolicies", "cluster").await?;
     let applied = convert::applied(call.node.replica.applied_index());
     let policies = call.node.replica.read(|index| {
-        let told = index.policies().map(|policy| Policy {
+        let policies = index.policies().map(|policy| Policy {
             policy_id: policy.policy_id.clone(),
             revision: policy.revision,
             text: String::new(),
             ends_ms: index.policy_end(&policy.policy_id).unwrap_or_default(),
         });
-        told.collect()
+        policies.collect()
     });
     refresh(&call.node)?;
     let warnings = call.node.policies.with_current(|set| {
         let unreadable = set.unreadable();
-        let told = unreadable.map(|(policy, why)| {
+        let warnings = unreadable.map(|(policy, why)| {
             format!(
                 "{policy} cannot be read, and forbids all that it may have forbidden: put it anew or \
                  delete it ({why})"
             )
         });
-        told.collect()
+        warnings.collect()
     });
     Ok(ListPoliciesResponse {
         policies,
@@ -45,20 +48,20 @@ pub(crate) async fn list(call: &Call) -> Result<ListPoliciesResponse, Failure> {
 
 /// Serves DescribePolicy.
 pub(crate) async fn describe(
-    call: &Call,
+    call: &RequestContext,
     request: DescribePolicyRequest,
-) -> Result<DescribePolicyResponse, Failure> {
-    permit(call, "DescribePolicy", &request.policy_id).await?;
+) -> Result<DescribePolicyResponse, ApiError> {
+    authorize(call, "DescribePolicy", &request.policy_id).await?;
     let applied = convert::applied(call.node.replica.applied_index());
     let (stored, ends_ms) = call.node.replica.read(|index| {
         let id = &request.policy_id;
         (index.policy(id).cloned(), index.policy_end(id))
     });
     let stored = stored.ok_or(Refusal::PolicyNotFound)?;
-    let place = Place::policy(&stored.policy_id);
-    let text = call.node.vault.open_record(&place, &stored.sealed)?;
+    let path = RecordPath::policy(&stored.policy_id);
+    let text = call.node.crypto.open_record(&path, &stored.sealed)?;
     let text = std::str::from_utf8(text.expose())
-        .map_err(|_| Failure::internal("a stored policy is not text"))?;
+        .map_err(|_| ApiError::internal("a stored policy is not text"))?;
     Ok(DescribePolicyResponse {
         policy: Some(Policy {
             policy_id: stored.policy_id,
@@ -70,8 +73,12 @@ pub(crate) async fn describe(
     })
 }
 
-/// Asks the policies about reading them, and records the call.
-pub(super) async fn permit(call: &Call, verb: &str, resource: &str) -> Result<(), Failure> {
+/// Checks that the caller may read policies, and records the request.
+pub(super) async fn authorize(
+    call: &RequestContext,
+    verb: &str,
+    resource: &str,
+) -> Result<(), ApiError> {
     let record = call.record(verb, resource);
-    call.permit_reading(record, Action::ReadPolicies).await
+    call.authorize_read(record, Action::ReadPolicies).await
 }

@@ -5,32 +5,30 @@ use ward_proto::admin::v1::{
 };
 use ward_proto::v1::{KeyRef, WriteOptions};
 
-use super::told;
-use crate::api::approvals::WriteRequest;
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::key_ref::FoundKey;
-use crate::api::permitted::{Permitted, asked_for, permitted};
-use crate::api::write::{Intent, OnConflict, key_of, propose_noting};
+use super::messages;
+use crate::api::error::ApiError;
+use crate::api::key_lookup::{AuthorizedKey, ResolvedKey, authorize_key, record_reference};
+use crate::api::propose::{OnConflict, WriteIntent, key_of, propose_recorded};
+use crate::api::request::RequestContext;
+use crate::api::{ApprovableRequest, convert};
 use crate::audit::AuditRecord;
-use crate::command::{CancelRewrap, Command, StartRewrap};
-use crate::policy::{Action, Facts};
-use crate::replica::ReadBarrier;
+use crate::policy::{Action, RequestAttributes};
+use crate::raft::ReadBarrier;
+use crate::state::commands::{CancelRewrap, Command, StartRewrap};
 use crate::state::{KeyUsage, REWRAP_RATE_MAX};
 
 /// Serves StartRewrap.
 pub(crate) async fn start(
-    call: &Call,
+    call: &RequestContext,
     request: StartRewrapRequest,
-) -> Result<StartRewrapResponse, Failure> {
+) -> Result<StartRewrapResponse, ApiError> {
     if request.rate > REWRAP_RATE_MAX {
         let message = "a rate is at most 100 000 data keys a second";
-        return Err(Failure::invalid(message));
+        return Err(ApiError::invalid(message));
     }
     let (rate, by) = (request.rate, call.caller.id.to_string());
-    let command = |key: &FoundKey| {
-        // Of a key that wraps nothing, or may not be used, nothing can be moved.
+    let command = |key: &ResolvedKey| {
+        // A key that wraps nothing, or cannot be used, has nothing to rewrap.
         key.usable(KeyUsage::EncryptDecrypt)?;
         Ok(Command::StartRewrap(StartRewrap {
             key_id: key.key_id,
@@ -40,7 +38,7 @@ pub(crate) async fn start(
         }))
     };
     let of = (request.key.as_ref(), request.write.as_ref());
-    let (rewrap, index) = carry_out(call, Action::StartRewrap, of, &request, command).await?;
+    let (rewrap, index) = propose_for_key(call, Action::StartRewrap, of, &request, command).await?;
     Ok(StartRewrapResponse {
         rewrap: Some(rewrap),
         applied: convert::applied(index),
@@ -49,48 +47,51 @@ pub(crate) async fn start(
 
 /// Serves CancelRewrap.
 pub(crate) async fn cancel(
-    call: &Call,
+    call: &RequestContext,
     request: CancelRewrapRequest,
-) -> Result<CancelRewrapResponse, Failure> {
-    let command = |key: &FoundKey| {
+) -> Result<CancelRewrapResponse, ApiError> {
+    let command = |key: &ResolvedKey| {
         let key_id = key.key_id;
         Ok(Command::CancelRewrap(CancelRewrap { key_id }))
     };
     let of = (request.key.as_ref(), request.write.as_ref());
-    let (rewrap, index) = carry_out(call, Action::CancelRewrap, of, &request, command).await?;
+    let (rewrap, index) =
+        propose_for_key(call, Action::CancelRewrap, of, &request, command).await?;
     Ok(CancelRewrapResponse {
         rewrap: Some(rewrap),
         applied: convert::applied(index),
     })
 }
 
-/// Proposes the command for the key as it was found and permitted; answers the job as it is then.
-async fn carry_out<M: WriteRequest>(
-    call: &Call,
+/// Proposes the command for the key that was found and authorized, and returns the job as it is
+/// afterwards.
+async fn propose_for_key<M: ApprovableRequest>(
+    call: &RequestContext,
     action: Action,
     (key, write): (Option<&KeyRef>, Option<&WriteOptions>),
     request: &M,
-    command: impl Fn(&FoundKey) -> Result<Command, Failure>,
-) -> Result<(Rewrap, u64), Failure> {
-    let intent = Intent::new(call, action.name(), request, write)?;
+    command: impl Fn(&ResolvedKey) -> Result<Command, ApiError>,
+) -> Result<(Rewrap, u64), ApiError> {
+    let intent = WriteIntent::new(call, action.name(), request, write)?;
     let mut record = call.record(action.name(), "");
-    asked_for(&mut record, key);
+    record_reference(&mut record, key);
     let decide = |barrier: &ReadBarrier, record: &mut AuditRecord| {
-        let Permitted {
+        let AuthorizedKey {
             key: found,
             authorized,
-        } = permitted(call, barrier, action, key, Facts::None, record)?;
+        } = authorize_key(call, barrier, action, key, RequestAttributes::None, record)?;
         Ok((authorized, command(&found)?))
     };
-    let made = propose_noting(call, &intent, OnConflict::Retry, &mut record, decide).await;
+    let made = propose_recorded(call, &intent, OnConflict::Retry, &mut record, decide).await;
     let made = made.and_then(|made| {
         let key_id = key_of(&made.outcome)?;
-        let told = call.node.replica.read(|index| {
+        let message = call.node.replica.read(|index| {
             let job = index.rewrap(&key_id)?;
-            Some(told::rewrap(index, job))
+            Some(messages::rewrap(index, job))
         });
-        let told = told.ok_or_else(|| Failure::internal("a job that was written is not there"))?;
-        Ok((told, made.index))
+        let message =
+            message.ok_or_else(|| ApiError::internal("a job that was written does not exist"))?;
+        Ok((message, made.index))
     });
-    Ok(call.settle(record, made).await?.0)
+    Ok(call.finish(record, made).await?.0)
 }

@@ -1,10 +1,10 @@
-//! Rewrapping: jobs are begun and ended by operators, told about by gateways; the census tells what
-//! lies where. The moving itself is in `api::crypto`.
+//! Rewrapping: operators start and cancel jobs, gateways report their progress, and the census says
+//! which data keys each archive has. `api::crypto` rewraps the keys.
 
 mod census;
 mod change;
+mod messages;
 pub(crate) mod report;
-mod told;
 
 pub(crate) use census::census;
 pub(crate) use change::{cancel, start};

@@ -1,41 +1,37 @@
-//! ReportArchive: a gateway tells what its archive holds and how far it is with each job, and asks
-//! which jobs run. The leader writes it down; whoever was asked answers the jobs.
+//! ReportArchive: a gateway reports the data keys of its archive and its progress with each job,
+//! and gets the jobs that run. The leader records the report.
 
 use envelope::id::KeyId;
-use serde::{Deserialize, Serialize};
 use ward_proto::v1::{
     self as proto, ReportArchiveRequest, ReportArchiveResponse, RunningRewrap, ToldRewrap,
 };
 
-use crate::api::call::Call;
-use crate::api::convert;
-use crate::api::failure::Failure;
-use crate::api::forward::{self, Handed, HandedCaller};
-use crate::api::write::{Intent, OnConflict, propose};
-use crate::command::{self, Command, REPORT_KEYS_MAX, REPORT_RANGES_MAX, ReportArchive};
-use crate::policy::{Action, Facts, Resource};
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite, Report};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::api::{convert, forward};
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::commands::{self, Command, REPORT_KEYS_MAX, REPORT_RANGES_MAX, ReportArchive};
 use crate::state::{CensusRange, Index, RewrapRecord};
 
-/// What a gateway tells.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Report(pub(crate) ReportArchive);
-
-/// Serves ReportArchive. It comes every few seconds from each gateway and gives away nothing
-/// secret, so what is permitted leaves no audit record.
+/// Serves ReportArchive. Each gateway calls it every few seconds, and nothing in it is secret. So
+/// only refusals leave an audit record.
 pub(crate) async fn report(
-    call: &Call,
+    call: &RequestContext,
     request: ReportArchiveRequest,
-) -> Result<ReportArchiveResponse, Failure> {
+) -> Result<ReportArchiveResponse, ApiError> {
     let index = match request.report {
         Some(report) => {
             let report = Report(read(call, report)?);
-            let handed = Handed::ReportArchive(HandedCaller::of(call), report);
-            let (_, index) = forward::to_leader(&call.node, handed).await?;
-            call.wait_for(index).await?;
+            let write =
+                ForwardedWrite::ReportArchive(ForwardedCaller::of(&call.caller, call.peer), report);
+            let (_, index) = forward::to_leader(&call.node, write).await?;
+            call.wait_applied(index).await?;
             index
         }
         None => {
-            permitted(call, Action::ReportArchive).await?;
+            authorize_gateway(call, Action::ReportArchive).await?;
             call.node.replica.applied_index()
         }
     };
@@ -46,14 +42,17 @@ pub(crate) async fn report(
     })
 }
 
-/// Who may not tell may not ask either; a refusal is recorded.
-pub(crate) async fn permitted(call: &Call, action: Action) -> Result<(), Failure> {
+/// Checks that the caller may report, also when it only reads. A refusal is recorded.
+pub(crate) async fn authorize_gateway(
+    call: &RequestContext,
+    action: Action,
+) -> Result<(), ApiError> {
     call.barrier().await?;
-    match call.authorize(action, Resource::Cluster, Facts::None) {
+    match call.authorize(action, Resource::Cluster, RequestAttributes::None) {
         Ok(_) => Ok(()),
         Err(refused) => {
             let record = call.record(action.name(), "cluster");
-            let ((), _durable) = call.settle(record, Err(refused)).await?;
+            let ((), _durable) = call.finish(record, Err(refused)).await?;
             Ok(())
         }
     }
@@ -62,38 +61,41 @@ pub(crate) async fn permitted(call: &Call, action: Action) -> Result<(), Failure
 /// Records it, on the leader.
 ///
 /// # Errors
-/// DENIED for callers that are no core gateways.
-pub(crate) async fn on_leader(call: &Call, report: Report) -> Result<u64, Failure> {
+/// DENIED for callers that are not core gateways.
+pub(crate) async fn on_leader(call: &RequestContext, report: Report) -> Result<u64, ApiError> {
     let action = Action::ReportArchive;
     let mut record = call.record(action.name(), call.caller.id.id());
-    let told = ReportArchive {
-        // Nobody tells for another one.
+    let command = ReportArchive {
+        // A gateway reports only its own archive.
         gateway_id: call.caller.id.id().to_owned(),
         ..report.0
     };
-    let (intent, again) = (Intent::repeatable(), OnConflict::Retry);
+    let (intent, again) = (WriteIntent::repeatable(), OnConflict::Retry);
     let made = propose(call, &intent, again, &mut record, |_barrier| {
-        let authorized = call.authorize(action, Resource::Cluster, Facts::None)?;
-        Ok((authorized, Command::ReportArchive(Box::new(told.clone()))))
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        Ok((
+            authorized,
+            Command::ReportArchive(Box::new(command.clone())),
+        ))
     });
     match made.await {
         Ok(made) => Ok(made.index),
-        Err(refused) => Ok(call.settle(record, Err(refused)).await?.0),
+        Err(refused) => Ok(call.finish(record, Err(refused)).await?.0),
     }
 }
 
-fn read(call: &Call, report: proto::ArchiveReport) -> Result<ReportArchive, Failure> {
-    let ranges: usize = report.keys.iter().map(|told| told.ranges.len()).sum();
+fn read(call: &RequestContext, report: proto::ArchiveReport) -> Result<ReportArchive, ApiError> {
+    let ranges: usize = report.keys.iter().map(|key| key.ranges.len()).sum();
     if report.keys.len() > REPORT_KEYS_MAX || ranges > REPORT_RANGES_MAX {
-        let message = "a report tells of at most 256 keys and 4 096 ranges; send several";
-        return Err(Failure::invalid(message));
+        let message = "a report has at most 256 keys and 4 096 ranges; send several";
+        return Err(ApiError::invalid(message));
     }
     let session = report.session.as_ref().try_into();
     let keys = report.keys.into_iter().map(read_key);
     let rewraps = report.rewraps.into_iter().map(read_rewrap);
     Ok(ReportArchive {
         gateway_id: call.caller.id.id().to_owned(),
-        session: session.map_err(|_| Failure::invalid("a session is named by 16 bytes"))?,
+        session: session.map_err(|_| ApiError::invalid("a session is named by 16 bytes"))?,
         whole: report.whole,
         damaged: report.damaged,
         keys: keys.collect::<Result<_, _>>()?,
@@ -101,32 +103,32 @@ fn read(call: &Call, report: proto::ArchiveReport) -> Result<ReportArchive, Fail
     })
 }
 
-fn read_key(told: proto::ToldKey) -> Result<command::ToldKey, Failure> {
+fn read_key(reported: proto::ToldKey) -> Result<commands::ReportedKey, ApiError> {
     let range = |range: proto::CensusRange| CensusRange {
         first: range.first,
         last: range.last,
         count: range.count,
     };
-    Ok(command::ToldKey {
-        key_id: key_id(&told.key_id)?,
-        ranges: told.ranges.into_iter().map(range).collect(),
+    Ok(commands::ReportedKey {
+        key_id: key_id(&reported.key_id)?,
+        ranges: reported.ranges.into_iter().map(range).collect(),
     })
 }
 
-fn read_rewrap(told: ToldRewrap) -> Result<command::ToldRewrap, Failure> {
-    Ok(command::ToldRewrap {
-        key_id: key_id(&told.key_id)?,
-        number: told.number,
-        left: told.left,
-        leased: told.leased,
-        cursor: told.cursor,
-        failed: told.failed,
-        reason: told.reason,
+fn read_rewrap(reported: ToldRewrap) -> Result<commands::ReportedRewrap, ApiError> {
+    Ok(commands::ReportedRewrap {
+        key_id: key_id(&reported.key_id)?,
+        number: reported.number,
+        left: reported.left,
+        leased: reported.leased,
+        cursor: reported.cursor,
+        failed: reported.failed,
+        reason: reported.reason,
     })
 }
 
-fn key_id(bytes: &[u8]) -> Result<KeyId, Failure> {
-    KeyId::try_from(bytes).map_err(|_| Failure::invalid("a key id has 16 bytes"))
+fn key_id(bytes: &[u8]) -> Result<KeyId, ApiError> {
+    KeyId::try_from(bytes).map_err(|_| ApiError::invalid("a key id has 16 bytes"))
 }
 
 fn job(job: &RewrapRecord) -> RunningRewrap {

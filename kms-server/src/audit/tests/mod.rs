@@ -32,7 +32,7 @@ fn name() -> LogName {
 }
 
 /// Checks the files of `dir` against these anchors and the key beside them.
-fn check(dir: &Path, anchors: &[Head]) -> LogReport {
+fn check(dir: &Path, anchors: &[ChainHead]) -> LogReport {
     let key = CheckpointKey::open(&dir.join("key"), name()).unwrap();
     let mut verifier = LogVerifier::new(name(), vec![*key.public()]);
     let anchors = anchors.iter().map(|head| AnchorView {
@@ -104,7 +104,7 @@ fn text(path: &Path) -> String {
 }
 
 #[tokio::test]
-async fn a_record_is_in_the_file_when_it_is_answered_and_says_what_happened() {
+async fn a_record_is_in_the_file_before_the_call_is_answered() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     let mut record = record(1);
@@ -156,7 +156,7 @@ async fn many_callers_share_syncs_and_get_their_own_numbers() {
 }
 
 #[tokio::test]
-async fn the_chain_goes_on_over_restarts_and_files() {
+async fn the_chain_continues_over_restarts_and_files() {
     let dir = tempfile::tempdir().unwrap();
     let mut sequence = 0;
     for start in 0..3 {
@@ -218,7 +218,7 @@ async fn every_changed_byte_and_every_lost_line_breaks_the_chain() {
 }
 
 #[tokio::test]
-async fn what_a_crash_cut_short_is_cut_off_and_the_chain_goes_on() {
+async fn a_half_written_line_is_cut_off_and_the_chain_continues() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     audit.record(record(1)).await.unwrap();
@@ -244,7 +244,7 @@ async fn what_a_crash_cut_short_is_cut_off_and_the_chain_goes_on() {
 }
 
 #[tokio::test]
-async fn blocks_that_a_power_cut_kept_from_the_disk_are_a_torn_tail_too() {
+async fn zeros_after_a_power_cut_are_a_torn_tail() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     audit.record(record(1)).await.unwrap();
@@ -264,7 +264,7 @@ async fn blocks_that_a_power_cut_kept_from_the_disk_are_a_torn_tail_too() {
 }
 
 #[tokio::test]
-async fn a_file_that_never_got_its_first_line_is_as_if_never_made() {
+async fn a_file_without_a_first_line_is_ignored() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     audit.record(record(1)).await.unwrap();
@@ -280,7 +280,7 @@ async fn a_file_that_never_got_its_first_line_is_as_if_never_made() {
 /// Records that were answered stand behind the zeros: a start takes none of them for a write that
 /// a power cut cut short, wherever the zeros are.
 #[tokio::test]
-async fn zeros_with_records_behind_them_erase_nothing() {
+async fn zeros_before_records_do_not_hide_them() {
     for block in [0..40, 700..800, 300..1_500] {
         let dir = tempfile::tempdir().unwrap();
         write_log(&dir, 9).await;
@@ -321,7 +321,7 @@ async fn many_zeros_at_the_end_are_a_torn_tail_however_many() {
 }
 
 #[tokio::test]
-async fn a_log_that_was_changed_is_left_as_it_is_and_followed_by_a_file_that_says_so() {
+async fn a_changed_log_is_not_repaired_and_the_next_file_records_it() {
     let dir = tempfile::tempdir().unwrap();
     write_log(&dir, 3).await;
     let path = only_file(&dir);
@@ -383,7 +383,7 @@ async fn a_deleted_or_moved_file_is_noticed_and_the_next_file_shows_the_gap() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_taken_away_is_noticed_without_a_call() {
+async fn a_removed_file_is_detected_without_a_call() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     audit.checkpoint().await.unwrap();
@@ -411,7 +411,7 @@ async fn a_file_replaced_by_another_is_noticed() {
 }
 
 #[tokio::test]
-async fn a_full_disk_refuses_until_there_is_room_and_leaves_no_trace_of_the_refused() {
+async fn a_full_disk_refuses_records_and_leaves_no_trace_of_them() {
     let dir = tempfile::tempdir().unwrap();
     let faults = Faults::default();
     let audit = Audit::open_on(&config(&dir), u64::MAX, Box::new(faults.disk())).unwrap();
@@ -438,7 +438,7 @@ async fn a_full_disk_refuses_until_there_is_room_and_leaves_no_trace_of_the_refu
 }
 
 #[tokio::test]
-async fn a_file_whose_sync_failed_is_never_trusted_again() {
+async fn a_file_whose_sync_failed_is_not_used_again() {
     let dir = tempfile::tempdir().unwrap();
     let faults = Faults::default();
     let audit = Audit::open_on(&config(&dir), u64::MAX, Box::new(faults.disk())).unwrap();
@@ -469,7 +469,7 @@ async fn a_file_whose_sync_failed_is_never_trusted_again() {
 // The process ends between a failed sync and the cut: the record can be read and is not on the
 // disk. Mutation: without writing it again, the chain has a hole after a power cut.
 #[tokio::test]
-async fn what_a_failed_sync_left_is_written_again_before_the_chain_goes_on() {
+async fn lines_of_a_failed_sync_are_written_again_before_the_chain_continues() {
     let dir = tempfile::tempdir().unwrap();
     let syncs = sys::crash::Syncs::of(dir.path());
     let audit = Audit::open(&config(&dir)).unwrap();
@@ -522,7 +522,7 @@ async fn hostile_texts_stay_in_their_field_and_within_the_limit() {
 }
 
 #[tokio::test]
-async fn a_long_text_has_several_lines_and_is_whole() {
+async fn a_long_text_is_recorded_completely_in_several_lines() {
     let dir = tempfile::tempdir().unwrap();
     let put = "permit (\"ü\", \\, \u{1});\r\n".repeat(2_000);
     let audit = Audit::open(&config(&dir)).unwrap();

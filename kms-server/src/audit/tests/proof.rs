@@ -1,13 +1,13 @@
-//! What is shown of a log that somebody changed: each kind of change is found, and where.
+//! Each kind of change to a log is found, with its position.
 
-use kms_client::identity::Role;
-use kms_client::testing::Authority;
+use common::identity::Role;
+use common::testing::Authority;
 
 use super::*;
 use crate::audit::line::signed_part;
 
 /// A log of three files with its anchors; the last line is anchored.
-async fn log(dir: &TempDir) -> Vec<Head> {
+async fn log(dir: &TempDir) -> Vec<ChainHead> {
     let audit = Audit::open_on(&config(dir), 3_000, Box::new(OsDisk)).unwrap();
     let mut anchors = Vec::new();
     for number in 0..20 {
@@ -38,8 +38,8 @@ fn edit(path: &Path, change: impl FnOnce(&mut Vec<String>)) {
     std::fs::write(path, lines).unwrap();
 }
 
-/// Replaces a word in all files and computes the whole chain anew, as somebody would who can
-/// write them; with the key, also every signature.
+/// Replaces a word in all files and computes the whole chain again, like an attacker who can write
+/// them; with the key, also every signature.
 fn rewrite(dir: &TempDir, from: &str, to: &str, key: Option<&CheckpointKey>) {
     let mut prev = Digest::ZERO;
     for path in files(dir.path()).unwrap() {
@@ -61,7 +61,7 @@ fn rewrite(dir: &TempDir, from: &str, to: &str, key: Option<&CheckpointKey>) {
 }
 
 #[tokio::test]
-async fn a_log_that_nobody_changed_holds() {
+async fn an_unchanged_log_is_verified() {
     let dir = tempfile::tempdir().unwrap();
     let anchors = log(&dir).await;
     let report = check(dir.path(), &anchors);
@@ -94,7 +94,7 @@ async fn a_checkpoint_is_made_once_and_only_when_there_is_something_to_sign() {
 }
 
 #[tokio::test]
-async fn a_log_tells_of_allowed_removals_up_to_its_newest_checkpoint() {
+async fn the_removal_of_nodes_is_reported_up_to_the_newest_checkpoint() {
     let dir = tempfile::tempdir().unwrap();
     let audit = Audit::open(&config(&dir)).unwrap();
     for (action, node, outcome) in [
@@ -119,7 +119,7 @@ async fn a_log_tells_of_allowed_removals_up_to_its_newest_checkpoint() {
 }
 
 #[tokio::test]
-async fn a_changed_record_is_found_where_it_stands() {
+async fn a_changed_record_is_found_at_its_position() {
     let dir = tempfile::tempdir().unwrap();
     let anchors = log(&dir).await;
     let path = file(&dir, 1);
@@ -180,7 +180,7 @@ async fn lines_in_another_order_are_found() {
 }
 
 #[tokio::test]
-async fn a_chain_computed_anew_without_the_key_has_wrong_signatures() {
+async fn a_chain_that_was_recomputed_without_the_key_has_wrong_signatures() {
     let dir = tempfile::tempdir().unwrap();
     let anchors = log(&dir).await;
     rewrite(&dir, "\"key-0\"", "\"key-x\"", None);
@@ -192,7 +192,7 @@ async fn a_chain_computed_anew_without_the_key_has_wrong_signatures() {
 }
 
 #[tokio::test]
-async fn a_chain_computed_anew_with_the_key_is_not_what_was_anchored() {
+async fn a_chain_that_was_recomputed_with_the_key_differs_from_its_anchors() {
     let dir = tempfile::tempdir().unwrap();
     let anchors = log(&dir).await;
     let key = CheckpointKey::open(&dir.path().join("key"), name()).unwrap();
@@ -206,10 +206,10 @@ async fn a_chain_computed_anew_with_the_key_is_not_what_was_anchored() {
 
 /// Somebody without any key leaves the checkpoints out and makes up an anchor that fits.
 #[tokio::test]
-async fn an_anchor_of_a_line_that_nobody_signed_does_not_count() {
+async fn an_anchor_of_an_unsigned_line_does_not_count() {
     let dir = tempfile::tempdir().unwrap();
     write_log(&dir, 9).await;
-    let mut head = Head::EMPTY;
+    let mut head = ChainHead::EMPTY;
     edit(&only_file(&dir), |lines| {
         lines.retain(|line| !line.contains("\"checkpoint\""));
         lines.truncate(4);
@@ -218,7 +218,7 @@ async fn an_anchor_of_a_line_that_nobody_signed_does_not_count() {
             let sequence = head.sequence + 1;
             let prev = head.hash.to_hex();
             *line = format!("{{\"seq\":{sequence},\"prev\":\"{prev}{}", &rest[64..]);
-            head = Head {
+            head = ChainHead {
                 sequence,
                 hash: Digest::of(line.as_bytes()),
             };
@@ -232,13 +232,13 @@ async fn an_anchor_of_a_line_that_nobody_signed_does_not_count() {
     assert_eq!(report.anchored_to, 0);
     // Nor does one of no line at all.
     assert_eq!(
-        problems(&check(dir.path(), &[Head::EMPTY])),
+        problems(&check(dir.path(), &[ChainHead::EMPTY])),
         [Problem::NotAnchored]
     );
 }
 
 #[tokio::test]
-async fn the_node_itself_notices_that_its_log_is_not_what_was_anchored() {
+async fn a_node_detects_that_its_log_differs_from_its_anchors() {
     let dir = tempfile::tempdir().unwrap();
     let anchors = log(&dir).await;
     let audit = Audit::open(&config(&dir)).unwrap();
@@ -254,7 +254,7 @@ async fn the_node_itself_notices_that_its_log_is_not_what_was_anchored() {
 }
 
 #[tokio::test]
-async fn another_nodes_log_in_its_place_is_not_believed() {
+async fn another_nodes_log_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let mut other = config(&dir);
     other.name.node = 2;

@@ -1,6 +1,6 @@
 //! The built-in policies, action by action.
 
-use kms_client::flow_policy::{CONNECT, CONNECT_PLAIN};
+use common::flow_policy::{CONNECT, CONNECT_PLAIN};
 
 use super::*;
 
@@ -35,7 +35,7 @@ fn the_schema_has_no_warnings_and_the_built_in_policies_none_either() {
 }
 
 #[test]
-fn an_operator_can_do_what_operators_do() {
+fn an_operator_has_the_permissions_of_operators() {
     let operators: Vec<_> = Action::ALL
         .iter()
         .copied()

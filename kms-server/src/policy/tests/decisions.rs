@@ -8,7 +8,7 @@ use super::*;
 #[test]
 fn a_decision_names_its_policies_and_its_epoch() {
     let engine = Engine::new(PolicySet::built_in(41).unwrap());
-    let yes = ask(&engine, &operator(), Action::UnwrapDataKey, device_key()).unwrap();
+    let yes = authorize(&engine, &operator(), Action::UnwrapDataKey, device_key()).unwrap();
     assert_eq!(yes.policies(), ["ward:operator-opens-data-keys"]);
     assert_eq!(
         (yes.action(), yes.resource()),
@@ -19,15 +19,15 @@ fn a_decision_names_its_policies_and_its_epoch() {
     assert!(!yes.covers(Action::Decrypt, "device/mon-1"));
     assert!(!yes.covers(Action::UnwrapDataKey, "device/mon-2"));
 
-    let no = ask(&engine, &core(), Action::UnwrapDataKey, device_key()).unwrap_err();
+    let no = authorize(&engine, &core(), Action::UnwrapDataKey, device_key()).unwrap_err();
     assert_eq!(*no.policies, ["ward:gateway-never-opens"]);
-    assert_eq!(no.because, DeniedBecause::Forbidden);
-    let no = ask(&engine, &app("a"), Action::Encrypt, key("x")).unwrap_err();
+    assert_eq!(no.because, DenialReason::Forbidden);
+    let no = authorize(&engine, &app("a"), Action::Encrypt, key("x")).unwrap_err();
     assert!(no.policies.is_empty());
-    assert_eq!(no.because, DeniedBecause::NoPolicy);
+    assert_eq!(no.because, DenialReason::NoPolicy);
     let device = principal(PrincipalKind::Device, "mon-1");
-    let no = ask(&engine, &device, Action::Decrypt, device_key()).unwrap_err();
-    assert_eq!(no.because, DeniedBecause::Impossible);
+    let no = authorize(&engine, &device, Action::Decrypt, device_key()).unwrap_err();
+    assert_eq!(no.because, DenialReason::Impossible);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn an_added_policy_can_decide_by_the_encryption_context() {
             encryption.insert(*name, *value).unwrap();
         }
         let (principal, resource) = (&app("viewer"), device_key());
-        let facts = Facts::Use {
+        let facts = RequestAttributes::Use {
             encryption: &encryption,
             count: 1,
         };
@@ -59,16 +59,18 @@ fn an_added_policy_can_decide_by_the_encryption_context() {
             action: Action::UnwrapDataKey,
             resource,
             facts,
-            circumstances: Circumstances::default(),
+            circumstances: RequestEnvironment::default(),
         })
     };
     assert!(unwrap(&[("study", "7")]).is_err());
 
-    engine.keep_at(5, |_| PolicySet::with(&added, 5)).unwrap();
+    engine
+        .ensure_epoch(5, |_| PolicySet::with(&added, 5))
+        .unwrap();
 
     assert_eq!(engine.epoch(), 5);
     // Whoever read an older epoch meanwhile loads nothing, and takes nothing back.
-    let older = engine.keep_at(4, |_| -> Result<_, PolicyError> { panic!("loaded") });
+    let older = engine.ensure_epoch(4, |_| -> Result<_, PolicyError> { panic!("loaded") });
     older.unwrap();
     assert_eq!(engine.epoch(), 5);
     assert_eq!(
@@ -77,9 +79,9 @@ fn an_added_policy_can_decide_by_the_encryption_context() {
     );
     assert_eq!(
         unwrap(&[("study", "8")]).unwrap_err().because,
-        DeniedBecause::NoPolicy
+        DenialReason::NoPolicy
     );
-    assert_eq!(unwrap(&[]).unwrap_err().because, DeniedBecause::NoPolicy);
+    assert_eq!(unwrap(&[]).unwrap_err().because, DenialReason::NoPolicy);
 }
 
 #[test]
@@ -99,10 +101,10 @@ fn no_added_policy_lets_a_gateway_open_what_it_sealed() {
         Action::Decrypt,
         Action::ReEncryptFrom,
     ] {
-        let no = ask(&engine, &core(), action, device_key()).unwrap_err();
-        assert_eq!(no.because, DeniedBecause::Forbidden, "{action}");
+        let no = authorize(&engine, &core(), action, device_key()).unwrap_err();
+        assert_eq!(no.because, DenialReason::Forbidden, "{action}");
     }
-    assert!(ask(&engine, &core(), Action::Encrypt, device_key()).is_ok());
+    assert!(authorize(&engine, &core(), Action::Encrypt, device_key()).is_ok());
 }
 
 #[test]
@@ -120,45 +122,8 @@ fn a_policy_that_fails_to_evaluate_denies() {
         1,
     )
     .unwrap();
-    let no = ask(&Engine::new(set), &operator(), Action::Encrypt, key("x")).unwrap_err();
-    assert_eq!(no.because, DeniedBecause::Evaluation);
-}
-
-#[test]
-fn a_policy_needs_the_format_of_the_newest_action_that_it_names() {
-    let check = |policy: &str, expected: u32| {
-        let text = format!("@id(\"a\") {policy};");
-        let added = [PolicyText {
-            name: "x.cedar",
-            text: &text,
-        }];
-        let set = PolicySet::with(&added, 1).unwrap();
-        assert_eq!(set.format().unwrap(), expected, "{policy}");
-    };
-    check("permit (principal, action, resource)", 1);
-    check(
-        r#"permit (principal, action == Ward::Action::"Encrypt", resource)"#,
-        1,
-    );
-    check(
-        r#"permit (principal, action == Ward::Action::"Sign", resource)"#,
-        2,
-    );
-    check(
-        r#"permit (principal, action in [Ward::Action::"Encrypt", Ward::Action::"PutAlias"], resource)"#,
-        2,
-    );
-    check(
-        r#"forbid (principal, action, resource) when { action == Ward::Action::"GenerateRandom" }"#,
-        2,
-    );
-    // What is only called like one is none.
-    check(
-        r#"permit (principal, action, resource == Ward::Key::"Sign")"#,
-        1,
-    );
-    // The built-in ones are those of each node's own program.
-    assert_eq!(PolicySet::built_in(0).unwrap().format().unwrap(), 1);
+    let no = authorize(&Engine::new(set), &operator(), Action::Encrypt, key("x")).unwrap_err();
+    assert_eq!(no.because, DenialReason::Evaluation);
 }
 
 #[test]
@@ -177,7 +142,7 @@ fn the_built_in_policies_have_names_that_no_added_one_can_have() {
 }
 
 #[test]
-fn faulty_policies_are_refused_with_what_to_mend() {
+fn faulty_policies_are_refused_with_an_explanation() {
     let check = |text: &str, expected: &str| {
         let added = [PolicyText {
             name: "x.cedar",
@@ -222,12 +187,12 @@ fn faulty_policies_are_refused_with_what_to_mend() {
 }
 
 #[test]
-fn what_is_remembered_is_what_was_decided_and_dies_with_its_policies() {
+fn a_cached_decision_is_valid_until_the_policies_change() {
     let engine = engine();
     for _ in 0..2 {
-        let yes = ask(&engine, &operator(), Action::Decrypt, device_key()).unwrap();
+        let yes = authorize(&engine, &operator(), Action::Decrypt, device_key()).unwrap();
         assert_eq!(yes.policies(), ["ward:operator-decrypts"]);
-        let no = ask(&engine, &core(), Action::Decrypt, device_key()).unwrap_err();
+        let no = authorize(&engine, &core(), Action::Decrypt, device_key()).unwrap_err();
         assert_eq!(*no.policies, ["ward:gateway-never-opens"]);
     }
     let text = r#"@id("stop") forbid (principal, action == Ward::Action::"Decrypt", resource);"#;
@@ -235,8 +200,10 @@ fn what_is_remembered_is_what_was_decided_and_dies_with_its_policies() {
         name: "stop.cedar",
         text,
     };
-    engine.keep_at(1, |_| PolicySet::with(&[stop], 1)).unwrap();
-    let no = ask(&engine, &operator(), Action::Decrypt, device_key()).unwrap_err();
+    engine
+        .ensure_epoch(1, |_| PolicySet::with(&[stop], 1))
+        .unwrap();
+    let no = authorize(&engine, &operator(), Action::Decrypt, device_key()).unwrap_err();
     assert_eq!(*no.policies, ["stop"]);
 }
 
@@ -259,13 +226,13 @@ fn gateway_roles_are_read_as_written() {
 }
 
 #[test]
-fn a_warning_keeps_a_policy_from_being_put_and_nobody_out_once_it_stands() {
+fn a_policy_with_a_warning_is_refused_when_it_is_put_and_used_when_it_is_stored() {
     let text = r#"@id("never") forbid (principal, action, resource) when { false };"#;
     let never = [PolicyText { name: "x", text }];
     let error = PolicySet::with(&never, 1).map(drop).unwrap_err();
     assert!(matches!(error, PolicyError::Schema { .. }), "{error}");
     let engine = Engine::new(PolicySet::built_in(0).unwrap().then(&never, 1).unwrap());
-    let asked = ask(&engine, &operator(), Action::Decrypt, device_key());
+    let asked = authorize(&engine, &operator(), Action::Decrypt, device_key());
     assert!(asked.is_ok());
 }
 
@@ -300,7 +267,7 @@ fn file(text: &str) -> PolicyText<'_> {
 }
 
 #[test]
-fn a_file_that_stands_already_is_not_read_again_and_a_changed_one_is() {
+fn only_new_and_changed_files_are_parsed() {
     let text = |id: &str| format!("@id(\"{id}\") forbid (principal, action, resource);");
     let (stands, changed) = (text("stands"), text("changed"));
     let first = PolicySet::with(&[file(&stands)], 1).unwrap();
@@ -325,7 +292,7 @@ fn a_set_is_loaded_once_however_many_need_it() {
                     loads.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
                     PolicySet::built_in(7)
                 };
-                engine.keep_at(7, load).unwrap();
+                engine.ensure_epoch(7, load).unwrap();
                 assert_eq!(engine.epoch(), 7);
             });
         }
@@ -333,7 +300,8 @@ fn a_set_is_loaded_once_however_many_need_it() {
     assert_eq!(loads.into_inner(), 1);
 }
 
-// Mutations: a sight without the literals of keys, without the word `name`, without `encryption`.
+// Mutations: relevant attributes without the literals of keys, without the word `name`, without
+// `encryption`.
 #[test]
 fn what_one_key_or_context_was_answered_is_no_answer_for_another() {
     let mut encryption = EncryptionContext::new();
@@ -360,11 +328,11 @@ fn what_one_key_or_context_was_answered_is_no_answer_for_another() {
                 principal: &operator(),
                 action: Action::Decrypt,
                 resource: key(name),
-                facts: Facts::Use {
+                facts: RequestAttributes::Use {
                     encryption,
                     count: 1,
                 },
-                circumstances: Circumstances::default(),
+                circumstances: RequestEnvironment::default(),
             };
             engine.authorize(&request).is_ok()
         };

@@ -1,4 +1,4 @@
-//! Which policies gateways are told, to decide flows of devices with.
+//! Which policies gateways receive, to decide flows of devices.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn put(text: &str) -> Result<PolicySet, PolicyError> {
 }
 
 /// The ids of those that decide flows, beside the built-in one.
-fn told(text: &str) -> Vec<String> {
+fn deciding_flows(text: &str) -> Vec<String> {
     let set = put(text).unwrap();
     let is_named = |id: &&str| {
         set.flows
@@ -23,19 +23,19 @@ fn told(text: &str) -> Vec<String> {
 
 // Mutation: with every policy that could match, a rule that was written for operators cuts devices.
 #[test]
-fn gateways_are_told_the_policies_that_name_the_action_and_no_others() {
+fn gateways_receive_only_the_policies_that_name_the_action() {
     let both = r#"
         @id("a") forbid (principal, action == Ward::Action::"Connect", resource)
         when { context.protocol == "http" };
         @id("b") forbid (principal, action == Ward::Action::"RotateKey", resource);"#;
-    assert_eq!(told(both), ["a"]);
+    assert_eq!(deciding_flows(both), ["a"]);
     let all = r#"@id("a") forbid (principal, action, resource) when { principal is Ward::App };"#;
-    assert!(told(all).is_empty());
+    assert!(deciding_flows(all).is_empty());
     let listed = r#"
         @id("b") permit (principal, action in [
             Ward::Action::"Connect", Ward::Action::"RenewCertificate"
         ], resource);"#;
-    assert_eq!(told(listed), ["b"]);
+    assert_eq!(deciding_flows(listed), ["b"]);
 }
 
 #[test]
@@ -56,23 +56,13 @@ fn a_policy_about_devices_that_would_decide_nothing_is_refused() {
     assert!(put(aimed).is_ok());
 }
 
-#[test]
-fn what_speaks_of_flows_waits_until_every_member_knows_them() {
-    for text in [
-        r#"@id("a") forbid (principal, action == Ward::Action::"Connect", resource);"#,
-        r#"@id("a") permit (principal, action, resource) when { resource is Ward::Service };"#,
-    ] {
-        assert_eq!(put(text).unwrap().format().unwrap(), 5, "{text}");
-    }
-}
-
 // Mutation: what permits plain text beside other things is taken, and needs no second operator.
 #[test]
 fn plain_text_is_permitted_by_an_order_for_one_device_and_nothing_else() {
     let order = r#"@id("a") permit (principal == Ward::Device::"pump-7",
         action == Ward::Action::"ConnectPlain", resource);"#;
     assert_eq!(put(order).unwrap().in_plain(), ["pump-7"]);
-    assert_eq!(told(order), ["a"]);
+    assert_eq!(deciding_flows(order), ["a"]);
     let forbids = order.replace("permit", "forbid");
     assert!(put(&forbids).unwrap().in_plain().is_empty());
     for text in [

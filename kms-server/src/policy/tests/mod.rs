@@ -6,8 +6,8 @@ use envelope::context::EncryptionContext;
 use super::*;
 
 mod built_in;
-mod circumstances;
 mod decisions;
+mod environment;
 mod flows;
 mod names;
 mod unreadable;
@@ -60,7 +60,7 @@ fn engine() -> Engine {
     Engine::built_in().unwrap()
 }
 
-fn ask(
+fn authorize(
     engine: &Engine,
     principal: &Principal,
     action: Action,
@@ -68,26 +68,26 @@ fn ask(
 ) -> Result<Authorized, Denied> {
     let context = EncryptionContext::new();
     let facts = if action.has_context() {
-        Facts::Use {
+        RequestAttributes::Use {
             encryption: &context,
             count: 1,
         }
     } else if action == Action::CreateJoinToken {
-        Facts::Invite { role: "app" }
+        RequestAttributes::Invite { role: "app" }
     } else {
-        Facts::None
+        RequestAttributes::None
     };
     engine.authorize(&Request {
         principal,
         action,
         resource,
         facts,
-        circumstances: Circumstances::default(),
+        circumstances: RequestEnvironment::default(),
     })
 }
 
 fn allows(principal: &Principal, action: Action, resource: Resource<'_>) -> bool {
-    ask(&engine(), principal, action, resource).is_ok()
+    authorize(&engine(), principal, action, resource).is_ok()
 }
 
 /// The resource that an action is asked about, a device's where it can be.
@@ -166,7 +166,7 @@ fn natural_resource(action: Action) -> Resource<'static> {
 fn check(principal: &Principal, expected: &[Action]) {
     let engine = engine();
     for &action in Action::ALL {
-        let allowed = ask(&engine, principal, action, natural_resource(action)).is_ok();
+        let allowed = authorize(&engine, principal, action, natural_resource(action)).is_ok();
         assert_eq!(
             allowed,
             expected.contains(&action),

@@ -7,7 +7,7 @@ fn put(text: &str) -> Result<PolicySet, PolicyError> {
 }
 
 #[test]
-fn a_policy_that_never_holds_is_refused_with_what_was_meant() {
+fn a_policy_that_can_never_apply_is_refused_with_a_suggestion() {
     let app =
         r#"permit (principal == Ward::App::"portal", action == Ward::Action::"Decrypt", resource)"#;
     for (text, told) in [
@@ -59,7 +59,7 @@ fn a_policy_that_never_holds_is_refused_with_what_was_meant() {
 }
 
 #[test]
-fn what_is_called_by_name_is_told() {
+fn the_names_in_policies_are_found() {
     let text = r#"@id("a") permit (
         principal == Ward::App::"portal", action == Ward::Action::"Decrypt", resource
     ) when { resource.name == "lab" || resource.name like "lab-*" || resource == Ward::Key::"x" };"#;

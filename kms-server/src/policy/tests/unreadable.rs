@@ -16,11 +16,11 @@ fn stored(unreadable: &str) -> Engine {
 }
 
 fn may(engine: &Engine, who: &Principal, action: Action) -> bool {
-    ask(engine, who, action, natural_resource(action)).is_ok()
+    authorize(engine, who, action, natural_resource(action)).is_ok()
 }
 
 #[test]
-fn what_is_no_policy_locks_nobody_out() {
+fn a_text_that_is_no_policy_locks_nobody_out() {
     for text in [
         "neither Cedar nor anything",
         r#"@id("a") permit (principal, action, resource) when { principal.mood == "good" };"#,
@@ -48,7 +48,7 @@ fn a_forbid_without_its_conditions_forbids_what_its_head_names() {
 }
 
 #[test]
-fn where_the_head_names_nobody_operators_repair_and_gateways_carry() {
+fn without_a_principal_in_the_head_operators_can_repair_and_gateways_forward() {
     for text in [
         r#"@id("a") forbid (principal, action, resource) when { new syntax };"#,
         r#"@id("a") forbid (whoever; "#,
@@ -72,7 +72,7 @@ fn where_the_head_names_nobody_operators_repair_and_gateways_carry() {
 
 // Mutation: what cannot be read is dropped, and gateways forget what it forbids.
 #[test]
-fn gateways_are_told_what_may_be_theirs() {
+fn gateways_receive_what_may_be_about_flows() {
     let text = r#"@id("a") forbid (principal, action == Ward::Action::"Connect", resource)
         when { new syntax };"#;
     let told = stored(text).flow_policies();

@@ -1,7 +1,7 @@
 //! raft-engine, wrapped: what is stored under which name, and in what form.
 //!
 //! One group. Entries are byte strings: the index (8 bytes, big-endian), then postcard of
-//! openraft's entry. Beside them a few named values: format, vote, committed, purge mark,
+//! openraft's entry. With them it stores a few named values: format, vote, committed, purge mark,
 //! `void_from`, from which index on entries do not count after a truncation (raft-engine truncates
 //! only when it appends), and `synced`, up to where the log was durable when a batch was written
 //! (see `files`).
@@ -22,10 +22,10 @@ use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use super::files::{Files, Synced, Watch};
-use super::tail::{Tail, remove_unbegun};
-use super::torn::Torn;
+use super::tail::{TailCheck, remove_unbegun};
+use super::torn::TornMarker;
 use crate::raft::TypeConfig;
-use crate::replica::limits::{LOG_FILE_BYTES, LOG_PURGE_BYTES};
+use crate::raft::limits::{LOG_FILE_BYTES, LOG_PURGE_BYTES};
 use crate::state::{FORMAT_FIRST, FORMAT_VERSION};
 
 /// The one Raft group of this node's engine.
@@ -93,7 +93,7 @@ impl MessageExt for Entries {
     }
 }
 
-/// What one write to the engine holds; all of it is durable, or none.
+/// One write to the engine; all of it becomes durable, or none.
 #[derive(Default)]
 pub(super) struct Batch {
     log: LogBatch,
@@ -136,8 +136,8 @@ impl Batch {
         self.put(SYNCED, &synced)
     }
 
-    /// Says beside the entries what they need: a program that does not know one of them shall say
-    /// that it is too old, and not that the log is damaged.
+    /// Stores which format the entries need, so that an older program reports that it is too old,
+    /// and not that the log is damaged.
     fn set_format(&mut self, version: u32) -> io::Result<()> {
         self.put(FORMAT, &version)
     }
@@ -167,19 +167,19 @@ pub(super) struct Recovered {
 pub(super) struct LogEngine {
     engine: Engine<Files>,
     watch: Arc<Watch>,
-    /// What the log says that it needs.
+    /// The format that the log needs.
     format: AtomicU32,
 }
 
 impl LogEngine {
-    /// Opens the log in `dir`, or makes a new one; `torn` stands afterwards if the log lost its
-    /// end, now or at a former start after which the node has not caught up.
-    pub(super) fn open(dir: &Path, torn: &Torn) -> Result<(Self, Recovered), EngineError> {
+    /// Opens the log in `dir`, or makes a new one; `torn` is set afterwards if the log lost its
+    /// end, now or at an earlier start after which the node has not caught up.
+    pub(super) fn open(dir: &Path, torn: &TornMarker) -> Result<(Self, Recovered), EngineError> {
         sys::file::create_dirs(dir, 0o700).map_err(EngineError::Damaged)?;
         let watch = Arc::new(Watch::default());
         let opened = open_marked(dir, torn, &watch).map_err(EngineError::Damaged)?;
         let (engine, tail_dropped) = opened;
-        // The engine leaves the name of its first file to chance.
+        // The engine does not sync the directory of its first file.
         sys::file::sync_dir(dir).map_err(EngineError::Damaged)?;
         let log = Self {
             engine,
@@ -232,8 +232,8 @@ impl LogEngine {
         self.attempt(Engine::purge_expired_files).map(drop)
     }
 
-    /// Lets the engine write, unless a sync has failed. It does not hear of one that fails (see
-    /// `files`), and panics where a directory cannot be synced.
+    /// Lets the engine write, unless a sync has failed. The engine does not notice a failed sync
+    /// (see `files`), and panics if a directory cannot be synced.
     fn attempt<T>(
         &self,
         write: impl FnOnce(&Engine<Files>) -> raft_engine::Result<T>,
@@ -246,7 +246,7 @@ impl LogEngine {
         written.map_err(panicked)?.map_err(engine_error)
     }
 
-    /// Makes what was read durable, before anybody relies on it.
+    /// Makes what was read durable before anything depends on it.
     fn make_sure(&self, dir: &Path) -> io::Result<()> {
         self.watch.make_sure(dir, self.get(SYNCED)?)?;
         self.attempt(|_| Ok(()))
@@ -260,7 +260,7 @@ impl LogEngine {
                 self.format.store(version, Ordering::Relaxed);
                 Ok(())
             }
-            // A new log: the first write says what it needs, and this is it.
+            // A new log: this first write stores the format that it needs.
             None => self
                 .write(Batch::default(), true)
                 .map_err(EngineError::Damaged),
@@ -307,10 +307,14 @@ impl LogEngine {
     }
 }
 
-/// Opens the engine under the mark; answers whether the log lost its end.
-fn open_marked(dir: &Path, torn: &Torn, watch: &Arc<Watch>) -> io::Result<(Engine<Files>, bool)> {
+/// Opens the engine with the marker set; returns whether the log lost its end.
+fn open_marked(
+    dir: &Path,
+    torn: &TornMarker,
+    watch: &Arc<Watch>,
+) -> io::Result<(Engine<Files>, bool)> {
     remove_unbegun(dir)?;
-    let tail = Tail::before_open(dir)?;
+    let tail = TailCheck::before_open(dir)?;
     let was_torn = torn.is_set()?;
     if tail.holds_data() && !was_torn {
         torn.set()?;
@@ -354,7 +358,7 @@ fn damaged(error: postcard::Error) -> io::Error {
 fn engine_error(error: raft_engine::Error) -> io::Error {
     match error {
         raft_engine::Error::Io(error) => error,
-        // The engine's own way to say that the disk is full.
+        // This is how the engine reports a full disk.
         raft_engine::Error::TryAgain(detail) => io::Error::new(io::ErrorKind::StorageFull, detail),
         error @ (raft_engine::Error::InvalidArgument(_)
         | raft_engine::Error::Corruption(_)

@@ -1,10 +1,10 @@
-//! The files of raft-engine, watched: up to where the log is known to be durable.
+//! The file system of raft-engine, with a record of how far the log is known to be durable.
 //!
-//! The engine keeps two queues of files: entries as they were appended, and those that compaction
-//! wrote again. Of each, `Synced` has the place up to which a sync has succeeded. It is written
-//! with the next batch, so it costs no sync of its own, and it can never say too much. What a start
-//! finds behind that place is readable and perhaps not on the disk: a sync may have failed there,
-//! which nobody may have lived to note. It is written again before anybody relies on it.
+//! The engine has two queues of files: entries as they were appended, and entries that compaction
+//! wrote again. For each queue, `Synced` is the position up to which a sync has succeeded. It is
+//! written with the next batch, so it needs no sync of its own and never claims too much. What a
+//! start finds behind that position is readable, but perhaps not on the disk: a sync may have
+//! failed there just before the process ended. It is written again before anything depends on it.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -19,14 +19,14 @@ use sys::crash;
 /// Up to where each queue is known to be durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Synced {
-    appended: Place,
-    compacted: Place,
+    appended: FilePosition,
+    compacted: FilePosition,
 }
 
 /// A file of a queue, and how much of it. Everything in the files before is durable: the engine
 /// syncs a file before it begins the next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Place {
+struct FilePosition {
     file: u64,
     bytes: u64,
 }
@@ -50,16 +50,16 @@ impl Queue {
 }
 
 impl Synced {
-    fn place(&mut self, queue: Queue) -> &mut Place {
+    fn position(&mut self, queue: Queue) -> &mut FilePosition {
         match queue {
             Queue::Appended => &mut self.appended,
             Queue::Compacted => &mut self.compacted,
         }
     }
 
-    fn note(&mut self, queue: Queue, place: Place) {
-        let known = self.place(queue);
-        *known = place.max(*known);
+    fn note(&mut self, queue: Queue, position: FilePosition) {
+        let known = self.position(queue);
+        *known = position.max(*known);
     }
 }
 
@@ -98,8 +98,8 @@ impl Watch {
         self.failed.store(true, Ordering::Release);
     }
 
-    /// Makes durable what is behind `known` in the files of `dir`, whatever became of former syncs;
-    /// everything, where nothing is known.
+    /// Makes everything behind `known` in the files of `dir` durable, whether earlier syncs
+    /// succeeded or not; all of it, if nothing is known.
     pub(super) fn make_sure(&self, dir: &Path, known: Option<Synced>) -> io::Result<()> {
         let mut known = known.unwrap_or_default();
         for entry in std::fs::read_dir(dir)? {
@@ -107,7 +107,7 @@ impl Watch {
             let Some((queue, number)) = Queue::of(&path) else {
                 continue;
             };
-            let from = *known.place(queue);
+            let from = *known.position(queue);
             if number < from.file {
                 continue;
             }
@@ -123,7 +123,7 @@ impl Watch {
 
     fn note(&self, queue: Queue, file: u64, bytes: u64) {
         let mut synced = self.synced.lock().unwrap_or_else(PoisonError::into_inner);
-        synced.note(queue, Place { file, bytes });
+        synced.note(queue, FilePosition { file, bytes });
     }
 }
 
@@ -151,7 +151,7 @@ type Inner = <DefaultFileSystem as FileSystem>::Handle;
 pub(super) struct WatchedFile {
     inner: Arc<Inner>,
     path: PathBuf,
-    /// Where the newest write ended; behind it there may be reserved zeros.
+    /// Where the newest write ended; reserved zeros may follow.
     end: AtomicU64,
     watch: Arc<Watch>,
 }
@@ -161,7 +161,8 @@ impl FileSystem for Files {
     type Reader = <DefaultFileSystem as FileSystem>::Reader;
     type Writer = Writer;
 
-    /// Not after a failed sync: the file before, which can end in a torn write, must stay the last.
+    /// Refused after a failed sync: the previous file can end in a torn write, and must stay the
+    /// last.
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<WatchedFile> {
         self.watch.check()?;
         let inner = self.inner.create(&path)?;
@@ -173,7 +174,7 @@ impl FileSystem for Files {
         Ok(self.watched(path.as_ref(), inner))
     }
 
-    /// Not after a failed sync: what was to replace the file may not be on the disk.
+    /// Refused after a failed sync: what replaces the file may not be on the disk.
     fn delete<P: AsRef<Path>>(&self, path: P) -> io::Result<()> {
         self.watch.check()?;
         self.inner.delete(path)
@@ -202,8 +203,8 @@ impl Handle for WatchedFile {
         self.inner.file_size()
     }
 
-    /// Answers that all is well although it is not: the engine would panic, wherever it is. Whoever
-    /// called the engine asks the watch.
+    /// Reports success even after a failure, because the engine would panic. The caller of the
+    /// engine checks [`Watch`].
     fn sync(&self) -> io::Result<()> {
         if self.watch.check().is_err() {
             return Ok(());
@@ -300,12 +301,12 @@ mod tests {
                 .is_err()
         );
         let synced = files.watch.synced();
-        assert_eq!(synced.appended, Place { file: 1, bytes: 7 });
-        assert_eq!(synced.compacted, Place::default());
+        assert_eq!(synced.appended, FilePosition { file: 1, bytes: 7 });
+        assert_eq!(synced.compacted, FilePosition::default());
     }
 
     #[test]
-    fn what_a_failed_write_left_does_not_count_as_synced() {
+    fn the_rest_of_a_failed_write_does_not_count_as_synced() {
         let dir = tempfile::tempdir().unwrap();
         let files = Files::new(Arc::default());
         let file = write(&files, &dir.path().join("0000000000000003.raftlog"), b"ab");
@@ -315,6 +316,9 @@ mod tests {
         // As the engine does when the rest finds no room.
         writer.seek(SeekFrom::Start(2)).unwrap();
         file.sync().unwrap();
-        assert_eq!(files.watch.synced().appended, Place { file: 3, bytes: 2 });
+        assert_eq!(
+            files.watch.synced().appended,
+            FilePosition { file: 3, bytes: 2 }
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! `log.floor`: the index below which this node's log is known to have been whole.
 //!
-//! It stands outside the engine, like the identity file: a log that ends before it was shortened
-//! by somebody, and the node must not vote with it. Raised when the node stops and with every
-//! snapshot, so what was lost since then is not noticed by this; a cut tail is (see `engine`).
+//! It is stored outside the engine, like the identity file. If the log ends before this index,
+//! somebody shortened it, and the node must not vote with it. The floor is raised when the node
+//! stops and with every snapshot, so it does not detect what was lost since then; `engine` detects
+//! a cut tail.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,11 +18,11 @@ struct Text {
 
 /// The file.
 #[derive(Clone, Debug)]
-pub(crate) struct Floor {
+pub(crate) struct LogFloor {
     path: PathBuf,
 }
 
-impl Floor {
+impl LogFloor {
     /// The file in a node's data directory.
     pub(crate) fn new(dir: &Path) -> Self {
         Self {

@@ -9,6 +9,7 @@ mod files;
 mod floor;
 mod reader;
 mod reserve;
+pub(crate) mod shared;
 mod store;
 mod tail;
 #[cfg(test)]
@@ -20,8 +21,8 @@ mod writer;
 pub(crate) use engine::EngineError;
 #[cfg(test)]
 pub(crate) use engine::write_format;
-pub(crate) use floor::Floor;
+pub(crate) use floor::LogFloor;
 pub(crate) use reserve::Reserve;
-pub(crate) use store::{LogStore, Opened, Shared};
-pub(crate) use torn::Torn;
+pub(crate) use store::{LogStore, Opened};
+pub(crate) use torn::TornMarker;
 pub(crate) use writer::BeforeFirst;

@@ -9,9 +9,9 @@ use openraft::alias::{EntryOf, VoteOf};
 use openraft::entry::RaftEntry;
 use openraft::{OptionalSend, RaftLogReader};
 
-use super::store::Shared;
+use super::shared::Shared;
 use crate::raft::TypeConfig;
-use crate::replica::limits::{LOG_READ_BYTES_MAX, LOG_READ_ENTRIES_MAX};
+use crate::raft::limits::{LOG_READ_BYTES_MAX, LOG_READ_ENTRIES_MAX};
 
 /// A reader; many may exist.
 #[derive(Clone)]
@@ -47,7 +47,8 @@ impl LogReader {
         let shared = self.shared.clone();
         let read = tokio::task::spawn_blocking(move || shared.engine.read(from_disk, bytes_max));
         let mut entries = read.await.map_err(io::Error::other)??;
-        // A read from disk that was cut short ends there: what is held would leave a hole.
+        // If the read from disk returned less, the result ends there: entries from memory would
+        // leave a gap.
         if entries.last().is_none_or(|last| last.index() + 1 == end) {
             entries.extend(held);
         }

@@ -1,10 +1,10 @@
-//! Room on the disk that is kept for writes which cannot wait: revocations and containment orders,
-//! votes, and the entries with which a leader begins.
+//! Disk space that is reserved for urgent writes: revocations and containment orders, votes, and
+//! the first entries of a new leader.
 //!
-//! It is a file beside the log that holds blocks and nothing else. While the disk is full, ordinary
-//! writes wait for space. As soon as something [urgent](Reserve::press) is to be written, the file
-//! is removed and the log takes its blocks; what waits before it in the log is written with it. The
-//! file is made again once there is enough room.
+//! The reserve is a file next to the log that only occupies blocks. While the disk is full,
+//! ordinary writes wait for space. When an [urgent](Reserve::mark_needed) write comes, the file is
+//! removed and the log uses its blocks, also for entries that wait before that write. The file is
+//! created again once there is enough space.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -15,13 +15,13 @@ use std::time::{Duration, Instant};
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-use crate::replica::limits::LOG_RESERVE_BYTES;
+use crate::raft::limits::LOG_RESERVE_BYTES;
 
-/// The file, and whether its room is needed.
+/// The file, and whether its space is needed.
 #[derive(Debug)]
 pub(crate) struct Reserve {
     path: PathBuf,
-    /// Until when something urgent is being written.
+    /// Until when urgent writes are expected.
     urgent_until: Mutex<Option<Instant>>,
 }
 
@@ -34,32 +34,32 @@ impl Reserve {
         }
     }
 
-    /// Says that something is being written that cannot wait for space.
-    pub(crate) fn press(&self) {
+    /// Notes that an urgent write has started.
+    pub(crate) fn mark_needed(&self) {
         *self.until() = Some(sys::clock::monotonic() + URGENT_FOR);
     }
 
-    /// Whether something is.
-    pub(crate) fn is_pressed(&self) -> bool {
+    /// Whether urgent writes are expected.
+    pub(crate) fn is_needed(&self) -> bool {
         let until = *self.until();
         until.is_some_and(|until| sys::clock::monotonic() < until)
     }
 
-    /// Gives the room to what is urgent; whether there was any to give.
+    /// Frees the space if an urgent write needs it; returns whether it did.
     pub(super) fn release(&self) -> bool {
-        self.is_pressed() && std::fs::remove_file(&self.path).is_ok()
+        self.is_needed() && std::fs::remove_file(&self.path).is_ok()
     }
 
-    /// Whether the room is there.
-    pub(crate) fn is_kept(&self) -> bool {
+    /// Whether the space is reserved.
+    pub(crate) fn is_allocated(&self) -> bool {
         std::fs::metadata(&self.path).is_ok_and(|found| found.len() >= LOG_RESERVE_BYTES)
     }
 
-    /// Takes the room. Not durable: a start that does not find it takes it again.
-    pub(crate) fn keep(&self) -> io::Result<()> {
+    /// Reserves the space. Not durable: the next start reserves it again if it is missing.
+    pub(crate) fn allocate(&self) -> io::Result<()> {
         let taken = File::create(&self.path).and_then(take);
         if taken.is_err() {
-            // Half of it is not worth the room that others miss.
+            // Half a reserve is of no use, and others need the space.
             drop(std::fs::remove_file(&self.path));
         }
         taken
@@ -87,7 +87,7 @@ fn take(mut file: File) -> io::Result<()> {
     }
 }
 
-/// As long as a write may take to be acknowledged, and its repetition.
+/// Long enough for a write to be acknowledged, and for one retry.
 const URGENT_FOR: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
@@ -96,15 +96,15 @@ mod tests {
 
     // Mutation: ordinary writes use up the room, and no order finds any.
     #[test]
-    fn only_what_is_urgent_takes_the_room() {
+    fn only_urgent_writes_use_the_reserve() {
         let dir = tempfile::tempdir().unwrap();
         let reserve = Reserve::new(dir.path());
-        reserve.keep().unwrap();
-        assert!(reserve.is_kept() && !reserve.release());
-        reserve.press();
-        assert!(reserve.is_pressed() && reserve.release());
-        assert!(!reserve.is_kept() && !reserve.release());
-        reserve.keep().unwrap();
-        assert!(reserve.is_kept());
+        reserve.allocate().unwrap();
+        assert!(reserve.is_allocated() && !reserve.release());
+        reserve.mark_needed();
+        assert!(reserve.is_needed() && reserve.release());
+        assert!(!reserve.is_allocated() && !reserve.release());
+        reserve.allocate().unwrap();
+        assert!(reserve.is_allocated());
     }
 }

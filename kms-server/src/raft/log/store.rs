@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock};
 
 use openraft::alias::{EntryOf, LogIdOf, VoteOf};
 use openraft::entry::EntryPayload;
@@ -14,11 +14,12 @@ use tokio::sync::{mpsc, oneshot};
 use super::engine::{EngineError, LogEngine, StoredEntry};
 use super::reader::LogReader;
 use super::reserve::Reserve;
-use super::torn::Torn;
-use super::view::View;
+use super::torn::TornMarker;
+use super::view::LogView;
 use super::writer::{self, BeforeFirst, Done, Job};
 use crate::raft::TypeConfig;
-use crate::replica::limits::LOG_QUEUE_JOBS_MAX;
+use crate::raft::limits::LOG_QUEUE_JOBS_MAX;
+use crate::raft::log::shared::Shared;
 
 /// The log, as openraft sees it.
 pub(crate) struct LogStore {
@@ -26,19 +27,7 @@ pub(crate) struct LogStore {
     jobs: mpsc::Sender<Job>,
 }
 
-/// What the store, its readers and its writer share.
-pub(crate) struct Shared {
-    pub(super) engine: LogEngine,
-    view: RwLock<View>,
-    /// Whether the last write found the disk full.
-    pub(super) full: AtomicBool,
-    /// Room for what cannot wait then.
-    pub(super) reserve: Arc<Reserve>,
-    /// Whether expired files are being removed.
-    removing: AtomicBool,
-}
-
-/// A log just opened, and what its owner must know of it.
+/// A log that was just opened, and what its owner must know about it.
 pub(crate) struct Opened {
     pub(crate) store: LogStore,
     /// Nothing was ever written: no vote, no entry, no purge mark.
@@ -54,11 +43,11 @@ impl LogStore {
     /// is acknowledged.
     pub(crate) fn open(
         dir: &Path,
-        torn: &Torn,
+        torn: &TornMarker,
         before_first: Option<BeforeFirst>,
     ) -> Result<Opened, EngineError> {
         let (engine, found) = LogEngine::open(dir, torn)?;
-        let view = View::recovered(found.vote, found.committed, found.purged, found.last);
+        let view = LogView::recovered(found.vote, found.committed, found.purged, found.last);
         let shared = Arc::new(Shared {
             engine,
             view: RwLock::new(view),
@@ -67,7 +56,7 @@ impl LogStore {
             removing: AtomicBool::new(false),
         });
         let (jobs, queue) = mpsc::channel(LOG_QUEUE_JOBS_MAX);
-        // The thread ends by itself when the last sender is gone; nobody joins it.
+        // The thread ends by itself when the last sender is dropped; nothing joins it.
         drop(writer::start(shared.clone(), queue, before_first).map_err(EngineError::Damaged)?);
         Ok(Opened {
             store: Self { shared, jobs },
@@ -78,7 +67,7 @@ impl LogStore {
         })
     }
 
-    /// What stays readable after openraft has taken the store.
+    /// What remains accessible after openraft has taken the store.
     pub(crate) fn shared(&self) -> Arc<Shared> {
         self.shared.clone()
     }
@@ -107,49 +96,12 @@ impl LogStore {
     }
 }
 
-/// One removal under way; its end is noted however it ends, a panic of the engine included.
+/// A removal that is running. Dropping it notes the end, even after a panic of the engine.
 struct Removing(Arc<Shared>);
 
 impl Drop for Removing {
     fn drop(&mut self) {
         self.0.removing.store(false, Ordering::Release);
-    }
-}
-
-impl Shared {
-    /// Whether the last write found the disk full.
-    pub(crate) fn is_full(&self) -> bool {
-        self.full.load(Ordering::Relaxed)
-    }
-
-    /// Room for writes that cannot wait.
-    pub(crate) fn reserve(&self) -> &Arc<Reserve> {
-        &self.reserve
-    }
-
-    /// The last index that is both committed and on disk here: what a log that was not shortened
-    /// still holds, or has purged, at the next start.
-    pub(crate) fn durable_committed(&self) -> Option<u64> {
-        self.view().durable_committed()
-    }
-
-    /// The last entry that is on disk here, or purged.
-    pub(crate) fn durable_last(&self) -> Option<u64> {
-        self.view().durable_last()
-    }
-
-    /// The last entry, on disk or on its way there.
-    pub(crate) fn last(&self) -> Option<LogIdOf<TypeConfig>> {
-        self.view().last
-    }
-
-    pub(super) fn view(&self) -> RwLockReadGuard<'_, View> {
-        // A panic while the view was held leaves marks and entries whole: each method is one step.
-        self.view.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn view_mut(&self) -> RwLockWriteGuard<'_, View> {
-        self.view.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -184,8 +136,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &VoteOf<TypeConfig>) -> io::Result<()> {
-        // Without votes there is no leader who could write what is urgent.
-        self.shared.reserve.press();
+        // Without votes there is no leader to write anything urgent.
+        self.shared.reserve.mark_needed();
         self.send_and_wait(|done| Job::Vote(*vote, done)).await?;
         self.shared.view_mut().vote = Some(*vote);
         Ok(())
@@ -210,7 +162,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             let mut view = self.shared.view_mut();
             for entry in entries {
                 if is_urgent(&entry) {
-                    self.shared.reserve.press();
+                    self.shared.reserve.mark_needed();
                 }
                 let encoded = StoredEntry::new(&entry)?;
                 view.append(entry, encoded.len());
@@ -240,8 +192,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 }
 
-/// Whether an entry is written though the disk be full. A new leader can do nothing before its
-/// first one is committed.
+/// Whether an entry is written even if the disk is full. A new leader can do nothing before its
+/// first entry is committed.
 fn is_urgent(entry: &EntryOf<TypeConfig>) -> bool {
     match &entry.payload {
         EntryPayload::Normal(proposal) => proposal.command.is_urgent(),

@@ -1,7 +1,8 @@
 //! Finds out whether opening the log dropped something from its ends.
 //!
-//! After an unclean stop the newest file ends in zeros that were only reserved: dropping those is
-//! nothing. Dropping anything else is an event: a write that was never acknowledged, or damage.
+//! After an unclean stop the newest file ends in zeros that were only reserved: dropping those
+//! loses nothing. Anything else that is dropped was a write that was never acknowledged, or is
+//! damage.
 
 use std::fs::File;
 use std::io;
@@ -9,12 +10,12 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// How the newest files looked before the engine opened them.
-pub(super) struct Tail {
+pub(super) struct TailCheck {
     newest: Vec<(PathBuf, u64)>,
 }
 
-impl Tail {
-    /// Looks at the newest file of each queue in `dir`, which the engine cuts.
+impl TailCheck {
+    /// Reads the newest file of each queue in `dir`, which the engine may truncate.
     pub(super) fn before_open(dir: &Path) -> io::Result<Self> {
         let mut newest = Vec::new();
         for queue in QUEUES {
@@ -33,17 +34,17 @@ impl Tail {
 
     /// Whether a file has lost more than zeros since.
     pub(super) fn was_dropped(&self) -> bool {
-        // A file that is gone held nothing that counted; it was compacted before.
+        // A file that was deleted held nothing that counted; it had been compacted.
         let shorter = |path: &Path, end| std::fs::metadata(path).is_ok_and(|now| now.len() < end);
         self.newest.iter().any(|(path, end)| shorter(path, *end))
     }
 }
 
-/// Removes files that were made behind the newest one with data, and never begun.
+/// Removes empty files after the newest one with data.
 ///
-/// When the disk is full, the engine makes the next file, finds no room for its first bytes, and
-/// goes on with the one before. That one may end in reserved zeros or in half a write, which the
-/// engine accepts of the last file alone: it would take the log for damaged.
+/// On a full disk, the engine creates the next file, cannot write its first bytes, and continues
+/// with the previous one. That one may end in reserved zeros or half a write, which the engine
+/// accepts only in the last file; otherwise it reports a damaged log.
 pub(super) fn remove_unbegun(dir: &Path) -> io::Result<()> {
     for queue in QUEUES {
         let mut files = files_of(queue, dir)?;

@@ -8,11 +8,11 @@ use openraft::type_config::TypeConfigExt;
 use openraft::vote::RaftLeaderId;
 
 use super::store::{LogStore, Opened};
-use super::tail::Tail;
-use super::torn::Torn;
-use crate::command::{AnnounceGateway, Command, Proposal};
+use super::tail::TailCheck;
+use super::torn::TornMarker;
 use crate::raft::TypeConfig;
-use crate::state::{GatewayRole, NodeId};
+use crate::state::commands::{AnnounceGateway, Command};
+use crate::state::{GatewayRole, NodeId, Proposal};
 
 fn log_id(term: u64, index: u64) -> LogIdOf<TypeConfig> {
     LogIdOf::<TypeConfig> {
@@ -46,7 +46,7 @@ async fn append(store: &mut LogStore, entries: impl IntoIterator<Item = EntryOf<
 async fn reopen(dir: &std::path::Path) -> Opened {
     let deadline = sys::clock::monotonic() + std::time::Duration::from_secs(10);
     loop {
-        match LogStore::open(dir, &Torn::new(dir), None) {
+        match LogStore::open(dir, &TornMarker::new(dir), None) {
             Ok(opened) => return opened,
             Err(error) if sys::clock::monotonic() > deadline => panic!("{error:?}"),
             Err(_) => tokio::task::yield_now().await,
@@ -142,7 +142,7 @@ async fn a_purge_survives_a_reopen_even_past_the_end() {
 }
 
 #[tokio::test]
-async fn a_committed_mark_beyond_the_log_is_not_believed() {
+async fn a_committed_mark_beyond_the_log_is_ignored() {
     let dir = tempfile::tempdir().unwrap();
     {
         let mut store = reopen(dir.path()).await.store;
@@ -185,7 +185,7 @@ async fn reserved_zeros_at_the_end_are_nothing_and_anything_else_is_an_event() {
     }
     // The file is whole now; the event is not over before the mark goes.
     assert!(reopen(dir.path()).await.tail_dropped);
-    Torn::new(dir.path()).clear().unwrap();
+    TornMarker::new(dir.path()).clear().unwrap();
     assert!(!reopen(dir.path()).await.tail_dropped);
 }
 
@@ -216,7 +216,7 @@ fn the_end_of_either_queue_may_be_lost() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(name);
         std::fs::write(&file, b"whole and torn").unwrap();
-        let tail = Tail::before_open(dir.path()).unwrap();
+        let tail = TailCheck::before_open(dir.path()).unwrap();
         assert!(tail.holds_data() && !tail.was_dropped());
         std::fs::write(&file, b"whole").unwrap();
         assert!(tail.was_dropped(), "{name}");
@@ -232,7 +232,7 @@ async fn the_first_acknowledgement_waits_for_the_mark() {
         mark.store(true, std::sync::atomic::Ordering::SeqCst);
         Ok(())
     });
-    let opened = LogStore::open(dir.path(), &Torn::new(dir.path()), Some(before)).unwrap();
+    let opened = LogStore::open(dir.path(), &TornMarker::new(dir.path()), Some(before)).unwrap();
     let mut store = opened.store;
     assert!(!marked.load(std::sync::atomic::Ordering::SeqCst));
     append(&mut store, [entry(1, 0)]).await;
@@ -243,7 +243,7 @@ async fn the_first_acknowledgement_waits_for_the_mark() {
 async fn entries_are_readable_before_they_are_durable_and_after_eviction() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = reopen(dir.path()).await.store;
-    let total = crate::replica::limits::LOG_RECENT_ENTRIES_MAX as u64 + 100;
+    let total = crate::raft::limits::LOG_RECENT_ENTRIES_MAX as u64 + 100;
     for start in (0..total).step_by(500) {
         let end = (start + 500).min(total);
         append(&mut store, (start..end).map(|i| entry(1, i))).await;
@@ -268,7 +268,7 @@ async fn try_append(store: &mut LogStore, entry: EntryOf<TypeConfig>) -> std::io
 // After a failed sync the entry can be read and is not on the disk. Mutation: without writing it
 // again, the sync at the start would answer for nothing.
 #[tokio::test]
-async fn what_a_failed_sync_left_is_written_again_before_anybody_relies_on_it() {
+async fn entries_of_a_failed_sync_are_written_again_before_they_are_used() {
     let dir = tempfile::tempdir().unwrap();
     let syncs = sys::crash::Syncs::of(dir.path());
     let mut store = reopen(dir.path()).await.store;
@@ -288,7 +288,7 @@ async fn what_a_failed_sync_left_is_written_again_before_anybody_relies_on_it() 
     sys::file::wait_until_free(&lock, std::time::Duration::from_secs(10)).unwrap();
 
     syncs.fail("");
-    let opened = LogStore::open(dir.path(), &Torn::new(dir.path()), None);
+    let opened = LogStore::open(dir.path(), &TornMarker::new(dir.path()), None);
     assert!(
         opened.is_err(),
         "a start that cannot sync relies on nothing"
@@ -304,7 +304,7 @@ async fn what_a_failed_sync_left_is_written_again_before_anybody_relies_on_it() 
 
 // A log of a version that did not note how far it was synced.
 #[tokio::test]
-async fn a_log_that_does_not_say_what_is_synced_is_written_again_whole() {
+async fn a_log_without_a_record_of_its_syncs_is_written_again_completely() {
     let dir = tempfile::tempdir().unwrap();
     super::engine::write_format(dir.path(), 1);
     let end = std::fs::metadata(newest_file(dir.path())).unwrap().len();

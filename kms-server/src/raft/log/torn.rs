@@ -1,9 +1,9 @@
-//! `log.torn`: stands while this node's log may have lost its end.
+//! `log.torn` exists while this node's log may have lost its end.
 //!
-//! raft-engine cuts a torn end off while it opens, and the next start finds a whole file. So the
-//! mark is made, durably, before the engine opens a log that holds anything; it goes again at once
-//! when nothing was cut off, else when the node has caught up (see `replica::vigil`). An empty
-//! file: its name is all there is, and a full disk mostly has room for that.
+//! raft-engine cuts off a torn end while it opens, and the next start finds a whole file. So the
+//! marker is created, durably, before the engine opens a log with data. It is removed at once if
+//! nothing was cut off, and otherwise when the node has caught up (see `raft::vote_restriction`).
+//! The file is empty, so that a full disk usually has space for it.
 
 use std::fs::File;
 use std::io;
@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 
 /// The file.
 #[derive(Clone, Debug)]
-pub(crate) struct Torn {
+pub(crate) struct TornMarker {
     path: PathBuf,
 }
 
-impl Torn {
+impl TornMarker {
     /// The file in a node's data directory.
     pub(crate) fn new(dir: &Path) -> Self {
         Self {
@@ -23,12 +23,12 @@ impl Torn {
         }
     }
 
-    /// Whether it stands.
+    /// Whether it exists.
     pub(crate) fn is_set(&self) -> io::Result<bool> {
         self.path.try_exists()
     }
 
-    /// Makes it, durably.
+    /// Creates it, durably.
     pub(crate) fn set(&self) -> io::Result<()> {
         sys::durable::sync(&File::create(&self.path)?)?;
         self.sync_name()

@@ -1,7 +1,7 @@
-//! What readers of the log see: marks, and the newest entries, which may not be on disk yet.
+//! What readers of the log can access: marks, and the newest entries, which may not be on disk yet.
 //!
-//! An entry is readable as soon as `append` returned; the writer makes it durable later. Until
-//! then it is only here, so it is never evicted before.
+//! An entry is readable as soon as `append` returned; the writer makes it durable later. Until then
+//! it is only in memory, so it is not evicted before.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -10,11 +10,11 @@ use openraft::alias::{EntryOf, LogIdOf, VoteOf};
 use openraft::entry::RaftEntry;
 
 use crate::raft::TypeConfig;
-use crate::replica::limits::{LOG_RECENT_BYTES_MAX, LOG_RECENT_ENTRIES_MAX};
+use crate::raft::limits::{LOG_RECENT_BYTES_MAX, LOG_RECENT_ENTRIES_MAX};
 
 /// The readable state of the log.
 #[derive(Debug, Default)]
-pub(super) struct View {
+pub(super) struct LogView {
     pub(super) vote: Option<VoteOf<TypeConfig>>,
     pub(super) committed: Option<LogIdOf<TypeConfig>>,
     pub(super) purged: Option<LogIdOf<TypeConfig>>,
@@ -32,7 +32,7 @@ struct Recent {
     bytes: usize,
 }
 
-impl View {
+impl LogView {
     /// The view of a log just opened: everything in it is on disk.
     pub(super) fn recovered(
         vote: Option<VoteOf<TypeConfig>>,
@@ -57,7 +57,7 @@ impl View {
         start..end.max(start)
     }
 
-    /// The part of `range` that is held here, and what of it must come from disk before.
+    /// The part of `range` that is in memory, and the part before it that must be read from disk.
     pub(super) fn read(&self, range: Range<u64>) -> (Range<u64>, Vec<EntryOf<TypeConfig>>) {
         let held = self.recent_start().clamp(range.start, range.end);
         let entries = self
@@ -67,8 +67,8 @@ impl View {
         (range.start..held, entries)
     }
 
-    /// Where to end a read of `range` so that what is held here stays within `bytes_max`, one
-    /// entry at least.
+    /// Where to end a read of `range` so that the part in memory stays within `bytes_max`, but has
+    /// at least one entry.
     pub(super) fn bounded_end(&self, range: Range<u64>, bytes_max: usize) -> u64 {
         let start = self.recent_start().max(range.start);
         let mut bytes = 0;
@@ -95,7 +95,7 @@ impl View {
         self.evict();
     }
 
-    /// Forgets everything after `last`.
+    /// Removes everything after `last`.
     pub(super) fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) {
         let end = last.map_or(0, |last| last.index + 1);
         while self.recent.back().is_some_and(|r| r.entry.index() >= end) {
@@ -105,7 +105,7 @@ impl View {
         self.last = last.max(self.purged);
     }
 
-    /// Forgets everything up to `purged`.
+    /// Removes everything up to `purged`.
     pub(super) fn purge(&mut self, purged: LogIdOf<TypeConfig>) {
         let purged = Some(purged).max(self.purged);
         let end = purged.map_or(0, |purged| purged.index + 1);

@@ -1,9 +1,9 @@
-//! The thread that writes the log: takes what is queued, writes it with one fdatasync, answers.
+//! The thread that writes the log: takes what is queued, writes it with one fdatasync, and reports
+//! the result.
 
-use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::thread;
+use std::{io, thread};
 
 use openraft::alias::{LogIdOf, VoteOf};
 use openraft::storage::IOFlushed;
@@ -12,14 +12,14 @@ use sys::file::is_full;
 use tokio::sync::{mpsc, oneshot};
 
 use super::engine::{Batch, StoredEntry};
-use super::store::Shared;
+use super::shared::Shared;
 use crate::raft::TypeConfig;
-use crate::raft::space::wait_for_space;
-use crate::replica::limits::{LOG_GROUP_BYTES_MAX, LOG_GROUP_JOBS_MAX};
+use crate::raft::free_space::wait_for_space;
+use crate::raft::limits::{LOG_GROUP_BYTES_MAX, LOG_GROUP_JOBS_MAX};
 
 /// Something to be written, in order.
 pub(super) enum Job {
-    /// Entries; openraft is told when they are durable.
+    /// Entries; openraft is notified when they are durable.
     Append(Vec<StoredEntry>, IOFlushed<TypeConfig>),
     /// A vote.
     Vote(VoteOf<TypeConfig>, Done),
@@ -27,11 +27,11 @@ pub(super) enum Job {
     Committed(Option<LogIdOf<TypeConfig>>),
     /// Everything from this index on is void.
     Truncate(u64, Done),
-    /// Everything up to this one may go.
+    /// Everything up to this one may be removed.
     Purge(LogIdOf<TypeConfig>, Done),
 }
 
-/// Told when a job is durable.
+/// Notified when a job is durable.
 pub(super) type Done = oneshot::Sender<io::Result<()>>;
 
 /// Called before the first write is acknowledged; again when it failed.
@@ -67,19 +67,19 @@ impl Writer {
         while let Some(first) = next.take().or_else(|| jobs.blocking_recv()) {
             let mut group = vec![first];
             next = fill_group(&mut group, &mut jobs);
-            let [before, after, told] = points(&group);
+            let [before, after, acknowledged] = points(&group);
             crash::at(before);
-            let written = self.write_patiently(&group, &jobs);
+            let written = self.write_with_retries(&group, &jobs);
             crash::at(after);
             self.answer(group, &written);
-            crash::at(told);
+            crash::at(acknowledged);
         }
     }
 
-    /// Writes the group; while the disk is full, waits and tries again, at once where something
-    /// urgent may take the reserve. Nobody is told that anything is durable meanwhile, so the node
-    /// looks slow to its peers, not wrong.
-    fn write_patiently(&mut self, group: &[Job], jobs: &mpsc::Receiver<Job>) -> io::Result<()> {
+    /// Writes the group. While the disk is full, it waits and retries, at once if an urgent write
+    /// may use the reserve. Nothing is reported as durable meanwhile, so to its peers the node is
+    /// slow, but correct.
+    fn write_with_retries(&mut self, group: &[Job], jobs: &mpsc::Receiver<Job>) -> io::Result<()> {
         loop {
             let written = self.write(group);
             let full = matches!(&written, Err(e) if is_full(e));
@@ -88,7 +88,9 @@ impl Writer {
                 return written;
             }
             if self.shared.reserve.release() {
-                tracing::error!("the disk is full: the log takes the room kept for urgent writes");
+                tracing::error!(
+                    "the disk is full: the log uses the space reserved for urgent writes"
+                );
                 continue;
             }
             wait_for_space("log");
@@ -147,16 +149,16 @@ impl Writer {
     }
 }
 
-/// Takes what may share one write with the group; answers a job that may not.
+/// Adds jobs that may share one write with the group; returns a job that may not.
 fn fill_group(group: &mut Vec<Job>, jobs: &mut mpsc::Receiver<Job>) -> Option<Job> {
     let mut bytes: usize = group.iter().map(size).sum();
-    // A truncation or purge is written alone: then it is plain in which order things happened.
+    // A truncation or purge is written alone, so that the order of writes is clear.
     while group.len() < LOG_GROUP_JOBS_MAX
         && bytes < LOG_GROUP_BYTES_MAX
-        && !group.iter().any(stands_alone)
+        && !group.iter().any(is_written_alone)
     {
         let job = jobs.try_recv().ok()?;
-        if stands_alone(&job) {
+        if is_written_alone(&job) {
             return Some(job);
         }
         bytes += size(&job);
@@ -165,21 +167,21 @@ fn fill_group(group: &mut Vec<Job>, jobs: &mut mpsc::Receiver<Job>) -> Option<Jo
     None
 }
 
-/// Where a test may end the process: before and after the write, and once everybody is told.
+/// Where a test may end the process: before and after the write, and after the result is reported.
 fn points(group: &[Job]) -> [Point; 3] {
-    if group.iter().any(stands_alone) {
-        return [Point::LogUncut, Point::LogCut, Point::LogTold];
+    if group.iter().any(is_written_alone) {
+        return [Point::LogUncut, Point::LogCut, Point::LogAcknowledged];
     }
     let votes = group.iter().any(|job| matches!(job, Job::Vote(..)));
-    let told = if votes {
-        Point::VoteTold
+    let acknowledged = if votes {
+        Point::VoteAcknowledged
     } else {
-        Point::LogTold
+        Point::LogAcknowledged
     };
-    [Point::LogUnwritten, Point::LogWritten, told]
+    [Point::LogUnwritten, Point::LogWritten, acknowledged]
 }
 
-fn stands_alone(job: &Job) -> bool {
+fn is_written_alone(job: &Job) -> bool {
     match job {
         Job::Truncate(..) | Job::Purge(..) => true,
         Job::Append(..) | Job::Vote(..) | Job::Committed(_) => false,
@@ -203,7 +205,7 @@ fn add(batch: &mut Batch, job: &Job) -> io::Result<()> {
     }
 }
 
-/// An error for each of the many that wait for one write.
+/// A copy of the result for each job that waits for one write.
 fn copy(result: &io::Result<()>) -> io::Result<()> {
     match result {
         Ok(()) => Ok(()),

@@ -1,4 +1,4 @@
-//! Builds a snapshot of a pinned point while apply goes on.
+//! Builds a snapshot of a pinned point while apply continues.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -7,25 +7,24 @@ use openraft::alias::SnapshotOf;
 use openraft::storage::RaftSnapshotBuilder;
 use sys::crash::{self, Point};
 
-use super::Core;
-use super::patient::Patient;
-use crate::raft::TypeConfig;
+use super::AppliedState;
+use super::retrying_writer::RetryingWriter;
+use crate::raft::limits::SNAPSHOT_PAGE;
 use crate::raft::snapshot::{SnapshotFile, SnapshotWriter};
-use crate::replica::limits::SNAPSHOT_PAGE;
-use crate::state::Pin;
+use crate::raft::{SnapshotPin, TypeConfig};
 
-/// Made in order with apply: what it writes is the state at that moment.
+/// Created in order with apply: it writes the state of that moment.
 #[derive(Debug)]
 pub(crate) struct Builder {
-    core: Arc<Core>,
-    pin: Arc<Pin>,
+    core: Arc<AppliedState>,
+    pin: Arc<SnapshotPin>,
     /// The format of the state at that point.
     format: u32,
 }
 
 impl Builder {
     /// Pins the present point.
-    pub(super) fn pin(core: Arc<Core>) -> Self {
+    pub(super) fn pin(core: Arc<AppliedState>) -> Self {
         let pin = core.pin();
         let format = core.format();
         Self { core, pin, format }
@@ -35,7 +34,7 @@ impl Builder {
 impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = SnapshotFile;
 
-    /// Answers once the file and its name are durable; openraft may purge the log after that.
+    /// Returns once the file and its name are durable; openraft may purge the log after that.
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<TypeConfig, SnapshotFile>> {
         let core = self.core.clone();
         let (pin, format) = (self.pin.clone(), self.format);
@@ -45,13 +44,17 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     }
 }
 
-/// While the disk is full its writes wait, as those of the log do: a failure here ends Raft. What
-/// it has taken from the pin is not there a second time, so it goes on where it stands.
-fn build(core: &Core, pin: &Pin, format: u32) -> io::Result<SnapshotOf<TypeConfig, SnapshotFile>> {
+/// While the disk is full its writes wait, like those of the log: a failure here ends Raft. The pin
+/// returns each record only once, so a failed write is retried and not restarted.
+fn build(
+    core: &AppliedState,
+    pin: &SnapshotPin,
+    format: u32,
+) -> io::Result<SnapshotOf<TypeConfig, SnapshotFile>> {
     let meta = pin.applied.to_snapshot_meta();
-    let file = Patient::new(core.shelf.begin()?, core);
+    let file = RetryingWriter::new(core.folder.begin()?, core);
     let mut writer = SnapshotWriter::begin(file, format, &meta)?;
-    while let Some(page) = core.cell.take_pinned(pin, SNAPSHOT_PAGE) {
+    while let Some(page) = core.state.take_pinned(pin, SNAPSHOT_PAGE) {
         for (id, record) in &page {
             writer.record(id, record)?;
         }
@@ -60,6 +63,6 @@ fn build(core: &Core, pin: &Pin, format: u32) -> io::Result<SnapshotOf<TypeConfi
     let mut written = writer.finish()?;
     written.flush()?;
     let file = written.into_inner().finish()?;
-    let snapshot = core.keep(&meta, &file)?;
+    let snapshot = core.store_snapshot(&meta, &file)?;
     Ok(SnapshotOf::<TypeConfig, SnapshotFile> { meta, snapshot })
 }

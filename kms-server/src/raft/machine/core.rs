@@ -1,4 +1,4 @@
-//! What the state machine does, without openraft's clothes: apply a chunk, install a snapshot.
+//! What the state machine does, without openraft's traits: apply a chunk, install a snapshot.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -9,31 +9,34 @@ use openraft::entry::{EntryPayload, RaftEntry};
 use openraft::storage::EntryResponder;
 use sys::crash::{self, Point};
 
-use crate::command::{self, Command, Effect, Write};
-use crate::raft::snapshot::{Shelf, SnapshotFile};
-use crate::raft::{Answer, SnapshotNewer, TypeConfig};
-use crate::state::{Applied, FORMAT_FIRST, FORMAT_VERSION, Pin, StateCell, Store};
+use crate::raft::snapshot::{SnapshotFile, SnapshotFolder};
+use crate::raft::{
+    AppliedPosition, ApplyResult, SharedState, SnapshotPin, Store, TypeConfig, UnsupportedSnapshot,
+};
+use crate::state::commands::Command;
+use crate::state::{ApplyEffect, FORMAT_FIRST, FORMAT_VERSION, Write};
 
 /// The state in memory; on disk, as a snapshot file and, on sled, what changed since.
 #[derive(Debug)]
-pub(crate) struct Core {
-    pub(crate) cell: StateCell,
-    pub(crate) shelf: Shelf,
+pub(crate) struct AppliedState {
+    pub(crate) state: SharedState,
+    pub(crate) folder: SnapshotFolder,
     store: Mutex<Store>,
-    /// Whether something failed for want of room: openraft hands on the text of an error alone.
+    /// Whether something failed because the disk is full: openraft passes on only the text of an
+    /// error.
     disk_full: AtomicBool,
     closing: AtomicBool,
     /// The newest format that this program knows.
     format_known: u32,
-    /// A newer one that the log or a snapshot asked for; 0 for none.
+    /// A newer one that the log or a snapshot needs; 0 for none.
     format_found: AtomicU32,
 }
 
-impl Core {
-    pub(crate) fn new(store: Store, cell: StateCell, shelf: Shelf) -> Self {
+impl AppliedState {
+    pub(crate) fn new(store: Store, state: SharedState, folder: SnapshotFolder) -> Self {
         Self {
-            cell,
-            shelf,
+            state,
+            folder,
             store: Mutex::new(store),
             disk_full: AtomicBool::new(false),
             closing: AtomicBool::new(false),
@@ -79,22 +82,22 @@ impl Core {
     }
 
     /// How far the log is applied.
-    pub(crate) fn applied(&self) -> Applied {
+    pub(crate) fn applied(&self) -> AppliedPosition {
         self.store().applied().clone()
     }
 
     /// The format of the state as it is.
     pub(crate) fn format(&self) -> u32 {
-        let index = self.cell.index();
+        let index = self.state.index();
         index
             .cluster()
             .map_or(FORMAT_FIRST, |cluster| cluster.format_version)
     }
 
     /// Pins the present point for a snapshot. In order with apply.
-    pub(super) fn pin(&self) -> Arc<Pin> {
+    pub(super) fn pin(&self) -> Arc<SnapshotPin> {
         let applied = self.store().pin();
-        self.cell.pin(applied)
+        self.state.pin(applied)
     }
 
     /// Applies entries in order: each to the index in memory, then all of them to sled. Then they
@@ -110,23 +113,23 @@ impl Core {
         let mut answers = Vec::with_capacity(chunk.len());
         let mut ended = Ok(());
         for (entry, responder) in chunk {
-            let (answer, writes) = match self.carry_out(&entry) {
+            let (answer, writes) = match self.execute(&entry) {
                 Ok(done) => done,
-                // What is before it counts.
+                // The entries before it are applied.
                 Err(error) => {
                     ended = Err(error);
                     break;
                 }
             };
             stored.add(entry.log_id(), membership_of(&entry), &writes);
-            changes.extend(self.cell.put(writes, entry.index()));
+            changes.extend(self.state.put(writes, entry.index()));
             answers.extend(responder.map(|responder| (responder, answer)));
         }
         let last = stored.applied().index();
         crash::at(Point::Indexed);
         stored.commit();
         crash::at(Point::Stored);
-        self.cell.publish(changes, last);
+        self.state.publish(changes, last);
         crash::at(Point::Published);
         for (responder, answer) in answers {
             responder.send(answer);
@@ -134,7 +137,8 @@ impl Core {
         ended
     }
 
-    /// Replaces the state by a snapshot's; the snapshot is durable and the newest before.
+    /// Replaces the state by a snapshot's. The snapshot is durable, and the newest one, before
+    /// that.
     pub(crate) fn install(
         &self,
         meta: &SnapshotMetaOf<TypeConfig>,
@@ -142,7 +146,7 @@ impl Core {
     ) -> io::Result<()> {
         let loaded = file.load();
         if let Err(error) = &loaded
-            && let Some(SnapshotNewer(version)) = SnapshotNewer::of(error)
+            && let Some(UnsupportedSnapshot(version)) = UnsupportedSnapshot::of(error)
         {
             self.note_newer_format(version);
         }
@@ -154,30 +158,30 @@ impl Core {
         if let Some(cluster) = index.cluster() {
             self.check_format(cluster.format_version)?;
         }
-        self.shelf.keep(meta, file)?;
-        let applied = Applied::from(meta);
+        self.folder.store(meta, file)?;
+        let applied = AppliedPosition::from(meta);
         crash::at(Point::SnapshotInstalled);
         let shed = self.store().restart(applied.clone());
         crash::at(Point::StoreRestarted);
-        self.cell.replace(index, &applied);
+        self.state.replace(index, &applied);
         shed.drop_trees();
         Ok(())
     }
 
-    /// Keeps a snapshot that was built here, durably, and drops what it makes superfluous.
-    pub(super) fn keep(
+    /// Stores a snapshot that was built here, durably, and deletes what it makes obsolete.
+    pub(super) fn store_snapshot(
         &self,
         meta: &SnapshotMetaOf<TypeConfig>,
         file: &SnapshotFile,
     ) -> io::Result<SnapshotFile> {
-        let kept = self.shelf.keep(meta, file)?;
+        let stored_file = self.folder.store(meta, file)?;
         let shed = self.store().shed(meta.last_log_id);
         crash::at(Point::GenerationsLeft);
         shed.drop_trees();
-        Ok(kept)
+        Ok(stored_file)
     }
 
-    /// Notes what an error, that ends Raft, tells about the disk.
+    /// Notes if an error that ends Raft means that the disk is full.
     pub(super) fn note<T>(&self, result: io::Result<T>) -> io::Result<T> {
         if matches!(&result, Err(error) if sys::file::is_full(error)) {
             self.disk_full.store(true, Ordering::Release);
@@ -190,7 +194,7 @@ impl Core {
         self.disk_full.load(Ordering::Acquire)
     }
 
-    /// Ends whatever waits for room on the disk.
+    /// Ends everything that waits for disk space.
     pub(crate) fn close(&self) {
         self.closing.store(true, Ordering::Release);
     }
@@ -204,17 +208,17 @@ impl Core {
         self.store().flush()
     }
 
-    /// What an entry changes, and what is answered.
-    fn carry_out(&self, entry: &EntryOf<TypeConfig>) -> io::Result<(Answer, Vec<Write>)> {
+    /// Applies an entry: returns the answer and what changes.
+    fn execute(&self, entry: &EntryOf<TypeConfig>) -> io::Result<(ApplyResult, Vec<Write>)> {
         Ok(match &entry.payload {
-            EntryPayload::Blank | EntryPayload::Membership(_) => (Answer::Nothing, Vec::new()),
+            EntryPayload::Blank | EntryPayload::Membership(_) => (ApplyResult::Nothing, Vec::new()),
             EntryPayload::Normal(proposal) => {
-                let effect = command::apply(&self.cell.index(), entry.index(), proposal);
+                let effect = crate::state::apply(&self.state.index(), entry.index(), proposal);
                 if let Command::RaiseFormat(raise) = &proposal.command
                     && effect.answer.is_ok()
                 {
-                    // Before it is kept: a newer program goes on from here. One that was refused
-                    // raises nothing.
+                    // Before it is stored: only a newer program can continue from here. A refused
+                    // command raises nothing.
                     self.check_format(raise.version)?;
                 }
                 answer_of(effect)
@@ -240,11 +244,11 @@ fn membership_of(entry: &EntryOf<TypeConfig>) -> Option<StoredMembershipOf<TypeC
     ))
 }
 
-fn answer_of(effect: Effect) -> (Answer, Vec<Write>) {
+fn answer_of(effect: ApplyEffect) -> (ApplyResult, Vec<Write>) {
     let index = effect.answered_at;
     let answer = match effect.answer {
-        Ok(outcome) => Answer::Done { index, outcome },
-        Err(refusal) => Answer::Refused(refusal),
+        Ok(outcome) => ApplyResult::Done { index, outcome },
+        Err(refusal) => ApplyResult::Refused(refusal),
     };
     (answer, effect.writes.into_vec())
 }

@@ -7,16 +7,14 @@ use envelope::id::{KeyId, KeyVersion};
 use openraft::alias::SnapshotMetaOf;
 use ring::digest::{SHA256, digest};
 
-use super::Core;
+use super::AppliedState;
 use super::tests::{log_id, open};
-use crate::command::Outcome;
-use crate::command::testing::record;
-use crate::keyring::Place;
 use crate::raft::TypeConfig;
-use crate::raft::snapshot::{Shelf, SnapshotWriter};
+use crate::raft::snapshot::{SnapshotFolder, SnapshotWriter};
+use crate::state::commands::testing::record;
 use crate::state::{
-    FORMAT_VERSION, IDEMPOTENCY_KEPT_MS, IdempotencyRecord, Index, KeyRecord, KeyState, KeyType,
-    Record, RecordId, Sealed, VersionRecord,
+    FORMAT_VERSION, IDEMPOTENCY_RETENTION_MS, IdempotencyRecord, Index, KeyRecord, KeyState,
+    KeyType, Outcome, Record, RecordId, RecordPath, Sealed, VersionRecord,
 };
 
 /// What CreateKey leaves of a key, ids as scattered as real ones.
@@ -30,11 +28,11 @@ fn key(number: u64) -> [(RecordId, Record); 5] {
     let sealed = Sealed {
         revision: 1,
         record: record(
-            &Place::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(1), &name),
+            &RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(1), &name),
             1,
         ),
     };
-    let expires_ms = number + IDEMPOTENCY_KEPT_MS;
+    let expires_ms = number + IDEMPOTENCY_RETENTION_MS;
     let first = KeyRecord {
         key_id,
         name: name.clone(),
@@ -107,19 +105,19 @@ fn large_state() {
         index
     });
     println!("{} records of {keys} keys", index.range_after(None).count());
-    let (shelf, _) = Shelf::open(&dir.path().join("snapshots")).unwrap();
+    let (folder, _) = SnapshotFolder::open(&dir.path().join("snapshots")).unwrap();
     let file = timed("snapshot written", || {
         let mut writer =
-            SnapshotWriter::begin(shelf.begin().unwrap(), FORMAT_VERSION, &meta).unwrap();
+            SnapshotWriter::begin(folder.begin().unwrap(), FORMAT_VERSION, &meta).unwrap();
         for (id, record) in index.range_after(None) {
             writer.record(id, record).unwrap();
         }
         writer.finish().unwrap().finish().unwrap()
     });
-    shelf.keep(&meta, &file).unwrap();
-    drop((index, shelf));
-    let core: Arc<Core> = timed("opened", || open(dir.path()));
-    let snapshot = core.shelf.current().unwrap().snapshot;
+    folder.store(&meta, &file).unwrap();
+    drop((index, folder));
+    let core: Arc<AppliedState> = timed("opened", || open(dir.path()));
+    let snapshot = core.folder.current().unwrap().snapshot;
     timed("snapshot installed", || {
         core.install(&meta, &snapshot).unwrap()
     });

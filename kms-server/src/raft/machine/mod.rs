@@ -1,14 +1,16 @@
 //! The state machine: what is committed becomes the state. openraft's trait over `state`.
 //!
 //! Each entry of a chunk goes into the memory index, then what it changed into sled, then the
-//! applied index is published and all are answered. It happens off the runtime, in the order of the
+//! applied index is published and all are answered. This runs off the runtime, in the order of the
 //! log.
 
 mod builder;
 mod core;
 #[cfg(test)]
 mod measure;
-mod patient;
+pub(crate) mod pin;
+mod retrying_writer;
+pub(crate) mod shared_state;
 #[cfg(test)]
 mod tests;
 
@@ -21,25 +23,25 @@ use openraft::alias::{LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 
 use self::builder::Builder;
-pub(crate) use self::core::Core;
+pub(crate) use self::core::AppliedState;
 use super::TypeConfig;
 use super::snapshot::SnapshotFile;
-use crate::replica::limits::APPLY_CHUNK;
+use crate::raft::limits::APPLY_CHUNK;
 
 /// The state machine, as openraft sees it.
 #[derive(Debug)]
 pub(crate) struct StateMachine {
-    core: Arc<Core>,
+    core: Arc<AppliedState>,
 }
 
 impl StateMachine {
-    pub(crate) fn new(core: Arc<Core>) -> Self {
+    pub(crate) fn new(core: Arc<AppliedState>) -> Self {
         Self { core }
     }
 
     async fn off_runtime<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Core) -> io::Result<T> + Send + 'static,
+        work: impl FnOnce(&AppliedState) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let core = self.core.clone();
         tokio::task::spawn_blocking(move || core.note(work(&core)))
@@ -63,7 +65,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        // Chunks of what is ready; an entry alone does not wait for others.
+        // Chunks of entries that are ready; a single entry does not wait for others.
         let mut chunks = entries.ready_chunks(APPLY_CHUNK);
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.into_iter().collect::<io::Result<Vec<_>>>()?;
@@ -93,6 +95,6 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_current_snapshot(
         &mut self,
     ) -> io::Result<Option<SnapshotOf<TypeConfig, SnapshotFile>>> {
-        Ok(self.core.shelf.current())
+        Ok(self.core.folder.current())
     }
 }

@@ -1,4 +1,4 @@
-//! openraft's own storage suite, over our log and state machine; and what it does not ask.
+//! openraft's own storage suite, over our log and state machine, and what that does not test.
 
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -15,34 +15,33 @@ use openraft::{RaftTypeConfig, StorageError};
 use proptest::prelude::*;
 use tempfile::TempDir;
 
-use super::patient::Patient;
-use super::{Core, StateMachine};
-use crate::command::testing::{RING, begin, create_key, genesis, key_id, record};
-use crate::command::{
-    Command, CreateJoinToken, Genesis, Proposal, PutPolicy, RaiseFormat, RotateKey, SetKeyState,
+use super::retrying_writer::RetryingWriter;
+use super::{AppliedState, StateMachine};
+use crate::raft::log::{LogStore, TornMarker};
+use crate::raft::snapshot::{SnapshotFolder, SnapshotWriter, read_snapshot};
+use crate::raft::{AppliedPosition, SharedState, Store, TypeConfig, wait_until_free};
+use crate::seal::RecordError;
+use crate::state::commands::testing::{RING, begin, create_key, genesis, key_id, record};
+use crate::state::commands::{
+    Command, CreateJoinToken, Genesis, PutPolicy, RaiseFormat, RotateKey, SetKeyState,
 };
-use crate::keyring::{Place, RecordError};
-use crate::raft::TypeConfig;
-use crate::raft::log::{LogStore, Torn};
-use crate::raft::snapshot::{Shelf, SnapshotWriter, read_snapshot};
 use crate::state::{
-    Applied, FORMAT_VERSION, Index, KeyState, KeyType, NodeId, Record, RecordId, Role, StateCell,
-    Store, wait_until_free,
+    FORMAT_VERSION, Index, KeyState, KeyType, NodeId, Proposal, Record, RecordId, RecordPath, Role,
 };
 
 /// As a replica opens it, the log apart.
-pub(super) fn open(dir: &Path) -> Arc<Core> {
-    let (store, index, shelf) = reopen(dir);
-    let cell = StateCell::new(index, store.applied());
-    Arc::new(Core::new(store, cell, shelf))
+pub(super) fn open(dir: &Path) -> Arc<AppliedState> {
+    let (store, index, folder) = reopen(dir);
+    let cell = SharedState::new(index, store.applied());
+    Arc::new(AppliedState::new(store, cell, folder))
 }
 
 /// What is on disk, once its former owner has let go of it.
-pub(super) fn reopen(dir: &Path) -> (Store, Index, Shelf) {
-    let (shelf, snapshot) = Shelf::open(&dir.join("snapshots")).unwrap();
+pub(super) fn reopen(dir: &Path) -> (Store, Index, SnapshotFolder) {
+    let (folder, snapshot) = SnapshotFolder::open(&dir.join("snapshots")).unwrap();
     let (snapshot, mut index) = snapshot.unwrap_or_default();
     let store = Store::open(&dir.join("state"), &snapshot, &mut index).unwrap();
-    (store, index, shelf)
+    (store, index, folder)
 }
 
 /// The store's first generation, once its former owner has let go of it.
@@ -57,7 +56,7 @@ fn first_generation(dir: &Path) -> sled::Tree {
 
 /// Whether the store is believed, without a snapshot.
 fn is_believed(dir: &Path) -> bool {
-    let (nothing, mut index) = (Applied::default(), Index::default());
+    let (nothing, mut index) = (AppliedPosition::default(), Index::default());
     Store::open(&dir.join("state"), &nothing, &mut index).is_ok()
 }
 
@@ -66,7 +65,7 @@ struct Builder;
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
     async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().unwrap();
-        let log = LogStore::open(&dir.path().join("log"), &Torn::new(dir.path()), None)
+        let log = LogStore::open(&dir.path().join("log"), &TornMarker::new(dir.path()), None)
             .unwrap()
             .store;
         let machine = StateMachine::new(open(dir.path()));
@@ -168,27 +167,27 @@ impl io::Write for Filling {
 }
 
 #[tokio::test]
-async fn a_snapshot_waits_for_room_until_the_replica_closes() {
+async fn a_snapshot_waits_for_disk_space_until_the_replica_closes() {
     let dir = tempfile::tempdir().unwrap();
     let core = open(dir.path());
     let filling = |refusals| Filling {
         refusals,
         written: Vec::new(),
     };
-    let mut patient = Patient::new(filling(2), &core);
-    patient.write_all(b"a record").unwrap();
-    assert_eq!(patient.into_inner().written, b"a record");
+    let mut writer = RetryingWriter::new(filling(2), &core);
+    writer.write_all(b"a record").unwrap();
+    assert_eq!(writer.into_inner().written, b"a record");
 
     core.close();
-    let mut patient = Patient::new(filling(u32::MAX), &core);
-    let error = core.note(patient.write_all(b"a record")).unwrap_err();
+    let mut writer = RetryingWriter::new(filling(u32::MAX), &core);
+    let error = core.note(writer.write_all(b"a record")).unwrap_err();
     assert!(sys::file::is_full(&error));
     assert!(core.found_disk_full());
 }
 
-// Mutation: `Pin::keep` that does nothing makes the later keys appear in the snapshot.
+// Mutation: `SnapshotPin::record` that does nothing makes the later keys appear in the snapshot.
 #[tokio::test]
-async fn what_is_applied_while_a_snapshot_is_built_is_not_in_it() {
+async fn entries_applied_during_a_snapshot_are_not_in_it() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
     let all = entries(600);
@@ -200,13 +199,13 @@ async fn what_is_applied_while_a_snapshot_is_built_is_not_in_it() {
     assert_eq!(meta.last_log_id, Some(log_id(300)));
     assert_eq!(index.keys_by_name("", "").count(), 299);
     assert_eq!(index.counters().time_ms, 1_300);
-    let live = machine.core.cell.index().keys_by_name("", "").count();
+    let live = machine.core.state.index().keys_by_name("", "").count();
     assert_eq!(live, 600);
 
     // The store holds what is not in the snapshot, and nothing else.
     drop((machine, builder));
     let (state, mut changed) = (dir.path().join("state"), Index::default());
-    Store::open(&state, &Applied::from(&meta), &mut changed).unwrap();
+    Store::open(&state, &AppliedPosition::from(&meta), &mut changed).unwrap();
     let is_name = |(id, _): &(&RecordId, &Record)| matches!(id, RecordId::KeyName(_));
     assert_eq!(changed.range_after(None).filter(is_name).count(), 301);
 }
@@ -227,7 +226,7 @@ async fn a_snapshot_names_the_format_of_its_state() {
 }
 
 #[tokio::test]
-async fn a_snapshot_goes_on_when_the_state_is_replaced_under_it() {
+async fn a_snapshot_continues_when_the_state_is_replaced() {
     let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut machine = StateMachine::new(open(here.path()));
     apply(&mut machine, entries(50)).await;
@@ -257,7 +256,7 @@ async fn only_a_newer_format_that_was_not_refused_stops_an_older_program() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
     apply(&mut machine, entries(0)).await;
-    let next_node_id = machine.core.cell.index().counters().next_node_id;
+    let next_node_id = machine.core.state.index().counters().next_node_id;
     let raise = |next_node_id| {
         let version = FORMAT_VERSION + 1;
         Command::RaiseFormat(RaiseFormat {
@@ -287,7 +286,7 @@ async fn only_a_newer_format_that_was_not_refused_stops_an_older_program() {
 }
 
 #[tokio::test]
-async fn a_damaged_store_is_doubted() {
+async fn a_damaged_store_is_not_used() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
     apply(&mut machine, entries(10)).await;
@@ -300,7 +299,7 @@ async fn a_damaged_store_is_doubted() {
 }
 
 #[tokio::test]
-async fn a_store_that_lost_a_record_is_doubted() {
+async fn a_store_that_lost_a_record_is_not_used() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
     apply(&mut machine, entries(10)).await;
@@ -318,7 +317,7 @@ async fn a_store_that_lost_a_record_is_doubted() {
 async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
-    let place = Place::policy("p");
+    let place = RecordPath::policy("p");
     let put = |expected_revision: u64| {
         Command::PutPolicy(PutPolicy {
             policy_id: "p".to_owned(),
@@ -378,7 +377,8 @@ fn histories() -> impl Strategy<Value = Vec<Command>> {
         // Sealed for either name: half of them do not fit.
         (key.clone(), 0..2, 1_u64..4, 2_u32..4).prop_map(|(id, name, revision, version)| {
             let (key_id, name) = (key_id(id), format!("k{name}"));
-            let place = Place::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(version), &name);
+            let place =
+                RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(version), &name);
             Command::RotateKey(RotateKey {
                 key_id,
                 expected_revision: revision,

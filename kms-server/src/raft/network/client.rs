@@ -1,4 +1,4 @@
-//! openraft's network: one client for each peer and lane.
+//! openraft's network: one client for each peer and kind of channel.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -20,12 +20,12 @@ use tonic::{Code, Response, Status};
 use ward_proto::peer::v1::snapshot_chunk::Part;
 use ward_proto::peer::v1::{RaftMessage, SnapshotChunk};
 
-use super::forms::{AppendAnswer, pack_vote_request};
-use super::peers::{Lane, PeerClient, Peers, request_for};
-use super::wire::{is_full, pack, tell_format, tell_urgent, to_bytes, unpack};
+use super::peers::{ChannelKind, PeerChannels, PeerClient, request_for};
+use super::released_messages::{AppendAnswer, pack_vote_request};
+use super::wire::{add_format, add_urgent, is_full, pack, to_bytes, unpack};
+use crate::raft::limits::{PEER_CALL_TIMEOUT, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT};
 use crate::raft::snapshot::SnapshotFile;
-use crate::raft::{Core, Member, Reserve, TypeConfig};
-use crate::replica::limits::{PEER_CALL_TIMEOUT, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT};
+use crate::raft::{AppliedState, Member, Reserve, TypeConfig};
 use crate::state::NodeId;
 
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
@@ -34,16 +34,16 @@ type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     own_id: NodeId,
-    peers: Arc<Peers>,
-    core: Arc<Core>,
+    peers: Arc<PeerChannels>,
+    core: Arc<AppliedState>,
     reserve: Arc<Reserve>,
 }
 
 impl Network {
     pub(crate) fn new(
         own_id: NodeId,
-        peers: Arc<Peers>,
-        core: Arc<Core>,
+        peers: Arc<PeerChannels>,
+        core: Arc<AppliedState>,
         reserve: Arc<Reserve>,
     ) -> Self {
         Self {
@@ -54,7 +54,7 @@ impl Network {
         }
     }
 
-    fn client(&self, target: NodeId, member: &Member, lane: Lane) -> Client {
+    fn client(&self, target: NodeId, member: &Member, lane: ChannelKind) -> Client {
         self.peers.note(target, member);
         Client {
             own_id: self.own_id,
@@ -71,15 +71,15 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: NodeId, member: &Member) -> Client {
-        self.client(target, member, Lane::Replication)
+        self.client(target, member, ChannelKind::Replication)
     }
 
     async fn new_heartbeat_client(&mut self, target: NodeId, member: &Member) -> Client {
-        self.client(target, member, Lane::Control)
+        self.client(target, member, ChannelKind::Control)
     }
 
     async fn new_snapshot_client(&mut self, target: NodeId, member: &Member) -> Client {
-        self.client(target, member, Lane::Snapshot)
+        self.client(target, member, ChannelKind::Snapshot)
     }
 }
 
@@ -89,17 +89,17 @@ pub(crate) struct Client {
     own_id: NodeId,
     target: NodeId,
     client: PeerClient,
-    peers: Arc<Peers>,
-    core: Arc<Core>,
+    peers: Arc<PeerChannels>,
+    core: Arc<AppliedState>,
     reserve: Arc<Reserve>,
 }
 
 impl Client {
     /// Sends one message and waits for its answer.
     ///
-    /// For longer than openraft would: who drops a call resets its stream, and a peer that was
-    /// stalled closes the connection when it finds many of those. A connection that is dead ends
-    /// its calls by itself.
+    /// It waits longer than openraft would: a dropped call resets its stream, and a peer that was
+    /// stalled closes the connection after many resets. Calls on a dead connection end by
+    /// themselves.
     async fn call<A: DeserializeOwned, F>(
         &self,
         action: RPCTypes,
@@ -135,8 +135,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
         let (before, last) = (rpc.prev_log_id, rpc.last_log_id());
         // Not with heartbeats, which hold nothing that could not be read and wait for no lock.
         let format = (!rpc.entries.is_empty()).then(|| self.core.format());
-        // With heartbeats too: a peer without room may be waiting with earlier entries.
-        let urgent = self.reserve.is_pressed();
+        // With heartbeats too: a peer without disk space may still have earlier entries to write.
+        let urgent = self.reserve.is_needed();
         let (peers, target) = (&self.peers, self.target);
         let answer: AppendAnswer = self
             .call(
@@ -144,10 +144,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
                 pack(&rpc),
                 |mut client, mut m| async move {
                     if let Some(format) = format {
-                        tell_format(&mut m, format);
+                        add_format(&mut m, format);
                     }
                     if urgent {
-                        tell_urgent(&mut m);
+                        add_urgent(&mut m);
                     }
                     let response = client.append_entries(m).await?;
                     peers.note_full(target, is_full(&response));
@@ -251,7 +251,7 @@ async fn next_chunk(state: Sending) -> Option<(SnapshotChunk, Sending)> {
     Some((SnapshotChunk { part: Some(part) }, next))
 }
 
-/// Who is not reachable is asked again after a while, anything else at once.
+/// An unreachable peer is tried again after a while; any other error is retried at once.
 fn rpc_error(status: Status) -> RPCError<TypeConfig> {
     let text = describe(&status);
     let unreachable = matches!(

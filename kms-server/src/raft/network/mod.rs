@@ -1,20 +1,21 @@
 //! How Raft's messages travel: `client` speaks openraft's network trait, `peers` knows where the
-//! peers are and holds the connections, `server` answers; `wire` and `forms` are the bytes.
+//! peers are and holds the connections, `server` answers; `wire` and `released_messages` are the
+//! bytes.
 
 mod client;
-mod forms;
+mod log_positions;
 mod peers;
+mod released_messages;
 mod server;
-mod survey;
 mod wire;
 
 pub(crate) use client::Network;
+pub(crate) use log_positions::last_log_of;
+pub(crate) use peers::{ChannelKind, PeerChannels, request_for};
 #[cfg(test)]
-pub(crate) use forms::AppendAnswer;
-pub(crate) use peers::{Lane, Peers, request_for};
+pub(crate) use released_messages::AppendAnswer;
 pub use server::PeerApi;
 pub(crate) use server::serve;
-pub(crate) use survey::last_log_of;
 pub(crate) use wire::TARGET_METADATA;
 #[cfg(test)]
-pub(crate) use wire::tell_format;
+pub(crate) use wire::add_format;

@@ -1,8 +1,8 @@
 //! Where the peers are, and the connections to them.
 //!
-//! The membership says where a peer is. What the peer itself said since goes before it, a hint from
-//! the configuration comes after it, so that nodes whose ports all changed find each other again
-//! before there is a leader to record that. Whoever answers proves its public key.
+//! The membership has the addresses of peers. An address that the peer has announced since is tried
+//! before, and a hint from the configuration after it, so that nodes whose ports all changed find
+//! each other before there is a leader to record the new ones. Every peer proves its public key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -17,16 +17,16 @@ use ward_proto::peer::v1::peer_service_client::PeerServiceClient;
 
 use super::TARGET_METADATA;
 use crate::raft::Member;
-use crate::raft::peer::{PeerConnector, PeerStream};
-use crate::replica::limits::{
+use crate::raft::limits::{
     PEER_CONNECT_TIMEOUT, PEER_KEEPALIVE_INTERVAL, PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX,
 };
+use crate::raft::peer::{PeerConnector, PeerStream};
 use crate::state::NodeId;
 
 /// What a connection carries. Each kind has its own, so that a large append or a snapshot never
-/// stands before a heartbeat.
+/// delays a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Lane {
+pub(crate) enum ChannelKind {
     /// Heartbeats, votes, read indexes, forwarded writes.
     Control,
     /// Log entries.
@@ -38,24 +38,24 @@ pub(crate) enum Lane {
 /// A client for one peer.
 pub(crate) type PeerClient = PeerServiceClient<Channel>;
 
-/// The book of peers.
+/// The addresses of all peers, and the connections to them.
 #[derive(Debug)]
-pub(crate) struct Peers {
+pub(crate) struct PeerChannels {
     connector: Arc<dyn PeerConnector>,
     hints: BTreeMap<NodeId, String>,
-    book: Mutex<Book>,
+    book: Mutex<ChannelMap>,
     full: Mutex<BTreeSet<NodeId>>,
 }
 
 #[derive(Debug, Default)]
-struct Book {
+struct ChannelMap {
     members: BTreeMap<NodeId, Member>,
-    /// Where members said they are, until the membership says the same.
+    /// Addresses that members announced, until the membership has them.
     announced: BTreeMap<NodeId, String>,
-    channels: BTreeMap<(NodeId, Lane), Channel>,
+    channels: BTreeMap<(NodeId, ChannelKind), Channel>,
 }
 
-impl Peers {
+impl PeerChannels {
     pub(crate) fn new(
         connector: Arc<dyn PeerConnector>,
         hints: BTreeMap<NodeId, String>,
@@ -68,7 +68,7 @@ impl Peers {
         })
     }
 
-    /// Notes how a member is reached now. Connections that work are kept.
+    /// Notes a member's addresses. Working connections remain open.
     pub(crate) fn note(&self, node: NodeId, member: &Member) {
         let mut book = self.book();
         if book.members.get(&node) != Some(member) {
@@ -79,7 +79,7 @@ impl Peers {
         }
     }
 
-    /// Notes where a member says it is reached now.
+    /// Notes the address that a member announced.
     pub(crate) fn announced(&self, node: NodeId, address: &str) {
         let mut book = self.book();
         let known = book.members.get(&node);
@@ -88,7 +88,7 @@ impl Peers {
         }
     }
 
-    /// Notes whether a peer's disk is full, as it said with its last answer to this leader.
+    /// Notes whether a peer's disk is full, as reported with its last response to this leader.
     pub(super) fn note_full(&self, node: NodeId, is_full: bool) {
         let mut full = self.full.lock().unwrap_or_else(PoisonError::into_inner);
         match is_full {
@@ -104,7 +104,7 @@ impl Peers {
     }
 
     /// A client for a peer. It connects when it is first used, and again whenever it must.
-    pub(crate) fn client(self: &Arc<Self>, node: NodeId, lane: Lane) -> PeerClient {
+    pub(crate) fn client(self: &Arc<Self>, node: NodeId, lane: ChannelKind) -> PeerClient {
         let mut book = self.book();
         let channel = book
             .channels
@@ -156,7 +156,7 @@ impl Peers {
         Err(failure)
     }
 
-    fn book(&self) -> MutexGuard<'_, Book> {
+    fn book(&self) -> MutexGuard<'_, ChannelMap> {
         // Both maps change by whole entries.
         self.book.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,4 +1,4 @@
-//! What this node answers to its peers.
+//! Answers the requests of peers.
 //!
 //! The API mounts it on the listener for peers, behind mutual TLS; each request carries the
 //! [`PeerIdentity`] that its connection proved.
@@ -20,13 +20,13 @@ use ward_proto::peer::v1::{
 };
 
 use super::TARGET_METADATA;
-use super::forms::{AppendAnswer, unpack_vote_request};
-use super::wire::{from_bytes, is_urgent, pack, tell_full, told_format, unpack};
-use crate::raft::peer::{Fitness, PeerHandler, PeerIdentity};
+use super::released_messages::{AppendAnswer, unpack_vote_request};
+use super::wire::{add_full, from_bytes, is_urgent, pack, read_format, unpack};
+use crate::raft::limits::PEER_MESSAGE_BYTES_MAX;
+use crate::raft::peer::{LeaderFitness, PeerHandler, PeerIdentity};
 use crate::raft::snapshot::SnapshotFile;
-use crate::raft::{SnapshotNewer, TypeConfig};
-use crate::replica::Replica;
-use crate::replica::limits::{ADDRESS_BYTES_MAX, PEER_MESSAGE_BYTES_MAX};
+use crate::raft::{Replica, TypeConfig, UnsupportedSnapshot};
+use crate::state::limits::ADDRESS_BYTES_MAX;
 use crate::state::{Addresses, NodeId};
 
 /// The service of a replica.
@@ -43,7 +43,7 @@ pub struct PeerApi {
 }
 
 impl PeerApi {
-    /// Who asks, if it is known and asks the right node.
+    /// The caller, if it is known and the request is for this node.
     fn check<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
         let own = self.replica.node_id().0.to_string();
         let target = request.metadata().get(TARGET_METADATA);
@@ -52,17 +52,19 @@ impl PeerApi {
         }
         match request.extensions().get::<PeerIdentity>() {
             Some(PeerIdentity(node)) => Ok(*node),
-            None => Err(Status::unauthenticated("peers prove who they are")),
+            None => Err(Status::unauthenticated("a peer must prove its identity")),
         }
     }
 
-    /// Who asks, if it is a member that stays. A removed one is heard on what Raft needs to let it
-    /// go, and on nothing else.
+    /// The caller, if it is a member that is not being removed. A removed one may only make the
+    /// requests that Raft needs to remove it.
     fn check_stays<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
         let from = self.check(request)?;
-        match self.replica.is_staying(from) {
+        match self.replica.is_member(from) {
             true => Ok(from),
-            false => Err(Status::permission_denied("only members that stay ask this")),
+            false => Err(Status::permission_denied(
+                "only members that are not being removed may request this",
+            )),
         }
     }
 
@@ -86,11 +88,12 @@ impl PeerApi {
         let described = meta.clone();
         let snapshot = off_runtime(move || {
             let file = incoming.finish()?;
-            // Checked here, so that a torn transfer is the sender's to repeat and not a failure
-            // of this node's storage, which would stop it.
+            // Checked here, so that the sender repeats a torn transfer. Otherwise it would count as
+            // a failure of this node's storage and stop it.
             let (found, _) = match file.load() {
-                // This program cannot go on: the state machine refuses it and the node ends.
-                Err(error) if SnapshotNewer::of(&error).is_some() => return Ok(file),
+                // This program is too old: the state machine refuses the snapshot and the node
+                // ends.
+                Err(error) if UnsupportedSnapshot::of(&error).is_some() => return Ok(file),
                 loaded => loaded?,
             };
             match found == described {
@@ -118,7 +121,7 @@ impl PeerService for PeerApi {
         let rpc: AppendEntriesRequest<TypeConfig> = match unpack(request.get_ref()) {
             Ok(rpc) => rpc,
             Err(status) => {
-                if let Some(format) = told_format(&request) {
+                if let Some(format) = read_format(&request) {
                     self.replica.could_not_read(format).await;
                 }
                 return Err(status);
@@ -129,13 +132,13 @@ impl PeerService for PeerApi {
         }
         let last = rpc.last_log_id();
         let answered = self.replica.raft().append_entries(rpc).await;
-        // A log that does not fit yet is still heard from a leader.
+        // A request whose entries do not fit yet still comes from a leader.
         if !matches!(&answered, Ok(Err(AppendError::HigherVote(_))) | Err(_)) {
-            self.replica.heard_leader();
+            self.replica.note_leader_contact();
         }
         let mut response = answer(answered.map(|result| AppendAnswer::new(result, last)))?;
-        if !self.replica.takes_entries() {
-            tell_full(&mut response);
+        if !self.replica.accepts_entries() {
+            add_full(&mut response);
         }
         Ok(response)
     }
@@ -158,7 +161,7 @@ impl PeerService for PeerApi {
         let may_vote = self.replica.may_vote_for(rpc.last_log_id.as_ref());
         let mut answered = self.replica.raft().pre_vote(rpc).await;
         if let Ok(response) = &mut answered {
-            // Without its vote it still tells how far its log goes.
+            // Without its vote, the response still has the end of its log.
             response.vote_granted &= may_vote;
         }
         answer(answered)
@@ -186,7 +189,7 @@ impl PeerService for PeerApi {
         if !self.replica.may_vote() {
             return Err(behind());
         }
-        if self.replica.is_sealed() || self.replica.is_retired() {
+        if self.replica.is_sealed() || self.replica.is_stopping() {
             return Err(Status::unavailable(
                 "this node is sealed or about to stop; it takes no leadership over",
             ));
@@ -220,11 +223,11 @@ impl PeerService for PeerApi {
         request: Request<AnnounceRequest>,
     ) -> Result<Response<AnnounceResponse>, Status> {
         let from = self.check(&request)?;
-        let said = request.into_inner();
+        let addresses = request.into_inner();
         let addresses = Addresses {
-            api: bounded(said.api_address)?,
-            peer: bounded(said.peer_address)?,
-            join: bounded(said.join_address)?,
+            api: bounded(addresses.api_address)?,
+            peer: bounded(addresses.peer_address)?,
+            join: bounded(addresses.join_address)?,
         };
         self.replica.announced(from, addresses).await;
         Ok(Response::new(AnnounceResponse {}))
@@ -237,14 +240,14 @@ impl PeerService for PeerApi {
         self.check(&request)?;
         let fitness = match self.replica.may_vote() {
             true => self.handler.fitness(),
-            false => Fitness::Unable,
+            false => LeaderFitness::Unable,
         };
         Ok(Response::new(GetNodeStatusResponse {
             status: Some(self.handler.node_status()),
             format_known: self.replica.format_known(),
-            unfit_to_lead: fitness <= Fitness::Unfit,
-            unable_to_lead: fitness == Fitness::Unable,
-            clock_behind: fitness == Fitness::ClockBehind,
+            unfit_to_lead: fitness <= LeaderFitness::Unfit,
+            unable_to_lead: fitness == LeaderFitness::Unable,
+            clock_behind: fitness == LeaderFitness::ClockBehind,
             leader_view: self.replica.leader_view(),
             wall_ms: sys::clock::wall_ms(),
             gateways: self.handler.gateways(),
@@ -282,7 +285,7 @@ fn answer<T: Serialize>(
 ) -> Result<Response<RaftMessage>, Status> {
     match result {
         Ok(message) => pack(&message).map(Response::new),
-        // Only a stopped Raft answers so; the peer tries again later.
+        // Only a stopped Raft returns this; the peer tries again later.
         Err(error) => Err(Status::unavailable(error.to_string())),
     }
 }

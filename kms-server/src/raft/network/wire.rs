@@ -1,4 +1,5 @@
-//! Raft messages as bytes: postcard inside a `RaftMessage`, of openraft's own types or of `forms`.
+//! Raft messages as bytes: postcard inside a `RaftMessage`, of openraft's own types or of
+//! `released_messages`.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -6,32 +7,32 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use ward_proto::peer::v1::RaftMessage;
 
-/// Names the node a request is for. A node refuses what is for another: after a change of ports
-/// an old address may be a stranger's.
+/// Names the node a request is for. A node refuses requests for another node: after a change of
+/// ports an old address may belong to it.
 pub(crate) const TARGET_METADATA: &str = "ward-node";
 
-/// Names, beside entries, the format of the state as their sender has applied it: a program too old
-/// to read the entries learns from it why.
+/// With entries: the format of the state as their sender has applied it. A program that is too old
+/// to read the entries reports it.
 const FORMAT_METADATA: &str = "ward-format";
 
-/// Names this format beside entries.
-pub(crate) fn tell_format(request: &mut Request<RaftMessage>, format: u32) {
+/// Adds this format to a request with entries.
+pub(crate) fn add_format(request: &mut Request<RaftMessage>, format: u32) {
     let format = MetadataValue::from(format);
     request.metadata_mut().insert(FORMAT_METADATA, format);
 }
 
-/// The format that is named beside entries, if one is.
-pub(super) fn told_format(request: &Request<RaftMessage>) -> Option<u32> {
+/// The format in a request with entries, if there is one.
+pub(super) fn read_format(request: &Request<RaftMessage>) -> Option<u32> {
     let format = request.metadata().get(FORMAT_METADATA)?;
     format.to_str().ok()?.parse().ok()
 }
 
-/// Says, beside entries and heartbeats, that their sender writes something that cannot wait for
-/// space on a full disk.
+/// With entries and heartbeats: their sender has an urgent write, which does not wait for space on
+/// a full disk.
 const URGENT_METADATA: &str = "ward-urgent";
 
 /// Says so.
-pub(super) fn tell_urgent(request: &mut Request<RaftMessage>) {
+pub(super) fn add_urgent(request: &mut Request<RaftMessage>) {
     let urgent = MetadataValue::from_static("1");
     request.metadata_mut().insert(URGENT_METADATA, urgent);
 }
@@ -41,12 +42,12 @@ pub(super) fn is_urgent(request: &Request<RaftMessage>) -> bool {
     request.metadata().contains_key(URGENT_METADATA)
 }
 
-/// Says, beside the answer to entries and heartbeats, that the disk of who answers has no room for
+/// With the response to entries and heartbeats: the disk of the node that answers has no space for
 /// ordinary writes.
 const FULL_METADATA: &str = "ward-full";
 
 /// Says so.
-pub(super) fn tell_full(response: &mut Response<RaftMessage>) {
+pub(super) fn add_full(response: &mut Response<RaftMessage>) {
     let full = MetadataValue::from_static("1");
     response.metadata_mut().insert(FULL_METADATA, full);
 }

@@ -15,7 +15,7 @@ use openraft::alias::SnapshotMetaOf;
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 
 use crate::raft::TypeConfig;
-use crate::replica::limits::{SNAPSHOT_META_BYTES_MAX, SNAPSHOT_RECORD_BYTES_MAX};
+use crate::raft::limits::{SNAPSHOT_META_BYTES_MAX, SNAPSHOT_RECORD_BYTES_MAX};
 use crate::state::{FORMAT_VERSION, Index, Record, RecordId};
 
 const MAGIC: &[u8; 4] = b"WSNP";
@@ -64,7 +64,7 @@ impl<W: Write> SnapshotWriter<W> {
         Ok(self.out)
     }
 
-    /// Nothing that a reader would refuse: better no snapshot than one that cannot be read.
+    /// Refuses what a reader would refuse: no snapshot is better than one that cannot be read.
     fn put_sized(&mut self, bytes: &[u8], max: u32) -> io::Result<()> {
         let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
         if length > max {
@@ -84,8 +84,8 @@ impl<W: Write> SnapshotWriter<W> {
 ///
 /// # Errors
 ///
-/// `InvalidData` when anything is not as it was written, [`SnapshotNewer`] when a newer version
-/// wrote it.
+/// `InvalidData` when anything is not as it was written, [`UnsupportedSnapshot`] when a newer
+/// version wrote it.
 pub(crate) fn read_snapshot(input: impl Read) -> io::Result<(SnapshotMetaOf<TypeConfig>, Index)> {
     let mut reader = DigestReader {
         input,
@@ -99,7 +99,7 @@ pub(crate) fn read_snapshot(input: impl Read) -> io::Result<(SnapshotMetaOf<Type
     if version > FORMAT_VERSION {
         return Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            SnapshotNewer(version),
+            UnsupportedSnapshot(version),
         ));
     }
     let meta = reader.sized(SNAPSHOT_META_BYTES_MAX)?;
@@ -127,9 +127,9 @@ pub(crate) fn read_snapshot(input: impl Read) -> io::Result<(SnapshotMetaOf<Type
 /// The format version of a snapshot that a newer program wrote.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("the snapshot has format version {0}, written by a newer program")]
-pub(crate) struct SnapshotNewer(pub(crate) u32);
+pub(crate) struct UnsupportedSnapshot(pub(crate) u32);
 
-impl SnapshotNewer {
+impl UnsupportedSnapshot {
     /// Whether `error` says so.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()

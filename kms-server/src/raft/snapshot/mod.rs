@@ -1,11 +1,11 @@
 //! Snapshots: files that hold the whole state at one point, durable before anything relies on them.
 //!
-//! `format` writes and reads the bytes, `shelf` keeps the newest file in its directory.
+//! `format` writes and reads the bytes, `folder` stores the newest file.
 
+mod folder;
 mod format;
-mod shelf;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use format::{SnapshotNewer, SnapshotWriter, read_snapshot};
-pub(crate) use shelf::{Incoming, Shelf, SnapshotFile};
+pub(crate) use folder::{PartialSnapshot, SnapshotFile, SnapshotFolder};
+pub(crate) use format::{SnapshotWriter, UnsupportedSnapshot, read_snapshot};

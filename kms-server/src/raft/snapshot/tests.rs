@@ -1,12 +1,12 @@
-//! What snapshots promise: whole or refused; the newest survives; leftovers go.
+//! Snapshots are complete or refused, the newest survives, and leftovers are removed.
 
 use std::io::Write;
 
 use openraft::alias::SnapshotMetaOf;
 
-use super::{Shelf, SnapshotWriter, read_snapshot};
+use super::{SnapshotFolder, SnapshotWriter, read_snapshot};
 use crate::raft::TypeConfig;
-use crate::replica::limits::SNAPSHOT_RECORD_BYTES_MAX;
+use crate::raft::limits::SNAPSHOT_RECORD_BYTES_MAX;
 use crate::state::{Counters, FORMAT_VERSION, PolicyRecord, Record, RecordId, Sealed};
 
 fn sample() -> Vec<u8> {
@@ -64,19 +64,19 @@ fn records_out_of_order_or_twice_are_refused() {
 }
 
 #[test]
-fn a_shelf_keeps_the_newest_and_removes_leftovers() {
+fn a_folder_stores_the_newest_snapshot_and_removes_leftovers() {
     let dir = tempfile::tempdir().unwrap();
-    let (shelf, _) = Shelf::open(dir.path()).unwrap();
-    assert!(shelf.current().is_none());
-    let mut incoming = shelf.begin().unwrap();
+    let (folder, _) = SnapshotFolder::open(dir.path()).unwrap();
+    assert!(folder.current().is_none());
+    let mut incoming = folder.begin().unwrap();
     incoming.write_all(&sample()).unwrap();
     let file = incoming.finish().unwrap();
-    shelf
-        .keep(&SnapshotMetaOf::<TypeConfig>::default(), &file)
+    folder
+        .store(&SnapshotMetaOf::<TypeConfig>::default(), &file)
         .unwrap();
     std::fs::write(dir.path().join("9.tmp"), b"half").unwrap();
 
-    let (again, state) = Shelf::open(dir.path()).unwrap();
+    let (again, state) = SnapshotFolder::open(dir.path()).unwrap();
     assert!(again.current().is_some());
     assert_eq!(state.unwrap().1.range_after(None).count(), 2);
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1);
@@ -86,9 +86,9 @@ fn a_shelf_keeps_the_newest_and_removes_leftovers() {
 fn a_snapshot_that_cannot_be_synced_replaces_none() {
     let dir = tempfile::tempdir().unwrap();
     let syncs = sys::crash::Syncs::of(dir.path());
-    let (shelf, _) = Shelf::open(dir.path()).unwrap();
+    let (folder, _) = SnapshotFolder::open(dir.path()).unwrap();
     let written = || {
-        let mut incoming = shelf.begin().unwrap();
+        let mut incoming = folder.begin().unwrap();
         incoming.write_all(&sample()).unwrap();
         incoming.finish()
     };
@@ -100,18 +100,24 @@ fn a_snapshot_that_cannot_be_synced_replaces_none() {
     // Its name alone may be lost: it is the newest only at a start that can make that durable.
     syncs.fail("");
     let meta = SnapshotMetaOf::<TypeConfig>::default();
-    shelf.keep(&meta, &file).unwrap_err();
-    assert!(shelf.current().is_none());
-    assert!(Shelf::open(dir.path()).is_err());
+    folder.store(&meta, &file).unwrap_err();
+    assert!(folder.current().is_none());
+    assert!(SnapshotFolder::open(dir.path()).is_err());
     syncs.mend();
-    assert!(Shelf::open(dir.path()).unwrap().0.current().is_some());
+    assert!(
+        SnapshotFolder::open(dir.path())
+            .unwrap()
+            .0
+            .current()
+            .is_some()
+    );
 }
 
 #[test]
 fn an_unfinished_file_is_removed() {
     let dir = tempfile::tempdir().unwrap();
-    let (shelf, _) = Shelf::open(dir.path()).unwrap();
-    let mut incoming = shelf.begin().unwrap();
+    let (folder, _) = SnapshotFolder::open(dir.path()).unwrap();
+    let mut incoming = folder.begin().unwrap();
     incoming.write_all(b"half").unwrap();
     drop(incoming);
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
@@ -119,10 +125,10 @@ fn an_unfinished_file_is_removed() {
 
 // A peer may send any number of them.
 #[test]
-fn a_finished_file_that_is_not_kept_goes_with_its_last_handle() {
+fn a_finished_file_that_is_not_stored_is_removed_with_its_last_handle() {
     let dir = tempfile::tempdir().unwrap();
-    let (shelf, _) = Shelf::open(dir.path()).unwrap();
-    let mut incoming = shelf.begin().unwrap();
+    let (folder, _) = SnapshotFolder::open(dir.path()).unwrap();
+    let mut incoming = folder.begin().unwrap();
     incoming.write_all(&sample()).unwrap();
     let file = incoming.finish().unwrap();
     let other = file.clone();
@@ -133,7 +139,7 @@ fn a_finished_file_that_is_not_kept_goes_with_its_last_handle() {
 }
 
 #[test]
-fn what_no_reader_would_take_is_not_written() {
+fn what_a_reader_would_refuse_is_not_written() {
     let meta = SnapshotMetaOf::<TypeConfig>::default();
     let mut writer = SnapshotWriter::begin(Vec::new(), FORMAT_VERSION, &meta).unwrap();
     let record = Record::Policy(PolicyRecord {
@@ -153,6 +159,6 @@ fn a_damaged_newest_snapshot_is_named() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("0000000000000001-0000000000000001.wsnp");
     std::fs::write(&path, &sample()[..20]).unwrap();
-    let error = Shelf::open(dir.path()).unwrap_err().to_string();
+    let error = SnapshotFolder::open(dir.path()).unwrap_err().to_string();
     assert!(error.contains("0000000000000001"), "{error}");
 }

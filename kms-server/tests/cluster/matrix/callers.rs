@@ -1,25 +1,24 @@
-//! Everybody who may call: each role with each kind of credential.
+//! All callers: each role with each kind of credential.
 
 use std::time::Duration;
 
+use common::identity::{Identity, IdentityDir, Role, SpiffeId, spki_sha256};
+use common::testing::Authority;
+use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_client::Client;
-use kms_client::identity::{Identity, IdentityDir, Role, SpiffeId, spki_sha256};
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
-use kms_client::testing::Authority;
-use kms_client::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_server::ca::CertificateRequest;
-use kms_server::command::Genesis;
 use kms_server::config::ListenSection;
-use kms_server::keyring::{self, Place};
 use kms_server::seal::{FileSeal, SealId, SealWrap};
-use kms_server::state::Sealed;
-use kms_server::{Config, JoinOptions};
+use kms_server::state::commands::Genesis;
+use kms_server::state::{RecordPath, Sealed};
+use kms_server::{Config, seal};
 use tonic::transport::Channel;
 
-use crate::harness::{Cluster, TTL, config_file, seal};
-use crate::strangers::channel;
+use crate::harness::{Cluster, TTL, config_file, join_node, seal};
+use crate::unauthenticated::channel;
 
-/// What somebody is, gateways by their side.
+/// The role of a caller, with both kinds of gateways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Who {
     Operator,
@@ -40,8 +39,8 @@ impl Who {
         Self::Node,
     ];
 
-    /// The word in the table.
-    pub(super) fn word(self) -> &'static str {
+    /// The name in the table.
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Operator => "operator",
             Self::App => "app",
@@ -62,7 +61,7 @@ impl Who {
         }
     }
 
-    /// The id of whoever is in good standing.
+    /// The id of a caller with a valid credential.
     pub(super) fn id(self) -> &'static str {
         match self {
             Self::Operator => "admin",
@@ -75,7 +74,7 @@ impl Who {
     }
 }
 
-/// The state of what they show.
+/// The state of a caller's credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Credential {
     Good,
@@ -102,7 +101,7 @@ pub(super) struct Holder {
 }
 
 impl Holder {
-    /// Whether the cluster's authority vouches for it.
+    /// Whether the cluster's authority issued it.
     pub(super) fn is_let_in(&self) -> bool {
         !matches!(self.credential, Credential::Foreign | Credential::Nobodys)
     }
@@ -118,7 +117,7 @@ impl Holder {
         }
     }
 
-    /// Nothing is dialled before something is asked; who is hung up on dials anew each time.
+    /// The connection is made for the first request, and again after it was refused.
     async fn new(
         (who, credential): (Who, Credential),
         identity: Option<Identity>,
@@ -139,7 +138,7 @@ impl Holder {
             csr,
             api: channel(&listen.api, config()).await,
             peer: channel(&listen.peer, config()).await,
-            // Nobody is asked for a certificate there.
+            // That listener requires no certificate.
             join: channel(&listen.join, strangers()).await,
         }
     }
@@ -172,8 +171,8 @@ pub(super) async fn all(cluster: &Cluster) -> Vec<Holder> {
             csr.clone(),
         ));
         shown.push(((who, Credential::Expired), Some(expired), csr.clone()));
-        // With a key of its own, and trusting the nodes: it is they who must refuse.
-        let theirs = format!("foreign-{}", who.word());
+        // With a key of its own, and trusting the nodes, so that they must refuse it.
+        let theirs = format!("foreign-{}", who.name());
         let theirs = IdentityDir::new(cluster.dir.path().join(theirs));
         let issued = foreign.issue_for_csr(&theirs.create_csr().unwrap(), &id);
         let stranger = theirs.identity_with(&issued, genuine.ca()).unwrap();
@@ -237,14 +236,14 @@ async fn device(cluster: &Cluster, edge: &Client, id: &str) -> IdentityDir {
     dir
 }
 
-/// An identity that was honoured once.
+/// An identity that was accepted once.
 async fn revoked(cluster: &Cluster, edge: &Client, who: Who) -> Identity {
     let operator = cluster.operator();
     let folder = |name: &str| IdentityDir::new(cluster.dir.path().join(name));
     match who {
-        // These are ended by joining anew: the former key is worth nothing.
+        // These end when the identity joins again: the former key is not accepted any more.
         Who::Operator | Who::App => {
-            let (role, dir) = (who.role(), folder(&format!("{}-former", who.word())));
+            let (role, dir) = (who.role(), folder(&format!("{}-former", who.name())));
             enlist(cluster, role, "former").await;
             let former = dir.load().unwrap();
             std::fs::remove_file(dir.path().join("key.pem")).unwrap();
@@ -252,7 +251,7 @@ async fn revoked(cluster: &Cluster, edge: &Client, who: Who) -> Identity {
             former
         }
         Who::Edge | Who::Core => {
-            let id = format!("former-{}", who.word());
+            let id = format!("former-{}", who.name());
             enlist(cluster, Role::Gateway, &id).await;
             operator.revoke_gateway(&id).await.unwrap();
             folder(&format!("gateway-{id}")).load().unwrap()
@@ -268,14 +267,11 @@ async fn revoked(cluster: &Cluster, edge: &Client, who: Who) -> Identity {
                 .await
                 .unwrap();
             let file = config_file(cluster.dir.path(), 2);
-            let joined = kms_server::join(JoinOptions {
-                config: Config::from_file(file.clone()).unwrap(),
-                endpoint: cluster.nodes[0].file.listen.join.clone(),
-                token: token.token.encode().unwrap(),
-            });
+            let config = Config::from_file(file.clone()).unwrap();
+            let joined = join_node(config, &cluster.nodes[0].file.listen.join, &token.token);
             let id = joined.await.unwrap().node_id;
             operator
-                .remove_node(kms_client::identity::NodeId(id))
+                .remove_node(common::identity::NodeId(id))
                 .await
                 .unwrap();
             IdentityDir::new(file.data_dir.join("tls")).load().unwrap()
@@ -304,8 +300,10 @@ impl ClustersOwn {
         let wraps: Vec<_> = wraps.collect();
         let file = FileSeal::open(&seal(cluster.dir.path())).unwrap();
         let ring =
-            keyring::unseal(&[&file], begun.cluster_id, &wraps, &first(&begun.key_ring)).unwrap();
-        let key = ring.open(&Place::ca_key(), &first(&begun.ca_key)).unwrap();
+            seal::unseal(&[&file], begun.cluster_id, &wraps, &first(&begun.key_ring)).unwrap();
+        let key = ring
+            .open(&RecordPath::ca_key(), &first(&begun.ca_key))
+            .unwrap();
         Self(kms_server::ca::Authority::open(&begun.ca_certificates[0], key).unwrap())
     }
 

@@ -1,12 +1,13 @@
-//! The keys that are asked for: each kind in each state, and what was made with them before.
+//! The keys of the requests: each kind in each state, with data that they made before.
 
+use common::signature::KeyType;
 use envelope::context::EncryptionContext;
 use envelope::id::KeyVersion;
 use kms_client::Client;
-use kms_client::model::{DataKeyKind, KeyType, NewDevice, NewKey};
+use kms_client::model::{DataKeyKind, NewDevice, NewKey};
 use ward_proto::v1::ContextPair;
 
-/// What has become of a key, in the order of the table's columns.
+/// The state of a key, in the order of the table's columns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum KeyState {
     Enabled,
@@ -40,7 +41,7 @@ pub(super) enum Scope {
 impl Scope {
     pub(super) const ALL: [Self; 3] = [Self::Own, Self::Other, Self::Device];
 
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Own => "own",
             Self::Other => "other",
@@ -93,7 +94,7 @@ impl Made {
             wrapped_context: Vec::new(),
         };
         if target.state == KeyState::NotThere {
-            key.take_from_a_stranger(operator).await;
+            key.use_foreign_material(operator).await;
             return key;
         }
         if let Some(id) = key.name.strip_prefix("device/") {
@@ -169,8 +170,8 @@ impl Made {
         }
     }
 
-    /// What a key made that this cluster has never had: the id in it is nobody's.
-    async fn take_from_a_stranger(&mut self, operator: &Client) {
+    /// Data of a key that this cluster never had.
+    async fn use_foreign_material(&mut self, operator: &Client) {
         let stranger = format!("stranger-{}", self.name.replace('/', "-"));
         let new = NewKey {
             key_type: self.key_type,

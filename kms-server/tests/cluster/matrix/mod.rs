@@ -1,8 +1,8 @@
-//! Every RPC of the contract, asked by everybody, about keys in every state: the answers of a real
-//! node against `expected.txt`, which nobody made from the policies.
+//! Calls every RPC of the contract as every kind of caller, with keys in every state, and compares
+//! the answers of a real node with `expected.txt`, which was written without the policies.
 //!
-//! `callers` makes who asks, `keys` what about, `requests` what is sent, `table` reads what must
-//! come back. An RPC without a row fails the test, and so does an action that no row asks for.
+//! `callers` makes the callers, `keys` the keys, `requests` the requests, and `table` reads the
+//! expected answers. An RPC without a row fails the test, and so does an action without a row.
 
 mod callers;
 mod keys;
@@ -13,8 +13,9 @@ mod wire;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use common::signature::KeyType;
 use kms_client::Client;
-use kms_client::model::{KeyType, NewDevice};
+use kms_client::model::NewDevice;
 use kms_server::policy::Action;
 
 pub(crate) use self::callers::ClustersOwn;
@@ -23,8 +24,8 @@ use self::keys::{KeyState, Made, Scope, Target};
 use self::table::Row;
 use crate::harness::Cluster;
 
-/// A row with the keys that it is asked about; none for one that touches no key.
-struct Asked {
+/// A row with the keys that it is checked with; none if it uses no key.
+struct Case {
     row: Row,
     keys: Vec<Option<Arc<Made>>>,
 }
@@ -32,14 +33,14 @@ struct Asked {
 #[test]
 fn every_rpc_and_every_action_has_a_row() {
     let rows = Row::all();
-    let asked: BTreeSet<_> = rows.iter().map(|row| row.path).collect();
+    let cases: BTreeSet<_> = rows.iter().map(|row| row.path).collect();
     let contract: BTreeSet<_> = ward_proto::RPCS.iter().copied().collect();
-    let missing: Vec<_> = contract.difference(&asked).collect();
+    let missing: Vec<_> = contract.difference(&cases).collect();
     assert!(
         missing.is_empty(),
         "give them a row in expected.txt: {missing:?}"
     );
-    let gone: Vec<_> = asked.difference(&contract).collect();
+    let gone: Vec<_> = cases.difference(&contract).collect();
     assert!(gone.is_empty(), "no RPC of the contract: {gone:?}");
     let is_asked = |action: &Action| rows.iter().any(|row| row.actions.contains(action));
     let never: Vec<_> = Action::ALL
@@ -53,7 +54,7 @@ fn every_rpc_and_every_action_has_a_row() {
 // Mutation: without the condition of `ward:app-uses-own-keys`, or without the look at the caller's
 // state, dozens of cells are unexpected.
 #[tokio::test(flavor = "multi_thread")]
-async fn everybody_is_answered_what_the_documentation_promises() {
+async fn every_caller_gets_the_documented_answers() {
     let cluster = Cluster::of_one().await;
     let holders = callers::all(&cluster).await;
     let spare = NewDevice {
@@ -61,7 +62,7 @@ async fn everybody_is_answered_what_the_documentation_promises() {
         ..NewDevice::default()
     };
     cluster.operator().enroll_device(&spare).await.unwrap();
-    let asked = Arc::new(asked(&cluster).await);
+    let cases = Arc::new(cases(&cluster).await);
     let good =
         |holder: &Holder| holder.who == Who::Operator && holder.credential == Credential::Good;
     let (operator, others): (Vec<_>, Vec<_>) = holders.into_iter().partition(good);
@@ -69,10 +70,10 @@ async fn everybody_is_answered_what_the_documentation_promises() {
     // What the operator changes is changed in order, and when all others have been refused it.
     for (round, lanes) in [(others, 8), (operator, 1)] {
         let tasks = round.into_iter().map(Arc::new).flat_map(|holder| {
-            let asked = &asked;
+            let cases = &cases;
             (0..lanes).map(move |lane| {
-                let (asked, holder) = (Arc::clone(asked), Arc::clone(&holder));
-                sys::task::spawn("holder", ask_all(asked, holder, (lane, lanes)))
+                let (cases, holder) = (Arc::clone(cases), Arc::clone(&holder));
+                sys::task::spawn("holder", check_all(cases, holder, (lane, lanes)))
             })
         });
         for task in tasks.collect::<Vec<_>>() {
@@ -82,7 +83,7 @@ async fn everybody_is_answered_what_the_documentation_promises() {
     let size = format!(
         "{} RPCs, {} rows, {} cells, {} unexpected",
         ward_proto::RPCS.len(),
-        asked.len(),
+        cases.len(),
         tried.cells,
         tried.unexpected.len()
     );
@@ -109,9 +110,9 @@ impl Tried {
 }
 
 /// Gives each row its keys: those that are only used are shared, those that are changed are not.
-async fn asked(cluster: &Cluster) -> Vec<Asked> {
+async fn cases(cluster: &Cluster) -> Vec<Case> {
     let operator = cluster.operator();
-    let (mut asked, mut used) = (Vec::new(), Vec::new());
+    let (mut cases, mut used) = (Vec::new(), Vec::new());
     for row in Row::all() {
         let mut keys = Vec::new();
         for target in targets(&row) {
@@ -135,9 +136,9 @@ async fn asked(cluster: &Cluster) -> Vec<Asked> {
         if keys.is_empty() {
             keys.push(None);
         }
-        asked.push(Asked { row, keys });
+        cases.push(Case { row, keys });
     }
-    asked
+    cases
 }
 
 /// An alias that shall be deleted has to be there.
@@ -163,15 +164,15 @@ fn targets(row: &Row) -> Vec<Target> {
     scopes.iter().copied().flat_map(of).collect()
 }
 
-/// Asks every cell that falls to one of several lanes.
-async fn ask_all(
-    asked: Arc<Vec<Asked>>,
+/// Checks the cells of one of several lanes.
+async fn check_all(
+    cases: Arc<Vec<Case>>,
     holder: Arc<Holder>,
     (lane, lanes): (usize, usize),
 ) -> Tried {
     let (mut tried, mut cell) = (Tried::default(), 0);
-    for Asked { row, keys } in asked.iter() {
-        // Who is hung up on asks nothing, so that it cannot matter what about.
+    for Case { row, keys } in cases.iter() {
+        // A caller whose connection is refused sends no request, so one key is enough.
         let keys = match holder.is_let_in() {
             true => &keys[..],
             false => &keys[..1],
@@ -182,19 +183,19 @@ async fn ask_all(
                 tried.cells += 1;
                 tried
                     .unexpected
-                    .extend(ask(row, &holder, key.as_deref()).await);
+                    .extend(check(row, &holder, key.as_deref()).await);
             }
         }
     }
     tried
 }
 
-/// Asks for one cell; answers what was unexpected about it.
-async fn ask(row: &Row, holder: &Holder, key: Option<&Made>) -> Option<String> {
+/// Checks one cell; returns what was unexpected.
+async fn check(row: &Row, holder: &Holder, key: Option<&Made>) -> Option<String> {
     let target = key.map(|key| key.target);
     let expected = row.expected(holder, target);
     let request = requests::request(row, holder, key);
-    let answer = wire::ask(holder.channel(row.path), row.path, request).await;
+    let answer = wire::call(holder.channel(row.path), row.path, request).await;
     let (who, credential) = (holder.who, holder.credential);
     (answer != expected).then(|| {
         format!(

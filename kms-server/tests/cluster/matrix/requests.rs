@@ -1,11 +1,13 @@
-//! One request for each RPC, as somebody would send it who means it.
+//! A valid request for each RPC.
 
 use bytes::Bytes;
-use kms_client::identity::IdentityDir;
-use kms_client::model::KeyType;
+use common::identity::IdentityDir;
+use common::signature::KeyType;
 use prost::Message;
 use ward_proto::admin::v1 as admin;
-use ward_proto::v1::{self, KeyRef, batch_item::Use, key_ref::By};
+use ward_proto::v1::batch_item::Use;
+use ward_proto::v1::key_ref::By;
+use ward_proto::v1::{self, KeyRef};
 
 use super::callers::{Holder, Who};
 use super::keys::{MESSAGE, Made, Target};
@@ -32,7 +34,7 @@ pub(super) fn method(path: &str) -> &str {
 /// The bytes of a request.
 ///
 /// # Panics
-/// For an RPC that is not here: whoever adds one to the contract says here how it is asked.
+/// For an unknown RPC: a new one needs a request here.
 pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
     let bytes = match (key, row.path.split('/').nth(1).unwrap_or_default()) {
         (Some(key), "ward.admin.v1.KeyAdminService") => change(row, key),
@@ -474,7 +476,7 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
         }
         .encode_to_vec(),
         ("AnnounceGateway", _) => {
-            // Whoever is no gateway says what would do it most good.
+            // Callers that are no gateways send what would help them most.
             let role = if holder.who == Who::Edge {
                 "edge"
             } else {

@@ -71,7 +71,7 @@ impl Row {
             (false, Credential::Good | Credential::Expired | Credential::Contained) => {}
         }
         let Some(target) = target else {
-            return if self.names(holder.who.word()) {
+            return if self.names(holder.who.name()) {
                 self.answers[0]
             } else {
                 "DENIED"
@@ -86,10 +86,10 @@ impl Row {
     }
 
     fn permits(&self, who: Who, target: Target) -> bool {
-        let scoped = format!("{}:{}", who.word(), target.scope.word());
+        let scoped = format!("{}:{}", who.name(), target.scope.name());
         // A key that is not there is no device's.
         let there = target.scope != Scope::Device || target.state != KeyState::NotThere;
-        self.names(who.word()) || (there && self.names(&scoped))
+        self.names(who.name()) || (there && self.names(&scoped))
     }
 
     fn names(&self, word: &str) -> bool {

@@ -1,4 +1,4 @@
-//! Sends bytes to an RPC by its path, and tells how it was answered in one word.
+//! Sends bytes to an RPC by its path, and returns the result as one word.
 
 use std::error::Error;
 
@@ -10,7 +10,7 @@ use tonic::{Request, Status};
 use ward_proto::v1::batch_result::Result as Made;
 
 /// `ok`, the reason, the code where there is no reason, or `HUNG_UP` when nobody answered.
-pub(super) async fn ask(channel: Channel, path: &'static str, request: Bytes) -> String {
+pub(super) async fn call(channel: Channel, path: &'static str, request: Bytes) -> String {
     let mut grpc = tonic::client::Grpc::new(channel);
     if let Err(error) = grpc.ready().await {
         return refused(&Status::from_error(error.into()));

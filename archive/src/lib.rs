@@ -1,0 +1,17 @@
+//! Archives of what gateways carry.
+//!
+//! `tap` is how a flow hands over what it forwarded; `writer` makes encrypted segments of it;
+//! `maintenance` indexes, signs, uploads, expires and rewraps closed segments; `reader` lists, gets
+//! and verifies. The types of their requests to the KMS are in `kms`; the gateway and the client
+//! library implement the requests.
+
+pub mod kms;
+#[cfg(feature = "writer")]
+pub mod maintenance;
+pub mod reader;
+#[cfg(feature = "writer")]
+pub mod tap;
+#[cfg(all(feature = "s3", any(test, feature = "testing")))]
+pub mod testing;
+#[cfg(feature = "writer")]
+pub mod writer;

@@ -1,0 +1,33 @@
+//! Sends the archive's ledger to the cluster, entry by entry, so that whoever controls the gateway
+//! cannot remove anything from the archive unnoticed (ADR 0039).
+//!
+//! ```text
+//! ledger ──▶ begins with what the cluster has? ──yes──▶ send what follows, 256 entries at a time
+//!                       └──no──▶ an error, a metric, a refusal in the cluster's audit log
+//! ```
+
+mod metrics;
+#[cfg(test)]
+mod tests;
+mod work;
+
+use std::io;
+
+use tokio::sync::watch;
+use work::AnchorWorker;
+
+use crate::maintenance::RunningJob;
+use crate::maintenance::kms::Kms;
+use crate::writer::SegmentFolder;
+
+/// Starts the job.
+///
+/// # Errors
+/// The system has no thread to give.
+pub fn start<K: Kms + 'static>(
+    segments: &SegmentFolder,
+    kms: impl FnOnce(watch::Receiver<bool>) -> K,
+) -> io::Result<RunningJob> {
+    let dir = segments.dir().to_owned();
+    RunningJob::start("anchor", |stopped| AnchorWorker::new(dir, kms(stopped)))
+}

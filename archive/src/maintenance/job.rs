@@ -1,0 +1,72 @@
+//! How every job on closed segments runs: in a thread of its own, since it waits for disks and
+//! networks, and nothing of a device may wait for it.
+
+use std::io;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread::{Builder, JoinHandle};
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+/// What does the work of one job, step by step.
+pub(super) trait Worker: Send + 'static {
+    /// Does one step, and returns how long to pause before the next one.
+    fn run_once(&mut self) -> Duration;
+}
+
+/// A job that runs. It must be stopped before the archive's writer is: it works in the same folder.
+pub struct RunningJob {
+    name: &'static str,
+    /// Dropped to end a pause.
+    pauses: Sender<()>,
+    /// Ends a call to the KMS.
+    stopped: watch::Sender<bool>,
+    /// Ends whatever else the job waits for.
+    interrupt: Box<dyn FnOnce() + Send>,
+    thread: JoinHandle<()>,
+}
+
+impl RunningJob {
+    /// Starts the thread. `worker` is given what becomes true when the job is stopped.
+    ///
+    /// # Errors
+    /// The system has no thread to give.
+    pub(super) fn start<W: Worker>(
+        name: &'static str,
+        worker: impl FnOnce(watch::Receiver<bool>) -> W,
+    ) -> io::Result<Self> {
+        let (pauses, ended) = channel::<()>();
+        let (stopped, stops) = watch::channel(false);
+        let mut worker = worker(stops);
+        let run = move || {
+            while ended.recv_timeout(worker.run_once()) == Err(RecvTimeoutError::Timeout) {}
+        };
+        Ok(Self {
+            name,
+            pauses,
+            stopped,
+            interrupt: Box::new(|| {}),
+            thread: Builder::new().name(format!("ward-{name}")).spawn(run)?,
+        })
+    }
+
+    /// Calls `interrupt` too when the job is stopped.
+    pub(super) fn with_interrupt(mut self, interrupt: impl FnOnce() + Send + 'static) -> Self {
+        self.interrupt = Box::new(interrupt);
+        self
+    }
+
+    /// Stops the job after its step, and waits for that. The next start resumes the work.
+    pub fn stop(self) {
+        drop(self.pauses);
+        self.stopped.send_replace(true);
+        (self.interrupt)();
+        if self.thread.join().is_err() {
+            let job = self.name;
+            tracing::error!(
+                job,
+                "a job of the archive panicked; it resumes at the next start"
+            );
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! What the jobs need of the KMS, and of the gateway's leases. Every call blocks: the thread of a
+//! job has nothing else to do.
+
+use std::time::Duration;
+
+use common::error::Error;
+use common::signature::Signature;
+use envelope::id::{ArchiveId, KeyId, KeyVersion};
+use envelope::segment::LedgerChain;
+
+use crate::kms::{ArchiveReport, LedgerBatch, RewrapItem, Rewrapped, RunningRewrap};
+
+/// What became of each of several data keys.
+pub type RewrapResults = Vec<Result<Rewrapped, Error>>;
+
+/// The KMS, as far as the jobs use it. Each call fails with what the KMS answers, or once the
+/// gateway stops.
+#[expect(clippy::missing_errors_doc, reason = "they have the same errors")]
+pub trait Kms: Send {
+    /// Sends the next entries of a ledger, if there are any; returns how far the cluster has
+    /// followed it.
+    fn anchor(&self, archive: ArchiveId, batch: Option<&LedgerBatch>)
+    -> Result<LedgerChain, Error>;
+
+    /// Signs a message with the key of this name.
+    fn sign(&self, key: &str, message: &[u8]) -> Result<Signature, Error>;
+
+    /// Sends a report, if there is one; returns the rewrap jobs that run.
+    fn report(&self, report: Option<&ArchiveReport>) -> Result<Vec<RunningRewrap>, Error>;
+
+    /// Moves data keys of one key to its newest version, or compares those that were moved.
+    fn rewrap(&self, key_id: KeyId, items: &[RewrapItem]) -> Result<RewrapResults, Error>;
+
+    /// Whether objects may still begin here under an older version of a key than this.
+    fn holds_older(&self, key_id: KeyId, version: KeyVersion) -> bool;
+
+    /// Waits; returns whether the gateway stops.
+    fn pause(&self, pause: Duration) -> bool;
+}

@@ -1,0 +1,36 @@
+//! Makes the index of a closed segment by reading it once, most of it out of the page cache.
+
+use std::path::Path;
+
+use envelope::segment::{Summary, index_name};
+
+use crate::reader::{Index, scan};
+
+/// Answers what segment `sequence` holds, and makes its index where there is none that can be used;
+/// `None` when the segment cannot be read. `before` is the segment before.
+pub(super) fn summary(dir: &Path, sequence: u64, before: Option<&Summary>) -> Option<Summary> {
+    if let Ok(Some(index)) = Index::open(dir, sequence) {
+        return Some(index.summary().clone());
+    }
+    let scanned = match scan(dir, sequence, before) {
+        Ok(scanned) => scanned,
+        Err(error) => {
+            tracing::error!(
+                sequence,
+                %error,
+                "a segment cannot be read, and never expires: restore it from a copy"
+            );
+            return None;
+        }
+    };
+    if let Some(at) = scanned.damaged_at {
+        tracing::error!(sequence, at, "a segment is damaged: restore it from a copy");
+    }
+    let written = scanned
+        .index
+        .map(|index| sys::file::write_atomic(&dir.join(index_name(sequence)), &index, 0o600));
+    if let Some(Err(error)) = written {
+        tracing::warn!(sequence, %error, "a segment has no index: the next start makes it");
+    }
+    Some(scanned.summary)
+}

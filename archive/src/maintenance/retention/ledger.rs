@@ -1,0 +1,140 @@
+//! Enters closed and deleted segments into the archive's ledger. The cluster has its entries too
+//! (ADR 0039), so nobody can remove them here.
+
+use std::collections::BTreeSet;
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use envelope::id::ArchiveId;
+use envelope::segment::{
+    LEDGER_HEADER_BYTES, LEDGER_RECORD_BYTES, LedgerChain, LedgerEntry, LedgerEvent, Summary,
+    ledger_header,
+};
+use rustix::fs::{FallocateFlags, fallocate};
+
+use crate::reader::{Deletions, LEDGER, Ledger};
+
+/// The ledger, to append to.
+#[derive(Debug)]
+pub(super) struct LedgerWriter {
+    file: File,
+    chain: LedgerChain,
+    /// The numbers that were entered: a few bytes for each segment that there ever was.
+    closed: BTreeSet<u64>,
+    deleted: BTreeSet<u64>,
+}
+
+impl LedgerWriter {
+    /// Opens the ledger of the archive in `dir`, begins one where there is none, and cuts off an
+    /// entry that a power cut has torn. What was read is durable then, also after a sync that
+    /// failed.
+    ///
+    /// # Errors
+    /// What the file system answers, or a ledger that is damaged.
+    pub(super) fn open(dir: &Path) -> io::Result<Self> {
+        let mut ledger = match Ledger::open(dir).map_err(io::Error::other)? {
+            Some(ledger) => ledger,
+            None => begin(dir)?,
+        };
+        let (mut closed, mut deleted) = (BTreeSet::new(), BTreeSet::new());
+        for entry in &mut ledger {
+            let entry = entry.map_err(io::Error::other)?;
+            match entry.event {
+                LedgerEvent::Closed => closed.insert(entry.sequence),
+                LedgerEvent::Deleted => deleted.insert(entry.sequence),
+            };
+        }
+        let mut options = OpenOptions::new();
+        let file = options.read(true).write(true).open(dir.join(LEDGER))?;
+        let book = Self {
+            file,
+            chain: ledger.reached(),
+            closed,
+            deleted,
+        };
+        if book.file.metadata()?.len() > book.bytes() {
+            book.file.set_len(book.bytes())?;
+        }
+        reserve(&book.file, book.bytes());
+        sys::durable::write_again(&book.file, 0..book.bytes())?;
+        sys::durable::sync(&book.file)?;
+        Ok(book)
+    }
+
+    /// Whether this was entered of a segment.
+    pub(super) fn has(&self, event: LedgerEvent, sequence: u64) -> bool {
+        match event {
+            LedgerEvent::Closed => self.closed.contains(&sequence),
+            LedgerEvent::Deleted => self.deleted.contains(&sequence),
+        }
+    }
+
+    /// Enters what became of a segment, once. When this returns, it is durable.
+    ///
+    /// # Errors
+    /// What the file system answers. The ledger must then be opened again.
+    pub(super) fn append(
+        &mut self,
+        event: LedgerEvent,
+        sequence: u64,
+        summary: &Summary,
+    ) -> io::Result<()> {
+        if self.has(event, sequence) {
+            return Ok(());
+        }
+        let mut chain = self.chain;
+        let record = record(&mut chain, &LedgerEntry::of(event, sequence, summary));
+        self.file.write_all_at(&record, self.bytes())?;
+        sys::durable::sync(&self.file)?;
+        self.chain = chain;
+        reserve(&self.file, self.bytes());
+        match event {
+            LedgerEvent::Closed => self.closed.insert(sequence),
+            LedgerEvent::Deleted => self.deleted.insert(sequence),
+        };
+        Ok(())
+    }
+
+    fn bytes(&self) -> u64 {
+        LEDGER_HEADER_BYTES as u64 + self.chain.entries * LEDGER_RECORD_BYTES as u64
+    }
+}
+
+/// Begins the ledger of an archive with what was deleted from it before it had one: whatever is
+/// recorded as deleted and not entered later is forged.
+fn begin(dir: &Path) -> io::Result<Ledger> {
+    let archive = ArchiveId::random();
+    let (mut chain, mut bytes) = (LedgerChain::begin(archive), ledger_header(archive).to_vec());
+    for deletion in Deletions::open(dir).map_err(io::Error::other)? {
+        let deletion = deletion.map_err(io::Error::other)?;
+        let (event, sequence) = (LedgerEvent::Deleted, deletion.sequence);
+        let entry = LedgerEntry::of(event, sequence, &deletion.summary);
+        bytes.extend_from_slice(&record(&mut chain, &entry));
+    }
+    sys::file::write_atomic(&dir.join(LEDGER), &bytes, 0o600)?;
+    tracing::info!(%archive, "the archive's ledger was created");
+    let ledger = Ledger::open(dir).map_err(io::Error::other)?;
+    ledger.ok_or_else(|| io::ErrorKind::NotFound.into())
+}
+
+/// An entry with the head behind it.
+fn record(chain: &mut LedgerChain, entry: &LedgerEntry) -> Vec<u8> {
+    let entry = entry.encode();
+    chain.push(&entry);
+    [&entry[..], &chain.head].concat()
+}
+
+/// Reserves blocks for the records behind `length`: on a full disk only a deletion frees space, and
+/// it must be recorded first.
+pub(super) fn reserve(file: &File, length: u64) {
+    let reserved = fallocate(file, FallocateFlags::KEEP_SIZE, length, RESERVED_BYTES);
+    if let Err(error) = reserved {
+        // What was reserved before stays so on a full disk; some file systems reserve nothing.
+        tracing::debug!(%error, "cannot reserve blocks for records of deletions");
+    }
+}
+
+/// Some thousand records.
+pub(crate) const RESERVED_BYTES: u64 = 1024 * 1024;

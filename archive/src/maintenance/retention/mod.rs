@@ -1,0 +1,53 @@
+//! Indexes closed segments, enters them into the archive's ledger, signs them with a key of the
+//! KMS, deletes them once everything in them has expired, and reports when a capacity is used up
+//! (ADR 0031).
+//!
+//! ```text
+//! closed segment ──▶ index ──▶ catalog: whose, how much, when ──▶ expired, not held ──▶ delete
+//!                      │                └──▶ which capacity is used up   (recorded before)
+//!                      ├──▶ ledger, which the cluster follows
+//!                      └──▶ signature, where a key of the KMS is configured for that
+//! ```
+//!
+//! All state is in the archive's folder, and is read there after a restart.
+
+mod catalog;
+mod delete;
+mod index;
+mod ledger;
+mod metrics;
+mod sign;
+#[cfg(test)]
+pub(crate) mod tests;
+mod work;
+
+use std::io;
+
+pub(crate) use delete::is_held;
+use sign::Signer;
+use tokio::sync::watch;
+use work::RetentionWorker;
+
+use crate::maintenance::RunningJob;
+use crate::maintenance::kms::Kms;
+use crate::writer::SegmentFolder;
+
+/// Whether the wall clock is right at a time, in milliseconds since 1970-01-01 UTC.
+pub type ClockCheck = Box<dyn Fn(u64) -> bool + Send>;
+
+/// Starts the job. Nothing expires while `clock_is_right` denies it. `sign_with` is the name of the
+/// key that signs closed segments.
+///
+/// # Errors
+/// The system has no thread to give.
+pub fn start<K: Kms + 'static>(
+    segments: SegmentFolder,
+    clock_is_right: ClockCheck,
+    sign_with: Option<String>,
+    kms: impl FnOnce(watch::Receiver<bool>) -> K,
+) -> io::Result<RunningJob> {
+    RunningJob::start("retention", |stopped| {
+        let signer = sign_with.map(|key| Signer::new(kms(stopped), key));
+        RetentionWorker::new(segments, clock_is_right, signer)
+    })
+}

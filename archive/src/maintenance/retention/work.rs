@@ -1,0 +1,442 @@
+//! The steps of the retention job: add closed segments to the catalog, enter them into the ledger,
+//! delete expired ones, report used capacity, sign.
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use envelope::segment::{
+    LedgerEvent, Summary, index_name, segment_name, side_car_name, signature_name,
+};
+
+use super::catalog::SegmentCatalog;
+use super::delete::{CrashPoint, DeletionLog};
+use super::sign::{Signer, intact_summary};
+use super::{ClockCheck, index, metrics};
+use crate::maintenance::job::Worker;
+use crate::reader::{Index, holds};
+use crate::writer::SegmentFolder;
+
+/// Maintains the segments of one archive.
+pub(super) struct RetentionWorker {
+    segments: SegmentFolder,
+    clock_is_right: ClockCheck,
+    pub(super) catalog: SegmentCatalog,
+    /// Every segment below this one is in the catalog, or pending.
+    listed_to: u64,
+    /// Closed segments that are not in the catalog yet, oldest first.
+    pending: VecDeque<u64>,
+    /// The segment that was added last.
+    before: Option<(u64, Summary)>,
+    deletion_log: Option<DeletionLog>,
+    /// Closed segments that are to be entered into the ledger, oldest first, and when that is tried
+    /// next.
+    unledgered: VecDeque<u64>,
+    pub(super) next_ledger_entry: Option<Instant>,
+    signer: Option<Signer>,
+    /// Segments that are to be signed, oldest first, and when that is tried next.
+    unsigned: VecDeque<u64>,
+    pub(super) next_signature: Option<Instant>,
+    /// Expired segments that are to be deleted, oldest first.
+    expired: VecDeque<u64>,
+    /// How many of them were held.
+    held: usize,
+    /// When expired segments are searched next, and how long to wait after that.
+    next_expiry: Option<Instant>,
+    pub(super) expiry_pause: Duration,
+    /// Since when another has the lock of holds.
+    locked_since: Option<Instant>,
+    /// What is in the log already, so that it is not logged every second.
+    reported: LastReport,
+    /// Called at each point of a deletion.
+    #[cfg(test)]
+    pub(super) reached: Box<dyn FnMut(CrashPoint) -> io::Result<()> + Send>,
+}
+
+#[derive(Default)]
+struct LastReport {
+    failing: bool,
+    wrong_clock: bool,
+    nearly_full: bool,
+    full: bool,
+    unsigned: bool,
+}
+
+impl Worker for RetentionWorker {
+    fn run_once(&mut self) -> Duration {
+        if self.segments.open_from() == 0 {
+            return RECOVERY_PAUSE;
+        }
+        match self.step(sys::clock::wall_ms()) {
+            true => Duration::ZERO,
+            false => PAUSE,
+        }
+    }
+}
+
+impl RetentionWorker {
+    pub(super) fn new(
+        segments: SegmentFolder,
+        clock_is_right: ClockCheck,
+        signer: Option<Signer>,
+    ) -> Self {
+        Self {
+            segments,
+            clock_is_right,
+            catalog: SegmentCatalog::default(),
+            listed_to: 0,
+            pending: VecDeque::new(),
+            before: None,
+            deletion_log: None,
+            unledgered: VecDeque::new(),
+            next_ledger_entry: None,
+            signer,
+            unsigned: VecDeque::new(),
+            next_signature: None,
+            expired: VecDeque::new(),
+            held: 0,
+            next_expiry: None,
+            expiry_pause: EXPIRY_PAUSE,
+            locked_since: None,
+            reported: LastReport::default(),
+            #[cfg(test)]
+            reached: Box::new(|_| Ok(())),
+        }
+    }
+
+    /// Does one step, after the archive's recovery; returns whether there is more to do at once.
+    pub(super) fn step(&mut self, now_ms: u64) -> bool {
+        let open_from = self.segments.open_from();
+        let result = self.add_closed(open_from).and_then(|more| {
+            if more {
+                return Ok(true);
+            }
+            // A segment is entered as closed before it is entered as deleted. But only a deletion
+            // frees space on a full disk: it does not wait for an entry that fails.
+            let entered = self.enter_next();
+            let expired = match entered {
+                Ok(true) => Ok(true),
+                Ok(false) | Err(_) => self.expire_or_wait(open_from, now_ms),
+            };
+            self.report_capacity(open_from)?;
+            let more = expired? | entered?;
+            Ok(self.sign_next() || more)
+        });
+        let failing = result.is_err();
+        if let Err(error) = &result
+            && !self.reported.failing
+        {
+            tracing::error!(
+                %error,
+                "archive maintenance failed; it is tried again: check the disk"
+            );
+        }
+        self.reported.failing = failing;
+        metrics::failing(failing);
+        result.unwrap_or(false)
+    }
+
+    /// Adds one closed segment to the catalog; returns whether there may be more.
+    fn add_closed(&mut self, open_from: u64) -> io::Result<bool> {
+        if self.pending.is_empty() && self.listed_to < open_from {
+            let closed = self.segments.closed()?.into_iter();
+            self.pending = closed.filter(|it| *it >= self.listed_to).collect();
+            self.listed_to = open_from;
+        }
+        let Some(sequence) = self.pending.front().copied() else {
+            return Ok(false);
+        };
+        let dir = self.segments.dir();
+        let before = self
+            .before
+            .take()
+            .filter(|(before, _)| before + 1 == sequence);
+        let before = before.map(|(_, summary)| summary);
+        let summary = index::summary(dir, sequence, before.as_ref());
+        let rules = self.segments.backpressure().rules();
+        let bytes = files_bytes(dir, sequence)?;
+        self.catalog.add(sequence, bytes, summary.as_ref(), rules);
+        if let Some(summary) = &summary
+            && bytes_of(&dir.join(segment_name(sequence)))? == 0
+        {
+            self.catalog.mark_evicted(sequence, bytes, summary);
+        }
+        self.before = summary.map(|summary| (sequence, summary));
+        self.pending.pop_front();
+        self.unledgered.push_back(sequence);
+        if self.signer.is_some() && bytes_of(&dir.join(signature_name(sequence)))? == 0 {
+            self.unsigned.push_back(sequence);
+        }
+        Ok(true)
+    }
+
+    /// Enters one closed segment into the ledger, unless it is damaged; returns whether to enter
+    /// the next at once.
+    fn enter_next(&mut self) -> io::Result<bool> {
+        metrics::unledgered(self.unledgered.len());
+        let now = sys::clock::monotonic();
+        if self.unledgered.is_empty() || self.next_ledger_entry.is_some_and(|next| now < next) {
+            return Ok(false);
+        }
+        let mut deletion_log = match self.open_deletion_log() {
+            // The next deletion waits for the same lock, and has a limit for that.
+            Err(error) if is_locked(&error) => return Ok(false),
+            opened => opened?,
+        };
+        let event = LedgerEvent::Closed;
+        while let Some(sequence) = self.unledgered.front()
+            && deletion_log.book.has(event, *sequence)
+        {
+            self.unledgered.pop_front();
+        }
+        if let Some(sequence) = self.unledgered.front().copied() {
+            match intact_summary(self.segments.dir(), sequence) {
+                Ok(Some(summary)) => deletion_log.book.append(event, sequence, &summary)?,
+                Ok(None) => {}
+                Err(error) => {
+                    tracing::error!(
+                        sequence,
+                        %error,
+                        "a segment cannot be read, nor entered into the ledger"
+                    );
+                    self.next_ledger_entry = Some(now + ENTRY_PAUSE);
+                    // Others do not wait for it.
+                    self.unledgered.rotate_left(1);
+                    self.deletion_log = Some(deletion_log);
+                    return Ok(false);
+                }
+            }
+            self.unledgered.pop_front();
+        }
+        self.deletion_log = Some(deletion_log);
+        Ok(!self.unledgered.is_empty())
+    }
+
+    /// The records of deletions, with the ledger. The caller puts them back unless there was an
+    /// error: then they are opened again.
+    fn open_deletion_log(&mut self) -> io::Result<DeletionLog> {
+        match self.deletion_log.take() {
+            Some(deletion_log) => Ok(deletion_log),
+            None => DeletionLog::open(self.segments.dir()),
+        }
+    }
+
+    /// Signs one segment; returns whether to sign the next at once.
+    fn sign_next(&mut self) -> bool {
+        let now = sys::clock::monotonic();
+        metrics::unsigned(self.unsigned.len());
+        let (Some(signer), Some(sequence)) = (&self.signer, self.unsigned.front()) else {
+            return false;
+        };
+        if self.next_signature.is_some_and(|next| now < next) {
+            return false;
+        }
+        match signer.sign(self.segments.dir(), *sequence) {
+            Ok(()) => {
+                self.unsigned.pop_front();
+                self.next_signature = None;
+                self.reported.unsigned = false;
+                true
+            }
+            Err(error) => {
+                if !self.reported.unsigned {
+                    let reason = error.reason();
+                    tracing::warn!(%reason, "closed segments are not signed yet: {error}");
+                }
+                self.reported.unsigned = true;
+                self.next_signature = Some(now + SIGNATURE_PAUSE);
+                // Others do not wait for this one.
+                self.unsigned.rotate_left(1);
+                false
+            }
+        }
+    }
+
+    /// As [`expire_next`](Self::expire_next), but waits while another has the lock of holds: an
+    /// operator's command, or the upload job, which waits for a store.
+    fn expire_or_wait(&mut self, open_from: u64, now_ms: u64) -> io::Result<bool> {
+        let done = self.expire_next(open_from, now_ms);
+        if !done.as_ref().is_err_and(is_locked) {
+            self.locked_since = None;
+            return done;
+        }
+        let now = sys::clock::monotonic();
+        let since = *self.locked_since.get_or_insert(now);
+        if now < since + LOCKED_MAX {
+            self.next_expiry = None;
+            return Ok(false);
+        }
+        done
+    }
+
+    /// Deletes one expired segment; returns whether there may be more. One at a time, so that an
+    /// order to hold a device, or the end of the process, does not wait for long.
+    fn expire_next(&mut self, open_from: u64, now_ms: u64) -> io::Result<bool> {
+        if self.expired.is_empty() {
+            let now = sys::clock::monotonic();
+            if self.next_expiry.is_some_and(|next| now < next) {
+                return Ok(false);
+            }
+            self.next_expiry = Some(now + self.expiry_pause);
+            self.find_evicted()?;
+            self.expired = self.find_expired(open_from, now_ms)?;
+            self.held = 0;
+        }
+        // Also where nothing has expired: this removes leftovers of earlier deletions.
+        let mut deletion_log = self.open_deletion_log()?;
+        if let Some(sequence) = self.expired.pop_front()
+            && let Err(error) = self.delete(&mut deletion_log, sequence, now_ms)
+        {
+            // Others would fail too, and are tried after the pause.
+            self.expired.clear();
+            return Err(error);
+        }
+        self.deletion_log = Some(deletion_log);
+        let more = !self.expired.is_empty();
+        if !more {
+            metrics::held(self.held);
+        }
+        Ok(more)
+    }
+
+    /// Finds the segments whose payloads were moved to a store since the last search.
+    fn find_evicted(&mut self) -> io::Result<()> {
+        let dir = self.segments.dir();
+        for sequence in self.catalog.local() {
+            if bytes_of(&dir.join(segment_name(sequence)))? == 0
+                && let Ok(Some(index)) = Index::open(dir, sequence)
+            {
+                let bytes = files_bytes(dir, sequence)?;
+                self.catalog.mark_evicted(sequence, bytes, index.summary());
+            }
+        }
+        Ok(())
+    }
+
+    /// What has expired, oldest first; nothing while the clock is wrong.
+    fn find_expired(&mut self, open_from: u64, now_ms: u64) -> io::Result<VecDeque<u64>> {
+        let dir = self.segments.dir();
+        // The newest one has the last used number, and the flows that an unclean stop cut.
+        let newest = match bytes_of(&dir.join(segment_name(open_from)))? {
+            0 => self.catalog.newest(),
+            _ => None,
+        };
+        let mut expired = VecDeque::from(self.catalog.expired(now_ms));
+        expired.retain(|sequence| Some(*sequence) != newest);
+        let wrong_clock = !expired.is_empty() && !(self.clock_is_right)(now_ms);
+        if wrong_clock {
+            expired.clear();
+        }
+        if wrong_clock && !self.reported.wrong_clock {
+            tracing::warn!("the clock and the gateway's certificate disagree: nothing is deleted");
+        }
+        self.reported.wrong_clock = wrong_clock;
+        Ok(expired)
+    }
+
+    /// Deletes a segment, unless it is held.
+    fn delete(
+        &mut self,
+        deletion_log: &mut DeletionLog,
+        sequence: u64,
+        now_ms: u64,
+    ) -> io::Result<()> {
+        let dir = self.segments.dir();
+        // Any hold may be of it. It has no index, and would be read as a whole each time.
+        if self.catalog.is_unknown(sequence) && !holds(dir).map_err(io::Error::other)?.is_empty() {
+            self.held += 1;
+            return Ok(());
+        }
+        let Some(summary) = index::summary(dir, sequence, None) else {
+            return Ok(());
+        };
+        #[cfg(test)]
+        let reached = &mut self.reached;
+        #[cfg(not(test))]
+        let reached = |_: CrashPoint| Ok(());
+        let deleted = deletion_log.delete(sequence, &summary, now_ms, reached);
+        if !self.segments.has(sequence)? {
+            // Also where files beside it are left, which the next deletion removes.
+            self.catalog.remove(sequence, &summary);
+        }
+        if deleted? {
+            tracing::info!(sequence, "a segment has expired and is deleted");
+            metrics::deleted(summary.segment_bytes);
+        } else {
+            self.held += 1;
+        }
+        Ok(())
+    }
+
+    /// Reports which capacities are used up, and warns before.
+    fn report_capacity(&mut self, open_from: u64) -> io::Result<()> {
+        let open_bytes = files_bytes(self.segments.dir(), open_from)?;
+        let backpressure = self.segments.backpressure();
+        let rules = backpressure.rules();
+        let full = self.catalog.full(open_bytes, rules);
+        let used = self.catalog.used(open_bytes, rules);
+        metrics::bytes(self.catalog.bytes() + open_bytes, rules.capacity_bytes);
+        metrics::used(used);
+        let is_full = full.all || !full.devices.is_empty();
+        if is_full && !self.reported.full {
+            let devices = full.devices.len();
+            tracing::error!(
+                all = full.all,
+                devices,
+                "the archive is full: `fail_mode` applies"
+            );
+        } else if used >= NEARLY_FULL && !self.reported.nearly_full {
+            tracing::warn!(used, "the archive is nearly full");
+        }
+        self.reported.full = is_full;
+        self.reported.nearly_full = used >= NEARLY_FULL;
+        backpressure.set(full);
+        Ok(())
+    }
+}
+
+/// Between two steps. What is archived in that time may exceed the capacity.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Between two checks whether the archive is recovered.
+const RECOVERY_PAUSE: Duration = Duration::from_millis(20);
+
+/// Before a segment that could not be read is tried again.
+const ENTRY_PAUSE: Duration = Duration::from_secs(30);
+
+/// After a failed signature.
+const SIGNATURE_PAUSE: Duration = Duration::from_secs(30);
+
+/// Between two searches for expired segments, each of which reads the holds.
+const EXPIRY_PAUSE: Duration = Duration::from_secs(60);
+
+/// How long another may have the lock of holds before that is an error.
+const LOCKED_MAX: Duration = Duration::from_secs(60);
+
+/// The used part of a capacity from which on there is a warning.
+const NEARLY_FULL: f64 = 0.9;
+
+/// Whether another has the lock of holds.
+fn is_locked(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::WouldBlock
+}
+
+/// Bytes of a segment with its side-car and index.
+fn files_bytes(dir: &Path, sequence: u64) -> io::Result<u64> {
+    let names = [
+        segment_name(sequence),
+        side_car_name(sequence),
+        index_name(sequence),
+    ];
+    names.iter().map(|name| bytes_of(&dir.join(name))).sum()
+}
+
+/// The length of a file; 0 where there is none.
+fn bytes_of(path: &Path) -> io::Result<u64> {
+    match fs::metadata(path) {
+        Ok(metadata) => Ok(metadata.len()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+        Err(error) => Err(error),
+    }
+}

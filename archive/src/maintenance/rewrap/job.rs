@@ -1,0 +1,115 @@
+//! One job, and its state at this gateway.
+
+use std::time::{Duration, Instant};
+
+use common::reason::Reason;
+use envelope::id::KeyVersion;
+
+use super::key_index::RemainingKeys;
+use super::limits::{STEP_KEYS, STEP_SECONDS};
+use super::metrics;
+use crate::kms::{RewrapProgress, RunningRewrap};
+
+/// A job that runs.
+pub(super) struct Job {
+    pub(super) request: RunningRewrap,
+    /// Since when no lease is under an older version.
+    clear_since: Option<Instant>,
+    /// Whether that has been so for long enough, at the last check.
+    settled: bool,
+    /// Why it pauses, and until when.
+    blocked: Option<(Reason, Instant)>,
+    /// Data keys that could not be moved: in the last pass, and in this one so far.
+    failed: u64,
+    failing: u64,
+    reason: Option<Reason>,
+}
+
+impl Job {
+    pub(super) fn new(request: RunningRewrap) -> Self {
+        Self {
+            request,
+            clear_since: None,
+            settled: false,
+            blocked: None,
+            failed: 0,
+            failing: 0,
+            reason: None,
+        }
+    }
+
+    /// Whether a data key under this version is to be moved.
+    pub(super) fn wants(&self, version: KeyVersion) -> bool {
+        version < self.request.target
+    }
+
+    /// Records, before the side-cars are read, whether a lease is under an older version. The data
+    /// keys of such leases are in a side-car some time after the last of them has ended.
+    pub(super) fn note_leases(&mut self, holds_older: bool, now: Instant, settle: Duration) {
+        if holds_older {
+            self.clear_since = None;
+        }
+        let clear_since = match holds_older {
+            true => now,
+            false => *self.clear_since.get_or_insert(now),
+        };
+        self.settled = !holds_older && now.saturating_duration_since(clear_since) >= settle;
+    }
+
+    /// How many data keys are moved before their side-car is replaced.
+    pub(super) fn step_keys(&self) -> usize {
+        let in_time = self.request.rate.saturating_mul(STEP_SECONDS).max(1);
+        usize::try_from(in_time).map_or(STEP_KEYS, |keys| keys.min(STEP_KEYS))
+    }
+
+    /// How long so many data keys take at the job's rate.
+    pub(super) fn time_of(&self, keys: usize) -> Duration {
+        Duration::from_secs_f64(keys as f64 / f64::from(self.request.rate.max(1)))
+    }
+
+    /// Pauses it for a while.
+    pub(super) fn block(&mut self, reason: Reason, until: Instant) {
+        metrics::refused(reason);
+        let key = self.request.key_id;
+        tracing::warn!(%key, %reason, "rewrapping pauses; it is tried again");
+        self.blocked = Some((reason, until));
+    }
+
+    pub(super) fn is_blocked(&self, now: Instant) -> bool {
+        self.blocked.is_some_and(|(_, until)| now < until)
+    }
+
+    /// Something was moved: the job need not pause any longer.
+    pub(super) fn resume(&mut self) {
+        self.blocked = None;
+    }
+
+    /// A data key could not be moved.
+    pub(super) fn fail(&mut self, reason: Reason) {
+        metrics::refused(reason);
+        self.failing += 1;
+        self.reason = Some(reason);
+    }
+
+    /// A pass over the side-cars is over.
+    pub(super) fn end_pass(&mut self) {
+        self.failed = std::mem::take(&mut self.failing);
+        if self.failed == 0 {
+            self.reason = None;
+        }
+    }
+
+    /// How far it is.
+    pub(super) fn progress(&self, left: RemainingKeys, cursor: Option<u64>) -> RewrapProgress {
+        let RunningRewrap { key_id, number, .. } = self.request;
+        RewrapProgress {
+            key_id,
+            number,
+            left: left.closed.saturating_add(left.open),
+            leased: !self.settled,
+            cursor,
+            failed: self.failed.max(self.failing),
+            reason: self.blocked.map(|(reason, _)| reason).or(self.reason),
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! The key versions in the archive's side-cars: closed ones are read once and counted, the open one
+//! is read at each check. Only their numbers and the counts stay in memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{fs, io};
+
+use envelope::id::{KeyId, KeyVersion};
+use envelope::segment::{SideCar, side_car_name};
+
+use super::counts::{self, Counts};
+use super::limits::{RANGES_MAX, RECOUNT};
+use crate::kms::CensusRange;
+use crate::reader::read_side_car;
+use crate::writer::SegmentFolder;
+
+/// The side-cars.
+pub(super) struct WrappedKeyIndex {
+    /// None without an archive.
+    segments: Option<SegmentFolder>,
+    /// What was listed last, and when the folder had changed last, if its time shows the next
+    /// change: an archive of years has very many files.
+    listed: Arc<BTreeSet<u64>>,
+    listed_of: Option<SystemTime>,
+    /// Segments that the archive writes no more, and were counted.
+    closed: BTreeSet<u64>,
+    in_closed: Counts,
+    /// Of the segment that is written.
+    in_open: Counts,
+    /// Those that could not be read, and when to try again.
+    damaged: BTreeMap<u64, Instant>,
+    /// Whether everything was counted.
+    whole: bool,
+    /// Since when the counts have what lay in side-cars that are gone.
+    stale_since: Option<Instant>,
+}
+
+/// Wrapped data keys under older versions than a job's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct RemainingKeys {
+    pub(super) closed: u64,
+    pub(super) open: u64,
+}
+
+impl WrappedKeyIndex {
+    pub(super) fn new(segments: Option<SegmentFolder>) -> Self {
+        Self {
+            whole: segments.is_none(),
+            segments,
+            listed: Arc::default(),
+            listed_of: None,
+            closed: BTreeSet::new(),
+            in_closed: Counts::new(),
+            in_open: Counts::new(),
+            damaged: BTreeMap::new(),
+            stale_since: None,
+        }
+    }
+
+    pub(super) fn segments(&self) -> Option<&SegmentFolder> {
+        self.segments.as_ref()
+    }
+
+    /// Whether everything that is there was counted.
+    pub(super) fn is_whole(&self) -> bool {
+        self.whole
+    }
+
+    /// Side-cars that cannot be read.
+    pub(super) fn damaged(&self) -> u32 {
+        u32::try_from(self.damaged.len()).unwrap_or(u32::MAX)
+    }
+
+    /// The closed side-cars from this one on.
+    pub(super) fn closed_from(&self, sequence: u64) -> Option<u64> {
+        self.closed.range(sequence..).next().copied()
+    }
+
+    /// Reads new side-cars. `again` is when damaged ones are read next; `stops` ends it early. The
+    /// data keys of deleted segments leave the counts at once where they are to be `exact`, else
+    /// within [`RECOUNT`]: for that everything is read again.
+    ///
+    /// # Errors
+    /// What the file system answers; what is known then is not the whole.
+    pub(super) fn refresh(
+        &mut self,
+        now: Instant,
+        again: Instant,
+        exact: bool,
+        stops: impl Fn() -> bool,
+    ) -> io::Result<()> {
+        let Some(segments) = self.segments.clone() else {
+            return Ok(());
+        };
+        // Before looking: what is closed now stays as it is.
+        let open_from = segments.open_from();
+        if open_from == 0 {
+            return Ok(());
+        }
+        self.whole = false;
+        let there = self.list(&segments)?;
+        if !self.closed.is_subset(&there) {
+            self.closed.retain(|sequence| there.contains(sequence));
+            self.stale_since.get_or_insert(now);
+        }
+        let is_due = |since: &mut Instant| exact || now >= *since + RECOUNT;
+        if self.stale_since.take_if(is_due).is_some() {
+            self.closed.clear();
+            self.in_closed.clear();
+        }
+        self.damaged.retain(|sequence, _| there.contains(sequence));
+        self.in_open.clear();
+        for sequence in there.iter().copied() {
+            if stops() {
+                return Ok(());
+            }
+            let looked_at = self.closed.contains(&sequence)
+                || self.damaged.get(&sequence).is_some_and(|next| *next > now);
+            if looked_at {
+                continue;
+            }
+            self.count(&segments, sequence, sequence < open_from, again)?;
+        }
+        self.whole = true;
+        Ok(())
+    }
+
+    /// Lists the segments, unless that was done since the folder has changed.
+    fn list(&mut self, segments: &SegmentFolder) -> io::Result<Arc<BTreeSet<u64>>> {
+        let changed = fs::metadata(segments.dir()).and_then(|it| it.modified());
+        let changed = changed.ok();
+        if changed.is_none() || changed != self.listed_of {
+            // Right after a change the next one may bear the same time.
+            let long_ago = UNIX_EPOCH + Duration::from_millis(sys::clock::wall_ms()) - TIMES_DIFFER;
+            self.listed_of = None;
+            self.listed = Arc::new(segments.all()?.into_iter().collect());
+            self.listed_of = changed.filter(|changed| *changed < long_ago);
+        }
+        Ok(self.listed.clone())
+    }
+
+    fn count(
+        &mut self,
+        segments: &SegmentFolder,
+        sequence: u64,
+        is_closed: bool,
+        again: Instant,
+    ) -> io::Result<()> {
+        let path = segments.dir().join(side_car_name(sequence));
+        let Some(side_car) = read_side_car(&path)? else {
+            self.note_damage(sequence, again);
+            return Ok(());
+        };
+        let counts = match is_closed {
+            true => &mut self.in_closed,
+            false => &mut self.in_open,
+        };
+        match counts::add(&side_car, counts) {
+            true => {
+                self.damaged.remove(&sequence);
+            }
+            // What could be read of it was counted.
+            false => self.note_damage(sequence, again),
+        }
+        if is_closed {
+            self.closed.insert(sequence);
+        }
+        Ok(())
+    }
+
+    /// Notes that a side-car cannot be read, unless its segment was deleted meanwhile.
+    pub(super) fn note_damage(&mut self, sequence: u64, again: Instant) {
+        let segments = self.segments.as_ref();
+        if !segments.is_some_and(|it| matches!(it.has(sequence), Ok(true))) {
+            return;
+        }
+        if self.damaged.insert(sequence, again).is_none() {
+            tracing::error!(sequence, "a side-car is missing or damaged: restore it");
+        }
+    }
+
+    /// Notes that a closed side-car was replaced.
+    pub(super) fn replaced(&mut self, before: &SideCar, after: &SideCar) {
+        counts::subtract(before, &mut self.in_closed);
+        counts::add(after, &mut self.in_closed);
+    }
+
+    /// The content of a side-car is unknown; it is counted again at the next check.
+    pub(super) fn recount(&mut self, sequence: u64, before: &SideCar) {
+        counts::subtract(before, &mut self.in_closed);
+        self.closed.remove(&sequence);
+    }
+
+    /// How many data keys of a key lie under older versions than `target`.
+    pub(super) fn left(&self, key_id: KeyId, target: KeyVersion) -> RemainingKeys {
+        let older = |counts: &Counts| {
+            let range = (key_id, KeyVersion(0))..(key_id, target);
+            counts.range(range).map(|(_, count)| count).sum()
+        };
+        RemainingKeys {
+            closed: older(&self.in_closed),
+            open: older(&self.in_open),
+        }
+    }
+
+    /// What lies under which versions, for each key.
+    pub(super) fn census(&self) -> BTreeMap<KeyId, Vec<CensusRange>> {
+        let mut all = self.in_closed.clone();
+        for (under, count) in &self.in_open {
+            *all.entry(*under).or_default() += count;
+        }
+        let mut census: BTreeMap<KeyId, Vec<CensusRange>> = BTreeMap::new();
+        for ((key_id, version), count) in all {
+            let ranges = census.entry(key_id).or_default();
+            let is_full = ranges.len() >= RANGES_MAX;
+            match ranges.last_mut().filter(|_| is_full) {
+                Some(last) => {
+                    last.last = version;
+                    last.count += count;
+                }
+                None => ranges.push(CensusRange {
+                    first: version,
+                    last: version,
+                    count,
+                }),
+            }
+        }
+        census
+    }
+}
+
+/// Two changes of a folder that are so far apart have different times on every file system.
+const TIMES_DIFFER: Duration = Duration::from_secs(3);

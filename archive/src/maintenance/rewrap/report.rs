@@ -1,0 +1,97 @@
+//! Decides what to report to the KMS: only changes, a bounded part at a time.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use envelope::id::{KeyId, SegmentId};
+
+use super::limits::{REPORT_KEYS, REPORT_RANGES};
+use crate::kms::{ArchiveReport, CensusRange, RewrapProgress};
+
+/// What lies under which versions, for each key.
+pub(super) type Census = BTreeMap<KeyId, Vec<CensusRange>>;
+
+/// What was reported in this session.
+pub(super) struct CensusReporter {
+    session: [u8; 16],
+    keys: Census,
+    rewraps: BTreeMap<KeyId, RewrapProgress>,
+    /// Whether the census was complete, and how many side-cars were damaged.
+    archive: Option<(bool, u32)>,
+    at: Option<Instant>,
+}
+
+impl CensusReporter {
+    /// Begins a session, without anything reported.
+    pub(super) fn new() -> Self {
+        Self {
+            session: *SegmentId::random().as_bytes(),
+            keys: Census::new(),
+            rewraps: BTreeMap::new(),
+            archive: None,
+            at: None,
+        }
+    }
+
+    /// The next report; none when nothing has changed and the last one is not older than `confirm`.
+    pub(super) fn report(
+        &self,
+        census: &Census,
+        damaged: u32,
+        rewraps: Vec<RewrapProgress>,
+        now: Instant,
+        confirm: Duration,
+    ) -> Option<ArchiveReport> {
+        let removed = self.keys.keys().filter(|key| !census.contains_key(*key));
+        let removed = removed.map(|key| (*key, Vec::new()));
+        let changed = census
+            .iter()
+            .filter(|(key, ranges)| self.keys.get(*key) != Some(*ranges));
+        let changed = changed.map(|(key, ranges)| (*key, ranges.clone()));
+        let (keys, whole) = fitting(removed.chain(changed));
+        let is_new =
+            |reported: &RewrapProgress| self.rewraps.get(&reported.key_id) != Some(reported);
+        let rewraps: Vec<_> = rewraps.into_iter().filter(is_new).collect();
+        let same = keys.is_empty() && rewraps.is_empty() && self.archive == Some((whole, damaged));
+        let lately = self
+            .at
+            .is_some_and(|at| now.saturating_duration_since(at) < confirm);
+        (!(same && lately)).then_some(ArchiveReport {
+            session: self.session,
+            whole,
+            damaged,
+            keys,
+            rewraps,
+        })
+    }
+
+    /// Notes that the KMS has taken a report.
+    pub(super) fn acknowledged(&mut self, report: ArchiveReport, now: Instant) {
+        for (key, ranges) in report.keys {
+            match ranges.is_empty() {
+                true => drop(self.keys.remove(&key)),
+                false => drop(self.keys.insert(key, ranges)),
+            }
+        }
+        for reported in report.rewraps {
+            self.rewraps.insert(reported.key_id, reported);
+        }
+        self.archive = Some((report.whole, report.damaged));
+        self.at = Some(now);
+    }
+}
+
+/// As much as fits into one report, and whether that is all.
+fn fitting(
+    all: impl Iterator<Item = (KeyId, Vec<CensusRange>)>,
+) -> (Vec<(KeyId, Vec<CensusRange>)>, bool) {
+    let (mut keys, mut ranges) = (Vec::new(), 0);
+    for (key, reported) in all {
+        ranges += reported.len();
+        if keys.len() == REPORT_KEYS || ranges > REPORT_RANGES {
+            return (keys, false);
+        }
+        keys.push((key, reported));
+    }
+    (keys, true)
+}

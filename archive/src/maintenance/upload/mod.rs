@@ -1,0 +1,47 @@
+//! Uploads closed segments to a store, updates the files beside them there, removes there what was
+//! deleted here, and removes local copies once only the store is to have them (ADR 0033).
+//!
+//! ```text
+//! closed segment ──▶ <n>.stored ──▶ side-car ──▶ segment ──▶ index, signature
+//!                    written before                 │
+//!                    any upload                     └─ after `keep_local_days`: read back,
+//!                                                      compared, removed here
+//! ```
+//!
+//! What is in the store is recorded beside each segment, and read there after a restart.
+
+mod claim;
+mod evict;
+mod metrics;
+mod put;
+mod record;
+mod remove;
+mod target;
+#[cfg(test)]
+mod tests;
+mod work;
+
+use std::io;
+use std::sync::Arc;
+
+pub use target::UploadTarget;
+use work::UploadWorker;
+
+use crate::maintenance::RunningJob;
+use crate::maintenance::retention::ClockCheck;
+use crate::writer::{SegmentFolder, UploadSettings};
+
+/// Starts the job. Nothing is removed from this disk while `clock_is_right` denies it.
+///
+/// # Errors
+/// The system has no thread to give.
+pub fn start(
+    segments: SegmentFolder,
+    settings: UploadSettings,
+    store: Arc<dyn UploadTarget>,
+    clock_is_right: ClockCheck,
+) -> io::Result<RunningJob> {
+    let worker = UploadWorker::new(segments, settings, store.clone(), clock_is_right);
+    let job = RunningJob::start("upload", |_| worker)?;
+    Ok(job.with_interrupt(move || store.end()))
+}

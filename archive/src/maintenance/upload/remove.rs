@@ -1,0 +1,148 @@
+//! Removes from the store what was deleted here. The record of a deletion is there first, as it is
+//! here: what is missing in the store was deleted, or lost.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::time::Duration;
+
+use envelope::segment::Deletion;
+
+use super::metrics;
+use super::record::{FileKind, Version};
+use super::work::UploadWorker;
+use crate::maintenance::retention::is_held;
+use crate::reader::{DELETIONS, Deletions, HoldLock, LEDGER, holds, stored_name};
+
+impl UploadWorker {
+    /// Removes what is in the store of segments that were deleted. `closed` are those that are
+    /// left.
+    pub(super) fn remove_deleted(&mut self, closed: &[u64]) -> io::Result<()> {
+        let now = sys::clock::monotonic();
+        if self.next_removal.is_some_and(|next| now < next) {
+            return Ok(());
+        }
+        self.upload_records()?;
+        self.remove_stored_copies(closed)?;
+        self.next_removal = Some(now + REMOVAL_PAUSE);
+        Ok(())
+    }
+
+    fn remove_stored_copies(&mut self, closed: &[u64]) -> io::Result<()> {
+        let there: BTreeSet<u64> = closed.iter().copied().collect();
+        let deleted = self.noted.keys().copied().filter(|it| !there.contains(it));
+        let deleted: BTreeSet<u64> = deleted.collect();
+        if deleted.is_empty() && self.hidden.is_empty() {
+            return Ok(());
+        }
+        // What is gone without a record was lost here: the store has the only copy.
+        let hidden = std::mem::take(&mut self.hidden);
+        for record in Deletions::open(self.segments.dir()).map_err(io::Error::other)? {
+            let record = record.map_err(io::Error::other)?;
+            if deleted.contains(&record.sequence) {
+                self.remove(&record)?;
+            }
+        }
+        metrics::hidden(self.hidden.len());
+        if self.hidden.difference(&hidden).next().is_some() {
+            let segments = self.hidden.len();
+            tracing::warn!(
+                segments,
+                "segments that were deleted here are hidden in the store, \
+                which does not let them go before their retention ends; they are removed then"
+            );
+        }
+        Ok(())
+    }
+
+    /// Uploads the ledger, and then the records of deletions, which must be in it; once the store
+    /// has a segment of this archive, or they would replace another one's.
+    pub(super) fn upload_records(&mut self) -> io::Result<()> {
+        self.upload_ledger()?;
+        self.upload_grown(DELETIONS)
+    }
+
+    /// Brings the ledger to the store.
+    pub(super) fn upload_ledger(&mut self) -> io::Result<()> {
+        self.upload_grown(LEDGER)
+    }
+
+    /// Brings a file to the store that only grows, where it has grown.
+    fn upload_grown(&mut self, name: &'static str) -> io::Result<()> {
+        if !self.claimed {
+            return Ok(());
+        }
+        let file = match File::open(self.segments.dir().join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            file => file?,
+        };
+        let version = Version::of(&file)?;
+        if version.bytes == 0 || self.grown.get(name) == Some(&version) {
+            return Ok(());
+        }
+        if self.stored_version(name)? != Some(version) {
+            self.store.put_file(name, &file, version.bytes)?;
+        }
+        self.grown.insert(name, version);
+        Ok(())
+    }
+
+    fn remove(&mut self, record: &Deletion) -> io::Result<()> {
+        let (dir, sequence) = (self.segments.dir().to_owned(), record.sequence);
+        // The side-car came first and goes last: without one there is nothing else, and beside one
+        // of another archive nothing is ours.
+        let there = self.stored_id(sequence)?;
+        let is_ours = there.is_some_and(|id| id == *record.summary.segment_id.as_bytes());
+        if is_ours {
+            // No hold can be ordered between the check and the removal: one that came after the
+            // deletion here still keeps what is in the store.
+            let lock = match HoldLock::take(&dir) {
+                // A hold is being ordered, or something is deleted here: this is removed the next
+                // time.
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
+                lock => lock?,
+            };
+            let held = holds(&dir).map_err(io::Error::other)?;
+            if is_held(&record.summary, &held) {
+                return Ok(());
+            }
+            let is_gone = self.remove_file(FileKind::Segment, sequence)?;
+            drop(lock);
+            let is_gone = is_gone
+                && self.remove_file(FileKind::Index, sequence)?
+                && self.remove_file(FileKind::Signature, sequence)?;
+            if !is_gone {
+                return Ok(());
+            }
+        }
+        // One that is not to be seen may be hidden: each version is locked from its own upload on.
+        if (is_ours || there.is_none()) && !self.remove_file(FileKind::SideCar, sequence)? {
+            return Ok(());
+        }
+        match fs::remove_file(dir.join(stored_name(sequence))) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            Ok(()) | Err(_) => {}
+        }
+        self.noted.remove(&sequence);
+        tracing::info!(
+            sequence,
+            "a segment that was deleted is removed from the store"
+        );
+        Ok(())
+    }
+
+    /// Removes a file of a segment. Returns `false` where the store hides it but retains it for
+    /// now: the record of the segment must stay then, so that it is tried again.
+    fn remove_file(&mut self, kind: FileKind, sequence: u64) -> io::Result<bool> {
+        match self.store.remove(&kind.name(sequence)) {
+            Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => {
+                self.hidden.insert(sequence);
+                Ok(false)
+            }
+            removed => removed.map(|()| true),
+        }
+    }
+}
+
+/// Between two removals. Each uploads all records, and retention is counted in days.
+const REMOVAL_PAUSE: Duration = Duration::from_secs(3_600);

@@ -1,0 +1,293 @@
+//! Walks the entries of an archive from segment to segment, by the indexes where payloads are not
+//! needed.
+
+use std::collections::VecDeque;
+use std::io;
+use std::path::Path;
+
+use common::error::{Error, Result};
+use common::reason::Reason;
+use envelope::segment::{Entry, index_name, segment_name};
+
+use super::deletions::Deleted;
+use super::index::{Index, IndexEntries};
+use super::location::{ArchiveLocation, is_unanswered, unreadable};
+use super::object::EntryPosition;
+use super::segment_reader::{SegmentReader, Step};
+
+/// A walk; segments that appear after the folder was listed are not seen.
+#[derive(Debug)]
+pub(super) struct EntryIterator {
+    files: ArchiveLocation,
+    /// The segments behind the current one; `None` until they matter. Most objects end where they
+    /// begin, and a walk for each of them must not list a folder of thousands of files.
+    left: Option<VecDeque<u64>>,
+    segment: Option<(u64, Source)>,
+    /// The number that the next segment must have.
+    expected: u64,
+    /// Whether payloads are skipped.
+    by_index: bool,
+    /// Read once a segment is missing.
+    deleted: Option<Deleted>,
+    /// Whether deleted segments were skipped since the last call that asks for it.
+    passed_deleted: bool,
+}
+
+/// Where the entries of a segment are read.
+#[derive(Debug)]
+enum Source {
+    Segment(SegmentReader),
+    Outline(IndexEntries),
+}
+
+impl EntryIterator {
+    /// Starts at the oldest entry.
+    pub(super) fn new(files: &ArchiveLocation) -> Result<Self> {
+        Ok(Self {
+            left: Some(files.segments()?.into()),
+            ..Self::begin(files, FIRST_SEQUENCE)
+        })
+    }
+
+    fn begin(files: &ArchiveLocation, expected: u64) -> Self {
+        Self {
+            files: files.clone(),
+            left: None,
+            segment: None,
+            expected,
+            by_index: false,
+            deleted: None,
+            passed_deleted: false,
+        }
+    }
+
+    /// Starts at the oldest entry; fragments need not have more than their prologue.
+    pub(super) fn without_payload(files: &ArchiveLocation) -> Result<Self> {
+        Ok(Self {
+            by_index: true,
+            ..Self::new(files)?
+        })
+    }
+
+    /// Walks one segment alone.
+    pub(super) fn within(files: &ArchiveLocation, sequence: u64) -> Result<Self> {
+        let reader = files.open_segment(sequence)?;
+        Ok(Self {
+            left: Some(VecDeque::new()),
+            segment: Some((sequence, Source::Segment(reader))),
+            ..Self::begin(files, sequence + 1)
+        })
+    }
+
+    /// Starts at the entry that begins at `position`.
+    pub(super) fn from(files: &ArchiveLocation, position: EntryPosition) -> Result<Self> {
+        let mut reader = files.open_segment(position.sequence)?;
+        reader.seek(position.offset);
+        Ok(Self {
+            segment: Some((position.sequence, Source::Segment(reader))),
+            ..Self::begin(files, position.sequence + 1)
+        })
+    }
+
+    /// Goes to the next entry; `None` at the end of the archive.
+    ///
+    /// An error names what cannot be read; the next step continues behind it.
+    pub(super) fn step(&mut self) -> Result<Option<EntryPosition>> {
+        loop {
+            let Some((sequence, source)) = &mut self.segment else {
+                if !self.open_next()? {
+                    return Ok(None);
+                }
+                continue;
+            };
+            let sequence = *sequence;
+            let path = self.files.path(&segment_name(sequence));
+            match source.step() {
+                Ok(Step::Entry(offset)) => return Ok(Some(EntryPosition { sequence, offset })),
+                Ok(Step::Damaged(at)) => return Err(damaged(&path, at)),
+                Ok(Step::End(at)) => {
+                    let length = source.file_bytes();
+                    // It may have grown before it was followed by what is listed now.
+                    if self.list()? {
+                        continue;
+                    }
+                    self.segment = None;
+                    let length = length.map_err(|error| unreadable(&path, error))?;
+                    // Only the last one may end in a part of an entry: it is being written.
+                    let is_last = self.left.as_ref().is_none_or(VecDeque::is_empty);
+                    if (length > at && !is_last) || self.is_cut(sequence, length)? {
+                        return Err(damaged(&path, at));
+                    }
+                }
+                Err(error) => {
+                    self.segment = None;
+                    return Err(unreadable(&path, error));
+                }
+            }
+        }
+    }
+
+    /// As [`step`](Self::step), but skips damaged entries. An error is that of a store which does
+    /// not answer: that is no damage, and nothing behind it is read.
+    pub(super) fn step_over_damage(&mut self) -> Result<Option<EntryPosition>> {
+        loop {
+            match self.step() {
+                Err(error) if !is_unanswered(&error) => {
+                    tracing::warn!(%error, "skipping damaged entries");
+                }
+                stepped => return stepped,
+            }
+        }
+    }
+
+    /// Whether a closed segment has lost its end. Cut between two entries it looks whole; its index
+    /// has its length.
+    fn is_cut(&self, sequence: u64, length: u64) -> Result<bool> {
+        let read = || match self.files.is_stored(sequence)? {
+            true => Index::of(&self.files, sequence),
+            false => Ok(None),
+        };
+        let path = self.files.path(&index_name(sequence));
+        let index = read().map_err(|error| unreadable(&path, error))?;
+        Ok(index.is_some_and(|index| index.summary().segment_bytes != length))
+    }
+
+    /// Goes to the next segment; `false` when there is none.
+    fn open_next(&mut self) -> Result<bool> {
+        self.list()?;
+        let Some(sequence) = self.left.as_mut().and_then(VecDeque::pop_front) else {
+            return Ok(false);
+        };
+        let expected = std::mem::replace(&mut self.expected, sequence.saturating_add(1));
+        if expected < sequence {
+            // Also where the records cannot be read: what is behind the hole is still there.
+            let lost = self
+                .deleted(false)
+                .map(|deleted| deleted.lost(expected..sequence));
+            self.passed_deleted |= matches!(lost, Ok(None));
+            if !matches!(lost, Ok(None)) {
+                self.left.get_or_insert_default().push_front(sequence);
+                self.expected = sequence;
+            }
+            if let Some((first, count)) = lost? {
+                let path = self.files.path(&segment_name(first));
+                return Err(hole(&path, count));
+            }
+        }
+        match self.open(sequence) {
+            Ok(source) => self.segment = Some((sequence, source)),
+            // The gateway may have deleted it since the folder was listed.
+            Err(error) if matches!(self.files.has_segment(sequence), Ok(false)) => {
+                let known = self.deleted(false)?.contains(sequence);
+                if !known && !self.deleted(true)?.contains(sequence) {
+                    return Err(error);
+                }
+                self.passed_deleted = true;
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(true)
+    }
+
+    fn open(&self, sequence: u64) -> Result<Source> {
+        if self.by_index {
+            let outline = Index::of(&self.files, sequence)
+                .and_then(|index| index.map_or(Ok(None), Index::outline));
+            // An index that cannot be read is none.
+            if let Ok(Some(outline)) = outline {
+                return Ok(Source::Outline(outline));
+            }
+        }
+        self.files.open_segment(sequence).map(Source::Segment)
+    }
+
+    /// What was deleted; read again where it may be more than before.
+    pub(super) fn deleted(&mut self, again: bool) -> Result<&Deleted> {
+        if again || self.deleted.is_none() {
+            self.deleted = Some(Deleted::read(&self.files)?);
+        }
+        Ok(self.deleted.get_or_insert_default())
+    }
+
+    /// Whether the last steps skipped missing segments: it is unknown whether what was open before
+    /// them continues.
+    pub(super) fn take_passed_deleted(&mut self) -> bool {
+        std::mem::take(&mut self.passed_deleted)
+    }
+
+    /// Lists what is left, once; `true` when that was now.
+    fn list(&mut self) -> Result<bool> {
+        if self.left.is_some() {
+            return Ok(false);
+        }
+        // Also after an error: a caller that continues must reach the end.
+        let left = self.left.insert(VecDeque::new());
+        let from = self.expected;
+        let found = self.files.segments()?;
+        left.extend(found.into_iter().filter(|sequence| *sequence >= from));
+        Ok(true)
+    }
+
+    /// The entry that was stepped to.
+    pub(super) fn entry(&self) -> Entry<'_> {
+        self.measured().0
+    }
+
+    /// The entry that was stepped to, and how many object bytes a fragment has in the segment.
+    pub(super) fn measured(&self) -> (Entry<'_>, usize) {
+        let (_, source) = self
+            .segment
+            .as_ref()
+            .expect("the last step was to an entry");
+        match source {
+            Source::Outline(outline) => outline.entry(),
+            Source::Segment(reader) => {
+                let entry = reader.entry();
+                let bytes = match &entry {
+                    Entry::Fragment(fragment) => fragment.bytes.len(),
+                    Entry::FlowOpened(..)
+                    | Entry::FlowClosed(..)
+                    | Entry::Gap(..)
+                    | Entry::Mark(_) => 0,
+                };
+                (entry, bytes)
+            }
+        }
+    }
+}
+
+impl Source {
+    fn step(&mut self) -> io::Result<Step> {
+        match self {
+            Self::Segment(reader) => reader.step(),
+            Self::Outline(outline) => outline.step(),
+        }
+    }
+
+    fn file_bytes(&self) -> io::Result<u64> {
+        match self {
+            Self::Segment(reader) => reader.file_bytes(),
+            Self::Outline(outline) => Ok(outline.segment_bytes()),
+        }
+    }
+}
+
+/// Every archive begins with this segment, or with the record of its deletion.
+const FIRST_SEQUENCE: u64 = 1;
+
+fn damaged(path: &Path, at: u64) -> Error {
+    let path = path.display();
+    Error::new(
+        Reason::Storage,
+        format!("{path} is damaged at byte {at}: restore it from a copy"),
+    )
+}
+
+fn hole(path: &Path, count: u64) -> Error {
+    let message = format!(
+        "{} is missing, {count} segments in all, and was not deleted by its gateway: restore them \
+         from a copy",
+        path.display()
+    );
+    Error::new(Reason::Storage, message)
+}

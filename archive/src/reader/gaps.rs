@@ -1,0 +1,48 @@
+//! Lists what was forwarded and not archived.
+
+use common::error::Result;
+use envelope::id::FlowId;
+use envelope::segment::{Entry, Gap};
+
+use super::entries::EntryIterator;
+use super::location::ArchiveLocation;
+
+/// A gap and the flow it is in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GapInfo {
+    /// The flow; zeros when whole flows were not archived.
+    pub flow: FlowId,
+    /// Why, when, and which bytes.
+    pub gap: Gap,
+}
+
+/// The gaps of an archive, in the order they were recorded.
+#[derive(Debug)]
+pub struct Gaps {
+    walk: EntryIterator,
+}
+
+impl Gaps {
+    pub(super) fn new(files: &ArchiveLocation) -> Result<Self> {
+        Ok(Self {
+            walk: EntryIterator::without_payload(files)?,
+        })
+    }
+}
+
+impl Iterator for Gaps {
+    type Item = Result<GapInfo>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            match self.walk.step() {
+                Ok(None) => return None,
+                Err(error) => return Some(Err(error)),
+                Ok(Some(_)) => {}
+            }
+            if let Entry::Gap(flow, gap) = self.walk.entry() {
+                return Some(Ok(GapInfo { flow, gap }));
+            }
+        }
+    }
+}

@@ -1,0 +1,344 @@
+//! Legal holds: nothing of a held device is deleted, however old. The file `holds` in the archive's
+//! folder is their list and their trace; operators append to it, the gateway obeys it.
+//!
+//! ```text
+//! 2026-11-24T12:00:00.000Z hold mon-1 alice case 4711
+//! 2027-02-01T08:30:00.000Z release mon-1 bob case 4711 is closed
+//! ```
+
+use std::collections::BTreeMap;
+use std::fs::{self, OpenOptions};
+use std::io::{self, Read};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::Path;
+use std::time::Duration;
+
+use common::error::{Error, Result};
+use common::reason::Reason;
+use sys::file::Lock;
+
+use super::Archive;
+use super::location::unreadable;
+
+/// One line of the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HoldOrder {
+    /// When, RFC 3339 in UTC.
+    pub time: String,
+    /// Whether the device is held from then on, or released.
+    pub held: bool,
+    /// The device.
+    pub device: String,
+    /// Who ordered it.
+    pub by: String,
+    /// Why.
+    pub reason: String,
+}
+
+/// Prevents changes of holds while something is deleted, and the other way round.
+#[derive(Debug)]
+pub struct HoldLock(#[expect(dead_code, reason = "held until it is dropped")] Lock);
+
+/// Most bytes of the file that are read: some hundred thousand orders.
+const HOLDS_BYTES_MAX: u64 = 64 * 1024 * 1024;
+
+/// How long an order waits for a deletion that is under way.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
+
+const HOLDS: &str = "holds";
+const LOCK: &str = "holds.lock";
+
+impl HoldOrder {
+    /// Writes the line; `None` when a field has what no line can have.
+    fn line(&self) -> Option<String> {
+        let verb = if self.held { "hold" } else { "release" };
+        let words = [&self.time, &self.device, &self.by];
+        let is_word = |text: &&String| !text.is_empty() && !text.contains(char::is_whitespace);
+        if !words.iter().all(is_word) || self.reason.contains(char::is_control) {
+            return None;
+        }
+        let Self {
+            time,
+            device,
+            by,
+            reason,
+            ..
+        } = self;
+        Some(format!("{time} {verb} {device} {by} {reason}\n"))
+    }
+
+    fn parse(line: &str) -> Option<Self> {
+        let mut fields = line.splitn(5, ' ').map(str::to_owned);
+        let mut next = || fields.next().filter(|field| !field.is_empty());
+        let (time, verb) = (next()?, next()?);
+        let held = match verb.as_str() {
+            "hold" => true,
+            "release" => false,
+            _ => return None,
+        };
+        Some(Self {
+            time,
+            held,
+            device: next()?,
+            by: next()?,
+            reason: fields.next().unwrap_or_default(),
+        })
+    }
+}
+
+impl HoldLock {
+    /// Takes the lock of the archive in `dir`, and creates the file of holds if there is none. For
+    /// the gateway, which owns both files.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` when another process has it for longer than a moment.
+    pub fn take(dir: &Path) -> io::Result<Self> {
+        let lock = Lock::acquire(&dir.join(LOCK))?;
+        let mut options = OpenOptions::new();
+        options.append(true).create(true).mode(0o600);
+        options.open(dir.join(HOLDS))?;
+        Ok(Self(lock))
+    }
+}
+
+impl Archive {
+    /// The devices that are held, each with the order that holds it.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when the file cannot be read, or has an unknown order: then everything is held.
+    pub fn holds(&self) -> Result<BTreeMap<String, HoldOrder>> {
+        // Holds are given where things are deleted: a store has none of its own.
+        self.files.dir().map_or(Ok(BTreeMap::new()), holds)
+    }
+
+    /// Whether a gateway writes into this folder now; it does not into a copy.
+    #[must_use]
+    pub fn is_written(&self) -> bool {
+        let dir = self.files.dir();
+        dir.is_some_and(|dir| Lock::is_held(&dir.join("lock")))
+    }
+
+    /// Holds a device or releases it. When this returns, the gateway that writes this folder
+    /// deletes nothing of a held device any more.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for text that does not fit in a line; `STORAGE` when the folder cannot be
+    /// written, or has never had an archive of a gateway.
+    pub fn order_hold(&self, order: &HoldOrder) -> Result<()> {
+        let Some(line) = order.line() else {
+            let message = "the device and who asks are one word each, the reason is one line";
+            return Err(Error::new(Reason::InvalidArgument, message));
+        };
+        let Some(dir) = self.files.dir() else {
+            let message =
+                "holds cannot be ordered in a store: order them in the folder of its gateway";
+            return Err(Error::new(Reason::InvalidArgument, message));
+        };
+        let path = dir.join(HOLDS);
+        let failed = |error| unreadable(&path, error);
+        // The gateway creates it: otherwise the gateway might not be permitted to read it.
+        if !path.try_exists().map_err(failed)? {
+            let message = format!(
+                "{} is not there: the gateway makes it when it starts; start it once",
+                path.display()
+            );
+            return Err(Error::new(Reason::Storage, message));
+        }
+        let _lock = lock(dir).map_err(failed)?;
+        append(&path, &line).map_err(failed)
+    }
+}
+
+/// Waits for the gateway, which has the lock while it deletes a segment: as long as a slow disk
+/// takes.
+fn lock(dir: &Path) -> io::Result<Lock> {
+    let deadline = sys::clock::monotonic() + LOCK_TIMEOUT;
+    loop {
+        match Lock::acquire(&dir.join(LOCK)) {
+            Err(error)
+                if error.kind() == io::ErrorKind::WouldBlock
+                    && sys::clock::monotonic() < deadline => {}
+            taken => return taken,
+        }
+    }
+}
+
+/// Reads which devices are held in the archive in `dir`.
+///
+/// # Errors
+///
+/// As for [`Archive::holds`].
+pub fn holds(dir: &Path) -> Result<BTreeMap<String, HoldOrder>> {
+    let path = dir.join(HOLDS);
+    let text = match read(&path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+        Err(error) => return Err(unreadable(&path, error)),
+    };
+    let mut held = BTreeMap::new();
+    for (number, line) in whole(&text).lines().enumerate() {
+        let Some(order) = HoldOrder::parse(line) else {
+            let message = format!(
+                "line {} of {} is no hold and no release: mend it; until then nothing is deleted",
+                number + 1,
+                path.display()
+            );
+            return Err(Error::new(Reason::Storage, message));
+        };
+        if order.held {
+            held.insert(order.device.clone(), order);
+        } else {
+            held.remove(&order.device);
+        }
+    }
+    Ok(held)
+}
+
+fn read(path: &Path) -> io::Result<String> {
+    let mut text = String::new();
+    let read = fs::File::open(path)?
+        .take(HOLDS_BYTES_MAX + 1)
+        .read_to_string(&mut text)?;
+    if read as u64 > HOLDS_BYTES_MAX {
+        return Err(io::Error::other("it is larger than a list of holds can be"));
+    }
+    Ok(text)
+}
+
+/// Without a line that a power cut tore: its order was never confirmed.
+fn whole(text: &str) -> &str {
+    &text[..text.rfind('\n').map_or(0, |end| end + 1)]
+}
+
+/// Appends a line. After an error it does not count, and the caller gets the error.
+fn append(path: &Path, line: &str) -> io::Result<()> {
+    let text = read(path)?;
+    let file = OpenOptions::new().read(true).write(true).open(path)?;
+    let end = whole(&text).len() as u64;
+    file.set_len(end)?;
+    // The sync of an earlier line may have failed right before the process ended.
+    let appended = sys::durable::write_again(&file, 0..end)
+        .and_then(|()| file.write_all_at(line.as_bytes(), end))
+        .and_then(|()| sys::durable::sync(&file));
+    if appended.is_err() {
+        file.set_len(end)?;
+    }
+    appended
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn order(held: bool, device: &str, reason: &str) -> HoldOrder {
+        HoldOrder {
+            time: "2026-11-24T12:00:00.000Z".into(),
+            held,
+            device: device.into(),
+            by: "alice".into(),
+            reason: reason.into(),
+        }
+    }
+
+    fn archive() -> (tempfile::TempDir, Archive) {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("lock"), b"").unwrap();
+        drop(HoldLock::take(dir.path()).unwrap());
+        let archive = Archive::open(dir.path()).unwrap();
+        (dir, archive)
+    }
+
+    fn held(archive: &Archive) -> Vec<String> {
+        archive.holds().unwrap().into_keys().collect()
+    }
+
+    #[test]
+    fn the_last_order_counts_and_all_of_them_stay() {
+        let (dir, archive) = archive();
+        assert!(held(&archive).is_empty());
+        for device in ["mon-1", "ct-1"] {
+            archive
+                .order_hold(&order(true, device, "case 4711"))
+                .unwrap();
+        }
+        assert_eq!(held(&archive), ["ct-1", "mon-1"]);
+        assert_eq!(archive.holds().unwrap()["ct-1"].reason, "case 4711");
+        archive.order_hold(&order(false, "mon-1", "")).unwrap();
+        assert_eq!(held(&archive), ["ct-1"]);
+        let trace = fs::read_to_string(dir.path().join(HOLDS)).unwrap();
+        assert_eq!(trace.lines().count(), 3);
+    }
+
+    // Mutation: an order fails when a deletion takes longer than a moment.
+    #[test]
+    fn an_order_waits_for_a_deletion_that_is_under_way() {
+        let (dir, archive) = archive();
+        let deletes = HoldLock::take(dir.path()).unwrap();
+        let begun = sys::clock::monotonic();
+        std::thread::scope(|scope| {
+            let ordered = scope.spawn(|| archive.order_hold(&order(true, "mon-1", "case")));
+            while begun.elapsed() < Duration::from_millis(500) && !ordered.is_finished() {
+                std::thread::park_timeout(Duration::from_millis(5));
+            }
+            drop(deletes);
+            ordered.join().unwrap().unwrap();
+        });
+        assert_eq!(held(&archive), ["mon-1"]);
+    }
+
+    // Mutation: a release that was refused counts, until the power goes.
+    #[test]
+    fn an_order_that_cannot_be_synced_does_not_count() {
+        let (dir, archive) = archive();
+        archive.order_hold(&order(true, "mon-1", "case")).unwrap();
+        let syncs = sys::crash::Syncs::of(dir.path());
+        syncs.fail(HOLDS);
+        let refused = archive.order_hold(&order(false, "mon-1", "")).unwrap_err();
+        assert_eq!(refused.reason(), Reason::Storage);
+        assert_eq!(held(&archive), ["mon-1"]);
+        syncs.mend();
+        archive.order_hold(&order(true, "ct-1", "case")).unwrap();
+        let again = syncs.written_again(HOLDS).pop().unwrap();
+        assert!(again.start == 0 && again.end > 0, "{again:?}");
+        assert_eq!(held(&archive), ["ct-1", "mon-1"]);
+    }
+
+    // Mutation: the torn line is ended by the next one, and counts.
+    #[test]
+    fn a_torn_order_never_counts() {
+        let (dir, archive) = archive();
+        archive.order_hold(&order(true, "mon-1", "case")).unwrap();
+        let path = dir.path().join(HOLDS);
+        let whole = fs::read_to_string(&path).unwrap();
+        let torn = format!("{whole}2026-11-25T12:00:00.000Z release mon-1 bob c");
+        fs::write(&path, torn).unwrap();
+        assert_eq!(held(&archive), ["mon-1"]);
+        archive.order_hold(&order(true, "ct-1", "case")).unwrap();
+        assert_eq!(held(&archive), ["ct-1", "mon-1"]);
+    }
+
+    #[test]
+    fn an_unreadable_order_releases_nothing() {
+        let (dir, archive) = archive();
+        fs::write(dir.path().join(HOLDS), "all is well\n").unwrap();
+        assert_eq!(archive.holds().unwrap_err().reason(), Reason::Storage);
+        for (device, reason) in [("", "x"), ("a b", "x"), ("a", "x\ny")] {
+            let refused = archive.order_hold(&order(true, device, reason));
+            assert_eq!(refused.unwrap_err().reason(), Reason::InvalidArgument);
+        }
+    }
+
+    #[test]
+    fn a_folder_without_a_file_of_holds_has_none() {
+        let (dir, archive) = archive();
+        fs::remove_file(dir.path().join(HOLDS)).unwrap();
+        let refused = archive
+            .order_hold(&order(true, "mon-1", "case"))
+            .unwrap_err();
+        assert_eq!(refused.reason(), Reason::Storage);
+        assert!(!dir.path().join(HOLDS).exists());
+    }
+}

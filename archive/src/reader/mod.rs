@@ -1,0 +1,178 @@
+//! Opens an archive: lists its objects, reads them with keys from the KMS, checks it.
+//!
+//! An archive is the folder that a core gateway appends to (docs/format.md, "Archive segment"). It
+//! can be read while the gateway writes: unfinished entries are not listed yet. Listing and the
+//! structural check need no keys; reading an object requests its data key from the KMS.
+//!
+//! Reads files and writes output without yielding; on a runtime that must not block, call from
+//! a blocking thread.
+
+mod deletions;
+mod entries;
+mod export;
+mod file;
+mod find;
+mod gaps;
+mod get;
+mod holds;
+mod index;
+pub mod keys;
+mod ledger;
+mod list;
+mod location;
+mod object;
+mod range;
+mod reorder;
+#[cfg(feature = "s3")]
+mod s3;
+mod scan;
+mod segment_reader;
+mod side_cars;
+mod stats;
+mod store;
+#[cfg(test)]
+mod tests;
+mod verify;
+mod verify_ledger;
+pub mod verify_signatures;
+mod verify_structure;
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use common::error::{Error, Result};
+use common::reason::Reason;
+pub use deletions::{DELETIONS, Deletions};
+pub use export::Exported;
+pub use gaps::{GapInfo, Gaps};
+pub use holds::{HoldLock, HoldOrder, holds};
+pub use index::Index;
+pub use keys::DataKeySource;
+pub use ledger::{LEDGER, Ledger};
+pub use list::Objects;
+pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
+pub use object::{Direction, Filter, ObjectInfo};
+#[cfg(feature = "s3")]
+pub use s3::{S3Store, STORE_FILE, StoreSettings, Trial};
+pub use scan::{SegmentScan, scan};
+pub use segment_reader::{SegmentReader, Step};
+#[cfg(feature = "writer")]
+pub(crate) use side_cars::read_side_car;
+pub use stats::{Counts, DeviceCounts, Stats};
+pub use store::{Part, Store};
+pub use verify::{FAILURES_MAX, VerifyFailure, VerifyReport};
+pub use verify_ledger::{Anchor, LedgerReport};
+pub use verify_signatures::{PublicKeySource, SignatureReport};
+pub use verify_structure::StructureReport;
+
+use self::location::ArchiveLocation;
+
+/// An archive, in a folder or in a store.
+///
+/// ```no_run
+/// # async fn example(keys: &impl archive::reader::DataKeySource) -> common::error::Result<()> {
+/// use archive::reader::{Archive, Filter};
+///
+/// let archive = Archive::open("ward-data")?;
+/// for object in archive.list(Filter { device: Some("mon-1".into()) })? {
+///     let object = object?;
+///     let mut bytes = Vec::new();
+///     archive.get(object.object_id, keys, &mut bytes).await?;
+/// }
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct Archive {
+    files: ArchiveLocation,
+}
+
+impl Archive {
+    /// Opens the archive in folder `dir`, or that of the data directory of `ward up`. With the
+    /// feature `s3`, segments that its gateway has moved to a store are read there.
+    ///
+    /// # Errors
+    ///
+    /// `NOT_INITIALISED` when there is no such folder, or it is neither an archive nor a data
+    /// directory; `STORAGE` when it cannot be read. A data directory whose core has archived
+    /// nothing yet is an empty archive.
+    pub fn open(dir: impl AsRef<Path>) -> Result<Self> {
+        let dir = dir.as_ref();
+        let of_core = dir.join("core").join("archive");
+        // A folder that may not be read is not missing.
+        let there = |path: &Path| match path.try_exists() {
+            Err(error) if error.kind() == io::ErrorKind::NotADirectory => Ok(false),
+            there => there.map_err(|error| location::unreadable(path, error)),
+        };
+        let [seal, cluster, lock] = ["seal", "cluster.toml", "lock"].map(|name| dir.join(name));
+        if there(&of_core)? || there(&seal)? || there(&cluster)? {
+            return Ok(Self::in_dir(&of_core));
+        }
+        let has_lock = there(&lock)?;
+        if dir.is_dir() && (has_lock || !ArchiveLocation::in_dir(dir).segments()?.is_empty()) {
+            return Ok(Self::in_dir(dir));
+        }
+        let message = format!(
+            "no archive at {}: name the data directory of `ward up`, or an archive's folder",
+            dir.display()
+        );
+        Err(Error::new(Reason::NotInitialised, message))
+    }
+
+    /// Opens the archive that a gateway has in `store`: everything up to its last closed segment.
+    /// Nothing of the gateway itself is needed.
+    ///
+    /// # Errors
+    ///
+    /// `NOT_INITIALISED` when there is none; `STORAGE` when the store cannot be read.
+    pub fn in_store(store: Arc<dyn Store>) -> Result<Self> {
+        let files = ArchiveLocation::Store(store.clone());
+        if files.segments()?.is_empty() {
+            let message = format!(
+                "no archive at {store}: correct the url, or wait until the gateway has closed and \
+                 uploaded a segment"
+            );
+            return Err(Error::new(Reason::NotInitialised, message));
+        }
+        Ok(Self { files })
+    }
+
+    /// Reads segments that were moved out of this archive's folder in `store`.
+    #[must_use]
+    pub fn with_store(mut self, store: Arc<dyn Store>) -> Self {
+        if let ArchiveLocation::Dir { moved_to, .. } = &mut self.files {
+            *moved_to = Some(store);
+        }
+        self
+    }
+
+    fn in_dir(dir: &Path) -> Self {
+        let files = ArchiveLocation::in_dir(dir);
+        let archive = Self { files };
+        #[cfg(feature = "s3")]
+        if let Some(store) = S3Store::beside(dir) {
+            return archive.with_store(Arc::new(store));
+        }
+        archive
+    }
+
+    /// Lists the objects that have ended, oldest first.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when the folder cannot be read. The iterator returns an error for each damaged
+    /// part and continues behind it.
+    pub fn list(&self, filter: Filter) -> Result<Objects> {
+        Objects::new(&self.files, filter)
+    }
+
+    /// Lists the gaps, in the order they were recorded.
+    ///
+    /// # Errors
+    ///
+    /// As for [`list`](Self::list).
+    pub fn gaps(&self) -> Result<Gaps> {
+        Gaps::new(&self.files)
+    }
+}

@@ -1,0 +1,232 @@
+//! Checks that every object of an archive opens, with keys from the KMS.
+
+use std::collections::HashMap;
+use std::io;
+
+use common::error::{Error, Result};
+use common::reason::Reason;
+use envelope::id::{DataKeyId, ObjectId};
+use envelope::secret::SecretKey;
+
+use super::Archive;
+use super::keys::DataKeySource;
+use super::location::is_unanswered;
+use super::object::{Filter, ObjectInfo};
+use super::side_cars::SideCars;
+
+/// What a check with keys found.
+#[derive(Debug, Default)]
+pub struct VerifyReport {
+    /// Objects that opened, whole.
+    pub opened: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// Objects that lack their end because the gateway was stopped in them; their chunks opened.
+    pub truncated: u64,
+    /// Objects that did not open, and places that could not be read.
+    pub failed: u64,
+    /// The first of what failed, at most [`FAILURES_MAX`].
+    pub failures: Vec<VerifyFailure>,
+    /// Objects whose data keys the KMS does not provide to the caller: no policy permits it, or the
+    /// key is disabled. That is no error of the archive.
+    pub withheld: u64,
+    /// Why, for the first of them.
+    pub withheld_why: Option<Error>,
+    /// Why the check stopped early: the KMS or the store did not answer. The rest is in no count.
+    pub stopped: Option<Error>,
+    /// Gaps that are recorded.
+    pub gaps: u64,
+}
+
+/// Something that failed.
+#[derive(Debug)]
+pub struct VerifyFailure {
+    /// The object; `None` for a part that could not be read.
+    pub object: Option<ObjectId>,
+    /// Why.
+    pub error: Error,
+}
+
+/// Most failures a [`VerifyReport`] names; all are counted.
+pub const FAILURES_MAX: usize = 1_000;
+
+/// Data keys that a check caches at a time.
+const KEYS_MAX: usize = 64;
+
+/// Reasons for which the KMS does not provide a key that it could open.
+const WITHHELD: &[Reason] = &[
+    Reason::Denied,
+    Reason::KeyDisabled,
+    Reason::VersionDisabled,
+    Reason::VersionTooOld,
+    Reason::DeviceRevoked,
+];
+
+/// Reasons that concern the wrapped key that was sent; all others concern the KMS or the caller.
+const OF_THE_WRAPPED_KEY: &[Reason] = &[
+    Reason::OpenFailed,
+    Reason::KeyNotFound,
+    Reason::InvalidArgument,
+];
+
+impl Archive {
+    /// Opens every object that `filter` selects, and counts.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when the folder cannot be read. When the KMS does not answer, the check stops, and
+    /// the report has the reason.
+    pub async fn verify(&self, filter: Filter, keys: &impl DataKeySource) -> Result<VerifyReport> {
+        let mut report = VerifyReport::default();
+        let mut at_hand = VerifyCache {
+            side_cars: SideCars::new(&self.files),
+            unwrapped: Unwrapped::default(),
+        };
+        for object in self.list(filter)? {
+            let (id, checked) = match object {
+                Err(error) => (None, Err(error.into())),
+                Ok(info) => {
+                    let checked = self.check(&info, keys, &mut at_hand).await;
+                    if matches!(checked, Err(Unchecked::Damaged(_)))
+                        && at_hand.side_cars.are_deleted(info.position.sequence)
+                    {
+                        continue;
+                    }
+                    (Some(info.object_id), checked)
+                }
+            };
+            match checked {
+                Ok(None) => report.truncated += 1,
+                Ok(Some(bytes)) => {
+                    report.opened += 1;
+                    report.bytes += bytes;
+                }
+                Err(Unchecked::Damaged(error)) => report.fail(id, error),
+                Err(Unchecked::Withheld(why)) => {
+                    report.withheld += 1;
+                    report.withheld_why.get_or_insert(why);
+                }
+                Err(Unchecked::Unavailable(why)) => {
+                    report.stopped = Some(why);
+                    break;
+                }
+            }
+        }
+        report.gaps = self.gaps()?.filter(Result::is_ok).count() as u64;
+        Ok(report)
+    }
+
+    /// Opens one object and answers its bytes; `None` for one that lacks its end and whose chunks
+    /// opened.
+    async fn check(
+        &self,
+        info: &ObjectInfo,
+        keys: &impl DataKeySource,
+        at_hand: &mut VerifyCache,
+    ) -> Result<Option<u64>, Unchecked> {
+        let VerifyCache {
+            side_cars,
+            unwrapped,
+        } = at_hand;
+        // Beside each object, also where its key is at hand.
+        let wrapped = Self::wrapped_in(side_cars, info)?;
+        let id = info.data_key_id;
+        if !unwrapped.keys.contains_key(&id) {
+            let (_, key) = Self::data_key_in(side_cars, info, keys).await?;
+            unwrapped.insert(id, key.map_err(Unchecked::by_kms)?);
+        }
+        let key = &unwrapped.keys[&id];
+        let mut count = Count(0);
+        match self.open_object(info, &wrapped.context, key, &mut count) {
+            Ok(opened) => Ok(Some(opened.bytes)),
+            // It ends as listed: with its last whole chunk.
+            Err(_) if info.truncated && count.0 == info.bytes => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+/// Why an object was not opened.
+enum Unchecked {
+    /// It, or its key in the archive, is not what was written.
+    Damaged(Error),
+    /// The KMS answered, and does not provide the key.
+    Withheld(Error),
+    /// The KMS or the store does not answer, or not this caller: it will be the same for the next
+    /// object.
+    Unavailable(Error),
+}
+
+impl From<Error> for Unchecked {
+    fn from(error: Error) -> Self {
+        match is_unanswered(&error) {
+            true => Self::Unavailable(error),
+            false => Self::Damaged(error),
+        }
+    }
+}
+
+impl Unchecked {
+    /// Judges what the KMS answered for a data key.
+    fn by_kms(error: Error) -> Self {
+        let reason = error.reason();
+        if WITHHELD.contains(&reason) {
+            Self::Withheld(error)
+        } else if OF_THE_WRAPPED_KEY.contains(&reason) {
+            Self::Damaged(error)
+        } else {
+            Self::Unavailable(error)
+        }
+    }
+}
+
+impl VerifyReport {
+    /// Tells whether every object was checked and opened.
+    #[must_use]
+    pub fn is_sound(&self) -> bool {
+        self.failed == 0 && self.withheld == 0 && self.stopped.is_none()
+    }
+
+    fn fail(&mut self, object: Option<ObjectId>, error: Error) {
+        self.failed += 1;
+        if self.failures.len() < FAILURES_MAX {
+            self.failures.push(VerifyFailure { object, error });
+        }
+    }
+}
+
+/// What a check caches from object to object.
+struct VerifyCache {
+    side_cars: SideCars,
+    unwrapped: Unwrapped,
+}
+
+/// An output that counts.
+struct Count(u64);
+
+impl io::Write for Count {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The data keys a check has at hand.
+#[derive(Default)]
+struct Unwrapped {
+    keys: HashMap<DataKeyId, SecretKey>,
+}
+
+impl Unwrapped {
+    /// Adds a key. Objects of one data key follow each other, so clearing the cache costs little.
+    fn insert(&mut self, id: DataKeyId, key: SecretKey) {
+        if self.keys.len() >= KEYS_MAX {
+            self.keys.clear();
+        }
+        self.keys.insert(id, key);
+    }
+}

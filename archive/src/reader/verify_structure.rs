@@ -1,0 +1,198 @@
+//! Checks an archive without keys: checksums, beginnings and ends, side-cars.
+
+use std::collections::{HashMap, HashSet};
+
+use common::error::Result;
+use envelope::id::{FlowId, ObjectId};
+use envelope::segment::{Entry, Fragment, GapCause, Range, UNKNOWN_OFFSET};
+
+use super::Archive;
+use super::deletions::Deleted;
+use super::entries::EntryIterator;
+use super::location::is_unanswered;
+use super::object::{Direction, EntryPosition, UnfinishedObject};
+use super::side_cars::SideCars;
+
+/// What a check without keys found.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct StructureReport {
+    /// Entries with the right checksum.
+    pub entries: u64,
+    /// Objects that have ended.
+    pub objects: u64,
+    /// Objects that lack their end because the gateway was stopped in them.
+    pub truncated: u64,
+    /// Objects that are still open.
+    pub open: u64,
+    /// Fragments of objects that do not begin in this archive.
+    pub orphans: u64,
+    /// Objects whose data key is in no side-car.
+    pub keyless: u64,
+    /// Places that could not be read.
+    pub damaged: u64,
+    /// Places where the objects and gaps of a flow's direction do not join, or not up to its end.
+    pub uncovered: u64,
+    /// Gaps that are recorded.
+    pub gaps: u64,
+    /// Segments that were deleted since everything in them had expired.
+    pub deleted: u64,
+}
+
+impl StructureReport {
+    /// Whether nothing is missing or damaged.
+    #[must_use]
+    pub fn is_sound(&self) -> bool {
+        self.orphans == 0 && self.keyless == 0 && self.damaged == 0 && self.uncovered == 0
+    }
+}
+
+impl Archive {
+    /// Checks every checksum, that each object has its beginning and its data key, that no segment
+    /// is missing between others, and that the objects and gaps of each flow are all its bytes.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when the folder cannot be read; `UNAVAILABLE` when a store stops to answer.
+    pub fn verify_structure(&self) -> Result<StructureReport> {
+        let mut walk = EntryIterator::new(&self.files)?;
+        let mut check = Check {
+            found: StructureReport::default(),
+            open: HashMap::new(),
+            flows: HashMap::new(),
+            cut: HashSet::new(),
+            side_cars: SideCars::new(&self.files),
+        };
+        loop {
+            let position = walk.step();
+            if walk.take_passed_deleted() {
+                check.pass_deleted(walk.deleted(false)?);
+            }
+            match position {
+                Ok(Some(position)) => check.entry(position, &walk.entry())?,
+                Ok(None) => break,
+                Err(error) if is_unanswered(&error) => return Err(error),
+                Err(_) => check.found.damaged += 1,
+            }
+        }
+        check.found.open = check.open.len() as u64;
+        match walk.deleted(false) {
+            Ok(deleted) => check.found.deleted = deleted.count(),
+            Err(error) if is_unanswered(&error) => return Err(error),
+            Err(_) => check.found.damaged += 1,
+        }
+        Ok(check.found)
+    }
+}
+
+struct Check {
+    found: StructureReport,
+    open: HashMap<ObjectId, (FlowId, usize)>,
+    /// Of each open flow, up to where its directions are in objects and gaps.
+    flows: HashMap<FlowId, [u64; 2]>,
+    /// Objects of which a part was deleted with its segment.
+    cut: HashSet<ObjectId>,
+    side_cars: SideCars,
+}
+
+impl Check {
+    /// Behind deleted segments each flow has a new entry with its state.
+    fn pass_deleted(&mut self, deleted: &Deleted) {
+        self.flows.clear();
+        self.cut.extend(deleted.cut());
+        self.cut.extend(self.open.drain().map(|(object, _)| object));
+    }
+
+    fn entry(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
+        self.found.entries += 1;
+        match entry {
+            Entry::Fragment(fragment) => self.fragment(position, fragment)?,
+            Entry::FlowClosed(flow, closed) => {
+                for (side, bytes) in closed.bytes.into_iter().enumerate() {
+                    self.joins(*flow, side, |covered| {
+                        covered == bytes || covered == UNKNOWN_OFFSET
+                    });
+                }
+                self.flows.remove(flow);
+                let before = self.open.len();
+                self.open.retain(|_, (of, _)| of != flow);
+                self.found.truncated += (before - self.open.len()) as u64;
+            }
+            Entry::Gap(flow, gap) => {
+                self.found.gaps += 1;
+                for (side, range) in gap.ranges.iter().enumerate() {
+                    self.gap(*flow, side, *range, gap.cause);
+                }
+            }
+            Entry::FlowOpened(flow, opened) => {
+                if opened.continued {
+                    for (side, begins) in opened.covered.into_iter().enumerate() {
+                        self.joins(*flow, side, |covered| covered == begins);
+                    }
+                }
+                self.flows.insert(*flow, opened.covered);
+            }
+            Entry::Mark(_) => {}
+        }
+        Ok(())
+    }
+
+    fn gap(&mut self, flow: FlowId, side: usize, range: Range, cause: GapCause) {
+        if range.is_empty() {
+            return;
+        }
+        // Behind an object that an unclean stop cut, the gap begins after its last whole chunk.
+        let cut =
+            cause == GapCause::UncleanStop && self.open.values().any(|open| *open == (flow, side));
+        self.joins(flow, side, |covered| {
+            range.from == covered || (cut && range.from > covered)
+        });
+        self.cover(flow, side, range.to);
+    }
+
+    /// Counts where what comes next does not begin at the end of what is covered.
+    fn joins(&mut self, flow: FlowId, side: usize, joins: impl FnOnce(u64) -> bool) {
+        let covered = self.flows.get(&flow).map(|covered| covered[side]);
+        self.found.uncovered += u64::from(covered.is_some_and(|covered| !joins(covered)));
+    }
+
+    fn cover(&mut self, flow: FlowId, side: usize, to: u64) {
+        if let Some(covered) = self.flows.get_mut(&flow) {
+            covered[side] = to;
+        }
+    }
+
+    fn fragment(&mut self, position: EntryPosition, fragment: &Fragment<'_>) -> Result<()> {
+        if fragment.first
+            && let Some(begun) = UnfinishedObject::parse(fragment, fragment.bytes.len(), position)
+        {
+            let key = self
+                .side_cars
+                .find(position.sequence, &begun.info.data_key_id);
+            let has_key = match key {
+                Err(error) if is_unanswered(&error) => return Err(error),
+                key => matches!(key, Ok(Some(_))),
+            };
+            let is_keyless = !has_key && !self.side_cars.are_deleted(position.sequence);
+            self.found.keyless += u64::from(is_keyless);
+            let (flow, offset) = (begun.info.flow, begun.info.offset);
+            let side = match begun.info.direction {
+                Direction::ToService => 0,
+                Direction::ToDevice => 1,
+            };
+            self.joins(flow, side, |covered| covered == offset);
+            self.cover(flow, side, offset);
+            self.open.insert(fragment.object, (flow, side));
+        }
+        let Some((flow, side)) = self.open.get(&fragment.object).copied() else {
+            self.found.orphans += u64::from(!self.cut.contains(&fragment.object));
+            return Ok(());
+        };
+        if let Some(trailer) = fragment.trailer {
+            let begins = self.flows.get(&flow).map_or(0, |covered| covered[side]);
+            self.cover(flow, side, begins.saturating_add(trailer.plaintext_bytes));
+            self.open.remove(&fragment.object);
+            self.found.objects += 1;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,52 @@
+//! For how long and up to which size devices are archived: the configuration as the writer and the
+//! retention job use it.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use super::device_names::ExpectedNames;
+
+/// The rules of an archive.
+#[derive(Clone, Debug, Default)]
+pub struct RetentionRules {
+    /// Most bytes of the whole archive.
+    pub capacity_bytes: Option<u64>,
+    /// For devices that have no rule of their own.
+    pub others: RetentionRule,
+    /// For these devices.
+    pub devices: HashMap<String, RetentionRule>,
+    /// What devices call themselves.
+    pub names: ExpectedNames,
+}
+
+/// The rules of one device.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RetentionRule {
+    /// How long an object stays at least; `None` for ever.
+    pub period: Option<Duration>,
+    /// Most sealed bytes of the device.
+    pub capacity_bytes: Option<u64>,
+    /// What happens when it cannot be archived.
+    pub fail_mode: FailMode,
+    /// Whether a service's reply waits until the request is durable.
+    pub durable: bool,
+}
+
+/// What happens to a device's flows when they cannot be archived: a capacity is used up, the disk
+/// is full, fails or is slow, or there is no data key.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FailMode {
+    /// They continue, and what is not archived is recorded as a gap.
+    #[default]
+    Gap,
+    /// They are blocked until they can be archived again, so that nothing is missing.
+    Stop,
+}
+
+impl RetentionRules {
+    /// The rule of a device.
+    #[must_use]
+    pub fn of(&self, device: &str) -> &RetentionRule {
+        self.devices.get(device).unwrap_or(&self.others)
+    }
+}

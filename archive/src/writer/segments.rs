@@ -1,0 +1,96 @@
+//! Which segments the archive's thread has closed: from then on only the rewrap job writes their
+//! side-cars, so each side-car has one writer at any time, and the retention job deletes them once
+//! they have expired.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::backpressure::Backpressure;
+use super::queue::QueueSender;
+use crate::reader::{has_segment, segments_in};
+
+/// The number of the first segment that the archive's thread may still write; 0 until it knows.
+#[derive(Clone, Default)]
+pub(super) struct FirstOpenSegment(Arc<AtomicU64>);
+
+impl FirstOpenSegment {
+    /// Closes every segment before `sequence`. The number never decreases.
+    pub(super) fn release_before(&self, sequence: u64) {
+        self.0.fetch_max(sequence, Ordering::AcqRel);
+    }
+
+    pub(super) fn first(&self) -> u64 {
+        self.0.load(Ordering::Acquire)
+    }
+}
+
+/// The segments of a running archive.
+#[derive(Clone)]
+pub struct SegmentFolder {
+    pub(super) dir: PathBuf,
+    pub(super) open_from: FirstOpenSegment,
+    pub(super) queue: Arc<QueueSender>,
+    pub(super) backpressure: Arc<Backpressure>,
+}
+
+impl SegmentFolder {
+    /// Where they are.
+    #[must_use]
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// The first number that the archive's thread may still write. Segments below it, and their
+    /// side-cars, it touches no more.
+    #[must_use]
+    pub fn open_from(&self) -> u64 {
+        self.open_from.first()
+    }
+
+    /// The numbers of all segments, oldest first, with those that were moved to a store; none where
+    /// there is no folder yet.
+    ///
+    /// # Errors
+    ///
+    /// What the file system answers.
+    pub fn all(&self) -> io::Result<Vec<u64>> {
+        match segments_in(&self.dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            found => found,
+        }
+    }
+
+    /// Whether a segment is there, or was moved to a store.
+    ///
+    /// # Errors
+    ///
+    /// What the file system answers.
+    pub fn has(&self, sequence: u64) -> io::Result<bool> {
+        has_segment(&self.dir, sequence)
+    }
+
+    /// The numbers of the segments that the archive's thread touches no more, oldest first.
+    ///
+    /// # Errors
+    ///
+    /// What the file system answers.
+    pub fn closed(&self) -> io::Result<Vec<u64>> {
+        let open_from = self.open_from();
+        let mut closed = self.all()?;
+        closed.retain(|sequence| *sequence < open_from);
+        Ok(closed)
+    }
+
+    /// What blocks flows, and the rules of the archive.
+    #[must_use]
+    pub fn backpressure(&self) -> &Backpressure {
+        &self.backpressure
+    }
+
+    /// Makes the archive's thread close the segment that it writes.
+    pub fn end_open(&self) {
+        self.queue.end_segment();
+    }
+}

@@ -1,0 +1,202 @@
+//! What a device's flows do while the archive cannot keep them: go on with a gap, or stand still.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Wake, Waker};
+
+use envelope::segment::GapCause;
+use protocols::protocol::Protocol;
+use tokio::runtime::Builder;
+use tokio::time::timeout;
+
+use super::TestArchive;
+use super::fixture::{TestFlow, message, until};
+use crate::writer::limits::TICK_QUIET;
+use crate::writer::{FailMode, Lack, RetentionRule, RetentionRules, WriterConfig};
+
+/// `ct-1` and `mr-1` stand still, all others go on.
+fn rules(settings: &mut WriterConfig) {
+    let stops = |device: &str| {
+        let rule = RetentionRule {
+            fail_mode: FailMode::Stop,
+            ..RetentionRule::default()
+        };
+        (device.to_owned(), rule)
+    };
+    settings.rules = RetentionRules {
+        devices: ["ct-1", "mr-1"].map(stops).into(),
+        ..RetentionRules::default()
+    };
+}
+
+fn rig() -> TestArchive {
+    TestArchive::start_with(rules)
+}
+
+/// A queue that a few messages fill.
+fn small_rig() -> TestArchive {
+    TestArchive::start_with(|settings| {
+        rules(settings);
+        settings.queue_bytes = 10_000;
+    })
+}
+
+/// Whether bytes of the flow would be read now, in both directions alike.
+fn goes_on(flow: &mut TestFlow) -> bool {
+    let mut context = Context::from_waker(Waker::noop());
+    let to_service = flow.taps.to_service.poll_ready(&mut context).is_ready();
+    let to_device = flow.taps.to_device.poll_ready(&mut context).is_ready();
+    assert_eq!(to_service, to_device);
+    to_service
+}
+
+// Mutation: `ArchivedFlow::retry` gives up a flow that stands still as it does any other, or only
+// the flow that waits stands still: a device that connects for each message would lose nothing of
+// none.
+#[test]
+fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
+    let rig = rig();
+    rig.keys.withhold(true);
+    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    assert!(goes_on(&mut scanner), "a data key may take a moment");
+    scanner.taps.to_service.record(&message(1));
+    monitor.taps.to_service.record(&message(2));
+    until("the scanner to stand still", || {
+        assert!(goes_on(&mut monitor), "it never waits");
+        (!goes_on(&mut scanner)).then_some(())
+    });
+    let mut next = rig.open_of("ct-1", Protocol::Hl7);
+    assert!(!goes_on(&mut next), "so do its further flows");
+    rig.close(scanner);
+    let gap = until("the gap", || rig.gaps().pop()).gap;
+    assert_eq!(
+        (gap.device.as_str(), gap.cause),
+        ("mon-1", GapCause::NoDataKey)
+    );
+    assert!(!goes_on(&mut next), "what its first flow sent still waits");
+    rig.keys.withhold(false);
+    until("the scanner to go on", || goes_on(&mut next).then_some(()));
+    rig.flush();
+    assert_eq!(
+        (rig.objects()[0].device.as_str(), rig.gaps().len()),
+        ("ct-1", 1)
+    );
+}
+
+// Mutation: only a device that stands still is told to lack a data key; or one that sends nothing
+// any more lacks it for ever.
+#[test]
+fn a_device_that_is_not_archived_lacks_a_data_key_until_there_is_one() {
+    let rig = rig();
+    let segments = rig.running().segments();
+    let lack = || {
+        // The first look is at once.
+        let look = async { timeout(TICK_QUIET, rig.running().watch(|_| false)).await };
+        let time = Builder::new_current_thread().enable_time().build();
+        time.unwrap().block_on(look).unwrap_err();
+        segments.backpressure().lack(&"mon-1".parse().unwrap())
+    };
+    rig.keys.withhold(true);
+    let mut monitor = rig.open(Protocol::Hl7);
+    assert_eq!(lack(), None);
+    monitor.taps.to_service.record(&message(1));
+    until("the gap", || rig.gaps().pop());
+    assert_eq!(lack(), Some((Lack::DataKey, false)));
+    rig.keys.withhold(false);
+    assert_eq!(lack(), None);
+}
+
+// Mutation: the archive's thread says that it keeps up although the disk takes nothing.
+#[test]
+fn without_a_disk_a_device_is_blocked_or_continues_as_configured() {
+    let rig = rig();
+    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    rig.flush();
+    let aside = rig.path().with_extension("aside");
+    std::fs::rename(rig.path(), &aside).unwrap();
+    rig.keys.renew();
+    scanner.taps.to_service.record(&message(1));
+    until("the scanner to stand still", || {
+        assert!(goes_on(&mut monitor), "it never waits");
+        (!goes_on(&mut scanner)).then_some(())
+    });
+    monitor.taps.to_service.record(&message(2));
+    std::fs::rename(&aside, rig.path()).unwrap();
+    until("the scanner to go on", || {
+        goes_on(&mut scanner).then_some(())
+    });
+    rig.flush();
+    assert_eq!((rig.objects().len(), rig.gaps().len()), (2, 0));
+}
+
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::SeqCst);
+    }
+}
+
+// Mutation: nobody is woken while half of the queue waits, whatever that waits for.
+#[test]
+fn a_device_without_a_data_key_blocks_no_other() {
+    let rig = small_rig();
+    rig.keys.withhold_from("ct-1");
+    let [mut keyless, mut scanner] = ["ct-1", "mr-1"].map(|it| rig.open_of(it, Protocol::Tcp));
+    keyless.taps.to_service.record(&[7; 6_000]);
+    let hangs = rig.keys.hang();
+    scanner.taps.to_service.record(b"an image");
+    until("the scanner to stand still", || {
+        (!goes_on(&mut scanner)).then_some(())
+    });
+    let woken = Arc::new(Woken::default());
+    let waker = Waker::from(Arc::clone(&woken));
+    let mut context = Context::from_waker(&waker);
+    assert!(
+        scanner
+            .taps
+            .to_service
+            .poll_ready(&mut context)
+            .is_pending()
+    );
+    drop(hangs);
+    until("the scanner to be woken", || {
+        woken.0.load(Ordering::SeqCst).then_some(())
+    });
+    until("it to go on", || goes_on(&mut scanner).then_some(()));
+}
+
+// Mutation: only a disk that answers with an error is at fault.
+#[test]
+fn bytes_lost_to_a_hanging_disk_are_recorded_with_that_cause() {
+    let rig = small_rig();
+    let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
+    let hangs = rig.keys.hang();
+    monitor.taps.to_service.record(&message(1));
+    until("the scanner to stand still", || {
+        (!goes_on(&mut scanner)).then_some(())
+    });
+    monitor.taps.to_service.record(&[7; 9_000]);
+    monitor.taps.to_service.record(&message(2));
+    drop(hangs);
+    let gap = until("the gap", || rig.gaps().pop()).gap;
+    assert_eq!(gap.cause, GapCause::Storage);
+}
+
+// Mutation: it is asked for at each turn of the archive's thread for hours.
+#[test]
+fn a_missing_data_key_is_requested_again_from_time_to_time() {
+    let rig = rig();
+    rig.keys.withhold(true);
+    let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
+    scanner.taps.to_service.record(&message(1));
+    until("the scanner to stand still", || {
+        (!goes_on(&mut scanner)).then_some(())
+    });
+    let (before, begun) = (rig.keys.requests(), sys::clock::monotonic());
+    until("ten tries", || {
+        (rig.keys.requests() >= before + 10).then_some(())
+    });
+    assert!(begun.elapsed() >= 8 * TICK_QUIET);
+}

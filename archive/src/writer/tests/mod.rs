@@ -1,0 +1,15 @@
+//! The archive from tap to disk and back through the client library's reader.
+
+mod damage;
+mod durability;
+mod durable;
+mod exchanges;
+mod fail_modes;
+pub(crate) mod fixture;
+mod gaps;
+mod keys;
+mod labels;
+mod pace;
+mod partition;
+
+use self::fixture::TestArchive;

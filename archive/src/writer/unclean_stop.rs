@@ -1,0 +1,37 @@
+//! The mark that an archive is being written: it exists while its gateway runs and is removed by a
+//! clean stop. Found at the start, it means that flows may be missing without an entry.
+
+use std::path::Path;
+use std::{fs, io};
+
+/// Since when an archive runs whose stop was not clean, in milliseconds since 1970-01-01 UTC;
+/// `None` after a clean stop, and for a new archive.
+pub(super) fn since(dir: &Path) -> io::Result<Option<u64>> {
+    match fs::read_to_string(dir.join(RUNNING)) {
+        // What cannot be read as a time is a mark all the same.
+        Ok(text) => Ok(Some(text.trim().parse().unwrap_or(0))),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Sets the mark, durably: the archive takes flows since `since_ms`. One that is left of an unclean
+/// stop stays until its gap is durable.
+pub(super) fn set(dir: &Path, since_ms: u64) -> io::Result<()> {
+    if since(dir)?.is_some() {
+        return Ok(());
+    }
+    sys::file::write_atomic(
+        &dir.join(RUNNING),
+        format!("{since_ms}\n").as_bytes(),
+        0o600,
+    )
+}
+
+/// Removes the mark, after everything is written.
+pub(super) fn clear(dir: &Path) -> io::Result<()> {
+    fs::remove_file(dir.join(RUNNING))?;
+    sys::file::sync_dir(dir)
+}
+
+const RUNNING: &str = "running";

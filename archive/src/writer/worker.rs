@@ -1,0 +1,400 @@
+//! The archive's thread: takes the queue apart, commits, and waits out a full or failing disk.
+//!
+//! One loop, in this order: a stalled disk is tried again and nothing else happens until it takes
+//! the commit; then the queue, flows that wait for a data key, timers, the commit, and sleep.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap, HashMap};
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use envelope::id::FlowId;
+use envelope::segment::{Entry, Gap, GapCause, Range};
+use tokio::sync::oneshot;
+
+use super::backpressure::Backpressure;
+use super::data_keys::DataKeyProvider;
+use super::flow::ArchivedFlow;
+use super::gap_log::GapLog;
+use super::limits::{RETRY, TICK_BUSY, TICK_QUIET};
+use super::metrics;
+use super::queue::{Event, QueueReceiver};
+use super::segment::{OpenFlows, SegmentWriter};
+use super::stream::WriteContext;
+
+/// The state of the archive's thread.
+pub(super) struct Worker {
+    receiver: QueueReceiver,
+    writer: SegmentWriter,
+    gap_log: GapLog,
+    keys: Arc<dyn DataKeyProvider>,
+    backpressure: Arc<Backpressure>,
+    flows: HashMap<FlowId, ArchivedFlow>,
+    /// At most one for each flow.
+    timers: BinaryHeap<Reverse<(Instant, FlowId)>>,
+    /// Flows that wait for a data key.
+    waiting: BTreeSet<FlowId>,
+    /// When it is requested again.
+    retry_at: Instant,
+    /// Waiting for the next commit.
+    flushes: Vec<oneshot::Sender<()>>,
+    /// Answers that wait for the commit of what their flow sent to its service; it is the next one,
+    /// unless the flow still waits for a data key.
+    commits: Vec<(FlowId, oneshot::Sender<()>)>,
+    /// Set while the disk does not take what is written.
+    stalled: bool,
+    /// What the queue dropped until this is past was dropped because of the disk.
+    storage_loss: bool,
+}
+
+/// What the archive's thread works with and does not own.
+pub(super) struct WorkerResources {
+    pub(super) keys: Arc<dyn DataKeyProvider>,
+    pub(super) backpressure: Arc<Backpressure>,
+}
+
+impl Worker {
+    pub(super) fn new(
+        receiver: QueueReceiver,
+        writer: SegmentWriter,
+        resources: WorkerResources,
+    ) -> Self {
+        let WorkerResources { keys, backpressure } = resources;
+        Self {
+            receiver,
+            writer,
+            gap_log: GapLog::new(),
+            keys,
+            backpressure,
+            flows: HashMap::new(),
+            timers: BinaryHeap::new(),
+            waiting: BTreeSet::new(),
+            retry_at: sys::clock::monotonic(),
+            flushes: Vec::new(),
+            commits: Vec::new(),
+            stalled: false,
+            storage_loss: false,
+        }
+    }
+
+    /// Runs until the gateway stops; then writes what there is. `timeout` is how long a disk that
+    /// does not take it is waited for at the end. Answers whether everything is durable.
+    pub(super) fn run(mut self, timeout: Duration) -> bool {
+        while !self.receiver.stopping() {
+            if self.stalled {
+                std::thread::park_timeout(RETRY);
+                self.commit();
+                continue;
+            }
+            self.backpressure.record_progress();
+            let busy = self.drain();
+            self.retry_waiting();
+            self.end_awaited();
+            self.fire_timers();
+            self.commit_if_due();
+            self.writer.end_old();
+            if !busy {
+                self.sleep();
+            }
+        }
+        self.stop(timeout)
+    }
+
+    /// Takes events until there are none, or a commit is due; whether there were any.
+    fn drain(&mut self) -> bool {
+        metrics::waiting(self.receiver.waiting_bytes());
+        let (mut busy, mut is_empty) = (false, false);
+        while !self.writer.is_full() && !self.stalled {
+            let Some(event) = self.receiver.next() else {
+                self.storage_loss = false;
+                is_empty = true;
+                break;
+            };
+            busy = true;
+            self.event(event);
+            self.write_ahead();
+        }
+        // The rest waits for data keys, maybe for long. Each stream checks for itself whether the
+        // queue is too full for it.
+        if is_empty || !self.receiver.is_congested() {
+            self.backpressure.queue_has_capacity();
+        }
+        busy
+    }
+
+    fn event(&mut self, event: Event) {
+        match event {
+            Event::Opened { info, at_ms } => {
+                let id = info.flow;
+                let flow = ArchivedFlow::open(info, at_ms, &mut self.context());
+                self.flows.insert(id, flow);
+            }
+            Event::Flush(done) => self.flushes.push(done),
+            Event::Commit { flow, done } => self.commits.push((flow, done)),
+            Event::EndSegment => self.writer.end_segment(),
+            Event::Piece(piece) => {
+                self.with_flow(piece.flow, |flow, context| flow.piece(piece, context));
+            }
+            Event::Ended {
+                flow,
+                direction,
+                offset,
+                finished,
+            } => self.with_flow(flow, |flow, context| {
+                flow.end(direction, offset, finished, context);
+            }),
+            Event::Closed {
+                flow,
+                complete,
+                at_ms,
+            } => self.with_flow(flow, |flow, _| flow.close(complete, at_ms)),
+        }
+    }
+
+    /// Works on a flow, if it is still there; then sees to its timer, its wait for a data key, and
+    /// its end.
+    fn with_flow(
+        &mut self,
+        id: FlowId,
+        work: impl FnOnce(&mut ArchivedFlow, &mut WriteContext<'_>),
+    ) {
+        let loss = self.loss();
+        let Some(flow) = self.flows.get_mut(&id) else {
+            return;
+        };
+        let resources = (self.keys.as_ref(), self.backpressure.as_ref());
+        let out = (&mut self.writer, &mut self.gap_log);
+        let mut context = WriteContext::new(out, resources, loss);
+        work(flow, &mut context);
+        if flow.is_waiting() {
+            self.waiting.insert(id);
+        } else {
+            self.waiting.remove(&id);
+        }
+        if let Some(deadline) = flow.arm(context.now) {
+            self.timers.push(Reverse((deadline, id)));
+        }
+        if flow.try_finish(&mut context) {
+            self.flows.remove(&id);
+            self.receiver.flow_done();
+        }
+    }
+
+    fn context(&mut self) -> WriteContext<'_> {
+        let loss = self.loss();
+        let resources = (self.keys.as_ref(), self.backpressure.as_ref());
+        let out = (&mut self.writer, &mut self.gap_log);
+        WriteContext::new(out, resources, loss)
+    }
+
+    /// Why bytes that the queue dropped are missing.
+    fn loss(&self) -> GapCause {
+        match self.storage_loss {
+            true => GapCause::Storage,
+            false => GapCause::QueueFull,
+        }
+    }
+
+    /// Tries again to get the data keys that flows wait for.
+    fn retry_waiting(&mut self) {
+        let now = sys::clock::monotonic();
+        if self.waiting.is_empty() || now < self.retry_at {
+            return;
+        }
+        for id in self.waiting.clone() {
+            self.with_flow(id, ArchivedFlow::retry);
+        }
+        let waiting = self.waiting.iter().filter_map(|id| self.flows.get(id));
+        let (long, fresh): (Vec<_>, Vec<_>) = waiting.partition(|flow| flow.waits_long(now));
+        // Most keys arrive at once. Later bytes of the device, in a flow that finds its key, must
+        // not be written before.
+        let pause = match fresh.is_empty() {
+            true => TICK_QUIET,
+            false => TICK_BUSY,
+        };
+        self.retry_at = now + pause;
+        let devices = long.iter().map(|it| it.info().device.as_str().to_owned());
+        self.backpressure.set_without_key(devices.collect());
+    }
+
+    /// Ends the objects whose commit an answer waits for.
+    fn end_awaited(&mut self) {
+        for (id, done) in std::mem::take(&mut self.commits) {
+            if self.waiting.contains(&id) {
+                self.commits.push((id, done));
+                continue;
+            }
+            self.with_flow(id, ArchivedFlow::end_now);
+            self.flushes.push(done);
+        }
+    }
+
+    fn fire_timers(&mut self) {
+        let now = sys::clock::monotonic();
+        while let Some(Reverse((deadline, id))) = self.timers.peek().copied() {
+            if deadline > now {
+                break;
+            }
+            self.timers.pop();
+            self.with_flow(id, ArchivedFlow::handle_timeout);
+        }
+    }
+
+    fn write_ahead(&mut self) {
+        let written = self.writer.write_ahead();
+        self.disk_answered(written);
+    }
+
+    fn commit_if_due(&mut self) {
+        if self.stalled {
+            return;
+        }
+        self.note_missed();
+        let now = sys::clock::monotonic();
+        let due = self.writer.due_at().is_some_and(|due| due <= now);
+        if due || self.writer.is_full() || !self.flushes.is_empty() {
+            self.commit();
+        }
+    }
+
+    fn commit(&mut self) {
+        let (now_ms, until_ms) = (sys::clock::wall_ms(), self.written_until_ms());
+        let flows = &self.flows;
+        let committed = self.writer.commit(now_ms, until_ms, || OpenFlows {
+            flows: flows
+                .values()
+                .map(|flow| (flow.info().flow, flow.continued(now_ms)))
+                .collect(),
+            keys: flows.values().flat_map(ArchivedFlow::keys).collect(),
+        });
+        if self.disk_answered(committed) {
+            for done in self.flushes.drain(..) {
+                if done.send(()).is_err() {
+                    tracing::trace!("nobody waits for this flush any more");
+                }
+            }
+        }
+    }
+
+    /// Everything that was recorded before then is written: in the queue, or without a data key,
+    /// waits only what came later.
+    fn written_until_ms(&self) -> u64 {
+        let waiting = self
+            .waiting
+            .iter()
+            .filter_map(|id| self.flows.get(id)?.waits_from_ms());
+        waiting.fold(self.receiver.taken_until_ms(), u64::min)
+    }
+
+    /// Notes whether the disk took what was written.
+    fn disk_answered(&mut self, answer: io::Result<()>) -> bool {
+        match answer {
+            Ok(()) => {
+                if self.stalled {
+                    tracing::info!("the archive can be written again");
+                }
+                self.stalled = false;
+                // A disk that hangs returns no error, and takes the bytes in the end.
+                self.storage_loss |= self.backpressure.is_late();
+                true
+            }
+            Err(error) => {
+                if !self.stalled {
+                    tracing::error!(%error, "the archive cannot be written; it is tried again");
+                }
+                self.stalled = true;
+                self.storage_loss = true;
+                self.backpressure.record_failure();
+                false
+            }
+        }
+    }
+
+    /// Writes of which devices whole flows were missed.
+    fn note_missed(&mut self) {
+        let cause = self.loss();
+        for (device, missed) in self.receiver.take_missed() {
+            let gap = Gap {
+                cause,
+                from_ms: missed.from_ms,
+                to_ms: missed.to_ms.max(missed.from_ms),
+                ranges: [Range::EMPTY; 2],
+                flows: missed.flows,
+                device: device.as_str().to_owned(),
+            };
+            self.writer
+                .append(&Entry::Gap(FlowId::from_bytes([0; 16]), gap));
+            metrics::gap(cause, 0);
+            self.gap_log.flows(device.as_str(), missed.flows, cause);
+        }
+        self.gap_log.sum_up(sys::clock::monotonic());
+    }
+
+    /// Sleeps until the next thing to do; recording does not wake below a threshold.
+    fn sleep(&self) {
+        if !self.receiver.has_flows() && self.writer.is_clean() && self.waiting.is_empty() {
+            self.backpressure.mark_idle();
+            match self.writer.old_in() {
+                Some(left) => std::thread::park_timeout(left),
+                None => std::thread::park(),
+            }
+            return;
+        }
+        let now = sys::clock::monotonic();
+        let tick = match self.writer.is_clean() {
+            true => TICK_QUIET,
+            false => TICK_BUSY,
+        };
+        let timer = self.timers.peek().map(|Reverse((deadline, _))| *deadline);
+        let retry = (!self.waiting.is_empty()).then_some(self.retry_at);
+        let due = [timer, retry, self.writer.due_at()];
+        let due = due.into_iter().flatten().min();
+        let until_due = due.map_or(tick, |due| due.saturating_duration_since(now));
+        std::thread::park_timeout(tick.min(until_due));
+    }
+
+    /// Writes what is in the queue, ends the flows that are open, and commits; whether all of it
+    /// is durable.
+    fn stop(mut self, timeout: Duration) -> bool {
+        let deadline = sys::clock::monotonic() + timeout;
+        loop {
+            self.drain();
+            if self.writer.is_full() || self.stalled {
+                self.commit();
+                if !self.stalled {
+                    continue;
+                }
+            }
+            if !self.stalled || sys::clock::monotonic() >= deadline {
+                break;
+            }
+            std::thread::park_timeout(RETRY);
+        }
+        self.end_flows();
+        loop {
+            self.note_missed();
+            self.commit();
+            if !self.stalled {
+                return true;
+            }
+            if sys::clock::monotonic() >= deadline {
+                tracing::error!(
+                    "the archive's last entries could not be written; the next start records gaps"
+                );
+                return false;
+            }
+            std::thread::park_timeout(RETRY);
+        }
+    }
+
+    fn end_flows(&mut self) {
+        let resources = (self.keys.as_ref(), self.backpressure.as_ref());
+        let out = (&mut self.writer, &mut self.gap_log);
+        let mut context = WriteContext::new(out, resources, GapCause::Shutdown);
+        for (_, mut flow) in self.flows.drain() {
+            flow.stop(&mut context);
+            self.receiver.flow_done();
+        }
+    }
+}

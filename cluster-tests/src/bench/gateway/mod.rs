@@ -1,0 +1,9 @@
+//! The gateway pair beside other products: the load, the products, what they use, and the table.
+//! `bin/bench_gateway.rs` runs it.
+
+pub mod clients;
+pub mod counts;
+pub mod handshake;
+pub mod load;
+pub mod peers;
+pub mod table;

@@ -1,0 +1,388 @@
+//! The pairs under load: no encryption, stunnel, haproxy, nginx stream, spiped, and Ward.
+
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::{fs, io};
+
+use rustix::process::Pid;
+
+use crate::peers::authority::{Authority, CertificateExpiry};
+use crate::process::ports::free_addresses;
+use crate::process::wait;
+use crate::stack::{Plan, Stack};
+
+/// Who can be put under load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+pub enum Peer {
+    /// haproxy as a plain TCP relay, splicing.
+    Splice,
+    /// stunnel.
+    Stunnel,
+    /// haproxy with TLS.
+    Haproxy,
+    /// nginx's stream module.
+    Nginx,
+    /// spiped, whose ends share a key.
+    Spiped,
+    /// Ward without an archive.
+    Ward,
+    /// Ward with its archive, which observes what was forwarded.
+    WardObserve,
+    /// Ward whose archive has a request on disk before the device receives the answer.
+    WardDurable,
+}
+
+impl Peer {
+    /// All of them, the floor first.
+    pub const ALL: [Self; 8] = [
+        Self::Splice,
+        Self::Stunnel,
+        Self::Haproxy,
+        Self::Nginx,
+        Self::Spiped,
+        Self::Ward,
+        Self::WardObserve,
+        Self::WardDurable,
+    ];
+
+    /// What the table calls it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Splice => "splice",
+            Self::Stunnel => "stunnel",
+            Self::Haproxy => "haproxy",
+            Self::Nginx => "nginx",
+            Self::Spiped => "spiped",
+            Self::Ward => "Ward",
+            Self::WardObserve => "Ward, observe",
+            Self::WardDurable => "Ward, durable",
+        }
+    }
+
+    /// Whether its two halves speak TLS with each other.
+    pub fn has_tls(self) -> bool {
+        match self {
+            Self::Splice | Self::Spiped => false,
+            Self::Stunnel
+            | Self::Haproxy
+            | Self::Nginx
+            | Self::Ward
+            | Self::WardObserve
+            | Self::WardDurable => true,
+        }
+    }
+
+    /// Whether what it needs is installed.
+    pub fn installed(self) -> bool {
+        let program = match self {
+            Self::Splice | Self::Haproxy => "haproxy",
+            Self::Stunnel => "stunnel",
+            // Debian has it in a separate package: libnginx-mod-stream.
+            Self::Nginx if !Path::new(NGINX_STREAM).exists() => return false,
+            Self::Nginx => "nginx",
+            Self::Spiped => "spiped",
+            Self::Ward | Self::WardObserve | Self::WardDurable => return true,
+        };
+        ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"]
+            .iter()
+            .any(|folder| Path::new(folder).join(program).exists())
+    }
+}
+
+const DEVICE: &str = "mon-1";
+
+/// The key exchange that Ward uses, for programs without an option for it, such as haproxy's client
+/// side. Without this the settings of the machine decide: with P-384 first, a handshake costs
+/// several times as much.
+const OPENSSL_CONF: &str = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\n\
+                            system_default = defaults\n[defaults]\nGroups = X25519\n";
+
+const NGINX_STREAM: &str = "/usr/lib/nginx/modules/ngx_stream_module.so";
+
+/// A running pair: plaintext in at `address`, mutual TLS 1.3 in between, plaintext out.
+pub struct Pair {
+    /// Where the load connects.
+    pub address: SocketAddr,
+    /// The same, for more flows than one device may have.
+    pub addresses: Vec<SocketAddr>,
+    running: Running,
+}
+
+enum Running {
+    Processes(Vec<Child>),
+    Ward(Box<Stack>),
+}
+
+impl Pair {
+    /// Starts a pair in front of `upstream`, with its files under `dir`. Only Ward uses `protocol`.
+    ///
+    /// # Errors
+    /// When a program cannot be started or a file not written.
+    pub fn start(
+        peer: Peer,
+        ward: &Path,
+        dir: &Path,
+        (protocol, upstream): (&str, SocketAddr),
+    ) -> io::Result<Self> {
+        fs::create_dir_all(dir)?;
+        let [edge, core] = free_addresses();
+        let pki = Pki::create(dir)?;
+        let children = match peer {
+            Peer::Splice => vec![
+                haproxy(dir, "edge", &haproxy_relay(edge, core))?,
+                haproxy(dir, "core", &haproxy_relay(core, upstream))?,
+            ],
+            Peer::Haproxy => vec![
+                haproxy(dir, "edge", &pki.haproxy_edge(edge, core))?,
+                haproxy(dir, "core", &pki.haproxy_core(core, upstream))?,
+            ],
+            Peer::Stunnel => vec![
+                stunnel(dir, "edge", &pki.stunnel(true, edge, core))?,
+                stunnel(dir, "core", &pki.stunnel(false, core, upstream))?,
+            ],
+            Peer::Nginx => vec![
+                nginx(dir, "edge", &pki.nginx_edge(edge, core))?,
+                nginx(dir, "core", &pki.nginx_core(core, upstream))?,
+            ],
+            Peer::Spiped => {
+                let key = dir.join("spiped.key");
+                fs::write(&key, [0x5a; 32])?;
+                vec![
+                    spiped(dir, &key, ["-e", "-s"], edge, core)?,
+                    spiped(dir, &key, ["-d", "-s"], core, upstream)?,
+                ]
+            }
+            Peer::Ward | Peer::WardObserve | Peer::WardDurable => {
+                let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
+                plan.archive = peer != Peer::Ward;
+                let devices = [DEVICE, "mon-2", "mon-3"];
+                let addresses = devices.map(|device| plan.route(device, protocol, upstream));
+                let mut stack = plan.start();
+                if peer == Peer::WardDurable {
+                    stack = with_durable_archive(stack)?;
+                }
+                let running = Running::Ward(Box::new(stack));
+                return Ok(Self {
+                    address: addresses[0],
+                    addresses: addresses.into(),
+                    running,
+                });
+            }
+        };
+        let mut pair = Self {
+            address: edge,
+            addresses: vec![edge],
+            running: Running::Processes(children),
+        };
+        for listener in [edge, core] {
+            wait::until("a peer listens", || {
+                pair.expect_alive(dir);
+                TcpStream::connect(listener).ok()
+            });
+        }
+        Ok(pair)
+    }
+
+    fn expect_alive(&mut self, dir: &Path) {
+        let Running::Processes(children) = &mut self.running else {
+            return;
+        };
+        for child in children {
+            if let Some(status) = child.try_wait().expect("our own child") {
+                let log = fs::read_to_string(dir.join("peers.log")).unwrap_or_default();
+                panic!("a peer ended with {status}: {log}");
+            }
+        }
+    }
+
+    /// The processes of both halves; of Ward the two gateways.
+    pub fn pids(&self) -> Vec<Pid> {
+        match &self.running {
+            Running::Processes(children) => children
+                .iter()
+                .flat_map(|child| crate::process::usage::with_descendants(Pid::from_child(child)))
+                .collect(),
+            Running::Ward(stack) => vec![stack.pid("edge"), stack.pid("core")],
+        }
+    }
+}
+
+impl Drop for Pair {
+    fn drop(&mut self) {
+        if let Running::Processes(children) = &mut self.running {
+            for child in children {
+                for pid in crate::process::usage::with_descendants(Pid::from_child(child)) {
+                    crate::process::service::signal(pid, rustix::process::Signal::KILL);
+                }
+                child.wait().expect("our own child");
+            }
+        }
+    }
+}
+
+/// A CA, and one certificate for each half.
+struct Pki {
+    dir: PathBuf,
+}
+
+impl Pki {
+    fn create(dir: &Path) -> io::Result<Self> {
+        let authority = Authority::new("bench CA");
+        fs::write(dir.join("ca.pem"), &authority.pem)?;
+        fs::write(dir.join("openssl.cnf"), OPENSSL_CONF)?;
+        for half in ["edge", "core"] {
+            let issued = authority.issue(half, CertificateExpiry::Later);
+            fs::write(dir.join(format!("{half}.pem")), issued.chain + &issued.key)?;
+        }
+        Ok(Self {
+            dir: dir.to_owned(),
+        })
+    }
+
+    fn haproxy_edge(&self, listen: SocketAddr, core: SocketAddr) -> String {
+        let dir = self.dir.display();
+        haproxy_config(
+            &format!("bind {listen}"),
+            &format!(
+                "server core {core} ssl verify required ca-file {dir}/ca.pem crt {dir}/edge.pem \
+                 ssl-min-ver TLSv1.3 verifyhost core"
+            ),
+            "",
+        )
+    }
+
+    fn haproxy_core(&self, listen: SocketAddr, upstream: SocketAddr) -> String {
+        let dir = self.dir.display();
+        haproxy_config(
+            &format!(
+                "bind {listen} ssl crt {dir}/core.pem ca-file {dir}/ca.pem verify required \
+                 ssl-min-ver TLSv1.3 curves X25519"
+            ),
+            &format!("server upstream {upstream}"),
+            "",
+        )
+    }
+
+    fn stunnel(&self, client: bool, accept: SocketAddr, connect: SocketAddr) -> String {
+        let dir = self.dir.display();
+        let (client, half) = if client {
+            ("yes", "edge")
+        } else {
+            ("no", "core")
+        };
+        format!(
+            "foreground = yes\npid =\ndebug = err\nsocket = l:TCP_NODELAY=1\n\
+             socket = r:TCP_NODELAY=1\n[pair]\nclient = {client}\naccept = {accept}\n\
+             connect = {connect}\ncert = {dir}/{half}.pem\nCAfile = {dir}/ca.pem\n\
+             verifyChain = yes\nsslVersionMin = TLSv1.3\n\
+             curves = X25519\n"
+        )
+    }
+
+    fn nginx_edge(&self, listen: SocketAddr, core: SocketAddr) -> String {
+        let dir = self.dir.display();
+        format!(
+            "listen {listen}; proxy_pass {core}; proxy_ssl on; proxy_ssl_protocols TLSv1.3; \
+             proxy_ssl_certificate {dir}/edge.pem; proxy_ssl_certificate_key {dir}/edge.pem; \
+             proxy_ssl_trusted_certificate {dir}/ca.pem; proxy_ssl_verify on; proxy_ssl_name core; \
+             proxy_ssl_conf_command Groups X25519;"
+        )
+    }
+
+    fn nginx_core(&self, listen: SocketAddr, upstream: SocketAddr) -> String {
+        let dir = self.dir.display();
+        format!(
+            "listen {listen} ssl; ssl_protocols TLSv1.3; ssl_certificate {dir}/core.pem; \
+             ssl_certificate_key {dir}/core.pem; ssl_client_certificate {dir}/ca.pem; \
+             ssl_verify_client on; ssl_ecdh_curve X25519; proxy_pass {upstream};"
+        )
+    }
+}
+
+/// Restarts it with the rule that its device's requests are on disk before their answers are
+/// forwarded.
+fn with_durable_archive(stack: Stack) -> io::Result<Stack> {
+    let plan = stack.stop();
+    let path = plan.dir.join("core/gateway.toml");
+    let rule = format!("\n[[archive.device]]\nid = \"{DEVICE}\"\ndurable = true\n");
+    fs::write(&path, fs::read_to_string(&path)? + &rule)?;
+    Ok(plan.start())
+}
+
+fn haproxy_relay(listen: SocketAddr, target: SocketAddr) -> String {
+    haproxy_config(
+        &format!("bind {listen}"),
+        &format!("server target {target}"),
+        "  option splice-auto\n",
+    )
+}
+
+fn haproxy_config(bind: &str, server: &str, options: &str) -> String {
+    format!(
+        "global\n  nbthread 2\n  maxconn 9950\n  maxpipes 16\ndefaults\n  mode tcp\n  timeout connect 5s\n  \
+         timeout client 1h\n  timeout server 1h\n{options}frontend pair\n  {bind}\n  \
+         default_backend next\nbackend next\n  {server}\n"
+    )
+}
+
+fn haproxy(dir: &Path, half: &str, config: &str) -> io::Result<Child> {
+    let path = dir.join(format!("haproxy-{half}.cfg"));
+    fs::write(&path, config)?;
+    spawn(
+        dir,
+        Command::new("/usr/sbin/haproxy")
+            .arg("-db")
+            .arg("-f")
+            .arg(path),
+    )
+}
+
+fn stunnel(dir: &Path, half: &str, config: &str) -> io::Result<Child> {
+    let path = dir.join(format!("stunnel-{half}.conf"));
+    fs::write(&path, config)?;
+    spawn(dir, Command::new("/usr/bin/stunnel").arg(path))
+}
+
+fn nginx(dir: &Path, half: &str, server: &str) -> io::Result<Child> {
+    let path = dir.join(format!("nginx-{half}.conf"));
+    let here = dir.display();
+    let config = format!(
+        "load_module {NGINX_STREAM};\ndaemon off;\nuser root;\n\
+         worker_processes 2;\nworker_rlimit_nofile 19900;\npid {here}/nginx-{half}.pid;\n\
+         error_log {here}/nginx-{half}.log;\nevents {{ worker_connections 19800; }}\n\
+         stream {{ tcp_nodelay on; server {{ {server} }} }}\n"
+    );
+    fs::write(&path, config)?;
+    spawn(dir, Command::new("/usr/sbin/nginx").arg("-c").arg(path))
+}
+
+fn spiped(
+    dir: &Path,
+    key: &Path,
+    direction: [&str; 2],
+    listen: SocketAddr,
+    target: SocketAddr,
+) -> io::Result<Child> {
+    let bracketed = |it: SocketAddr| format!("[{}]:{}", it.ip(), it.port());
+    let mut command = Command::new("/usr/bin/spiped");
+    command.args(["-F", "-n", "9900"]).args(direction);
+    command
+        .arg(bracketed(listen))
+        .arg("-t")
+        .arg(bracketed(target));
+    spawn(dir, command.arg("-k").arg(key))
+}
+
+fn spawn(dir: &Path, command: &mut Command) -> io::Result<Child> {
+    let log = fs::OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(dir.join("peers.log"))?;
+    command
+        .env("OPENSSL_CONF", dir.join("openssl.cnf"))
+        .stdin(Stdio::null())
+        .stdout(log.try_clone()?)
+        .stderr(log)
+        .spawn()
+}

@@ -1,0 +1,241 @@
+//! Runs a scenario at any size and prints its report; for figures, build with `--release`. `just
+//! scenario` calls it, and `planted/run`.
+
+#![expect(clippy::print_stdout, reason = "printing is its job")]
+
+mod cluster;
+mod contain;
+mod fail_modes;
+mod stack;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Parser, Subcommand};
+use cluster_tests::scenario::contain::Size;
+use cluster_tests::scenario::{abuse, failover, histories};
+
+use crate::cluster::FaultGroup;
+
+#[derive(Parser)]
+struct Args {
+    /// The tool under test.
+    #[arg(long, default_value = "target/release/ward")]
+    ward: PathBuf,
+    #[command(subcommand)]
+    scenario: Scenario,
+}
+
+#[derive(Subcommand)]
+enum Scenario {
+    /// python-hl7 on both ends; archive against stream.
+    Hl7 {
+        /// Messages.
+        #[arg(default_value_t = 1000)]
+        messages: usize,
+    },
+    /// DCMTK on both ends, pydicom's files; archive against stream, with a reverse route.
+    Dicom {
+        /// The most files to send.
+        #[arg(default_value_t = 1000)]
+        files: usize,
+    },
+    /// mosquitto on both ends; archive against stream.
+    Mqtt {
+        /// Messages.
+        #[arg(default_value_t = 200)]
+        messages: usize,
+    },
+    /// curl and Python's server on both ends; archive against stream.
+    Http {
+        /// Bytes of a request's body.
+        #[arg(default_value_t = 10_000_000)]
+        body: usize,
+    },
+    /// DCMTK's other clients, pynetdicom, ASTM, iperf3 and ssh, each directly and through the pair.
+    Clients,
+    /// Planted names on the wire and on disk.
+    Wire {
+        /// Messages.
+        #[arg(default_value_t = 200)]
+        messages: usize,
+    },
+    /// Planted secrets in every input, with everything logged: whether one appears in an output.
+    Canaries,
+    /// Many keys: rate, memory, restarts, a rebuilt state, a lost disk.
+    Keys {
+        /// Keys.
+        #[arg(default_value_t = 1_000_000)]
+        keys: usize,
+    },
+    /// Scanners at every TLS port, and clients that every port must refuse.
+    Tls,
+    /// SIGKILL of leader, edge and core in turn, then of everything.
+    Kills {
+        /// Rounds of three kills.
+        #[arg(default_value_t = 5)]
+        rounds: usize,
+    },
+    /// SIGKILL of the core at random moments while devices send; what became of each message.
+    Unaccounted {
+        /// Messages.
+        #[arg(default_value_t = 10_000)]
+        messages: usize,
+        /// Kills.
+        #[arg(long, default_value_t = 50)]
+        kills: usize,
+        /// Decides when the kills come; random by default.
+        #[arg(long)]
+        seed: Option<u64>,
+    },
+    /// Connections that must last for days: certificates expire, links fail, the core is replaced.
+    Days {
+        /// Hours.
+        #[arg(default_value_t = 72)]
+        hours: usize,
+        /// Connections of each protocol.
+        #[arg(long, default_value_t = 10)]
+        connections: usize,
+        /// Decides which connection is used when; random by default.
+        #[arg(long)]
+        seed: Option<u64>,
+    },
+    /// Slow clients, floods, and no descriptors left, while a device sends messages.
+    Abuse {
+        /// Connections that are held at a time.
+        #[arg(default_value_t = 10_000)]
+        clients: usize,
+        /// Seconds of each attack.
+        #[arg(long, default_value_t = 20)]
+        seconds: u64,
+    },
+    /// DisableKey on one node against Decrypt on the others.
+    Disabled {
+        /// Rounds with two attempts each.
+        #[arg(default_value_t = 100)]
+        rounds: usize,
+    },
+    /// Orders against devices whose flows stream, also with gateways cut off and paused.
+    Contain {
+        /// Orders without any fault.
+        #[arg(default_value_t = 100)]
+        rounds: usize,
+        /// Flows over eight devices.
+        #[arg(default_value_t = 200)]
+        flows: usize,
+    },
+    /// What devices observe, and what is archived of them, during each outage with each fail mode.
+    Failmodes,
+    /// Clients on all nodes while faults are injected; all checkers over their calls.
+    Histories {
+        /// How many histories, with consecutive seeds.
+        #[arg(default_value_t = 10)]
+        histories: u64,
+        /// Calls of each.
+        #[arg(long, default_value_t = 10_000)]
+        calls: usize,
+        /// Nodes.
+        #[arg(long, default_value_t = 3)]
+        nodes: usize,
+        /// The first seed; random by default.
+        #[arg(long)]
+        seed: Option<u64>,
+        /// Kinds of faults to inject.
+        #[arg(
+            long,
+            alias = "harm",
+            value_enum,
+            value_delimiter = ',',
+            default_value = "processes,members,network,disks,clocks"
+        )]
+        faults: Vec<FaultGroup>,
+        /// Where the files of a history with a violation are saved.
+        #[arg(long, alias = "keep", default_value = "target/histories")]
+        save_to: PathBuf,
+    },
+    /// Writes while the leader is killed, paused, and cut off: for how long none is answered.
+    Failover {
+        /// Rounds of each.
+        #[arg(default_value_t = 50)]
+        rounds: usize,
+        /// Keys that are created first.
+        #[arg(long, default_value_t = 10)]
+        keys: usize,
+    },
+    /// Every ending, direct and through the pair.
+    Endings {
+        /// Rounds of all cases.
+        #[arg(default_value_t = 5)]
+        rounds: usize,
+    },
+}
+
+fn main() {
+    let Args { ward, scenario } = Args::parse();
+    assert!(
+        ward.exists(),
+        "{} is not there: build it (`cargo build --release -p ward`), or give --ward FILE",
+        ward.display()
+    );
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    match scenario {
+        Scenario::Hl7 { messages } => stack::hl7(&ward, dir.path(), messages),
+        Scenario::Dicom { files } => stack::dicom(&ward, dir.path(), files),
+        Scenario::Mqtt { messages } => stack::mqtt(&ward, dir.path(), messages),
+        Scenario::Http { body } => stack::http(&ward, dir.path(), body),
+        Scenario::Clients => stack::clients(&ward, dir.path()),
+        Scenario::Wire { messages } => stack::wire(&ward, dir.path(), messages),
+        Scenario::Canaries => stack::canaries(&ward, dir.path()),
+        Scenario::Keys { keys } => cluster::keys(&ward, dir.path(), keys),
+        Scenario::Tls => stack::tls(&ward, dir.path()),
+        Scenario::Kills { rounds } => stack::kills(&ward, dir.path(), rounds),
+        Scenario::Unaccounted {
+            messages,
+            kills,
+            seed,
+        } => stack::unaccounted(&ward, dir.path(), (messages, kills), or_random(seed)),
+        Scenario::Days {
+            hours,
+            connections,
+            seed,
+        } => stack::days(&ward, dir.path(), (hours, connections), or_random(seed)),
+        Scenario::Abuse { clients, seconds } => {
+            let time = Duration::from_secs(seconds);
+            stack::abuse(&ward, dir.path(), abuse::Size { clients, time });
+        }
+        Scenario::Disabled { rounds } => stack::disabled(&ward, dir.path(), rounds),
+        Scenario::Contain { rounds, flows } => {
+            contain::contain(&ward, dir.path(), Size { rounds, flows });
+        }
+        Scenario::Failmodes => fail_modes::print(&ward, dir.path()),
+        Scenario::Histories {
+            histories,
+            calls,
+            nodes,
+            seed,
+            faults,
+            save_to,
+        } => {
+            let size = histories::Size {
+                seed: or_random(seed),
+                nodes,
+                calls,
+                faults: faults
+                    .iter()
+                    .flat_map(|group| group.faults())
+                    .copied()
+                    .collect(),
+            };
+            cluster::histories(&ward, dir.path(), &save_to, size, histories);
+        }
+        Scenario::Failover { rounds, keys } => {
+            cluster::failover(&ward, dir.path(), failover::Size { rounds, keys });
+        }
+        Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
+    }
+}
+
+/// The given seed, or a random one.
+fn or_random(seed: Option<u64>) -> u64 {
+    seed.unwrap_or_else(|| fastrand::u64(..1_000_000))
+}

@@ -1,0 +1,414 @@
+//! A site on one machine: a cluster of three nodes and pairs of gateways, enrolled on the command
+//! line, each process with its own settings.
+//!
+//! Clients reach each node through a [`Relay`], whose address the node advertises; so a gateway can
+//! be cut off from the KMS and from nothing else.
+//!
+//! [`Relay`]: crate::network::relay::Relay
+
+pub(crate) mod settings;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use common::reason::Reason;
+use futures::StreamExt;
+use kms_client::Client;
+use kms_client::model::NewDevice;
+use rustix::process::{Pid, Signal};
+use tokio::runtime::Handle;
+
+use crate::cluster::clients::metrics_page;
+use crate::cluster::clock::Clock;
+use crate::cluster::{Cluster, FaultSupport, Plan};
+use crate::network::relay::Relay;
+use crate::process::ports::free_address;
+use crate::process::service::{Running, Service, signal};
+use crate::process::tool::path_text;
+use crate::process::{files, wait};
+
+/// The cluster and its gateways while they run. Dropping it kills every process.
+pub struct Site {
+    // First, so that gateways end before the nodes.
+    gateways: BTreeMap<String, Gateway>,
+    /// The nodes, and the tool as their operator.
+    pub cluster: Cluster,
+    root: PathBuf,
+    /// The gateways' clock, where the site has clocks of its own, and how far it is ahead.
+    clock: Option<(Clock, Duration)>,
+}
+
+/// A gateway, which can be killed and started again.
+struct Gateway {
+    service: Service,
+    running: Option<Running>,
+    /// Where its metrics are.
+    ops: SocketAddr,
+}
+
+/// A device of a pair.
+pub struct DevicePort {
+    /// Its id.
+    pub device: String,
+    /// Where it connects.
+    pub address: SocketAddr,
+}
+
+impl Site {
+    /// Makes a cluster of three nodes below `root` and waits until all of them vote.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn start(runtime: &Handle, ward: &Path, root: &Path) -> Self {
+        Self::start_with(runtime, ward, root, false).expect("relays need nothing")
+    }
+
+    /// The same, with its own wall clocks. `None` where there are none; the skip is reported.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn with_clocks(runtime: &Handle, ward: &Path, root: &Path) -> Option<Self> {
+        let mut site = Self::start_with(runtime, ward, root, true)?;
+        let clock = Clock::new(root, "gateways").expect("the nodes have theirs");
+        site.clock = Some((clock, Duration::ZERO));
+        Some(site)
+    }
+
+    fn start_with(runtime: &Handle, ward: &Path, root: &Path, clocks: bool) -> Option<Self> {
+        let plan = Plan {
+            ward: ward.to_owned(),
+            root: root.to_owned(),
+            nodes: NODES,
+            fault_support: FaultSupport {
+                relays: true,
+                clocks,
+                ..FaultSupport::default()
+            },
+        };
+        Some(Self {
+            gateways: BTreeMap::new(),
+            cluster: Cluster::start(runtime, &plan)?,
+            root: root.to_owned(),
+            clock: None,
+        })
+    }
+
+    /// Advances the wall clock of every process of the site; all have followed when this returns.
+    ///
+    /// # Panics
+    /// When the site has no clocks of its own.
+    pub fn advance_clocks(&mut self, time: Duration) {
+        let (clock, ahead) = self.clock.as_mut().expect("clocks of its own");
+        *ahead += time;
+        clock.set(*ahead, true);
+        for node in self.cluster.numbers() {
+            self.cluster.skew_clock(node, *ahead, true);
+        }
+        // The clock of a process cannot be read from outside.
+        std::thread::sleep(CLOCKS_FOLLOW);
+    }
+
+    /// The folder of the operator's identity.
+    pub fn operator(&self) -> PathBuf {
+        self.cluster.tool.operator.clone()
+    }
+
+    /// Starts the gateways `edge-N` and `core-N`, with a route to `upstream` for each device. A
+    /// device is enrolled with the offline allowance that is named, in seconds, or the usual one.
+    ///
+    /// # Panics
+    /// When they do not start.
+    pub fn start_pair(
+        &mut self,
+        number: usize,
+        devices: &[(String, Option<u32>)],
+        upstream: SocketAddr,
+    ) -> Vec<DevicePort> {
+        let (edge, core) = (format!("edge-{number}"), format!("core-{number}"));
+        let tunnel = free_address();
+        let ids: Vec<&str> = devices.iter().map(|(device, _)| device.as_str()).collect();
+        self.start_gateway(
+            &core,
+            "core",
+            &self.core_with_archive(&core, tunnel, upstream, &ids),
+        );
+        let mut entries = Vec::new();
+        let mut settings = String::new();
+        for (device, allowance) in devices {
+            self.enroll(device, &edge, *allowance);
+            let address = free_address();
+            settings += &STREAM.route(device, address, (tunnel, &core));
+            let device = device.clone();
+            entries.push(DevicePort { device, address });
+        }
+        self.start_gateway(&edge, "edge", &settings);
+        entries
+    }
+
+    /// Starts the gateways `edge` and `core` for many devices that share a listener and are told
+    /// apart by their address, each with its [`source_address`].
+    ///
+    /// # Panics
+    /// When they do not start.
+    pub fn many_devices(
+        &mut self,
+        runtime: &Handle,
+        devices: usize,
+        upstream: SocketAddr,
+    ) -> SocketAddr {
+        let (tunnel, listen) = (free_address(), free_address());
+        let ids: Vec<String> = (0..devices)
+            .map(|number| format!("device-{number}"))
+            .collect();
+        let names: Vec<&str> = ids.iter().map(String::as_str).collect();
+        self.start_gateway(
+            "core",
+            "core",
+            &self.core_with_archive("core", tunnel, upstream, &names),
+        );
+        let client = Client::open(self.operator()).expect("the operator's identity");
+        let enroll = futures::stream::iter(&ids).for_each_concurrent(32, async |id| {
+            let device = NewDevice {
+                id: id.clone(),
+                gateway: Some("edge".to_owned()),
+                ..NewDevice::default()
+            };
+            client.enroll_device(&device).await.expect("it is enrolled");
+        });
+        runtime.block_on(enroll);
+        let mut edge = String::new();
+        for (number, device) in ids.iter().enumerate() {
+            edge += &STREAM.route(device, listen, (tunnel, "core"));
+            edge += &format!("from = [\"{}\"]\n", source_address(number));
+        }
+        self.start_gateway("edge", "edge", &edge);
+        listen
+    }
+
+    /// Settings of a core that archives in its folder what goes to the server.
+    fn core_with_archive(
+        &self,
+        core: &str,
+        tunnel: SocketAddr,
+        upstream: SocketAddr,
+        devices: &[&str],
+    ) -> String {
+        [
+            settings::tunnel(tunnel),
+            settings::archive(&self.home(core).join("archive")),
+            STREAM.service(upstream, devices),
+        ]
+        .concat()
+    }
+
+    /// Enrols a device at an edge, with this offline allowance in seconds or the usual one.
+    ///
+    /// # Panics
+    /// When it is refused.
+    pub fn enroll(&self, device: &str, edge: &str, allowance: Option<u32>) {
+        let mut enroll = vec!["device", "enroll", device, "--gateway", edge];
+        let seconds = allowance.map(|seconds| seconds.to_string());
+        if let Some(seconds) = &seconds {
+            enroll.extend(["--offline-allowance", seconds]);
+        }
+        let done = Some(Reason::DeviceExists);
+        self.cluster.tool.run_as_operator(&enroll, done);
+    }
+
+    /// The folder of a device's identity at its edge, once it has one.
+    ///
+    /// # Panics
+    /// When it gets none.
+    pub fn device_identity(&self, edge: &str, device: &str) -> PathBuf {
+        let folder = self.home(edge).join("state/devices").join(device);
+        wait::until("a device's certificate", || {
+            folder.join("cert.pem").exists().then_some(())
+        });
+        folder
+    }
+
+    /// The folder of a gateway: its settings, identity, state and archive.
+    pub fn home(&self, name: &str) -> PathBuf {
+        self.root.join(name)
+    }
+
+    /// The process of the gateway with this name.
+    ///
+    /// # Panics
+    /// When there is none.
+    pub fn pid(&self, name: &str) -> Pid {
+        let gateway = self.gateways.get(name).expect("a gateway of the site");
+        gateway.running.as_ref().expect("it runs").pid()
+    }
+
+    /// Kills a gateway; it stays down.
+    ///
+    /// # Panics
+    /// When there is none of this name.
+    pub fn kill(&mut self, name: &str) {
+        let gateway = self.gateways.get_mut(name).expect("a gateway of the site");
+        drop(gateway.running.take());
+    }
+
+    /// Asks a gateway to end, as for its replacement, and starts it again.
+    ///
+    /// # Panics
+    /// When it fails, or does not start.
+    pub fn replace(&mut self, name: &str) {
+        let gateway = self.gateways.get_mut(name).expect("a gateway of the site");
+        gateway.running.take().expect("it runs").stop();
+        gateway.start();
+    }
+
+    /// Starts a gateway that is down, and waits until it serves.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn restart(&mut self, name: &str) {
+        let gateway = self.gateways.get_mut(name).expect("a gateway of the site");
+        gateway.start();
+    }
+
+    /// Sends a signal to the gateways with these names.
+    pub fn signal(&self, names: &[&str], with: Signal) {
+        for name in names {
+            signal(self.pid(name), with);
+        }
+    }
+
+    /// Whether the gateways' connections to the KMS can be told apart on this machine.
+    pub fn can_cut_off(&self) -> bool {
+        let mut gateways = self.gateways.keys();
+        gateways.all(|name| Relay::can_identify(self.pid(name)))
+    }
+
+    /// Cuts these gateways off from the KMS, and from nothing else.
+    pub fn cut_off(&self, names: &[&str]) {
+        let processes: Vec<Pid> = names.iter().map(|name| self.pid(name)).collect();
+        for relay in &self.cluster.relays {
+            relay.cut(&processes);
+        }
+    }
+
+    /// The sum of all figures on a gateway's metrics page whose lines begin so; `None` while it
+    /// does not answer.
+    ///
+    /// # Panics
+    /// When there is none of this name.
+    pub fn metric(&self, name: &str, line: &str) -> Option<f64> {
+        let page = metrics_page(self.gateways.get(name).expect("a gateway").ops)?;
+        let figures = page.lines().filter(|it| it.starts_with(line));
+        let figures = figures.filter_map(|it| it.rsplit(' ').next()?.parse::<f64>().ok());
+        Some(figures.sum())
+    }
+
+    /// Restores the connections to the KMS.
+    pub fn reopen(&self) {
+        for relay in &self.cluster.relays {
+            relay.reopen();
+        }
+    }
+
+    /// Asks every process to end; none may fail.
+    ///
+    /// # Panics
+    /// When one does.
+    pub fn stop(mut self) {
+        self.stop_gateways();
+        self.cluster.stop();
+    }
+
+    /// Asks the gateways to end; what they have archived can still be opened.
+    ///
+    /// # Panics
+    /// When one fails.
+    pub fn stop_gateways(&mut self) {
+        // By name: cores, then edges.
+        for gateway in self.gateways.values_mut() {
+            if let Some(running) = gateway.running.take() {
+                running.stop();
+            }
+        }
+    }
+
+    /// Enrols a gateway and starts it: with the settings that all of a site have, and the `rest`.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn start_gateway(&mut self, name: &str, role: &str, rest: &str) {
+        let environment = match &self.clock {
+            Some((clock, _)) => clock.environment(),
+            None => Vec::new(),
+        };
+        self.start_gateway_with(environment, name, role, rest);
+    }
+
+    /// The same, with additional environment variables.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn start_gateway_with(
+        &mut self,
+        environment: Vec<(String, String)>,
+        name: &str,
+        role: &str,
+        rest: &str,
+    ) {
+        let home = self.root.join(name);
+        files::create_private_folder(&home);
+        let home = path_text(&home);
+        let ops = free_address();
+        let settings = settings::gateway(&home, name, role, ops, rest);
+        let config = format!("{home}/gateway.toml");
+        fs::write(&config, settings).expect("a file");
+        let tool = &self.cluster.tool;
+        tool.enroll(
+            &["--role", role, "--id", name],
+            &["--role", role, "--out", &home],
+        );
+        let service = Service {
+            name: name.to_owned(),
+            program: tool.program.clone(),
+            arguments: ["gateway", "--config", &config].map(String::from).into(),
+            environment,
+            folder: self.root.clone(),
+        };
+        let mut gateway = Gateway {
+            service,
+            running: None,
+            ops,
+        };
+        gateway.start();
+        self.gateways.insert(name.to_owned(), gateway);
+    }
+}
+
+impl Gateway {
+    fn start(&mut self) {
+        self.running.insert(self.service.start()).wait_ready();
+    }
+}
+
+/// The address of the device with this number among [`many_devices`](Site::many_devices), all of
+/// them loopback.
+pub fn source_address(number: usize) -> Ipv4Addr {
+    let first = u32::from(Ipv4Addr::new(127, 1, 0, 1));
+    Ipv4Addr::from(first + u32::try_from(number).expect("fewer than loopback has addresses"))
+}
+
+/// The server of pairs and crowds.
+const STREAM: settings::Service<'_> = settings::Service {
+    name: "stream",
+    protocol: "tcp",
+};
+
+/// The data threads of each gateway.
+pub const DATA_THREADS: usize = 2;
+
+/// Each process reads its clock's file within a second.
+const CLOCKS_FOLLOW: Duration = Duration::from_millis(1_100);
+
+const NODES: usize = 3;

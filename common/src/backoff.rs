@@ -1,0 +1,69 @@
+//! Pauses between two tries: they double up to a limit.
+
+use std::time::Duration;
+
+use ring::rand::{SecureRandom, SystemRandom};
+
+/// The pauses of something that is tried again and again.
+#[derive(Clone, Debug)]
+pub struct Backoff {
+    first: Duration,
+    max: Duration,
+    last: Option<Duration>,
+}
+
+impl Backoff {
+    /// Pauses from `first` up to `max`.
+    #[must_use]
+    pub fn new(first: Duration, max: Duration) -> Self {
+        let last = None;
+        Self { first, max, last }
+    }
+
+    /// Returns the next pause, which is twice as long as the last one.
+    pub fn next_pause(&mut self) -> Duration {
+        let next = |last: Duration| (last * 2).min(self.max);
+        let pause = self.last.map_or(self.first, next);
+        self.last = Some(pause);
+        pause
+    }
+
+    /// Changes the limit of the next pauses.
+    pub fn set_max(&mut self, max: Duration) {
+        self.max = max;
+    }
+
+    /// Begins again with the first pause, after a success.
+    pub fn reset(&mut self) {
+        self.last = None;
+    }
+}
+
+/// A random number from 0 to 1, so that clients that failed together do not come back together. It
+/// is 1 where the system has no randomness: a pause without jitter is no danger.
+#[must_use]
+pub fn jitter() -> f64 {
+    let mut bytes = [0; 4];
+    match SystemRandom::new().fill(&mut bytes) {
+        Ok(()) => f64::from(u32::from_be_bytes(bytes)) / f64::from(u32::MAX),
+        Err(ring::error::Unspecified) => 1.0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_double_up_to_the_limit_and_begin_again_after_a_reset() {
+        let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
+        let mut pauses = |count| -> Vec<u128> {
+            let pauses = (0..count).map(|_| backoff.next_pause().as_millis());
+            let pauses = pauses.collect();
+            backoff.reset();
+            pauses
+        };
+        assert_eq!(pauses(6), [100, 200, 400, 800, 1_000, 1_000]);
+        assert_eq!(pauses(2), [100, 200]);
+    }
+}

@@ -1,0 +1,70 @@
+//! The result of joining the cluster, and what a joining node sends: exchanged by the client
+//! library, stored by nodes and by the tool.
+
+use envelope::id::ClusterId;
+use rustls_pki_types::CertificateDer;
+
+use crate::error::Error;
+use crate::identity::{Endpoint, Identity, IdentityDir, NodeId};
+
+/// Where a joining node will be reached, each `host:port`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeAddresses {
+    /// By clients.
+    pub api: String,
+    /// By its peers.
+    pub peer: String,
+    /// By joiners.
+    pub join: String,
+}
+
+/// A member of the cluster, as a joiner gets to know it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Member {
+    /// The N of `node-N`.
+    pub node_id: NodeId,
+    /// Where it is reached.
+    pub addresses: NodeAddresses,
+    /// SubjectPublicKeyInfo, DER: peers are known by it.
+    pub public_key_der: Vec<u8>,
+}
+
+/// What joining gave.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Joined {
+    /// For the public key of the request.
+    pub certificate: CertificateDer<'static>,
+    /// The cluster's authority.
+    pub ca: Vec<CertificateDer<'static>>,
+    /// Which cluster.
+    pub cluster_id: ClusterId,
+    /// Its name in SPIFFE ids.
+    pub trust_domain: String,
+    /// For a node: its id, never given before.
+    pub node_id: Option<NodeId>,
+    /// The members, for the first contact.
+    pub members: Vec<Member>,
+}
+
+impl Joined {
+    /// Lists where clients and joiners reach the members.
+    #[must_use]
+    pub fn endpoints(&self) -> Vec<Endpoint> {
+        let endpoint = |member: &Member| Endpoint {
+            node_id: member.node_id,
+            api: member.addresses.api.clone(),
+            join: Some(member.addresses.join.clone()).filter(|address| !address.is_empty()),
+        };
+        self.members.iter().map(endpoint).collect()
+    }
+
+    /// Stores certificate, authority and endpoints in the folder that made the request.
+    ///
+    /// # Errors
+    ///
+    /// As [`IdentityDir::store_certificate`] and [`IdentityDir::store_endpoints`].
+    pub fn store(&self, dir: &IdentityDir) -> Result<Identity, Error> {
+        dir.store_endpoints(&self.endpoints())?;
+        dir.store_certificate(&self.certificate, &self.ca)
+    }
+}

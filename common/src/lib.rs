@@ -1,0 +1,25 @@
+//! What nodes, gateways and the client library share: errors, identities, TLS, flow policies.
+//!
+//! A closed list of modules, which `tidy` holds: what only one crate needs stays in that crate.
+
+pub mod address;
+pub mod backoff;
+pub mod case_id;
+pub mod crypto_provider;
+pub mod decision;
+pub mod error;
+#[cfg(feature = "flow-policy")]
+pub mod flow_policy;
+pub mod identity;
+pub mod ids;
+pub mod join;
+pub mod limiter;
+#[cfg(feature = "pages")]
+pub mod page_server;
+pub mod reason;
+pub mod signature;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+#[cfg(feature = "time")]
+pub mod time;
+pub mod tls;

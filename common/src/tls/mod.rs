@@ -1,0 +1,84 @@
+//! TLS as Ward uses it everywhere: 1.3 only, both sides authenticated, `ring` alone, no
+//! resumption (it would skip the check of a peer's identity), no 0-RTT.
+//!
+//! Used by the client, by nodes and by gateways. Three ways to know a peer:
+//! - by the cluster's authority and a SPIFFE identity ([`client_config`], [`server_config`]);
+//! - by its public key alone, whatever the dates ([`pinned_client_config`],
+//!   [`pinned_server_config`]), as nodes know each other;
+//! - by the authority's public key out of a join token ([`join_client_config`]).
+
+mod authority;
+mod config;
+#[cfg(feature = "pq")]
+mod hybrid;
+mod join;
+mod pinned;
+mod signatures;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+/// The name of the first release.
+pub use authority::ExpiryCheck as Dates;
+pub use authority::{ExpectedPeer, ExpiryCheck, RefusedPeer};
+pub use config::{
+    ALPN_H2, ALPN_TUNNEL, client_config, client_verifier, join_client_config, join_server_config,
+    pinned_client_config, pinned_server_config, server_config, server_config_with, server_name,
+};
+pub use pinned::TrustedKeys;
+use rustls::crypto::{CryptoProvider, SupportedKxGroup};
+use rustls_pki_types::CertificateDer;
+
+pub use crate::crypto_provider::provider;
+use crate::error::Error;
+use crate::identity::{CertificateInfo, Lineage, SpiffeId};
+use crate::reason::Reason;
+
+/// What a connection of this protocol uses: tunnels prefer the hybrid key exchange where it is
+/// built in.
+fn provider_for(alpn: &[u8]) -> Arc<CryptoProvider> {
+    let mut provider = rustls::crypto::ring::default_provider();
+    if alpn == ALPN_TUNNEL {
+        provider.kx_groups = [HYBRID, &provider.kx_groups].concat();
+    }
+    Arc::new(provider)
+}
+
+#[cfg(feature = "pq")]
+const HYBRID: &[&dyn SupportedKxGroup] = &[hybrid::X25519_MLKEM768];
+#[cfg(not(feature = "pq"))]
+const HYBRID: &[&dyn SupportedKxGroup] = &[];
+
+/// Returns the identity of a connection's peer, from the certificates of its verified handshake.
+///
+/// # Errors
+///
+/// [`Reason::Unauthenticated`] without a certificate, [`Reason::CertificateForeign`] when it is
+/// not one of Ward.
+pub fn peer_identity(certificates: Option<&[CertificateDer<'_>]>) -> Result<SpiffeId, Error> {
+    Ok(peer_facts(certificates)?.id)
+}
+
+/// Returns the content of the peer's certificate, as [`peer_identity`] does.
+///
+/// # Errors
+///
+/// As [`peer_identity`].
+pub fn peer_facts(certificates: Option<&[CertificateDer<'_>]>) -> Result<CertificateInfo, Error> {
+    let Some([certificate, ..]) = certificates else {
+        let message = "no certificate was presented; get an identity by joining";
+        return Err(Error::new(Reason::Unauthenticated, message));
+    };
+    CertificateInfo::read(certificate)
+}
+
+/// Returns the incarnations in the peer's certificate.
+///
+/// # Errors
+///
+/// As [`peer_identity`].
+pub fn peer_lineage(certificates: Option<&[CertificateDer<'_>]>) -> Result<Lineage, Error> {
+    peer_facts(certificates)?;
+    Lineage::read(&certificates.unwrap_or_default()[0])
+}

@@ -1,0 +1,479 @@
+//! What is known of one device: the order for it, how long that may be acted on, and its live
+//! flows. Owned by [`super::DeviceTable`].
+
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use common::identity::{FormerIncarnations, Lineage};
+use common::ids::{DeviceId, ServiceName};
+use futures::task::AtomicWaker;
+use kms_client::model::ContainLevel;
+use tokio::sync::Notify;
+
+use super::DenyReason;
+use super::lease::{ForwardingLease, nanoseconds};
+use super::policies::{FlowAuthorizer, FlowTarget};
+use crate::memory::MemoryUsage;
+use crate::telemetry;
+
+/// The containment of a device, as the KMS reports it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ContainmentState {
+    /// The revision of the device's record: an older one changes nothing.
+    pub revision: u64,
+    /// Rises with each order; what is acknowledged.
+    pub epoch: u64,
+    /// How far it is contained.
+    pub level: ContainLevel,
+    /// At level restrict, the services it may still reach.
+    pub services: Vec<String>,
+    /// How long it may be served beyond the lease.
+    pub allowance: Duration,
+    /// Nobody needs to acknowledge this epoch any more.
+    pub settled: bool,
+    /// The edge gateway that speaks for it; none means any. Policies see it.
+    pub gateway: Option<String>,
+}
+
+/// See the module.
+#[derive(Debug)]
+pub struct DeviceAccess {
+    device: DeviceId,
+    lease: Arc<ForwardingLease>,
+    authorizer: Arc<FlowAuthorizer>,
+    former: FormerIncarnations,
+    /// In nanoseconds; outside the lock, since it is read before every write.
+    allowance_ns: AtomicU64,
+    /// Locked when a flow opens or ends and when an order comes, never for a flow's bytes.
+    state: Mutex<State>,
+    /// Told when a flow that was to stop has stopped.
+    stopped: Arc<Notify>,
+    /// Memory that its flows have.
+    memory: Arc<MemoryUsage>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// `None` when the KMS does not know the device.
+    containment: Option<ContainmentState>,
+    /// Orders up to this epoch outlive a restart.
+    saved_epoch: u64,
+    /// Orders up to this epoch were acknowledged.
+    acknowledged: u64,
+    /// Bounded by the limits of flows.
+    flows: HashMap<u64, LiveFlow>,
+    next_id: u64,
+}
+
+#[derive(Debug)]
+struct LiveFlow {
+    target: FlowTarget,
+    stop: Arc<StopSignal>,
+    /// Whose tunnel it goes over, once it has one.
+    peer: Option<Arc<Lineage>>,
+}
+
+impl ContainmentState {
+    /// Whether a flow to this service may continue.
+    pub fn allows(&self, service: &ServiceName) -> bool {
+        match self.level {
+            ContainLevel::None | ContainLevel::Observe => true,
+            ContainLevel::Restrict => self.services.iter().any(|name| name == service.as_str()),
+            ContainLevel::Isolate | ContainLevel::Revoke => false,
+        }
+    }
+}
+
+impl DeviceAccess {
+    pub(super) fn new(
+        device: DeviceId,
+        (lease, authorizer, former): (
+            Arc<ForwardingLease>,
+            Arc<FlowAuthorizer>,
+            FormerIncarnations,
+        ),
+        stopped: Arc<Notify>,
+    ) -> Self {
+        Self {
+            device,
+            lease,
+            authorizer,
+            former,
+            allowance_ns: AtomicU64::new(0),
+            state: Mutex::default(),
+            stopped,
+            memory: Arc::default(),
+        }
+    }
+
+    /// Memory that its flows have.
+    pub(super) fn memory(&self) -> &Arc<MemoryUsage> {
+        &self.memory
+    }
+
+    /// The device.
+    pub fn device(&self) -> &DeviceId {
+        &self.device
+    }
+
+    /// The containment of the device; `None` when the KMS does not know it.
+    pub fn containment(&self) -> Option<ContainmentState> {
+        self.state().containment.clone()
+    }
+
+    pub(super) fn live_flows(&self) -> usize {
+        self.state().flows.len()
+    }
+
+    pub(super) fn level(&self) -> Option<ContainLevel> {
+        Some(self.state().containment.as_ref()?.level)
+    }
+
+    /// Admits a flow if it may be forwarded now. Decision and registration are one step under one
+    /// lock: a flow either sees an order and a policy, or is found and cut by them.
+    pub(super) fn admit(self: &Arc<Self>, target: FlowTarget) -> Result<FlowGuard, DenyReason> {
+        let mut state = self.state();
+        let containment = state.containment.as_ref().ok_or(DenyReason::NoLease)?;
+        self.rule(containment, &target)?;
+        let observed = containment.level == ContainLevel::Observe;
+        self.check_lease()?;
+        let (stop, id) = (Arc::<StopSignal>::default(), state.next_id);
+        state.next_id += 1;
+        let service = target.service.clone();
+        let live = LiveFlow {
+            target,
+            stop: Arc::clone(&stop),
+            peer: None,
+        };
+        state.flows.insert(id, live);
+        drop(state);
+        if observed {
+            telemetry::observed_flow(&self.device, &service, "opened");
+        }
+        Ok(FlowGuard::new(Arc::clone(self), id, stop))
+    }
+
+    /// Lets a flow that is in go past the tunnel as well, in plain text.
+    pub(super) fn admit_plaintext(self: &Arc<Self>, id: u64) -> Result<FlowGuard, DenyReason> {
+        let target = self.state().flows.get(&id).map(|live| live.target.clone());
+        self.admit(FlowTarget {
+            plaintext: true,
+            ..target.ok_or(DenyReason::NoLease)?
+        })
+    }
+
+    /// Registers the tunnel of a flow by its peer. Registration comes first: the flow either sees
+    /// that an incarnation has ended, or is found and cut.
+    pub(super) fn over(&self, id: u64, peer: &Arc<Lineage>) -> Result<(), DenyReason> {
+        if let Some(live) = self.state().flows.get_mut(&id) {
+            live.peer = Some(Arc::clone(peer));
+        }
+        match self.former.refuses(peer) {
+            true => Err(DenyReason::Denied),
+            false => Ok(()),
+        }
+    }
+
+    /// Cuts the flows over tunnels of incarnations that have ended.
+    pub(super) fn cut_former(&self) {
+        let state = self.state();
+        let is_former = |live: &&LiveFlow| {
+            let peer = live.peer.as_ref();
+            peer.is_some_and(|peer| self.former.refuses(peer))
+                && live.stop.order(DenyReason::Denied)
+        };
+        let cut = state.flows.values().filter(is_former).count();
+        if cut > 0 {
+            tracing::info!(device = %self.device, live = state.flows.len(), cut,
+                "flows of the device cut: the certificate of their tunnel is no longer accepted");
+        }
+    }
+
+    /// A flow has ended, and forwards nothing any more.
+    pub(super) fn release(&self, id: u64) {
+        let mut state = self.state();
+        let Some(live) = state.flows.remove(&id) else {
+            return;
+        };
+        let level = state
+            .containment
+            .as_ref()
+            .map(|containment| containment.level);
+        drop(state);
+        if level == Some(ContainLevel::Observe) {
+            telemetry::observed_flow(&self.device, &live.target.service, "ended");
+        }
+        if live.stop.reason().is_some() {
+            self.stopped.notify_one();
+        }
+    }
+
+    /// Applies the device's containment, and cuts the flows that it forbids. Returns whether
+    /// anything has changed.
+    pub(super) fn apply(&self, mut containment: ContainmentState) -> bool {
+        let mut state = self.state();
+        // What is acknowledged is no news.
+        if std::mem::take(&mut containment.settled) {
+            state.acknowledged = state.acknowledged.max(containment.epoch);
+        }
+        if state.containment.as_ref() == Some(&containment) {
+            return false;
+        }
+        // Flows read the lease without the lock: a shorter allowance counts from now on.
+        let allowance = nanoseconds(containment.allowance);
+        self.allowance_ns.store(allowance, Ordering::Relaxed);
+        let cut = self.cut(&containment, state.flows.values());
+        let ordered =
+            state.containment.as_ref().map(|former| former.epoch) != Some(containment.epoch);
+        if ordered && (containment.epoch > 0 || cut > 0) {
+            let (level, epoch) = (containment.level.as_str(), containment.epoch);
+            tracing::info!(device = %self.device, level, epoch, live = state.flows.len(), cut,
+                "containment of the device changed");
+        }
+        state.containment = Some(containment);
+        true
+    }
+
+    /// Cuts the flows that policies no longer permit; with `only_plaintext`, checks those in plain
+    /// text alone.
+    pub(super) fn reevaluate(&self, only_plaintext: bool) {
+        let state = self.state();
+        let Some(containment) = &state.containment else {
+            return;
+        };
+        let flows = state.flows.values();
+        let cut = self.cut(
+            containment,
+            flows.filter(|live| live.target.plaintext || !only_plaintext),
+        );
+        if cut > 0 {
+            tracing::info!(device = %self.device, live = state.flows.len(), cut,
+                "policies no longer permit flows of the device; they were cut");
+        }
+    }
+
+    /// Cuts the flows that may not continue, and counts them.
+    fn cut<'a>(
+        &self,
+        containment: &ContainmentState,
+        flows: impl Iterator<Item = &'a LiveFlow>,
+    ) -> usize {
+        let is_cut = |live: &&LiveFlow| match self.rule(containment, &live.target) {
+            Ok(()) => false,
+            Err(denied) => live.stop.order(denied),
+        };
+        flows.filter(is_cut).count()
+    }
+
+    /// Whether order and policies let such a flow be forwarded now.
+    pub(super) fn permits(&self, target: &FlowTarget) -> bool {
+        let state = self.state();
+        let containment = state.containment.as_ref();
+        containment.is_some_and(|containment| self.rule(containment, target).is_ok())
+    }
+
+    /// Whether order and policies let a flow be forwarded.
+    fn rule(&self, containment: &ContainmentState, target: &FlowTarget) -> Result<(), DenyReason> {
+        if !containment.allows(&target.service) {
+            return Err(DenyReason::Contained);
+        }
+        let gateway = containment.gateway.as_deref();
+        match self.authorizer.authorize(&self.device, gateway, target) {
+            true => Ok(()),
+            false => Err(DenyReason::Denied),
+        }
+    }
+
+    /// The KMS does not know the device any more.
+    pub(super) fn forget(&self) {
+        let mut state = self.state();
+        state.containment = None;
+        self.allowance_ns.store(0, Ordering::Relaxed);
+        for live in state.flows.values() {
+            live.stop.order(DenyReason::NoLease);
+        }
+    }
+
+    /// Cuts the flows of a device whose lease has ended. They forward nothing since then; this ends
+    /// those that have nothing to forward.
+    pub(super) fn sweep(&self) {
+        let Err(denied) = self.check_lease() else {
+            return;
+        };
+        for live in self.state().flows.values() {
+            live.stop.order(denied);
+        }
+    }
+
+    /// Whether the time has not run out up to which the device may be served. Called right before
+    /// each write, so that a process that was paused notices.
+    pub(super) fn check_lease(&self) -> Result<(), DenyReason> {
+        let until = self.lease.until_ns();
+        let allowance = self.allowance_ns.load(Ordering::Relaxed);
+        // A lease that never was is over, however long the allowance.
+        if until > 0 && nanoseconds(sys::clock::boottime()) < until.saturating_add(allowance) {
+            return Ok(());
+        }
+        Err(DenyReason::NoLease)
+    }
+
+    /// Orders up to this epoch outlive a restart of this gateway.
+    pub(super) fn mark_saved(&self, epoch: u64) {
+        let mut state = self.state();
+        state.saved_epoch = state.saved_epoch.max(epoch);
+    }
+
+    /// The epoch that can be acknowledged now: nothing that it forbids is forwarded here any more,
+    /// nor would be after a restart.
+    pub(super) fn acknowledgeable(&self) -> Option<u64> {
+        let state = self.state();
+        let containment = state.containment.as_ref()?;
+        let is_new =
+            containment.epoch > state.acknowledged && containment.epoch <= state.saved_epoch;
+        let ended = || {
+            state
+                .flows
+                .values()
+                .all(|live| containment.allows(&live.target.service))
+        };
+        (is_new && ended()).then_some(containment.epoch)
+    }
+
+    /// Whether this order is known, and nothing that it forbids is forwarded here any more.
+    pub(super) fn is_enforced(&self, epoch: u64) -> bool {
+        let state = self.state();
+        let Some(containment) = &state.containment else {
+            // The KMS does not know the device: its flows are cut, and none is admitted.
+            return state.flows.is_empty();
+        };
+        let mut flows = state.flows.values();
+        containment.epoch >= epoch && flows.all(|live| containment.allows(&live.target.service))
+    }
+
+    /// Whether an order waits to be acknowledged.
+    pub(super) fn is_unacknowledged(&self) -> bool {
+        let state = self.state();
+        let containment = state.containment.as_ref();
+        containment.is_some_and(|containment| containment.epoch > state.acknowledged)
+    }
+
+    /// The KMS knows.
+    pub(super) fn acknowledged(&self, epoch: u64) {
+        let mut state = self.state();
+        state.acknowledged = state.acknowledged.max(epoch);
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// See the module. Dropped last, after both of the flow's connections are reset or closed.
+#[derive(Debug)]
+pub struct FlowGuard {
+    access: Arc<DeviceAccess>,
+    id: u64,
+    stop: Arc<StopSignal>,
+}
+
+/// The order to a flow to stop.
+#[derive(Debug, Default)]
+pub(super) struct StopSignal {
+    reason: AtomicU8,
+    flow: AtomicWaker,
+}
+
+const NOT_STOPPED: u8 = 0;
+const CONTAINED: u8 = 1;
+const NO_LEASE: u8 = 2;
+const DENIED: u8 = 3;
+
+impl FlowGuard {
+    pub(super) fn new(access: Arc<DeviceAccess>, id: u64, stop: Arc<StopSignal>) -> Self {
+        Self { access, id, stop }
+    }
+
+    /// Memory that the device's flows have.
+    pub(crate) fn memory(&self) -> &Arc<MemoryUsage> {
+        self.access.memory()
+    }
+
+    /// Leave for the same flow to go past the tunnel, in plain text. It ends with the order for
+    /// that.
+    ///
+    /// # Errors
+    /// There is no such order, or the flow may not continue at all.
+    pub(crate) fn for_plaintext(&self) -> Result<Self, DenyReason> {
+        self.access.admit_plaintext(self.id)
+    }
+
+    /// Notes over whose tunnel the flow goes from now on.
+    ///
+    /// # Errors
+    /// The certificate that the tunnel was made under is refused by now.
+    pub(crate) fn over(&self, peer: &Arc<Lineage>) -> Result<(), DenyReason> {
+        self.access.over(self.id, peer)
+    }
+
+    /// Whether the next write may be made. To be called right before it.
+    ///
+    /// # Errors
+    /// Why not; the flow is to be reset at both ends.
+    pub fn check(&self) -> Result<(), DenyReason> {
+        match self.stop.reason() {
+            Some(denied) => Err(denied),
+            None => self.access.check_lease(),
+        }
+    }
+
+    /// Ready when the flow has to stop; otherwise its task is woken when it has.
+    pub fn poll_stopped(&self, context: &mut Context<'_>) -> Poll<DenyReason> {
+        // Registered first, so that an order that comes in between wakes the task.
+        self.stop.flow.register(context.waker());
+        match self.stop.reason() {
+            Some(denied) => Poll::Ready(denied),
+            None => Poll::Pending,
+        }
+    }
+
+    /// Returns when the flow has to stop.
+    pub async fn stopped(&self) -> DenyReason {
+        poll_fn(|context| self.poll_stopped(context)).await
+    }
+}
+
+impl Drop for FlowGuard {
+    fn drop(&mut self) {
+        self.access.release(self.id);
+    }
+}
+
+impl StopSignal {
+    /// Orders the flow to stop. Returns whether this is the first such order.
+    pub(super) fn order(&self, denied: DenyReason) -> bool {
+        let reason = match denied {
+            DenyReason::Contained => CONTAINED,
+            DenyReason::Denied => DENIED,
+            DenyReason::NoLease => NO_LEASE,
+        };
+        let first = self
+            .reason
+            .compare_exchange(NOT_STOPPED, reason, Ordering::AcqRel, Ordering::Acquire)
+            .is_ok();
+        self.flow.wake();
+        first
+    }
+
+    pub(super) fn reason(&self) -> Option<DenyReason> {
+        match self.reason.load(Ordering::Acquire) {
+            NOT_STOPPED => None,
+            CONTAINED => Some(DenyReason::Contained),
+            DENIED => Some(DenyReason::Denied),
+            _ => Some(DenyReason::NoLease),
+        }
+    }
+}

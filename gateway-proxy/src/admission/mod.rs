@@ -1,0 +1,428 @@
+//! Whether a device may communicate now: orders of the KMS, policies, and the lease that says how
+//! long what is known of them may be acted on (ADR 0015). The control runtime writes, every data
+//! thread reads.
+//!
+//! ```text
+//!   KMS ── orders, policies ──▶ DeviceAccess ◀───── admit ── a flow opens: a FlowGuard each
+//!       ── lease ─────────────▶ ForwardingLease ◀── check ── before each write of the flow
+//! ```
+//!
+//! An order is acknowledged when no flow is left that it forbids: [`DeviceTable::due`].
+
+mod device;
+mod lease;
+mod limits;
+mod policies;
+pub(crate) mod refusal;
+mod saved;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+
+use common::error::Error;
+use common::identity::FormerIncarnations;
+use common::ids::{DeviceId, ServiceName};
+pub use device::{ContainmentState, DeviceAccess, FlowGuard};
+use kms_client::model::ContainLevel;
+pub use lease::{ForwardingLease, PendingLease};
+pub use limits::{FlowLimits, FlowPermit};
+use protocols::protocol::Protocol;
+pub use saved::{SavedState, SavedStateFile};
+use tokio::sync::Notify;
+
+use self::policies::{FlowAuthorizer, FlowTarget};
+use self::refusal::RejectReason;
+use crate::limits::DEVICES_MAX;
+use crate::telemetry;
+
+/// Decides whether flows may be opened. Shared by every data thread.
+#[derive(Clone, Debug)]
+pub struct Admission {
+    /// What is known of each device.
+    pub devices: DeviceTable,
+    /// The flows there are now.
+    pub limits: FlowLimits,
+}
+
+/// What a flow holds for as long as it may be forwarded.
+#[derive(Debug)]
+pub struct AdmittedFlow {
+    /// Counts it against the limits.
+    pub permit: FlowPermit,
+    /// To be checked right before each write. Dropped last, after both connections of the flow are
+    /// closed or reset: an order against the device is acknowledged then.
+    pub guard: FlowGuard,
+}
+
+impl Admission {
+    /// Holds flows to what this table says, and to limits of their own.
+    pub fn new(devices: DeviceTable) -> Self {
+        Self {
+            devices,
+            limits: FlowLimits::default(),
+        }
+    }
+
+    /// Decides on a flow, in this order: the order against its device, policies and the lease; then
+    /// `find_service`, for a gateway that has services; then the limits.
+    ///
+    /// # Errors
+    /// Why the flow is rejected.
+    pub fn admit<T>(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+        protocol: Protocol,
+        find_service: impl FnOnce() -> Result<T, RejectReason>,
+    ) -> Result<(AdmittedFlow, T), RejectReason> {
+        let guard = self.devices.admit(device, service, protocol)?;
+        let found = find_service()?;
+        let permit = self.limits.permit(device);
+        let permit = permit.ok_or(RejectReason::Overloaded)?;
+        Ok((AdmittedFlow { permit, guard }, found))
+    }
+}
+
+/// Why a device's bytes are not forwarded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DenyReason {
+    /// An order forbids it.
+    Contained,
+    /// No policy of the cluster permits it, or one forbids it.
+    Denied,
+    /// Nothing is known of the device, or what is known is too old to be acted on.
+    NoLease,
+}
+
+impl DenyReason {
+    /// The reason as frames, logs and metrics contain it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Contained => "DEVICE_CONTAINED",
+            Self::Denied => "DENIED",
+            Self::NoLease => "NO_LEASE",
+        }
+    }
+}
+
+/// Every device that the KMS knows: the control runtime applies orders to it, and the flows of all
+/// data threads are admitted by it.
+#[derive(Clone, Debug, Default)]
+pub struct DeviceTable(Arc<Shared>);
+
+/// Whether a device may be served.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Leave {
+    /// The KMS does not know it.
+    Unknown,
+    /// An order forbids all of its flows.
+    Forbidden,
+    /// The time is over up to which it could be served without the KMS.
+    Over,
+    /// It may.
+    Given,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    lease: Arc<ForwardingLease>,
+    authorizer: Arc<FlowAuthorizer>,
+    former: FormerIncarnations,
+    /// At most [`DEVICES_MAX`].
+    by_device: RwLock<HashMap<DeviceId, Arc<DeviceAccess>>>,
+    /// Devices with orders that are not acknowledged yet: a part of the ones above.
+    unacknowledged: Mutex<BTreeSet<DeviceId>>,
+    /// Something may be due: one waiter.
+    changed: Arc<Notify>,
+}
+
+impl DeviceTable {
+    /// Gates that let no flow through over a tunnel of one of these incarnations.
+    pub fn refusing(former: &FormerIncarnations) -> Self {
+        Self(Arc::new(Shared {
+            former: former.clone(),
+            ..Shared::default()
+        }))
+    }
+
+    /// The incarnations whose tunnels are refused.
+    pub fn former(&self) -> &FormerIncarnations {
+        &self.0.former
+    }
+
+    /// Cuts the flows over tunnels of incarnations that have ended by now.
+    pub fn cut_former(&self) {
+        self.all().iter().for_each(|access| access.cut_former());
+    }
+
+    /// The lease of this gateway, which holds for every device.
+    pub fn lease(&self) -> &Arc<ForwardingLease> {
+        &self.0.lease
+    }
+
+    /// Lets a flow of this device in.
+    ///
+    /// # Errors
+    /// [`DenyReason::NoLease`] when nothing is known of the device, or its lease has ended;
+    /// [`DenyReason::Contained`] when an order forbids the flow; [`DenyReason::Denied`] when
+    /// policies do.
+    pub fn admit(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+        protocol: Protocol,
+    ) -> Result<FlowGuard, DenyReason> {
+        let access = self.find(device).ok_or(DenyReason::NoLease)?;
+        access.admit(FlowTarget {
+            service: service.clone(),
+            protocol,
+            plaintext: false,
+        })
+    }
+
+    /// Applies the policies that decide flows, and cuts what they permit no longer. Returns whether
+    /// anything has changed.
+    ///
+    /// # Errors
+    /// This version cannot decide with them. Those that were in force stay so.
+    pub fn set_policies(&self, texts: Arc<[String]>) -> Result<bool, Error> {
+        let changed = self.0.authorizer.replace(texts)?;
+        if changed {
+            // After the change: a flow that is admitted meanwhile sees it, or is found here.
+            self.all()
+                .iter()
+                .for_each(|access| access.reevaluate(false));
+        }
+        Ok(changed)
+    }
+
+    /// The policies that decide flows; `None` before the KMS has sent any.
+    pub fn policies(&self) -> Option<Arc<[String]>> {
+        self.0.authorizer.texts()
+    }
+
+    /// Whether the device is known, and may be served at this time as far as no order forbids it.
+    pub fn is_in_time(&self, device: &DeviceId) -> bool {
+        let access = self.find(device);
+        access.is_some_and(|access| access.containment().is_some() && access.check_lease().is_ok())
+    }
+
+    /// Whether a device may be served now, as far as orders and time say.
+    pub(crate) fn leave(&self, device: &DeviceId) -> Leave {
+        let known = self.find(device);
+        let Some((access, containment)) =
+            known.and_then(|access| Some((access.clone(), access.containment()?)))
+        else {
+            return Leave::Unknown;
+        };
+        match containment.level {
+            ContainLevel::Isolate | ContainLevel::Revoke => Leave::Forbidden,
+            ContainLevel::None | ContainLevel::Observe | ContainLevel::Restrict => {
+                access.check_lease().map_or(Leave::Over, |()| Leave::Given)
+            }
+        }
+    }
+
+    /// Whether an order lets such flows of the device go past the tunnel, in plain text.
+    pub(crate) fn permits_plain(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+        protocol: Protocol,
+    ) -> bool {
+        let target = FlowTarget {
+            service: service.clone(),
+            protocol,
+            plaintext: true,
+        };
+        self.find(device)
+            .is_some_and(|access| access.permits(&target))
+    }
+
+    /// Applies the containment of one device, unless a newer one is known. Returns whether anything
+    /// has changed.
+    pub fn apply(&self, device: &DeviceId, containment: ContainmentState) -> bool {
+        let Some(access) = self.find_or_make(device) else {
+            return false;
+        };
+        let known = access.containment();
+        if known.is_some_and(|known| known.revision > containment.revision) {
+            return false;
+        }
+        self.apply_to(&access, containment)
+    }
+
+    /// Applies the containment of all devices, and forgets devices that are not among them. Returns
+    /// whether anything has changed.
+    pub fn replace(&self, containments: HashMap<DeviceId, ContainmentState>) -> bool {
+        let mut changed = false;
+        for access in self.all() {
+            if !containments.contains_key(access.device()) && access.containment().is_some() {
+                access.forget();
+                changed = true;
+            }
+        }
+        for (device, containment) in containments {
+            if let Some(access) = self.find_or_make(&device) {
+                changed |= self.apply_to(&access, containment);
+            }
+        }
+        changed
+    }
+
+    /// The device whose flows have most memory, and how much; `None` when none has any.
+    pub(crate) fn largest_memory_user(&self) -> Option<(DeviceId, usize)> {
+        let all = self.all();
+        let first = all.iter().max_by_key(|access| access.memory().bytes())?;
+        let bytes = first.memory().bytes();
+        (bytes > 0).then(|| (first.device().clone(), bytes))
+    }
+
+    /// The containment of a device; `None` when the KMS does not know it.
+    pub fn containment(&self, device: &DeviceId) -> Option<ContainmentState> {
+        self.find(device)?.containment()
+    }
+
+    /// The containment of each device.
+    pub fn containments(&self) -> Vec<(DeviceId, ContainmentState)> {
+        let containment =
+            |access: &Arc<DeviceAccess>| Some((access.device().clone(), access.containment()?));
+        self.all().iter().filter_map(containment).collect()
+    }
+
+    /// What is given here outlives a restart: orders up to these may be acknowledged.
+    pub fn mark_saved(&self, containments: &[(DeviceId, ContainmentState)]) {
+        for (device, containment) in containments {
+            if let Some(access) = self.find(device) {
+                access.mark_saved(containment.epoch);
+            }
+        }
+        self.0.changed.notify_one();
+    }
+
+    /// The orders that can be acknowledged now: nothing that they forbid is forwarded here any
+    /// more.
+    pub fn due(&self) -> Vec<(DeviceId, u64)> {
+        let unacknowledged = self.unacknowledged().clone();
+        let due = |device: DeviceId| {
+            let epoch = self.find(&device)?.acknowledgeable()?;
+            Some((device, epoch))
+        };
+        unacknowledged.into_iter().filter_map(due).collect()
+    }
+
+    /// Whether nothing that this order forbids is forwarded here any more.
+    pub fn is_enforced(&self, device: &DeviceId, epoch: u64) -> bool {
+        self.find(device)
+            .is_none_or(|access| access.is_enforced(epoch))
+    }
+
+    /// The KMS knows that this order is obeyed here.
+    pub fn acknowledged(&self, device: &DeviceId, epoch: u64) {
+        // Locked over both steps, so that an order that comes in between is not lost.
+        let mut unacknowledged = self.unacknowledged();
+        let Some(access) = self.find(device) else {
+            unacknowledged.remove(device);
+            return;
+        };
+        access.acknowledged(epoch);
+        if !access.is_unacknowledged() {
+            unacknowledged.remove(device);
+        }
+    }
+
+    /// Returns when something more may be due. For one waiter at a time.
+    pub async fn changed(&self) {
+        self.0.changed.notified().await;
+    }
+
+    /// Flows that have entered and not left.
+    pub fn live_flows(&self) -> usize {
+        self.all().iter().map(|access| access.live_flows()).sum()
+    }
+
+    /// Cuts the flows of devices whose time has run out, and those that policies permit at other
+    /// times alone; and counts.
+    pub fn sweep(&self) {
+        let mut counts = [0_u32; LEVELS.len()];
+        // Most policies that depend on the time are the ends of orders for plain text.
+        let [all, plain] =
+            [false, true].map(|plaintext| self.0.authorizer.depends_on_time(plaintext));
+        for access in self.all() {
+            access.sweep();
+            if all || plain {
+                access.reevaluate(!all);
+            }
+            if let Some(level) = access.level() {
+                counts[level as usize] += 1;
+            }
+        }
+        for (level, count) in LEVELS.into_iter().zip(counts) {
+            telemetry::devices(level, count);
+        }
+    }
+
+    fn apply_to(&self, access: &DeviceAccess, containment: ContainmentState) -> bool {
+        let changed = access.apply(containment);
+        if changed && access.is_unacknowledged() {
+            self.unacknowledged().insert(access.device().clone());
+            self.0.changed.notify_one();
+        }
+        changed
+    }
+
+    fn find(&self, device: &DeviceId) -> Option<Arc<DeviceAccess>> {
+        let by_device = self.0.by_device.read();
+        let by_device = by_device.unwrap_or_else(PoisonError::into_inner);
+        by_device.get(device).cloned()
+    }
+
+    fn find_or_make(&self, device: &DeviceId) -> Option<Arc<DeviceAccess>> {
+        if let Some(access) = self.find(device) {
+            return Some(access);
+        }
+        let by_device = self.0.by_device.write();
+        let mut by_device = by_device.unwrap_or_else(PoisonError::into_inner);
+        if by_device.len() >= DEVICES_MAX {
+            tracing::error!(%device, "device not served: there are more than {DEVICES_MAX} devices");
+            return None;
+        }
+        let (lease, authorizer) = (Arc::clone(&self.0.lease), Arc::clone(&self.0.authorizer));
+        let changed = Arc::clone(&self.0.changed);
+        let former = self.0.former.clone();
+        let make = || {
+            Arc::new(DeviceAccess::new(
+                device.clone(),
+                (lease, authorizer, former),
+                changed,
+            ))
+        };
+        Some(Arc::clone(
+            by_device.entry(device.clone()).or_insert_with(make),
+        ))
+    }
+
+    fn all(&self) -> Vec<Arc<DeviceAccess>> {
+        let by_device = self.0.by_device.read();
+        let by_device = by_device.unwrap_or_else(PoisonError::into_inner);
+        by_device.values().cloned().collect()
+    }
+
+    fn unacknowledged(&self) -> MutexGuard<'_, BTreeSet<DeviceId>> {
+        self.0
+            .unacknowledged
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// In the order of their values.
+const LEVELS: [ContainLevel; 5] = [
+    ContainLevel::None,
+    ContainLevel::Observe,
+    ContainLevel::Restrict,
+    ContainLevel::Isolate,
+    ContainLevel::Revoke,
+];

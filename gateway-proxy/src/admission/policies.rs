@@ -1,0 +1,161 @@
+//! Decides flows by the cluster's policies (ADR 0038): when a flow opens, and for every live one
+//! when the policies change. Decisions are cached until then.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use arc_swap::ArcSwapOption;
+use common::decision::DecisionOutcome;
+use common::error::Error;
+use common::flow_policy::{Flow, FlowPolicies};
+use common::ids::{DeviceId, ServiceName};
+use protocols::protocol::Protocol;
+
+use crate::limits::DECISIONS_MAX;
+
+/// The current policies. `None` before the KMS has sent any: the gateway's settings decide alone
+/// then.
+#[derive(Debug, Default)]
+pub(super) struct FlowAuthorizer(ArcSwapOption<Current>);
+
+#[derive(Debug)]
+struct Current {
+    policies: FlowPolicies,
+    connect: Mutex<DecisionCache>,
+    plain: Mutex<DecisionCache>,
+}
+
+#[derive(Debug, Default)]
+struct DecisionCache {
+    /// Where policies depend on the time, decisions hold for a second.
+    second: u64,
+    permitted: HashMap<DecisionKey, bool>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct DecisionKey {
+    device: DeviceId,
+    gateway: Option<String>,
+    target: FlowTarget,
+}
+
+/// The service and the protocol of a flow.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct FlowTarget {
+    pub(super) service: ServiceName,
+    pub(super) protocol: Protocol,
+    /// Whether it goes past the tunnel, in plain text.
+    pub(super) plaintext: bool,
+}
+
+impl FlowAuthorizer {
+    /// Applies the policies of the KMS. Returns whether anything has changed.
+    ///
+    /// # Errors
+    /// This version cannot evaluate them. The former ones stay in force.
+    pub(super) fn replace(&self, texts: Arc<[String]>) -> Result<bool, Error> {
+        if self.texts().as_ref() == Some(&texts) {
+            return Ok(false);
+        }
+        let current = Current {
+            policies: FlowPolicies::read(texts)?,
+            connect: Mutex::default(),
+            plain: Mutex::default(),
+        };
+        self.0.store(Some(Arc::new(current)));
+        Ok(true)
+    }
+
+    /// What the policies of now were read from.
+    pub(super) fn texts(&self) -> Option<Arc<[String]>> {
+        let current = self.0.load();
+        let current = current.as_ref()?;
+        Some(Arc::clone(current.policies.texts()))
+    }
+
+    /// Whether the same flow may be decided otherwise at another time.
+    pub(super) fn depends_on_time(&self, plaintext: bool) -> bool {
+        let current = self.0.load();
+        let current = current.as_ref();
+        current.is_some_and(|current| current.depends_on_time(plaintext))
+    }
+
+    /// Whether a flow of this device may be forwarded now. `gateway` is the edge that speaks for
+    /// it.
+    pub(super) fn authorize(
+        &self,
+        device: &DeviceId,
+        gateway: Option<&str>,
+        target: &FlowTarget,
+    ) -> bool {
+        let current = self.0.load();
+        let Some(current) = current.as_ref() else {
+            return !target.plaintext;
+        };
+        current.permit(DecisionKey {
+            device: device.clone(),
+            gateway: gateway.map(str::to_owned),
+            target: target.clone(),
+        })
+    }
+}
+
+impl Current {
+    fn depends_on_time(&self, plaintext: bool) -> bool {
+        match plaintext {
+            true => self.policies.plaintext_depends_on_time(),
+            false => self.policies.depends_on_time(),
+        }
+    }
+
+    fn permit(&self, key: DecisionKey) -> bool {
+        let plaintext = key.target.plaintext;
+        let now_ms = sys::clock::wall_ms();
+        let second = match self.depends_on_time(plaintext) {
+            true => now_ms / 1_000,
+            false => 0,
+        };
+        let cache = if plaintext {
+            &self.plain
+        } else {
+            &self.connect
+        };
+        if let Some(permitted) = with_cache(cache, second, |all| all.get(&key).copied()) {
+            return permitted;
+        }
+        let flow = Flow {
+            device: key.device.as_str(),
+            gateway: key.gateway.as_deref(),
+            service: key.target.service.as_str(),
+            protocol: key.target.protocol.as_str(),
+            now_ms,
+        };
+        let decision = match plaintext {
+            true => self.policies.decide_plain(&flow),
+            false => self.policies.decide(&flow),
+        };
+        let permitted = decision.ruling == DecisionOutcome::Allowed;
+        with_cache(cache, second, |all| {
+            // A full memory forgets everything: simpler than choosing, and rare.
+            if all.len() == DECISIONS_MAX {
+                all.clear();
+            }
+            all.insert(key, permitted);
+        });
+        permitted
+    }
+}
+
+/// Gives access to the decisions of this second.
+fn with_cache<T>(
+    cache: &Mutex<DecisionCache>,
+    second: u64,
+    at: impl FnOnce(&mut HashMap<DecisionKey, bool>) -> T,
+) -> T {
+    let mut cache = cache.lock().unwrap_or_else(PoisonError::into_inner);
+    if cache.second != second {
+        cache.second = second;
+        cache.permitted.clear();
+    }
+    at(&mut cache.permitted)
+}

@@ -1,0 +1,150 @@
+//! Why a flow was refused, and how that is counted and logged.
+
+use std::fmt;
+
+use metrics::counter;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+
+use crate::admission::DenyReason;
+use crate::limits::REFUSAL_LINES_MAX;
+
+/// A flow was not carried.
+pub(crate) fn flow_refused(reason: RejectReason) {
+    counter!("ward_flows_refused_total", "reason" => reason.as_str()).increment(1);
+}
+
+/// Whether the log has another line of a device that is refused for this reason: one that tries
+/// again every second has a few a minute, with how many were left out.
+pub(crate) fn refusal_line(device: &str, reason: RejectReason) -> Option<Line> {
+    static REFUSED: Repeats<(String, &str)> = Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
+    REFUSED.next((device.to_owned(), reason.as_str()))
+}
+
+/// A flow that is rejected, with the connection that it came on: whoever accepted that informs its
+/// peer.
+#[derive(Debug)]
+pub(crate) struct RejectedFlow<C> {
+    /// Why.
+    pub(crate) reason: RejectReason,
+    /// The connection that it came on.
+    pub(crate) connection: C,
+}
+
+/// Why a flow is rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RejectReason {
+    /// The device is contained.
+    DeviceContained,
+    /// This gateway does not know the device, or has had no contact with the KMS for too long.
+    NoLease,
+    /// The device's certificate has expired since the tunnel was made.
+    CertificateExpired,
+    /// No service of that name is here.
+    ServiceUnknown,
+    /// The device may not reach the service, or not with that protocol.
+    Denied,
+    /// Too many flows.
+    Overloaded,
+    /// The service's host refused the connection.
+    UpstreamRefused,
+    /// The service's host did not answer, or has no address.
+    UpstreamUnreachable,
+    /// The core gateway did not answer, or has the wrong identity.
+    CoreUnreachable,
+    /// No edge offers a tunnel to the device, or it did not answer.
+    EdgeUnreachable,
+    /// Nobody may connect from that address, or the device has another than it may have.
+    SourceDenied,
+    /// The connection does not begin with the PROXY header that it must have.
+    NoProxyHeader,
+    /// There is no such flow to resume, or not for this device.
+    FlowUnknown,
+    /// The device's TLS does not meet the requirements of its TLS profile, or failed.
+    DeviceTls,
+    /// The service has the wrong identity, or speaks no TLS where a device's own is passed on.
+    UpstreamTls,
+}
+
+impl RejectReason {
+    /// Every reason.
+    pub const ALL: [Self; 15] = [
+        Self::DeviceContained,
+        Self::NoLease,
+        Self::CertificateExpired,
+        Self::ServiceUnknown,
+        Self::Denied,
+        Self::Overloaded,
+        Self::UpstreamRefused,
+        Self::UpstreamUnreachable,
+        Self::CoreUnreachable,
+        Self::EdgeUnreachable,
+        Self::SourceDenied,
+        Self::NoProxyHeader,
+        Self::FlowUnknown,
+        Self::DeviceTls,
+        Self::UpstreamTls,
+    ];
+
+    /// The reason as frames, logs and metrics say it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::DeviceContained => DenyReason::Contained.as_str(),
+            Self::NoLease => DenyReason::NoLease.as_str(),
+            Self::CertificateExpired => "CERTIFICATE_EXPIRED",
+            Self::ServiceUnknown => "SERVICE_UNKNOWN",
+            Self::Denied => DenyReason::Denied.as_str(),
+            Self::Overloaded => "OVERLOADED",
+            Self::UpstreamRefused => "UPSTREAM_REFUSED",
+            Self::UpstreamUnreachable => "UPSTREAM_UNREACHABLE",
+            Self::CoreUnreachable => "CORE_UNREACHABLE",
+            Self::EdgeUnreachable => "EDGE_UNREACHABLE",
+            Self::SourceDenied => "SOURCE_DENIED",
+            Self::NoProxyHeader => "NO_PROXY_HEADER",
+            Self::FlowUnknown => "FLOW_UNKNOWN",
+            Self::DeviceTls => "DEVICE_TLS",
+            Self::UpstreamTls => "UPSTREAM_TLS",
+        }
+    }
+
+    /// The reason of this name, as a frame says it; `None` for one that is not known here.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|reason| reason.as_str() == name)
+    }
+
+    /// Whether the same flow may succeed later without anyone changing a setting.
+    pub fn is_retryable(self) -> bool {
+        match self {
+            Self::NoLease
+            | Self::CertificateExpired
+            | Self::Overloaded
+            | Self::UpstreamRefused
+            | Self::UpstreamUnreachable
+            | Self::CoreUnreachable
+            | Self::EdgeUnreachable => true,
+            Self::DeviceContained
+            | Self::ServiceUnknown
+            | Self::Denied
+            | Self::SourceDenied
+            | Self::NoProxyHeader
+            | Self::FlowUnknown
+            | Self::DeviceTls
+            | Self::UpstreamTls => false,
+        }
+    }
+}
+
+impl From<DenyReason> for RejectReason {
+    fn from(denied: DenyReason) -> Self {
+        match denied {
+            DenyReason::Contained => Self::DeviceContained,
+            DenyReason::Denied => Self::Denied,
+            DenyReason::NoLease => Self::NoLease,
+        }
+    }
+}
+
+impl fmt::Display for RejectReason {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(self.as_str())
+    }
+}

@@ -1,0 +1,216 @@
+//! What a gateway saves of its orders, its lease and the policies about flows, so that it can
+//! continue after a restart without the KMS, neither longer nor with more rights than before. The
+//! control runtime writes and reads it.
+//!
+//! No secret is in it. A lease is a time on `CLOCK_BOOTTIME`, so that it ends with the machine's
+//! run: after a reboot only the orders count, until the KMS grants another one.
+
+use std::collections::HashSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use common::identity::Incarnation;
+use common::ids::DeviceId;
+use kms_client::model::ContainLevel;
+use serde::{Deserialize, Serialize};
+
+use super::lease::nanoseconds;
+use super::{ContainmentState, DeviceTable};
+use crate::limits::CONTAINMENT_FILE_BYTES_MAX;
+
+/// The file of one gateway.
+#[derive(Clone, Debug)]
+pub struct SavedStateFile {
+    path: PathBuf,
+    boot_id: String,
+}
+
+/// What is saved.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SavedState {
+    /// The end of the lease, where there was one in this run of the machine.
+    pub until: Option<Duration>,
+    /// The containment of each device.
+    pub containments: Vec<(DeviceId, ContainmentState)>,
+    /// The policies that decide flows, if the KMS has sent any.
+    pub policies: Option<Arc<[String]>>,
+    /// Incarnations whose certificates are refused, the last one of each identity.
+    pub former: Vec<Incarnation>,
+}
+
+impl SavedState {
+    /// The state to save, for the devices served here; and the containment of the others, which a
+    /// restart does not bring back.
+    pub fn of(
+        device_table: &DeviceTable,
+        served: &HashSet<DeviceId>,
+    ) -> (Self, Vec<(DeviceId, ContainmentState)>) {
+        // First, so that no lease is saved with orders or policies that are older.
+        let until = device_table.lease().until();
+        let is_served = |(device, _): &(DeviceId, ContainmentState)| served.contains(device);
+        let (containments, others) = device_table.containments().into_iter().partition(is_served);
+        let saved = Self {
+            until,
+            containments,
+            policies: device_table.policies(),
+            former: device_table.former().all(),
+        };
+        (saved, others)
+    }
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    version: u32,
+    boot_id: String,
+    lease_until_ns: u64,
+    /// Nothing in the files of versions before there were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    flow_policies: Option<Vec<String>>,
+    /// Likewise; absent while there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    former_incarnations: Vec<String>,
+    #[serde(default, rename = "device")]
+    devices: Vec<Device>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Device {
+    id: String,
+    revision: u64,
+    epoch: u64,
+    level: String,
+    services: Vec<String>,
+    allowance_s: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    gateway: Option<String>,
+}
+
+const VERSION: u32 = 1;
+
+impl SavedStateFile {
+    /// In the folder of what the gateway keeps.
+    pub fn new(state_dir: &Path) -> Self {
+        Self {
+            path: state_dir.join("containment.toml"),
+            boot_id: sys::clock::boot_id(),
+        }
+    }
+
+    /// The saved state. Empty where it cannot be read: nothing is forwarded then before the KMS has
+    /// answered.
+    pub fn load(&self) -> SavedState {
+        match self.read() {
+            Ok(Some(saved)) => saved,
+            Ok(None) => SavedState::default(),
+            Err(error) => {
+                tracing::warn!(%error, path = %self.path.display(),
+                    "saved containment state not readable; waiting for the KMS");
+                SavedState::default()
+            }
+        }
+    }
+
+    fn read(&self) -> io::Result<Option<SavedState>> {
+        let size = match std::fs::metadata(&self.path) {
+            Ok(metadata) => metadata.len(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(error),
+        };
+        if size > CONTAINMENT_FILE_BYTES_MAX {
+            return Err(io::Error::from(io::ErrorKind::FileTooLarge));
+        }
+        let text = std::fs::read_to_string(&self.path)?;
+        let written: Written = toml::from_str(&text).map_err(malformed)?;
+        if written.version != VERSION {
+            return Err(malformed("another version's"));
+        }
+        // An unreadable boot id would not distinguish one boot of the machine from another.
+        let same_run = !self.boot_id.is_empty() && written.boot_id == self.boot_id;
+        let until = Duration::from_nanos(written.lease_until_ns);
+        let containments = written.devices.into_iter().map(containment);
+        let former = written.former_incarnations.iter();
+        let former = former.map(|text| text.parse().map_err(malformed));
+        Ok(Some(SavedState {
+            until: (same_run && written.lease_until_ns > 0).then_some(until),
+            containments: containments.collect::<Result<_, _>>()?,
+            policies: written.flow_policies.map(Into::into),
+            former: former.collect::<Result<_, _>>()?,
+        }))
+    }
+
+    /// Saves the lease and the containment. If the file cannot be written, it is removed: outdated
+    /// orders must not survive this call.
+    ///
+    /// # Errors
+    /// The disk's, when what stood there before could not even be removed.
+    pub fn save(&self, saved: &SavedState) -> io::Result<()> {
+        let Err(error) = self.write(saved) else {
+            return Ok(());
+        };
+        tracing::warn!(%error, "containment state not saved; a restart needs the KMS");
+        let nothing_there = [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory];
+        match std::fs::remove_file(&self.path) {
+            Err(error) if !nothing_there.contains(&error.kind()) => Err(error),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
+    fn write(&self, saved: &SavedState) -> io::Result<()> {
+        let written = Written {
+            version: VERSION,
+            boot_id: self.boot_id.clone(),
+            lease_until_ns: saved.until.map_or(0, nanoseconds),
+            flow_policies: saved.policies.as_ref().map(|texts| texts.to_vec()),
+            former_incarnations: saved.former.iter().map(ToString::to_string).collect(),
+            devices: saved.containments.iter().map(device).collect(),
+        };
+        let text = toml::to_string(&written).map_err(malformed)?;
+        // The first lease of a new gateway may come before anything else is stored in this folder.
+        if let Some(folder) = self.path.parent() {
+            sys::file::create_dirs(folder, 0o700)?;
+        }
+        sys::file::write_atomic(&self.path, text.as_bytes(), 0o600)
+    }
+}
+
+fn device((id, containment): &(DeviceId, ContainmentState)) -> Device {
+    Device {
+        id: id.as_str().to_owned(),
+        revision: containment.revision,
+        epoch: containment.epoch,
+        level: containment.level.as_str().to_owned(),
+        services: containment.services.clone(),
+        allowance_s: containment.allowance.as_secs(),
+        gateway: containment.gateway.clone(),
+    }
+}
+
+fn containment(device: Device) -> io::Result<(DeviceId, ContainmentState)> {
+    let id = device.id.parse().map_err(malformed)?;
+    let containment = ContainmentState {
+        revision: device.revision,
+        epoch: device.epoch,
+        level: level(&device.level)?,
+        services: device.services,
+        allowance: Duration::from_secs(device.allowance_s),
+        settled: false,
+        gateway: device.gateway,
+    };
+    Ok((id, containment))
+}
+
+fn level(text: &str) -> io::Result<ContainLevel> {
+    match text {
+        "none" => Ok(ContainLevel::None),
+        order => order.parse().map_err(malformed),
+    }
+}
+
+fn malformed(error: impl std::fmt::Display) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, error.to_string())
+}

@@ -1,0 +1,303 @@
+//! The tunnels that edges offer for flows towards their devices. A tunnel stays with the thread it
+//! was accepted on; what is handed over is the server's connection, once.
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use arc_swap::ArcSwap;
+use archive::tap::FlowInfo;
+use common::ids::{DeviceId, ServiceName};
+use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use crate::admission::AdmittedFlow;
+use crate::admission::refusal::RejectReason;
+use crate::config::ReverseListener;
+use crate::drain::Drain;
+use crate::flow::FlowEnd;
+use crate::flow::serve::ConnectError;
+use crate::limits::OFFERS_PER_ROUTE_MAX;
+use crate::socket::LocalConnection;
+use crate::tunnel::frame::Open;
+
+/// Every reverse route of a core, shared by its data threads. All are replaced at once.
+#[derive(Debug)]
+pub(super) struct ReverseTunnels(ArcSwap<HashMap<(DeviceId, ServiceName), Arc<TunnelQueue>>>);
+
+/// The tunnels that wait for a connection to one device's server.
+#[derive(Debug, Default)]
+struct TunnelQueue {
+    /// The tunnel that was last active comes last: it is the least likely to be dead. Offers whose
+    /// tunnel has ended are closed.
+    offers: Mutex<Vec<Offer>>,
+    offered: AtomicU64,
+    /// Its listener was removed. Changed under the lock of `offers`.
+    is_over: AtomicBool,
+    more: Notify,
+}
+
+#[derive(Debug)]
+struct Offer {
+    number: u64,
+    tunnel: oneshot::Sender<Box<ServerFlow>>,
+}
+
+/// A tunnel's own end of its offer.
+pub(super) struct TunnelOffer {
+    waiting: Arc<TunnelQueue>,
+    number: u64,
+    /// The connection it is given.
+    pub(super) request: oneshot::Receiver<Box<ServerFlow>>,
+}
+
+/// A server's connection that wants a tunnel.
+#[derive(Debug)]
+pub(super) struct ServerFlow {
+    pub(super) local: LocalConnection,
+    pub(super) open: Open,
+    pub(super) info: FlowInfo,
+    /// Until then it may be assigned to a tunnel, to another one if the first was dead.
+    pub(super) until: Instant,
+    /// Dropped after the connection.
+    pub(super) admitted: AdmittedFlow,
+    pub(super) task: TaskTrackerToken,
+}
+
+/// Why a tunnel is not on offer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OfferError {
+    /// No listener is there for that device and service.
+    NoListener,
+    /// There are tunnels enough.
+    Enough,
+}
+
+impl ReverseTunnels {
+    pub(super) fn new(listeners: &[Arc<ReverseListener>]) -> Self {
+        let offers = Self(ArcSwap::default());
+        offers.replace(listeners);
+        offers
+    }
+
+    /// Takes the tunnels for these listeners from now on. Those on offer for others are given up.
+    pub(super) fn replace(&self, listeners: &[Arc<ReverseListener>]) {
+        let former = self.0.load_full();
+        let entry = |listener: &Arc<ReverseListener>| {
+            let key = (listener.device.clone(), listener.service.clone());
+            let waiting = former.get(&key).cloned().unwrap_or_default();
+            (key, waiting)
+        };
+        let now: HashMap<_, _> = listeners.iter().map(entry).collect();
+        let now = Arc::new(now);
+        self.0.store(Arc::clone(&now));
+        for (key, waiting) in former.iter() {
+            if !now.contains_key(key) {
+                waiting.end();
+            }
+        }
+    }
+
+    /// Takes a tunnel's offer.
+    ///
+    /// # Errors
+    /// Why it is of no use.
+    pub(super) fn offer(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+    ) -> Result<TunnelOffer, OfferError> {
+        let waiting = self.find(device, service).ok_or(OfferError::NoListener)?;
+        let (tunnel, request) = oneshot::channel();
+        let number = waiting.offered.fetch_add(1, Ordering::Relaxed);
+        let mut offers = waiting.lock();
+        if waiting.is_over.load(Ordering::Relaxed) {
+            return Err(OfferError::NoListener);
+        }
+        offers.retain(|offer| !offer.tunnel.is_closed());
+        if offers.len() >= OFFERS_PER_ROUTE_MAX {
+            return Err(OfferError::Enough);
+        }
+        offers.push(Offer { number, tunnel });
+        drop(offers);
+        waiting.more.notify_one();
+        Ok(TunnelOffer {
+            waiting,
+            number,
+            request,
+        })
+    }
+
+    /// Assigns the connection to a tunnel; waits for one until its deadline, or until the flow
+    /// ends.
+    ///
+    /// # Errors
+    /// The connection, when it was given to none, and why.
+    pub(super) async fn take(
+        &self,
+        mut request: Box<ServerFlow>,
+        drain: &Drain,
+    ) -> Result<(), (Box<ServerFlow>, ConnectError)> {
+        let Some(waiting) = self.find(&request.info.device, &request.info.service) else {
+            return Err((
+                request,
+                ConnectError::Rejected(RejectReason::ServiceUnknown),
+            ));
+        };
+        while Instant::now() < request.until {
+            // Before the check, so that a tunnel offered right after it is noticed.
+            let mut more = pin!(waiting.more.notified());
+            more.as_mut().enable();
+            while let Some(offer) = waiting.pop() {
+                match offer.tunnel.send(request) {
+                    Ok(()) => return Ok(()),
+                    // That tunnel has ended meanwhile.
+                    Err(back) => request = back,
+                }
+            }
+            let why = tokio::select! {
+                denied = request.admitted.guard.stopped() => {
+                    ConnectError::Abandoned(FlowEnd::Revoked(denied))
+                }
+                error = request.local.reset_by_peer() => {
+                    ConnectError::Abandoned(FlowEnd::LocalLost(error))
+                }
+                // Nothing is offered any more.
+                () = drain.started() => break,
+                () = more => continue,
+                () = tokio::time::sleep_until(request.until) => break,
+            };
+            return Err((request, why));
+        }
+        Err((
+            request,
+            ConnectError::Rejected(RejectReason::EdgeUnreachable),
+        ))
+    }
+
+    fn find(&self, device: &DeviceId, service: &ServiceName) -> Option<Arc<TunnelQueue>> {
+        let key = (device.clone(), service.clone());
+        self.0.load().get(&key).cloned()
+    }
+}
+
+impl TunnelOffer {
+    /// Its edge has sent something.
+    pub(super) fn mark_active(&self) {
+        let mut offers = self.waiting.lock();
+        let mine = offers.iter().position(|offer| offer.number == self.number);
+        // It is not there when it was given a connection just now.
+        if let Some(mine) = mine {
+            let offer = offers.remove(mine);
+            offers.push(offer);
+        }
+    }
+}
+
+impl ServerFlow {
+    /// Whether its flow may be opened. To be called right before that.
+    ///
+    /// # Errors
+    /// Why the flow has ended.
+    pub(super) fn check(&self) -> Result<(), FlowEnd> {
+        self.admitted.guard.check().map_err(FlowEnd::Revoked)?;
+        self.local.check().map_err(FlowEnd::LocalLost)
+    }
+}
+
+impl TunnelQueue {
+    /// Drops all offers; the task of each tunnel notices.
+    fn end(&self) {
+        let mut offers = self.lock();
+        self.is_over.store(true, Ordering::Relaxed);
+        offers.clear();
+    }
+
+    fn pop(&self) -> Option<Offer> {
+        self.lock().pop()
+    }
+
+    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Offer>> {
+        self.offers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::limits::LOCAL_USER_TIMEOUT;
+
+    fn offers() -> ReverseTunnels {
+        let listener = ReverseListener {
+            device: "ct-1".parse().unwrap(),
+            protocol: "dicom".parse().unwrap(),
+            listen: "127.0.0.1:0".parse().unwrap(),
+            from: Default::default(),
+            service: "back".parse().unwrap(),
+            replay_kib: 0,
+            user_timeout: LOCAL_USER_TIMEOUT,
+        };
+        ReverseTunnels::new(&[Arc::new(listener)])
+    }
+
+    #[test]
+    fn the_most_recently_active_tunnel_is_used_first() {
+        let offers = offers();
+        let [device, service] = ["ct-1", "back"];
+        let (device, service) = (device.parse().unwrap(), service.parse().unwrap());
+        let offered: Vec<_> = (0..3)
+            .map(|_| offers.offer(&device, &service).unwrap())
+            .collect();
+        offered[0].mark_active();
+        let waiting = Arc::clone(&offered[0].waiting);
+        let taken: Vec<_> = std::iter::from_fn(|| waiting.pop()).collect();
+        let numbers: Vec<_> = taken.iter().map(|offer| offer.number).collect();
+        assert_eq!(numbers, [0, 2, 1]);
+        // A used offer is not put back.
+        offered[1].mark_active();
+        assert!(waiting.pop().is_none());
+    }
+
+    #[test]
+    fn a_refused_offer_has_a_reason() {
+        let offers = offers();
+        let (device, service) = ("ct-1".parse().unwrap(), "back".parse().unwrap());
+        let typo = offers.offer(&device, &"bakc".parse().unwrap()).err();
+        assert_eq!(typo, Some(OfferError::NoListener));
+        let mut held: Vec<_> = std::iter::from_fn(|| offers.offer(&device, &service).ok())
+            .take(OFFERS_PER_ROUTE_MAX + 1)
+            .collect();
+        assert_eq!(held.len(), OFFERS_PER_ROUTE_MAX);
+        let enough = offers.offer(&device, &service).err();
+        assert_eq!(enough, Some(OfferError::Enough));
+        held.pop();
+        assert!(offers.offer(&device, &service).is_ok());
+    }
+
+    #[test]
+    fn an_offer_lasts_as_long_as_its_listener() {
+        let offers = offers();
+        let (device, service) = ("ct-1".parse().unwrap(), "back".parse().unwrap());
+        let mut offered = offers.offer(&device, &service).unwrap();
+        let mut listener = ReverseListener {
+            device: device.clone(),
+            protocol: "tcp".parse().unwrap(),
+            listen: "127.0.0.1:1".parse().unwrap(),
+            from: Default::default(),
+            service: service.clone(),
+            replay_kib: 0,
+            user_timeout: LOCAL_USER_TIMEOUT,
+        };
+        offers.replace(&[Arc::new(listener.clone())]);
+        let empty = oneshot::error::TryRecvError::Empty;
+        assert_eq!(offered.request.try_recv().err(), Some(empty));
+        listener.service = "other".parse().unwrap();
+        offers.replace(&[Arc::new(listener)]);
+        let denied = oneshot::error::TryRecvError::Closed;
+        assert_eq!(offered.request.try_recv().err(), Some(denied));
+        let again = offers.offer(&device, &service).err();
+        assert_eq!(again, Some(OfferError::NoListener));
+    }
+}

@@ -1,0 +1,465 @@
+//! The devices' certificates at the edge: the key pair is made here and stays here, the KMS signs.
+//! Kept on disk, so that the edge starts without the KMS; renewed before half their life is over.
+//! The control runtime drives it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use common::error::Error;
+use common::identity::{CertificateInfo, Identity, IdentityDir, Lineage};
+use common::ids::{DeviceId, GatewayId};
+use common::reason::Reason;
+use common::tls::{ALPN_TUNNEL, ExpectedPeer, client_config};
+use futures::future::join_all;
+use futures::{StreamExt, stream};
+use kms_client::Client;
+use kms_client::model::{ContainLevel, IssuedCertificate};
+use rustls::ClientConfig;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use tokio::sync::Semaphore;
+
+use super::credentials::Credentials;
+use crate::admission::DeviceTable;
+use crate::limits::{
+    CERTIFICATE_CHECK_INTERVAL, CERTIFICATE_RETRY_MAX, ENROLMENTS_MAX, KMS_RETRY_INTERVAL,
+};
+use crate::socket::tls::session::TUNNEL_PROTOCOLS;
+use crate::telemetry;
+
+/// Every device of an edge.
+#[derive(Clone, Default)]
+pub struct DeviceCertificates(Arc<Vec<DeviceCertificate>>);
+
+/// One device's certificate, and the routes that use it.
+struct DeviceCertificate {
+    device: DeviceId,
+    dir: IdentityDir,
+    /// Whom it may reach.
+    cores: ExpectedPeer,
+    /// One for each core the device reaches: its identity is part of the TLS configuration.
+    by_core: BTreeMap<GatewayId, Credentials>,
+    /// The certificate in use.
+    identity: Mutex<Option<Identity>>,
+    /// The KMS gives it no certificate any more.
+    revoked: AtomicBool,
+    /// It has no certificate, and the start of the edge does not wait for one.
+    is_without: AtomicBool,
+    /// How many incarnations had ended when its certificate was last compared with them.
+    compared_at: AtomicU64,
+}
+
+/// Devices that are about to be opened.
+pub(super) struct LoadingCertificates<'a> {
+    state_dir: &'a Path,
+    cores: &'a ExpectedPeer,
+    before: BTreeMap<&'a DeviceId, &'a DeviceCertificate>,
+    devices: BTreeMap<DeviceId, DeviceCertificate>,
+}
+
+impl LoadingCertificates<'_> {
+    /// Where a way of this device to this core finds its certificate.
+    pub(super) fn credentials(&mut self, device: &DeviceId, core_id: &GatewayId) -> Credentials {
+        let before = self.before.get(device);
+        let (state_dir, cores) = (self.state_dir, self.cores);
+        let new = || DeviceCertificate::new(state_dir, cores, device);
+        let store = self.devices.entry(device.clone()).or_insert_with(new);
+        let known = || before.and_then(|it| it.by_core.get(core_id)).cloned();
+        let credentials = store.by_core.entry(core_id.clone());
+        credentials
+            .or_insert_with(|| known().unwrap_or_default())
+            .clone()
+    }
+
+    /// Opens them: with the certificates in use, otherwise with those on disk.
+    pub(super) fn open(self) -> DeviceCertificates {
+        let stores: Vec<_> = self.devices.into_values().collect();
+        for store in &stores {
+            let before = self.before.get(&store.device);
+            let opened = match before.and_then(|before| before.identity()) {
+                Some(identity) => store.publish(&identity, |it| it.current().is_none()),
+                None if store.dir.has_certificate() => store
+                    .dir
+                    .load()
+                    .and_then(|identity| store.publish(&identity, |_| true)),
+                None => Ok(()),
+            };
+            if let Err(error) = opened {
+                tracing::error!(device = %store.device, reason = %error.reason(),
+                    "the device's certificate on disk is not usable: {error}");
+            }
+        }
+        DeviceCertificates(Arc::new(stores))
+    }
+}
+
+impl DeviceCertificates {
+    /// Begins to open devices that reach these cores; what is known of them from `before` is taken
+    /// over.
+    pub(super) fn opening<'a>(
+        state_dir: &'a Path,
+        cores: &'a ExpectedPeer,
+        before: &'a Self,
+    ) -> LoadingCertificates<'a> {
+        let before = before.0.iter().map(|store| (&store.device, store));
+        LoadingCertificates {
+            state_dir,
+            cores,
+            before: before.collect(),
+            devices: BTreeMap::new(),
+        }
+    }
+
+    /// Returns when every device that this edge speaks for, and that is not revoked, has a
+    /// certificate that is still valid, however long the KMS is away. Devices that have one are
+    /// served meanwhile. It goes in rounds, each device once a round, so that devices the KMS
+    /// refuses do not keep others waiting.
+    pub async fn obtain_missing(&self, client: &Client, device_table: &DeviceTable) {
+        let here = Here::new(client, device_table);
+        while !self.0.iter().all(|store| store.is_settled(&here)) {
+            let missing = self.0.iter().filter(|store| !store.is_settled(&here));
+            stream::iter(missing)
+                .for_each_concurrent(ENROLMENTS_MAX, async |store| {
+                    if let Err(error) = store.obtain(client).await {
+                        store.log_missing(&error);
+                    }
+                })
+                .await;
+            if !self.0.iter().all(|store| store.is_settled(&here)) {
+                tokio::time::sleep(KMS_RETRY_INTERVAL).await;
+            }
+        }
+        for store in self.0.iter().filter(|store| !store.is_valid()) {
+            store.is_without.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether every device has a certificate that is still valid.
+    pub fn are_all_certified(&self) -> bool {
+        self.0.iter().all(DeviceCertificate::is_valid)
+    }
+
+    /// Devices without a certificate that is still valid.
+    pub(super) fn uncertified(&self) -> impl Iterator<Item = &DeviceId> {
+        let missing = self.0.iter().filter(|store| !store.is_valid());
+        missing.map(|store| &store.device)
+    }
+
+    /// Renews each certificate before half its life is over, and takes a new key and certificate in
+    /// place of those that are refused. Never ends. A device that has none is first left to
+    /// [`obtain_missing`](Self::obtain_missing).
+    pub async fn renew_loop(&self, client: &Client, device_table: &DeviceTable) {
+        let (permits, here) = (
+            Semaphore::new(ENROLMENTS_MAX),
+            Here::new(client, device_table),
+        );
+        let each = self.0.iter().map(|store| {
+            let renew = || store.renew(client, &permits);
+            let is_due = || {
+                store.forget_refused();
+                store.is_due(&here)
+            };
+            renew_when_due(CERTIFICATE_CHECK_INTERVAL, is_due, renew)
+        });
+        futures::join!(join_all(each), self.report_expiry_loop());
+    }
+
+    async fn report_expiry_loop(&self) {
+        loop {
+            let facts = self.0.iter().filter_map(DeviceCertificate::facts);
+            if let Some(first) = facts.map(|facts| facts.not_after_ms).min() {
+                telemetry::certificate_expires(first);
+            }
+            tokio::time::sleep(CERTIFICATE_CHECK_INTERVAL).await;
+        }
+    }
+}
+
+/// The containment of devices, seen from this edge.
+struct Here {
+    gateway: String,
+    device_table: DeviceTable,
+}
+
+impl Here {
+    fn new(client: &Client, device_table: &DeviceTable) -> Self {
+        Self {
+            gateway: client.id().id().to_owned(),
+            device_table: device_table.clone(),
+        }
+    }
+
+    /// Whether another edge speaks for the device.
+    fn is_elsewhere(&self, device: &DeviceId) -> bool {
+        let gateway = self
+            .device_table
+            .containment(device)
+            .and_then(|it| it.gateway);
+        gateway.is_some_and(|gateway| gateway != self.gateway)
+    }
+
+    /// Whether the device is known, and not revoked.
+    fn is_active(&self, device: &DeviceId) -> bool {
+        let containment = self.device_table.containment(device);
+        containment.is_some_and(|containment| containment.level != ContainLevel::Revoke)
+    }
+}
+
+/// Renews one device's certificate whenever it is due, and less and less often while it is due all
+/// the same: it was not renewed, or the clocks differ. Never ends.
+async fn renew_when_due<F: Future<Output = ()>>(
+    often: Duration,
+    is_due: impl Fn() -> bool,
+    renew: impl Fn() -> F,
+) {
+    let mut pause = often;
+    loop {
+        tokio::time::sleep(pause).await;
+        if is_due() {
+            renew().await;
+        }
+        pause = match is_due() {
+            true => (pause * 2).min(CERTIFICATE_RETRY_MAX),
+            false => often,
+        };
+    }
+}
+
+impl DeviceCertificate {
+    fn new(state_dir: &Path, cores: &ExpectedPeer, device: &DeviceId) -> Self {
+        let dir = IdentityDir::new(state_dir.join("devices").join(device.as_str()));
+        Self {
+            device: device.clone(),
+            dir,
+            cores: cores.clone(),
+            by_core: BTreeMap::new(),
+            identity: Mutex::default(),
+            revoked: AtomicBool::new(false),
+            is_without: AtomicBool::new(false),
+            compared_at: AtomicU64::new(0),
+        }
+    }
+
+    /// A certificate is requested again every half a second.
+    fn log_missing(&self, error: &Error) {
+        static MISSING: Repeats<(DeviceId, String)> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        let reason = error.reason();
+        if let Some(Line { left_out }) = MISSING.next((self.device.clone(), reason.to_string())) {
+            tracing::warn!(device = %self.device, %reason, left_out,
+                "a device has no certificate yet: {error}");
+        }
+    }
+
+    async fn renew(&self, client: &Client, permits: &Semaphore) {
+        // They are never closed.
+        let _permit = permits.acquire().await;
+        if let Err(error) = self.obtain(client).await {
+            tracing::warn!(device = %self.device, reason = %error.reason(),
+                "certificate of the device not renewed: {error}");
+        }
+    }
+
+    async fn obtain(&self, client: &Client) -> Result<(), Error> {
+        let obtained = self.obtain_now(client).await;
+        match &obtained {
+            Ok(()) => {
+                self.revoked.store(false, Ordering::Relaxed);
+                self.is_without.store(false, Ordering::Relaxed);
+            }
+            Err(error) if error.reason() == Reason::DeviceRevoked => {
+                self.revoked.store(true, Ordering::Relaxed);
+            }
+            Err(_) => {}
+        }
+        obtained
+    }
+
+    async fn obtain_now(&self, client: &Client) -> Result<(), Error> {
+        let request = self.dir.create_csr()?;
+        let issued = client
+            .issue_certificate(&request, Some(self.device.as_str()))
+            .await?;
+        self.install(&issued)
+    }
+
+    /// Used before it is stored: a full disk must not cost a good certificate.
+    fn install(&self, issued: &IssuedCertificate) -> Result<(), Error> {
+        let identity = self.dir.identity_with(&issued.certificate, &issued.ca)?;
+        self.publish(&identity, |_| true)?;
+        tracing::info!(device = %self.device, "the device has a new certificate");
+        if let Err(error) = self.dir.store(&identity) {
+            tracing::warn!(device = %self.device, reason = %error.reason(),
+                "new certificate of the device in use, but not stored; a restart loses it: {error}");
+        }
+        Ok(())
+    }
+
+    /// Tunnels made from now on use it, on the ways that need it.
+    fn publish(
+        &self,
+        identity: &Identity,
+        need_it: impl Fn(&Credentials) -> bool,
+    ) -> Result<(), Error> {
+        let in_need = self
+            .by_core
+            .iter()
+            .filter(|(_, credentials)| need_it(credentials));
+        // All or none, and before its expiry is reported: an unusable certificate is not in use.
+        let made = in_need.map(|(core, credentials)| {
+            let tls = self.tls(identity, core)?;
+            Ok((credentials, Arc::new(tls)))
+        });
+        for (credentials, tls) in made.collect::<Result<Vec<_>, Error>>()? {
+            credentials.replace(tls);
+        }
+        let in_use = self.identity.lock();
+        *in_use.unwrap_or_else(PoisonError::into_inner) = Some(identity.clone());
+        Ok(())
+    }
+
+    fn tls(&self, identity: &Identity, core: &GatewayId) -> Result<ClientConfig, Error> {
+        let expected = self.cores.clone().with_id(core.as_str());
+        let mut config = client_config(identity, expected, ALPN_TUNNEL)?;
+        config.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
+        Ok(config)
+    }
+
+    /// Removes key and certificate where the cores refuse them by now: the device was moved or
+    /// enrolled again, or this gateway was. The next certificate is for another key.
+    fn forget_refused(&self) {
+        let former = self.cores.former();
+        let changes = former.changes();
+        if self.compared_at.load(Ordering::Relaxed) == changes {
+            return;
+        }
+        let in_use = self.identity();
+        let lineage = in_use.and_then(|identity| Lineage::read(identity.certificate()).ok());
+        if lineage.is_some_and(|lineage| former.refuses(&lineage)) {
+            if let Err(error) = self.dir.forget() {
+                tracing::warn!(device = %self.device, reason = %error.reason(),
+                    "the device's former key could not be deleted: {error}");
+                return;
+            }
+            let in_use = self.identity.lock();
+            *in_use.unwrap_or_else(PoisonError::into_inner) = None;
+            self.by_core.values().for_each(Credentials::clear);
+            self.is_without.store(true, Ordering::Relaxed);
+            tracing::info!(device = %self.device,
+                "the device's certificate is no longer accepted; its key was removed");
+        }
+        self.compared_at.store(changes, Ordering::Relaxed);
+    }
+
+    fn identity(&self) -> Option<Identity> {
+        let identity = self.identity.lock();
+        identity.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn facts(&self) -> Option<CertificateInfo> {
+        let identity = self.identity.lock();
+        let identity = identity.unwrap_or_else(PoisonError::into_inner);
+        Some(identity.as_ref()?.facts().clone())
+    }
+
+    fn is_valid(&self) -> bool {
+        let now_ms = sys::clock::wall_ms();
+        self.facts().is_some_and(|facts| !facts.is_expired(now_ms))
+    }
+
+    /// Whether no certificate has to be requested: a device that is revoked, or that belongs to
+    /// another edge, does not delay the start.
+    fn is_settled(&self, here: &Here) -> bool {
+        self.is_valid() || !self.may_request(here)
+    }
+
+    /// Whether the KMS may issue a certificate for it here. For a revoked device one is requested
+    /// again once it is enrolled again.
+    fn may_request(&self, here: &Here) -> bool {
+        let is_revoked = self.revoked.load(Ordering::Relaxed) && !here.is_active(&self.device);
+        !is_revoked && !here.is_elsewhere(&self.device)
+    }
+
+    fn is_due(&self, here: &Here) -> bool {
+        let now_ms = sys::clock::wall_ms();
+        let facts = self.facts();
+        let is_old = facts.is_some_and(|facts| facts.is_due_for_renewal(now_ms));
+        (is_old || self.is_without.load(Ordering::Relaxed)) && self.may_request(here)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use common::identity::{Role, SpiffeId};
+    use common::testing::Authority;
+
+    use super::*;
+
+    const OFTEN: Duration = Duration::from_millis(1);
+
+    #[tokio::test]
+    async fn a_certificate_that_is_not_renewed_delays_no_other() {
+        let (refused, renewed) = (Cell::new(0_u32), Cell::new(0_u32));
+        let due = Cell::new(true);
+        let unanswered = renew_when_due(OFTEN, || true, std::future::pending::<()>);
+        let refuse = || {
+            refused.set(refused.get() + 1);
+            std::future::ready(())
+        };
+        let refused_again = renew_when_due(OFTEN, || true, refuse);
+        // Due again after each check that finds it renewed.
+        let renew = || {
+            due.set(false);
+            renewed.set(renewed.get() + 1);
+            std::future::ready(())
+        };
+        let granted = renew_when_due(OFTEN, || due.replace(true), renew);
+        let enough = async {
+            while renewed.get() < 100 {
+                tokio::time::sleep(OFTEN).await;
+            }
+        };
+        tokio::select! {
+            () = unanswered => {}
+            () = refused_again => {}
+            () = granted => {}
+            enough = tokio::time::timeout(Duration::from_secs(10), enough) => enough.unwrap(),
+        }
+        assert!(refused.get() < renewed.get() / 2, "{}", refused.get());
+    }
+
+    #[test]
+    fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
+        let temporary = tempfile::tempdir().unwrap();
+        let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
+        let authority = Authority::new("ward.test");
+        let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
+        let mut store = DeviceCertificate::new(temporary.path(), &cores, &device);
+        let credentials = store.by_core.entry(core).or_default().clone();
+        let request = store.dir.create_csr().unwrap();
+        let id = SpiffeId::new(authority.trust_domain(), Role::Device, "ct-1").unwrap();
+        let issued = IssuedCertificate {
+            certificate: authority.issue_for_csr(&request, &id),
+            ca: vec![authority.certificate()],
+            not_after_ms: 0,
+        };
+        // Nothing can be renamed to the name of a folder that is not empty.
+        let file = store.dir.path().join("cert.pem");
+        std::fs::create_dir_all(file.join("in-the-way")).unwrap();
+        store.install(&issued).unwrap();
+        assert!(!store.dir.has_certificate());
+        let generation = credentials.current().unwrap().generation;
+        assert!(store.is_valid());
+        // Nor does a reload lose it: a new way has it, and the tunnels of the old one stay good.
+        let before = DeviceCertificates(Arc::new(vec![store]));
+        let mut after = DeviceCertificates::opening(temporary.path(), &cores, &before);
+        let [same, new] = ["core", "core-2"].map(|core| core.parse().unwrap());
+        let [same, new] = [same, new].map(|core| after.credentials(&device, &core));
+        assert!(after.open().are_all_certified());
+        assert!(new.current().is_some());
+        assert_eq!(same.current().unwrap().generation, generation);
+    }
+}

@@ -1,0 +1,66 @@
+//! Ends a device's own TLS, where its route says that it may speak it. Called once the flow is
+//! admitted, and before it is opened: no handshake is made for a device that may not be served, and
+//! no tunnel waits for a device that does not finish one.
+
+use std::sync::Arc;
+
+use common::ids::DeviceId;
+use protocols::protocol::Protocol;
+
+use super::DeviceConnection;
+use crate::admission::FlowGuard;
+use crate::admission::refusal::RejectReason;
+use crate::flow::reject::FirstBytes;
+use crate::socket::tls::device::{DetectedTls, DeviceTlsAcceptor, detect};
+use crate::telemetry;
+
+/// Makes the handshake, for as long as the device may be served. With rules the stream has to be
+/// understood, so that TLS which is too old is refused.
+pub(super) async fn secure(
+    connection: &mut DeviceConnection,
+    device: &DeviceId,
+    guard: &FlowGuard,
+    acceptor: &Arc<DeviceTlsAcceptor>,
+    has_rules: bool,
+) -> Result<(), RejectReason> {
+    let received = tokio::select! {
+        biased;
+        denied = guard.stopped() => return Err(denied.into()),
+        received = detect(connection.local.tcp(), acceptor) => received,
+    };
+    match received {
+        Ok(DetectedTls::Weak(offer)) if has_rules => {
+            let tls = offer.as_str();
+            tracing::info!(%device, tls, "TLS of the device too old for the rules of its route: \
+                its content cannot be checked");
+            return Err(RejectReason::DeviceTls);
+        }
+        Ok(DetectedTls::Tls(tls)) => {
+            telemetry::device_tls(tls.version(), "terminated");
+            connection.local.secure(tls);
+        }
+        // Counted where it passes.
+        Ok(DetectedTls::Weak(_)) => pass_through(connection, device),
+        Ok(DetectedTls::Plain) => telemetry::device_tls("none", "carried"),
+        Ok(DetectedTls::Silent) => {
+            if let Err(error) = connection.local.reregister() {
+                tracing::info!(%device, %error, "connection of the device cannot be registered \
+                    with the runtime");
+                return Err(RejectReason::Overloaded);
+            }
+            telemetry::device_tls("none", "carried");
+        }
+        Err(error) => {
+            let error = common::error::with_causes(&error);
+            tracing::info!(%device, error, "TLS of the device not usable");
+            return Err(RejectReason::DeviceTls);
+        }
+    }
+    Ok(())
+}
+
+/// The server ends the TLS session. The gateways cannot read it, and add nothing to it.
+fn pass_through(connection: &mut DeviceConnection, device: &DeviceId) {
+    connection.protocol = Protocol::Tls;
+    connection.first_bytes = FirstBytes::new(Protocol::Tls, device);
+}

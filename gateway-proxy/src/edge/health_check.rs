@@ -1,0 +1,93 @@
+//! Probes an edge's cores while no flow does, so that their state is known before a flow comes, and
+//! reports it to operators. Only the core itself is probed, never a server behind it. Runs on the
+//! control runtime.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use common::ids::GatewayId;
+use futures::future::join_all;
+use sys::task::AbortOnDrop;
+
+use super::EdgeRoutes;
+use super::core_health::{CoreHealth, CoreState, core, core_removed};
+use super::pool::CoreConnector;
+use crate::limits::{CORE_CHECK_INTERVAL, CORE_TIMEOUT};
+
+/// The cores of an edge. Another configuration may have others.
+#[derive(Clone, Default)]
+pub struct HealthChecker(Arc<Mutex<Checks>>);
+
+#[derive(Default)]
+struct Checks {
+    cores: Arc<[CheckedCore]>,
+    /// Runs for as long as this is held.
+    _task: Option<AbortOnDrop<()>>,
+}
+
+/// One core, and how each of its devices reaches it: at least one does.
+struct CheckedCore(Vec<Arc<CoreConnector>>);
+
+impl HealthChecker {
+    /// Checks the cores of these routes from now on.
+    pub fn apply(&self, routes: &EdgeRoutes) {
+        let cores = routes.connectors_by_core().into_iter();
+        let cores: Arc<[CheckedCore]> = cores.map(CheckedCore).collect();
+        let checked = Arc::clone(&cores);
+        let task = sys::task::spawn("cores", async move {
+            join_all(checked.iter().map(CheckedCore::check_loop)).await;
+        });
+        let checks = Checks {
+            cores: Arc::clone(&cores),
+            _task: Some(AbortOnDrop(task)),
+        };
+        let former = std::mem::replace(&mut *self.lock(), checks).cores;
+        let is_removed = |core: &&CheckedCore| !cores.iter().any(|now| now.id() == core.id());
+        for removed in former.iter().filter(is_removed) {
+            core_removed(removed.id());
+        }
+    }
+
+    /// The state of each core.
+    #[must_use]
+    pub fn states(&self) -> Vec<CoreState> {
+        let cores = Arc::clone(&self.lock().cores);
+        cores.iter().map(|core| core.health().state()).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Checks> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl CheckedCore {
+    /// Shared by all of its connectors.
+    fn health(&self) -> &Arc<CoreHealth> {
+        self.0[0].health()
+    }
+
+    fn id(&self) -> &GatewayId {
+        &self.health().core().id
+    }
+
+    async fn check_loop(&self) {
+        loop {
+            if self.health().is_due() {
+                self.probe().await;
+            }
+            core(&self.health().state());
+            tokio::time::sleep(CORE_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Makes a tunnel, in the name of any device that has a certificate, and closes it.
+    async fn probe(&self) {
+        let certified = self.0.iter().find(|connector| connector.is_certified());
+        let Some(connector) = certified else {
+            return;
+        };
+        // The result is recorded by the connector.
+        if let Ok(pooled) = connector.dial(CORE_TIMEOUT).await {
+            pooled.tunnel.close();
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! One listener for devices and the routes behind it. A connection belongs to the device of the
+//! listener's route, or, where several routes share the listener, of the route that has its
+//! address.
+
+use std::sync::Arc;
+
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use super::EdgeContext;
+use super::core_selector::CoreSelector;
+use super::forward::ForwardToCore;
+use crate::config::Route;
+use crate::drain::Drain;
+use crate::socket::listener::{self, IncomingConnection, Listener};
+use crate::socket::tls::device::DeviceTlsAcceptor;
+
+/// A route, its cores, and where its device's TLS ends.
+pub(super) type RouteEntry = (Arc<Route>, CoreSelector, Option<Arc<DeviceTlsAcceptor>>);
+
+/// Accepts devices on one data thread until the gateway drains.
+pub(super) async fn serve(
+    shared: EdgeContext,
+    routes: Vec<RouteEntry>,
+    listener: Listener,
+    drain: Drain,
+) {
+    // Routes that share a listener name the same proxies.
+    let proxies = routes.first();
+    let proxies = proxies.map(|(route, ..)| route.accept_proxy.clone());
+    let proxies = proxies.unwrap_or_default();
+    let enter = Arc::new(dispatcher(&shared, routes));
+    loop {
+        let accepted = tokio::select! {
+            accepted = listener.next() => accepted,
+            () = drain.started() => break,
+        };
+        let task = drain.track();
+        if !proxies.lists(accepted.source.ip()) {
+            enter(accepted, task);
+            continue;
+        }
+        let (header_reader, enter) = (shared.header_reader.clone(), Arc::clone(&enter));
+        // Owned by the runtime; bounded in number and time by `HeaderReader`.
+        sys::task::spawn("introduction", async move {
+            if let Some(accepted) = header_reader.read(accepted).await {
+                enter(accepted, task);
+            }
+        });
+    }
+}
+
+/// Finds the route of a connection whose source is known, and forwards it.
+fn dispatcher(
+    shared: &EdgeContext,
+    routes: Vec<RouteEntry>,
+) -> impl Fn(IncomingConnection, TaskTrackerToken) + Send + Sync + use<> {
+    let routes = routes.into_iter().map(|(route, cores, acceptor)| {
+        Arc::new(ForwardToCore::new(shared, route, cores, acceptor))
+    });
+    let routes: Vec<_> = routes.collect();
+    move |accepted, task| {
+        // Routes that share a listener have no address in common.
+        let source = accepted.source.ip();
+        let Some(forward) = routes.iter().find(|it| it.route().from.contains(source)) else {
+            let only = match &routes[..] {
+                [only] => Some((&only.route().device, &only.route().service)),
+                _ => None,
+            };
+            return listener::reset_denied(accepted, only);
+        };
+        let forward = Arc::clone(forward);
+        // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
+        // at the end of a drain, which resets the connection.
+        sys::task::spawn("flow", async move {
+            forward.serve(accepted).await;
+            drop(task);
+        });
+    }
+}

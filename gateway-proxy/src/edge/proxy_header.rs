@@ -1,0 +1,75 @@
+//! Connections that come through a proxy. The PROXY header in front of their first byte says which
+//! device they belong to, so it is read before anything else is decided.
+
+use std::sync::Arc;
+
+use sys::log::Line;
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+
+use crate::admission::refusal::{RejectReason, refusal_line};
+use crate::limits::{PROXY_CHECK_TIMEOUT, PROXY_HEADERS_MAX};
+use crate::socket::listener::IncomingConnection;
+use crate::socket::{LocalConnection, proxy_protocol};
+
+/// Places for connections whose header is awaited, shared by every data thread.
+#[derive(Clone, Debug)]
+pub(super) struct HeaderReader(Arc<Semaphore>);
+
+impl Default for HeaderReader {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(PROXY_HEADERS_MAX)))
+    }
+}
+
+impl HeaderReader {
+    /// Takes the header off: the addresses in it are the connection's own from then on. `None`
+    /// when the connection is over.
+    pub(super) async fn read(&self, passed_on: IncomingConnection) -> Option<IncomingConnection> {
+        let proxy = passed_on.source;
+        let Ok(_permit) = self.0.try_acquire() else {
+            let reason = RejectReason::Overloaded;
+            crate::admission::refusal::flow_refused(reason);
+            if let Some(Line { left_out }) = refusal_line(&proxy.ip().to_string(), reason) {
+                tracing::warn!(%proxy, left_out, "too many connections wait for their PROXY header");
+            }
+            return None;
+        };
+        let told = match proxy_protocol::read_header(&passed_on.tcp).await {
+            Ok(told) => told,
+            Err(error) => {
+                let reason = RejectReason::NoProxyHeader;
+                crate::admission::refusal::flow_refused(reason);
+                if let Some(Line { left_out }) = refusal_line(&proxy.ip().to_string(), reason) {
+                    let error = common::error::with_causes(&error);
+                    tracing::warn!(%proxy, error, left_out, "no PROXY header");
+                }
+                return None;
+            }
+        };
+        // In version 1, a proxy that checks whether the gateway is up names itself.
+        let device = match told {
+            Some(told) if told.source.ip() != proxy.ip() => Some(told),
+            Some(told) if !ends_at_once(&passed_on.tcp).await => Some(told),
+            Some(_) | None => None,
+        };
+        let Some(told) = device else {
+            // It belongs to no device.
+            if let Err(error) = LocalConnection::accepted(passed_on.tcp).close() {
+                tracing::debug!(%proxy, %error, "connection of the proxy itself was reset");
+            }
+            return None;
+        };
+        Some(IncomingConnection {
+            source: told.source,
+            destination: Some(told.destination),
+            ..passed_on
+        })
+    }
+}
+
+/// Whether a connection has ended without a single byte.
+async fn ends_at_once(tcp: &TcpStream) -> bool {
+    let said = tokio::time::timeout(PROXY_CHECK_TIMEOUT, tcp.peek(&mut [0])).await;
+    matches!(said, Ok(Ok(0) | Err(_)))
+}

@@ -1,0 +1,120 @@
+//! What one data thread of an edge keeps while its routes change: idle tunnels, and those on offer.
+//! What the new routes need as well stays as it is, so that a reload costs no handshake.
+
+use std::sync::Arc;
+
+use sys::task::AbortOnDrop;
+use tokio_util::sync::DropGuard;
+
+use super::core_selector::CoreSelector;
+use super::pool::{CoreConnector, TunnelPool};
+use super::{EdgeContext, ReverseContext, RouteContext, listener, reverse};
+use crate::drain::Drain;
+use crate::socket::listener::Listener;
+
+/// See the module.
+pub struct EdgeWorker {
+    shared: EdgeContext,
+    drain: Drain,
+    pools: Vec<OwnedPool>,
+    offers: Vec<ActiveReverseRoute>,
+}
+
+/// A pool, with the task that sweeps it.
+struct OwnedPool {
+    pool: Arc<TunnelPool>,
+    _sweeper: AbortOnDrop<()>,
+}
+
+/// A reverse route that is on offer.
+struct ActiveReverseRoute {
+    reverse: ReverseContext,
+    /// Its idle tunnels are closed when this is dropped; its flows continue.
+    _part: DropGuard,
+    _offer: AbortOnDrop<()>,
+}
+
+impl Drop for OwnedPool {
+    /// The sweeper may be dropped before it notices a drain.
+    fn drop(&mut self) {
+        self.pool.close();
+    }
+}
+
+impl EdgeWorker {
+    /// Without routes yet.
+    pub fn new(shared: EdgeContext, drain: Drain) -> Self {
+        Self {
+            shared,
+            drain,
+            pools: Vec::new(),
+            offers: Vec::new(),
+        }
+    }
+
+    /// Goes over to these routes: each listener with those that share it. Returns what accepts for
+    /// them until the gateway drains.
+    pub fn apply_routes(
+        &mut self,
+        routes: Vec<(Vec<RouteContext>, Listener)>,
+        reverse: Vec<ReverseContext>,
+    ) -> Vec<impl Future<Output = ()> + Send + use<>> {
+        let mut former = std::mem::take(&mut self.pools);
+        let mut accepting = Vec::with_capacity(routes.len());
+        for (routes, listener) in routes {
+            let routes = routes.into_iter().map(|route| {
+                let connectors = route.connectors.iter();
+                let pools = connectors.map(|connector| self.pool(&mut former, connector));
+                (route.route, CoreSelector::new(pools), route.acceptor)
+            });
+            let routes = routes.collect();
+            let (shared, drain) = (self.shared.clone(), self.drain.clone());
+            accepting.push(listener::serve(shared, routes, listener, drain));
+        }
+        let mut offered = std::mem::take(&mut self.offers);
+        for reverse in reverse {
+            let pool = self.pool(&mut former, &reverse.connector);
+            let same = offered.iter().position(|it| it.reverse.is(&reverse));
+            let offering = match same {
+                Some(same) => offered.swap_remove(same),
+                None => self.offer(reverse, pool),
+            };
+            self.offers.push(offering);
+        }
+        accepting
+    }
+
+    fn pool(
+        &mut self,
+        former: &mut Vec<OwnedPool>,
+        connector: &Arc<CoreConnector>,
+    ) -> Arc<TunnelPool> {
+        let is_it = |owned: &OwnedPool| owned.pool.uses(connector);
+        if let Some(owned) = self.pools.iter().find(|owned| is_it(owned)) {
+            return Arc::clone(&owned.pool);
+        }
+        let owned = match former.iter().position(is_it) {
+            Some(at) => former.swap_remove(at),
+            None => {
+                let pool = Arc::new(TunnelPool::new(Arc::clone(connector)));
+                OwnedPool {
+                    _sweeper: AbortOnDrop(pool.start_sweeper(self.drain.clone())),
+                    pool,
+                }
+            }
+        };
+        let pool = Arc::clone(&owned.pool);
+        self.pools.push(owned);
+        pool
+    }
+
+    fn offer(&self, reverse: ReverseContext, pool: Arc<TunnelPool>) -> ActiveReverseRoute {
+        let (part, drain) = self.drain.part();
+        let offer = reverse::offer(self.shared.clone(), reverse.clone(), pool, drain);
+        ActiveReverseRoute {
+            reverse,
+            _part: part,
+            _offer: AbortOnDrop(sys::task::spawn("reverse route", offer)),
+        }
+    }
+}

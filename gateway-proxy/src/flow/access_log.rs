@@ -1,0 +1,171 @@
+//! The log lines and metrics of each flow: opened, still open, ended. Written by the registry.
+
+use std::net::SocketAddr;
+
+use archive::tap::FlowInfo;
+use common::error::with_causes;
+use metrics::{counter, gauge};
+use serde::{Deserialize, Serialize};
+
+use crate::flow::{FlowEnd, FlowResult};
+use common::address::HostPort;
+
+/// A flow that is forwarded, as the admin socket shows it.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct FlowState {
+    /// The flow's id, the same at both halves and in the archive.
+    pub flow: String,
+    /// Whose it is.
+    pub device: String,
+    /// The service of the flow.
+    pub service: String,
+    /// What is spoken.
+    pub protocol: String,
+    /// Edge: the core gateway that forwards it.
+    #[serde(default)]
+    pub core: Option<String>,
+    /// Of an edge: whether it goes in plain text, past every core.
+    #[serde(default)]
+    pub plain: bool,
+    /// Which TLS this gateway's device or server speaks with it, if any.
+    #[serde(rename = "leg_tls")]
+    pub local_tls: Option<String>,
+    /// Who has connected, where that is known.
+    pub source: Option<SocketAddr>,
+    /// For how long it has been open.
+    pub lasted_s: u64,
+    /// Bytes forwarded to the service.
+    pub to_service: u64,
+    /// Bytes forwarded to the device.
+    pub to_device: u64,
+}
+
+/// A flow that is being forwarded.
+pub(crate) struct OpenFlowGauge(());
+
+impl OpenFlowGauge {
+    pub(crate) fn new() -> Self {
+        counter!("ward_flows_opened_total").increment(1);
+        gauge!("ward_flows").increment(1);
+        Self(())
+    }
+
+    /// Counts its end and its bytes.
+    pub(crate) fn ended(self, report: &FlowResult) {
+        flow_ended(&report.ending);
+        counter!("ward_flow_bytes_total", "direction" => "to_tunnel").increment(report.sent);
+        counter!("ward_flow_bytes_total", "direction" => "from_tunnel").increment(report.delivered);
+    }
+}
+
+/// A flow that goes in plain text, past every core.
+pub(crate) struct PlaintextGauge(OpenFlowGauge);
+
+impl PlaintextGauge {
+    /// Each one is a warning: plain text must stay an exception.
+    pub(crate) fn new(info: &FlowInfo, server: &HostPort) -> Self {
+        tracing::warn!(flow = %info.flow, device = %info.device, service = %info.service, %server,
+            "flow forwarded in plain text: no core can forward it, and an order permits that");
+        counter!("ward_plain_flows_total").increment(1);
+        gauge!("ward_plain_flows").increment(1);
+        Self(OpenFlowGauge::new())
+    }
+}
+
+impl Drop for PlaintextGauge {
+    fn drop(&mut self) {
+        gauge!("ward_plain_flows").decrement(1);
+    }
+}
+
+/// Counts how a flow ended, also one that was not opened any more.
+pub(crate) fn flow_ended(how: &FlowEnd) {
+    counter!("ward_flows_ended_total", "ending" => ending(how)).increment(1);
+    if let FlowEnd::Revoked(denied) = how {
+        counter!("ward_flows_cut_total", "reason" => denied.as_str()).increment(1);
+    }
+}
+
+impl Drop for OpenFlowGauge {
+    fn drop(&mut self) {
+        gauge!("ward_flows").decrement(1);
+    }
+}
+
+/// The first line of a flow.
+pub(crate) fn log_flow_opened(info: &FlowInfo, state: &FlowState) {
+    tracing::info!(
+        flow = %info.flow,
+        device = %info.device,
+        service = %info.service,
+        protocol = %info.protocol,
+        core = state.core,
+        plain = state.plain.then_some(true),
+        leg_tls = state.local_tls,
+        source = state.source.map(tracing::field::display),
+        "flow opened"
+    );
+}
+
+/// A periodic line for a long flow, which would otherwise appear only at its end.
+pub(crate) fn log_flow_lasts(info: &FlowInfo, state: &FlowState) {
+    tracing::info!(
+        flow = %info.flow,
+        device = %info.device,
+        service = %info.service,
+        protocol = %info.protocol,
+        core = state.core,
+        plain = state.plain.then_some(true),
+        leg_tls = state.local_tls,
+        source = state.source.map(tracing::field::display),
+        lasted_s = state.lasted_s,
+        to_service = state.to_service,
+        to_device = state.to_device,
+        "flow still open"
+    );
+}
+
+/// The last line of a flow; without a report, of one that the gateway dropped.
+pub(crate) fn log_flow_ended(info: &FlowInfo, state: &FlowState, report: Option<&FlowResult>) {
+    let how = report.map(|report| &report.ending);
+    tracing::info!(
+        flow = %info.flow,
+        device = %info.device,
+        service = %info.service,
+        protocol = %info.protocol,
+        core = state.core,
+        plain = state.plain.then_some(true),
+        leg_tls = state.local_tls,
+        source = state.source.map(tracing::field::display),
+        ending = how.map_or("dropped", ending),
+        cause = how.and_then(cause).map(tracing::field::display),
+        lasted_s = state.lasted_s,
+        to_service = state.to_service,
+        to_device = state.to_device,
+        "flow ended"
+    );
+}
+
+fn ending(ending: &FlowEnd) -> &'static str {
+    match ending {
+        FlowEnd::Finished => "finished",
+        FlowEnd::Rejected { .. } => "rejected",
+        FlowEnd::LocalLost(_) => "leg_reset",
+        FlowEnd::Refused(_) => "refused",
+        FlowEnd::Aborted(_) => "peer_reset",
+        FlowEnd::TunnelLost(_) => "tunnel_lost",
+        FlowEnd::NoAnswer => "no_answer",
+        FlowEnd::Revoked(_) => "cut",
+    }
+}
+
+fn cause(ending: &FlowEnd) -> Option<String> {
+    match ending {
+        FlowEnd::Finished | FlowEnd::NoAnswer => None,
+        FlowEnd::Rejected { reason, .. } | FlowEnd::Aborted(reason) => Some(reason.clone()),
+        FlowEnd::LocalLost(error) => Some(error.to_string()),
+        FlowEnd::Refused(refused) => Some(refused.to_string()),
+        FlowEnd::Revoked(denied) => Some(denied.as_str().to_owned()),
+        FlowEnd::TunnelLost(error) => Some(with_causes(error)),
+    }
+}

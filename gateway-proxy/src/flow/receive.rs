@@ -1,0 +1,319 @@
+//! Forwards from the tunnel to the local connection: read, decrypt, write. Part of [`super::Flow`].
+
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use archive::tap::Tap;
+use tokio::time::Sleep;
+
+use super::{CopyState, Flow, FlowEnd};
+use crate::limits::{ACK_DELAY, POLL_STEPS_MAX, TUNNEL_READ_BYTES};
+use crate::memory::MemoryReservation;
+use crate::socket::ReadMode;
+use crate::tunnel::frame::ControlFrame;
+use crate::tunnel::receive::{ProtocolViolation, ReceivedFlow};
+
+/// The state of this direction.
+pub(super) struct ReceiveHalf {
+    tap: Box<dyn Tap>,
+    delivered: u64,
+    ended: bool,
+    /// The end was reported to the peer, on this tunnel.
+    reported_end: bool,
+    /// How much the peer buffers until its delivery is reported; 0 when it buffers nothing.
+    ahead_max: usize,
+    /// The memory of what waits for the local connection.
+    memory: MemoryReservation,
+    /// The tap has no room.
+    is_held: bool,
+    /// More of the peer's may not wait: the tunnel is not read, though the local connection may
+    /// take it.
+    is_paused: bool,
+    /// Delivered bytes that were reported to the peer.
+    reported: u64,
+    /// Until they are reported without a message of ours that the report can go with.
+    receipt: Option<Pin<Box<Sleep>>>,
+}
+
+impl ReceiveHalf {
+    pub(super) fn new(tap: Box<dyn Tap>, ahead_max: usize, memory: MemoryReservation) -> Self {
+        Self {
+            tap,
+            delivered: 0,
+            ended: false,
+            reported_end: false,
+            ahead_max,
+            memory,
+            is_held: false,
+            is_paused: false,
+            reported: 0,
+            receipt: None,
+        }
+    }
+
+    pub(super) fn delivered(&self) -> u64 {
+        self.delivered
+    }
+
+    /// Whether the peer's FIN was passed on to the local connection.
+    pub(super) fn ended(&self) -> bool {
+        self.ended
+    }
+
+    /// Whether the end was reported to the peer on this tunnel.
+    pub(super) fn reported_end(&self) -> bool {
+        self.reported_end
+    }
+
+    /// Whether the tunnel is not read for lack of memory, or of room in the archive.
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused
+    }
+
+    fn poll_capacity(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let capacity = self.tap.poll_ready(context);
+        self.is_held = capacity.is_pending();
+        capacity
+    }
+
+    pub(super) fn aborted(&mut self) {
+        if !self.ended {
+            self.tap.aborted();
+        }
+    }
+
+    /// There is another tunnel, whose peer knows what was delivered, and says its FIN again.
+    pub(super) fn joined(&mut self) {
+        (self.reported, self.reported_end) = (self.delivered, false);
+    }
+
+    /// The delivered offset that the peer does not know yet. The caller has to send it.
+    pub(super) fn take_receipt(&mut self) -> Option<u64> {
+        let owes = self.ahead_max > 0 && self.reported != self.delivered;
+        self.reported = self.delivered;
+        owes.then_some(self.delivered)
+    }
+}
+
+impl Flow<'_> {
+    pub(super) fn poll_inbound(
+        &mut self,
+        context: &mut Context<'_>,
+        mode: ReadMode,
+    ) -> Result<CopyState, FlowEnd> {
+        for _ in 0..POLL_STEPS_MAX {
+            self.check_answer()?;
+            self.check_delivered()?;
+            let mut written = self.write_local(context)?;
+            // After the bytes before it, as far as the local connection takes them at once.
+            self.check_abort()?;
+            if written.is_ready() {
+                written = self.pass_fin(context)?;
+            }
+            // The next frames, if there are any, belong to the next flow.
+            let over = self.inbound.reported_end && self.is_acknowledged();
+            if over || !self.may_read_on(context, written, mode) {
+                return Ok(CopyState::Waits);
+            }
+            match self.tunnel.poll_fill(context, mode) {
+                Poll::Pending => return Ok(CopyState::Waits),
+                Poll::Ready(Err(error)) => return Err(FlowEnd::TunnelLost(error)),
+                Poll::Ready(Ok(())) => {}
+            }
+        }
+        Ok(CopyState::Again)
+    }
+
+    /// Whether the tunnel is read while something waits for the local connection. Where the peer
+    /// buffers nothing it is not: that is the back-pressure. Otherwise no more can come than the
+    /// peer buffers, and the other direction may need what comes after it.
+    fn may_read_on(
+        &mut self,
+        context: &mut Context<'_>,
+        written: Poll<()>,
+        mode: ReadMode,
+    ) -> bool {
+        // Of a lost tunnel each read is forwarded before the next one: nothing waits.
+        let is_passed = mode == ReadMode::Now && written.is_ready();
+        if self.inbound.ahead_max == 0 {
+            if written.is_pending() {
+                self.inbound.is_paused = self.inbound.is_held;
+                return false;
+            }
+            let has_room = self.inbound.poll_capacity(context).is_ready();
+            self.inbound.is_paused = !(has_room && (is_passed || self.may_wait()));
+            return !self.inbound.is_paused;
+        }
+        self.inbound.is_paused = !is_passed && !self.may_wait();
+        if self.inbound.is_paused {
+            // Reports of the peer are not read either: neither direction may wait for the other.
+            self.outbound.replay.disable();
+        }
+        !self.inbound.is_paused
+    }
+
+    /// Whether one more read may have to wait for the local connection.
+    fn may_wait(&mut self) -> bool {
+        let waiting = self.hold_inbound();
+        let is_short = self.inbound.memory.available() < TUNNEL_READ_BYTES;
+        self.is_short |= is_short;
+        waiting <= self.inbound.ahead_max && !is_short
+    }
+
+    /// Counts the memory of this direction. Returns how much waits for the local connection.
+    pub(super) fn hold_inbound(&mut self) -> usize {
+        let flow = self.tunnel.inbox.flow();
+        let waiting = flow.map_or(0, |flow| flow.data.len());
+        self.inbound.memory.resize(waiting + self.local.held());
+        waiting
+    }
+
+    /// Searches a lost tunnel for ABORT, after bytes that there is no memory for. What is dropped
+    /// here is sent again if the flow is resumed.
+    pub(super) fn skip_to_abort(&mut self, context: &mut Context<'_>) -> Option<String> {
+        loop {
+            let flow = self.tunnel.inbox.flow()?;
+            flow.data.consume(flow.data.len());
+            if let Some(reason) = flow.aborted.take() {
+                return Some(reason);
+            }
+            // Bounded by the kernel's buffer: nothing more can come.
+            match self.tunnel.poll_fill(context, ReadMode::Now) {
+                Poll::Ready(Ok(())) => {}
+                Poll::Ready(Err(_)) | Poll::Pending => return None,
+            }
+        }
+    }
+
+    fn write_local(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, FlowEnd> {
+        // What came with the OPEN, and what is read ahead, was received before the tap was checked.
+        let is_early = self.inbound.delivered == 0 || self.inbound.ahead_max > 0;
+        if is_early && self.poll_capacity(context).is_pending() {
+            return Ok(Poll::Pending);
+        }
+        self.write_waiting(context)
+    }
+
+    /// Waits until the tap has room for what waits for the local connection.
+    pub(super) fn poll_capacity(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let flow = self.tunnel.inbox.flow();
+        match flow.is_some_and(|flow| !flow.data.is_empty()) {
+            true => self.inbound.poll_capacity(context),
+            false => Poll::Ready(()),
+        }
+    }
+
+    /// Writes what waits for the local connection, whether the tap has room or not.
+    pub(super) fn write_waiting(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, FlowEnd> {
+        let Some(flow) = self.tunnel.inbox.flow() else {
+            return Ok(Poll::Ready(()));
+        };
+        while !flow.data.is_empty() {
+            self.guard.check().map_err(FlowEnd::Revoked)?;
+            let waiting = flow.data.filled();
+            let before = flow
+                .urgent
+                .map(|at| at.saturating_sub(self.inbound.delivered));
+            let sent = match before {
+                Some(0) => self.local.poll_send_urgent(context, waiting[0]),
+                Some(1..) | None => {
+                    let up_to = before.map_or(waiting.len(), |it| waiting.len().min(it as usize));
+                    self.local.poll_send(context, &waiting[..up_to])
+                }
+            };
+            match sent {
+                Poll::Pending => return Ok(Poll::Pending),
+                Poll::Ready(Err(error)) => return Err(FlowEnd::LocalLost(error)),
+                Poll::Ready(Ok(count)) => {
+                    flow.urgent = flow.urgent.filter(|_| before != Some(0));
+                    self.inbound.tap.record(&flow.data.filled()[..count]);
+                    self.inbound.delivered += count as u64;
+                    flow.data.consume(count);
+                }
+            }
+        }
+        flow.data.release_if_empty();
+        Ok(Poll::Ready(()))
+    }
+
+    /// Everything before it is written: the peer's FIN becomes ours, and is acknowledged; again
+    /// when the peer repeats it on another tunnel.
+    fn pass_fin(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, FlowEnd> {
+        let fin = self.tunnel.inbox.flow().is_some_and(|flow| flow.fin);
+        if !fin || self.inbound.reported_end {
+            return Ok(Poll::Ready(()));
+        }
+        if !self.inbound.ended {
+            self.may_write()?;
+            match self.local.poll_end(context) {
+                Poll::Pending => return Ok(Poll::Pending),
+                Poll::Ready(ended) => ended.map_err(FlowEnd::LocalLost)?,
+            }
+            self.inbound.ended = true;
+            self.inbound.tap.finished();
+        }
+        self.inbound.reported_end = true;
+        self.inbound.reported = self.inbound.delivered;
+        let acknowledgement = ControlFrame::Ack {
+            offset: self.inbound.delivered,
+        };
+        self.tunnel
+            .queue(self.number, &acknowledgement)
+            .map_err(FlowEnd::TunnelLost)?;
+        Ok(Poll::Ready(()))
+    }
+
+    /// Reports to the peer what it may drop from its buffer, where no message of ours has done so:
+    /// early when the peer may soon have to wait for it, otherwise after a while. Where the peer is
+    /// not read, the report is repeated, so that the peer does not take us for dead; and each time
+    /// another read is tried.
+    pub(super) fn poll_receipt(&mut self, context: &mut Context<'_>) -> Result<(), FlowEnd> {
+        let inbound = &mut self.inbound;
+        let owed = inbound.delivered - inbound.reported;
+        let is_due = owed > 0 || inbound.is_paused || inbound.receipt.is_some();
+        if inbound.ahead_max == 0 || !is_due {
+            return Ok(());
+        }
+        let delay = || Box::pin(tokio::time::sleep(ACK_DELAY));
+        let timer = inbound.receipt.get_or_insert_with(delay);
+        if timer.as_mut().poll(context).is_ready() {
+            inbound.receipt = None;
+            if inbound.is_paused {
+                // The next poll sets the next timer.
+                context.waker().wake_by_ref();
+                if self.tunnel.is_flushed() {
+                    return self.queue_delivered(self.inbound.delivered);
+                }
+            }
+        } else if owed < inbound.ahead_max as u64 / 4 {
+            return Ok(());
+        }
+        match inbound.take_receipt() {
+            Some(offset) => self.queue_delivered(offset),
+            None => Ok(()),
+        }
+    }
+
+    fn queue_delivered(&mut self, offset: u64) -> Result<(), FlowEnd> {
+        self.inbound.reported = offset;
+        let receipt = ControlFrame::Delivered { offset };
+        let reported = self.tunnel.queue(self.number, &receipt);
+        reported.map_err(FlowEnd::TunnelLost)
+    }
+
+    /// The peer has delivered this: it leaves the replay buffer.
+    pub(super) fn check_delivered(&mut self) -> Result<(), FlowEnd> {
+        let flow = self.tunnel.inbox.flow();
+        let Some(offset) = flow.and_then(ReceivedFlow::take_delivered) else {
+            return Ok(());
+        };
+        let delivered = self.outbound.replay.delivered(offset);
+        delivered.map_err(|_| FlowEnd::TunnelLost(ProtocolViolation::BadStream.into()))
+    }
+
+    /// Whether the peer has delivered our whole stream, and its end.
+    pub(super) fn is_acknowledged(&mut self) -> bool {
+        let acknowledged = self.tunnel.inbox.flow().and_then(|flow| flow.acknowledged);
+        self.outbound.ended() && acknowledged == Some(self.outbound.sent())
+    }
+}

@@ -1,0 +1,304 @@
+//! The flows that are forwarded now, and the log records of each: when it opens, periodically while
+//! it lasts, and when it ends. Every flow is registered here; the admin socket lists them.
+//!
+//! The registry belongs to the process, as its metrics do. It is split into shards, so that listing
+//! all of it never blocks a data thread.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use arc_swap::ArcSwapOption;
+use archive::tap::{FlowInfo, FlowTaps, PollReadable, Tap};
+use common::ids::GatewayId;
+
+use crate::flow::FlowResult;
+use crate::flow::access_log::FlowState;
+use crate::limits::{FLOW_RECORD_FIRST, FLOW_RECORD_INTERVAL_MAX};
+use crate::tunnel::frame::Open;
+
+/// The log records of one flow. It is listed from its first [`open`](Self::open) to its end.
+pub(crate) struct FlowRecord(Arc<RegistryEntry>);
+
+struct RegistryEntry {
+    number: u64,
+    info: FlowInfo,
+    local_tls: Option<&'static str>,
+    source: Option<SocketAddr>,
+    /// Of an edge. Another one when the last did not take the flow.
+    core: ArcSwapOption<GatewayId>,
+    plain: AtomicBool,
+    since: Instant,
+    to_service: Arc<AtomicU64>,
+    to_device: Arc<AtomicU64>,
+    /// When it is logged again, in seconds from its opening. 0 before that.
+    due_s: AtomicU64,
+}
+
+impl FlowRecord {
+    /// Of a flow that is about to be opened, and the TLS of its local connection.
+    pub(crate) fn new(info: &FlowInfo, open: &Open, local_tls: Option<&'static str>) -> Self {
+        Self(Arc::new(RegistryEntry {
+            number: NUMBERS.fetch_add(1, Ordering::Relaxed),
+            info: info.clone(),
+            local_tls,
+            source: open.source,
+            core: ArcSwapOption::empty(),
+            plain: AtomicBool::new(false),
+            since: sys::clock::monotonic(),
+            to_service: Arc::default(),
+            to_device: Arc::default(),
+            due_s: AtomicU64::new(0),
+        }))
+    }
+
+    /// Which flow it is.
+    pub(crate) fn info(&self) -> &FlowInfo {
+        &self.0.info
+    }
+
+    /// The flow is open, and these follow its bytes; at an edge through this core. Again for each
+    /// tunnel that is tried.
+    pub(crate) fn open(&self, taps: FlowTaps, core: Option<&GatewayId>) -> FlowTaps {
+        let live = &self.0;
+        live.core.store(core.cloned().map(Arc::new));
+        if live
+            .due_s
+            .swap(FLOW_RECORD_FIRST.as_secs(), Ordering::Relaxed)
+            == 0
+        {
+            part(live.number).insert(live.number, Arc::clone(live));
+            crate::flow::access_log::log_flow_opened(&live.info, &live.state());
+        }
+        FlowTaps {
+            to_service: CountingTap::through(taps.to_service, &live.to_service),
+            to_device: CountingTap::through(taps.to_device, &live.to_device),
+        }
+    }
+
+    /// The flow goes in plain text, past every core, and these follow its bytes.
+    pub(crate) fn open_plaintext(&self, taps: FlowTaps) -> FlowTaps {
+        self.0.plain.store(true, Ordering::Relaxed);
+        self.open(taps, None)
+    }
+
+    /// The flow is over.
+    pub(crate) fn end(self, report: &FlowResult) {
+        self.0.unlist();
+        crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), Some(report));
+    }
+}
+
+/// A flow that was open and has no result: the gateway ended before it, or had no other tunnel for
+/// it.
+impl Drop for FlowRecord {
+    fn drop(&mut self) {
+        if self.0.unlist() {
+            crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), None);
+        }
+    }
+}
+
+impl RegistryEntry {
+    /// Whether it was listed until now.
+    fn unlist(&self) -> bool {
+        part(self.number).remove(&self.number).is_some()
+    }
+
+    fn state(&self) -> FlowState {
+        FlowState {
+            flow: self.info.flow.to_string(),
+            device: self.info.device.to_string(),
+            service: self.info.service.to_string(),
+            protocol: self.info.protocol.to_string(),
+            core: self.core.load().as_ref().map(|core| core.to_string()),
+            plain: self.plain.load(Ordering::Relaxed),
+            local_tls: self.local_tls.map(str::to_owned),
+            source: self.source,
+            lasted_s: self.since.elapsed().as_secs(),
+            to_service: self.to_service.load(Ordering::Relaxed),
+            to_device: self.to_device.load(Ordering::Relaxed),
+        }
+    }
+
+    /// Whether it has lasted so long that it is logged again.
+    fn is_due(&self, lasted: Duration) -> bool {
+        let due_s = self.due_s.load(Ordering::Relaxed);
+        let is_due = lasted.as_secs() >= due_s;
+        if is_due {
+            self.due_s.store(next_record(due_s), Ordering::Relaxed);
+        }
+        is_due
+    }
+}
+
+/// When a flow is logged again after `due_s`.
+fn next_record(due_s: u64) -> u64 {
+    due_s + due_s.min(FLOW_RECORD_INTERVAL_MAX.as_secs())
+}
+
+/// Every flow that is forwarded, the oldest first.
+pub(crate) fn all() -> Vec<FlowState> {
+    let mut flows: Vec<_> = each().map(|live| live.state()).collect();
+    flows.sort_by_key(|flow| std::cmp::Reverse(flow.lasted_s));
+    flows
+}
+
+/// How many there are.
+pub(crate) fn count() -> usize {
+    (0..PARTS_COUNT as u64)
+        .map(|number| part(number).len())
+        .sum()
+}
+
+/// How many go in plain text.
+pub(crate) fn plain_count() -> usize {
+    each()
+        .filter(|live| live.plain.load(Ordering::Relaxed))
+        .count()
+}
+
+/// Tells of those that have lasted.
+pub(crate) fn log_long_lived() {
+    for live in each().filter(|live| live.is_due(live.since.elapsed())) {
+        crate::flow::access_log::log_flow_lasts(&live.info, &live.state());
+    }
+}
+
+/// Counts what a tap is given.
+struct CountingTap {
+    tap: Box<dyn Tap>,
+    bytes: Arc<AtomicU64>,
+}
+
+impl CountingTap {
+    fn through(tap: Box<dyn Tap>, bytes: &Arc<AtomicU64>) -> Box<dyn Tap> {
+        let bytes = Arc::clone(bytes);
+        Box::new(Self { tap, bytes })
+    }
+}
+
+impl Tap for CountingTap {
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        self.tap.poll_ready(context)
+    }
+
+    fn poll_reply(
+        &mut self,
+        context: &mut Context<'_>,
+        come_in: PollReadable<'_>,
+    ) -> Poll<std::io::Result<usize>> {
+        self.tap.poll_reply(context, come_in)
+    }
+
+    fn record(&mut self, bytes: &[u8]) {
+        self.bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        self.tap.record(bytes);
+    }
+
+    fn finished(&mut self) {
+        self.tap.finished();
+    }
+
+    fn aborted(&mut self) {
+        self.tap.aborted();
+    }
+}
+
+/// One shard of the registry. Bounded by the limits of flows: a flow is admitted before it is
+/// listed.
+type Shard = Mutex<BTreeMap<u64, Arc<RegistryEntry>>>;
+
+static PARTS: [Shard; PARTS_COUNT] = [const { Mutex::new(BTreeMap::new()) }; PARTS_COUNT];
+
+/// Counts records: two gateways of one process, in a test, have the same flows.
+static NUMBERS: AtomicU64 = AtomicU64::new(0);
+
+const PARTS_COUNT: usize = 64;
+
+fn part(number: u64) -> MutexGuard<'static, BTreeMap<u64, Arc<RegistryEntry>>> {
+    let part = &PARTS[number as usize % PARTS_COUNT];
+    part.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A part after the other, each locked for a moment.
+fn each() -> impl Iterator<Item = Arc<RegistryEntry>> {
+    let parts = 0..PARTS_COUNT as u64;
+    parts.flat_map(|number| part(number).values().cloned().collect::<Vec<_>>())
+}
+
+/// The one line of a flow that ended before it was opened.
+pub(crate) fn log_flow(info: &FlowInfo, open: &Open, report: &FlowResult) {
+    FlowRecord::new(info, open, None).end(report);
+}
+
+#[cfg(test)]
+mod tests {
+    use archive::tap::{NullTap, TapFactory};
+    use common::ids::FlowId;
+
+    use super::*;
+    use crate::flow::FlowEnd;
+    use crate::tunnel::frame::{FlowNumber, ResumeKey};
+
+    fn record(device: &str) -> FlowRecord {
+        let info = FlowInfo {
+            flow: FlowId::random(),
+            device: device.parse().unwrap(),
+            protocol: "tcp".parse().unwrap(),
+            service: "lab".parse().unwrap(),
+            incarnations: None,
+        };
+        let open = Open {
+            flow: info.flow,
+            service: info.service.clone(),
+            protocol: info.protocol,
+            source: None,
+            destination: None,
+            key: ResumeKey::random(),
+            replay_kib: 0,
+        };
+        FlowRecord::new(&info, &open, Some("1.3"))
+    }
+
+    fn listed(device: &str) -> Vec<FlowState> {
+        let flows = all().into_iter();
+        flows.filter(|flow| flow.device == device).collect()
+    }
+
+    #[test]
+    fn a_flow_is_listed_with_its_bytes_while_it_is_carried() {
+        let record = record("listed-1");
+        assert!(listed("listed-1").is_empty(), "it is not open yet");
+        let taps = || NullTap.flow_opened(&record.0.info);
+        let [first, second] = ["core-1", "core-2"].map(|core| core.parse().unwrap());
+        record.open(taps(), Some(&first)).to_service.record(&[0; 3]);
+        // Another tunnel is tried, to another core.
+        let mut taps = record.open(taps(), Some(&second));
+        taps.to_service.record(&[0; 4]);
+        taps.to_device.record(&[0; 5]);
+        let flows = listed("listed-1");
+        assert_eq!(flows.len(), 1);
+        assert_eq!((flows[0].to_service, flows[0].to_device), (7, 5));
+        assert_eq!(flows[0].local_tls.as_deref(), Some("1.3"));
+        assert_eq!(flows[0].core.as_deref(), Some("core-2"));
+        record.end(&FlowResult::not_opened(
+            FlowNumber::CONNECTION,
+            FlowEnd::Finished,
+        ));
+        assert!(listed("listed-1").is_empty());
+    }
+
+    #[test]
+    fn a_long_flow_is_logged_at_growing_intervals_up_to_an_hour() {
+        let record = record("lasting-1");
+        record.open(NullTap.flow_opened(&record.0.info), None);
+        let seconds = (0..5 * 3_600).step_by(5);
+        let reported = seconds.filter(|&it| record.0.is_due(Duration::from_secs(it)));
+        let minutes: Vec<_> = reported.map(|seconds| seconds / 60).collect();
+        assert_eq!(minutes, [1, 2, 4, 8, 16, 32, 64, 124, 184, 244]);
+    }
+}

@@ -1,0 +1,409 @@
+//! Forwards from the local connection into the tunnel: read, frame, encrypt, send. Part of
+//! [`super::Flow`].
+
+use std::io::{self, IoSliceMut};
+use std::task::{Context, Poll};
+
+use archive::tap::Tap;
+
+use super::replay::ReplayBuffer;
+use super::{CopyState, Flow, FlowEnd};
+use crate::buffers;
+use crate::limits::{FRAME_HEADER_BYTES, POLL_STEPS_MAX, READ_SIZES, RECORD_PLAINTEXT_BYTES};
+use crate::memory::MemoryReservation;
+use crate::socket::{LocalStream, ReadMode};
+use crate::tunnel::TunnelError;
+use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
+
+/// The state of this direction.
+pub(super) struct SendHalf {
+    tap: Box<dyn Tap>,
+    read_size: ReadSize,
+    /// What was sent, and what of it the peer may have to be sent again.
+    pub(super) replay: ReplayBuffer,
+    /// The memory of that, and of what waits for the tunnel.
+    memory: MemoryReservation,
+    /// The local connection is not read for lack of room in the archive, or until that has
+    /// committed what the local connection's peer answers.
+    is_held: bool,
+    ended: bool,
+}
+
+/// How much is read at once: more while reads are filled, less when they are not.
+#[derive(Clone, Copy, Debug, Default)]
+struct ReadSize(usize);
+
+impl SendHalf {
+    pub(super) fn new(tap: Box<dyn Tap>, replay: ReplayBuffer, memory: MemoryReservation) -> Self {
+        Self {
+            tap,
+            read_size: ReadSize::default(),
+            replay,
+            memory,
+            is_held: false,
+            ended: false,
+        }
+    }
+
+    pub(super) fn sent(&self) -> u64 {
+        self.replay.sent()
+    }
+
+    /// Whether the local connection's FIN was read and passed on.
+    pub(super) fn ended(&self) -> bool {
+        self.ended
+    }
+
+    /// Whether it is the archive that the local connection's bytes wait for.
+    pub(super) fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    pub(super) fn aborted(&mut self) {
+        if !self.ended {
+            self.tap.aborted();
+        }
+    }
+}
+
+impl Flow<'_> {
+    pub(super) fn poll_outbound(
+        &mut self,
+        context: &mut Context<'_>,
+        mode: ReadMode,
+    ) -> Result<CopyState, FlowEnd> {
+        self.outbound.is_held = false;
+        for _ in 0..POLL_STEPS_MAX {
+            // Nothing is read while something waits to be sent: that is the back-pressure.
+            if !self.tunnel.is_flushed() && self.flush(context)?.is_pending() {
+                return Ok(CopyState::Waits);
+            }
+            if self.outbound.ended || self.holds_back() {
+                return Ok(CopyState::Waits);
+            }
+            if self.outbound.tap.poll_ready(context).is_pending() {
+                self.outbound.is_held = true;
+                return Ok(CopyState::Waits);
+            }
+            match self.read_local(context, mode) {
+                Poll::Pending => return Ok(CopyState::Waits),
+                Poll::Ready(Err(ending)) => return Err(ending),
+                Poll::Ready(Ok(())) => {}
+            }
+        }
+        Ok(CopyState::Again)
+    }
+
+    /// Edge: whether nothing may be read from the device before the core has answered.
+    pub(super) fn holds_back(&self) -> bool {
+        self.options.may_be_rejected && self.unanswered.is_some()
+    }
+
+    /// Sends what is encrypted; in the first poll that may be only the OPEN, since the device's
+    /// first bytes may be read into the same write.
+    pub(super) fn flush(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, FlowEnd> {
+        while !self.tunnel.is_flushed() {
+            self.may_write()?;
+            match self.tunnel.poll_send(context) {
+                Poll::Pending => return Ok(Poll::Pending),
+                Poll::Ready(Ok(())) => {}
+                Poll::Ready(Err(error)) => return Err(FlowEnd::TunnelLost(error)),
+            }
+        }
+        Ok(Poll::Ready(()))
+    }
+
+    fn read_local(
+        &mut self,
+        context: &mut Context<'_>,
+        mode: ReadMode,
+    ) -> Poll<Result<(), FlowEnd>> {
+        let memory = match mode {
+            ReadMode::WhenReady => self.may_hold(),
+            // Of a local connection that is lost each read is sent before the next one.
+            ReadMode::Now => self.may_hold().max(READ_SIZES[0]),
+        };
+        let capacity = self.outbound.replay.capacity().min(memory);
+        if capacity == 0 {
+            // The peer's next ACK wakes the flow, and so does the timer for memory.
+            return Poll::Pending;
+        }
+        let (local, mut has_come) = (&mut self.local, true);
+        let mut come_in = |context: &mut Context<'_>| {
+            let unread = local.poll_unread(context, mode);
+            has_come = unread.is_ready();
+            unread
+        };
+        let most = match self.outbound.tap.poll_reply(context, &mut come_in) {
+            Poll::Ready(Ok(most)) => most.min(capacity),
+            Poll::Ready(Err(error)) => return Poll::Ready(Err(self.unreadable(error))),
+            Poll::Pending => {
+                self.outbound.is_held = has_come;
+                return Poll::Pending;
+            }
+        };
+        buffers::with_plain(|buffer| {
+            let read = &mut buffer[..self.outbound.read_size.bytes()];
+            let count = match poll_receive_blocks(&mut self.local, context, read, most, mode) {
+                Poll::Pending => return Poll::Pending,
+                Poll::Ready(Err(error)) => return Poll::Ready(Err(self.unreadable(error))),
+                // The error that would come now was already returned to the other direction.
+                Poll::Ready(Ok(0)) if self.local_reset => {
+                    let error = io::ErrorKind::ConnectionReset.into();
+                    return Poll::Ready(Err(FlowEnd::LocalLost(error)));
+                }
+                Poll::Ready(Ok(count)) => count,
+            };
+            let queued = if count == 0 {
+                self.queue_fin()
+            } else {
+                // Whether or not the mark could be sent: what was read is buffered for the next
+                // tunnel.
+                let marked = self.mark_urgent();
+                self.queue_data(buffer, count, capacity).and(marked)
+            };
+            // One read, one write, so that nothing waits for a timer; what the tunnel does not take
+            // now is sent when it can be.
+            let sent = match queued {
+                Ok(()) => self.flush(context),
+                Err(error) => Err(FlowEnd::TunnelLost(error)),
+            };
+            if let Err(ending @ FlowEnd::Revoked(_)) = sent {
+                return Poll::Ready(Err(ending));
+            }
+            // Also where the tunnel is lost: what it has not taken is sent over the next one.
+            each_block(buffer, count, |block, length| {
+                self.outbound
+                    .tap
+                    .record(&block[FRAME_HEADER_BYTES..][..length]);
+            });
+            if count == 0 {
+                self.outbound.tap.finished();
+            }
+            Poll::Ready(sent.map(drop))
+        })
+    }
+
+    /// How much may be read that has to be buffered, or to wait for the tunnel. The replay buffer
+    /// is dropped first: without memory a flow is plain TCP.
+    fn may_hold(&mut self) -> usize {
+        self.hold_outbound();
+        let mut capacity = self.outbound.memory.available();
+        if capacity < 2 * self.outbound.read_size.bytes() {
+            self.outbound.replay.disable();
+            self.hold_outbound();
+            capacity = self.outbound.memory.available();
+        }
+        // What is ready in the local connection has its memory, and only reading it gives that
+        // back.
+        let ready = self.local.ready();
+        if capacity >= READ_SIZES[0] || ready > 0 {
+            return capacity.max(ready);
+        }
+        self.is_short = true;
+        0
+    }
+
+    /// Counts the memory of this direction.
+    pub(super) fn hold_outbound(&mut self) {
+        let held = self.outbound.replay.held() + self.tunnel.unsent();
+        self.outbound.memory.resize(held);
+    }
+
+    /// Why nothing more can be read of the local connection.
+    fn unreadable(&self, error: io::Error) -> FlowEnd {
+        match self.local.refused() {
+            Some(refused) => FlowEnd::Refused(refused.clone()),
+            None => FlowEnd::LocalLost(error),
+        }
+    }
+
+    /// Tells the peer that the byte that was read is urgent, if it is and the peer knows of that.
+    fn mark_urgent(&mut self) -> Result<(), TunnelError> {
+        if !self.local.is_urgent() || !self.tunnel.knows_urgent() {
+            return Ok(());
+        }
+        let offset = self.outbound.sent();
+        self.tunnel
+            .queue(self.number, &ControlFrame::Urgent { offset })
+    }
+
+    /// Encrypts what was read, and with it the report of what was delivered: one record for a small
+    /// message and the receipt of its answer.
+    fn queue_data(
+        &mut self,
+        buffer: &mut [u8],
+        count: usize,
+        capacity: usize,
+    ) -> Result<(), TunnelError> {
+        let number: FlowNumber = self.number;
+        let replay = &mut self.outbound.replay;
+        // How much there was to read shows only where all of it could be.
+        if count < capacity {
+            self.outbound.read_size.follow(count);
+        }
+        let mut framed = 0;
+        each_block_mut(buffer, count, |block, length| {
+            let header = frame::data_header(number, length);
+            block[..FRAME_HEADER_BYTES].copy_from_slice(&header);
+            replay.push(&block[FRAME_HEADER_BYTES..][..length]);
+            framed += FRAME_HEADER_BYTES + length;
+        });
+        if let Some(offset) = self.inbound.take_receipt() {
+            let receipt = frame::delivered(number, offset);
+            buffer[framed..][..receipt.len()].copy_from_slice(&receipt);
+            framed += receipt.len();
+        }
+        self.tunnel.queue_plain(&buffer[..framed])
+    }
+
+    pub(super) fn queue_fin(&mut self) -> Result<(), TunnelError> {
+        self.outbound.ended = true;
+        self.tunnel.queue(
+            self.number,
+            &ControlFrame::Fin {
+                offset: self.outbound.sent(),
+            },
+        )
+    }
+}
+
+impl ReadSize {
+    fn bytes(self) -> usize {
+        READ_SIZES[self.0]
+    }
+
+    fn follow(&mut self, count: usize) {
+        let headers = self.bytes().div_ceil(RECORD_PLAINTEXT_BYTES) * FRAME_HEADER_BYTES;
+        if count + headers == self.bytes() {
+            self.0 = (self.0 + 1).min(READ_SIZES.len() - 1);
+        } else if self.0 > 0 && count < READ_SIZES[self.0 - 1] {
+            self.0 -= 1;
+        }
+    }
+}
+
+/// Reads at most `most` bytes, into blocks of one record each, leaving room for a frame header in
+/// front of each:
+///
+/// ```text
+///   | header | payload … 16 376 | header | payload … |
+/// ```
+fn poll_receive_blocks(
+    local: &mut LocalStream<'_>,
+    context: &mut Context<'_>,
+    buffer: &mut [u8],
+    most: usize,
+    mode: ReadMode,
+) -> Poll<io::Result<usize>> {
+    let mut left = most;
+    let mut slices: [IoSliceMut<'_>; BLOCKS_MAX] =
+        std::array::from_fn(|_| IoSliceMut::new(&mut []));
+    let mut used = 0;
+    for (slot, block) in slices
+        .iter_mut()
+        .zip(buffer.chunks_mut(RECORD_PLAINTEXT_BYTES))
+    {
+        let capacity = left.min(block.len() - FRAME_HEADER_BYTES);
+        if capacity == 0 {
+            break;
+        }
+        *slot = IoSliceMut::new(&mut block[FRAME_HEADER_BYTES..][..capacity]);
+        (used, left) = (used + 1, left - capacity);
+    }
+    local.poll_receive_vectored(context, &mut slices[..used], mode)
+}
+
+/// Calls `work` for each block that `count` received bytes lie in, with their number in it.
+fn each_block(buffer: &[u8], count: usize, mut work: impl FnMut(&[u8], usize)) {
+    let mut left = count;
+    for block in buffer.chunks(RECORD_PLAINTEXT_BYTES) {
+        let length = left.min(block.len() - FRAME_HEADER_BYTES);
+        if length == 0 {
+            return;
+        }
+        work(block, length);
+        left -= length;
+    }
+}
+
+/// As [`each_block`], to write the headers.
+fn each_block_mut(buffer: &mut [u8], count: usize, mut work: impl FnMut(&mut [u8], usize)) {
+    let mut left = count;
+    for block in buffer.chunks_mut(RECORD_PLAINTEXT_BYTES) {
+        let length = left.min(block.len() - FRAME_HEADER_BYTES);
+        if length == 0 {
+            return;
+        }
+        work(block, length);
+        left -= length;
+    }
+}
+
+const BLOCKS_MAX: usize = READ_SIZES[READ_SIZES.len() - 1] / RECORD_PLAINTEXT_BYTES;
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt;
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+    use crate::socket::LocalConnection;
+
+    // Mutation: bytes that came in while an answer was held back are read with it.
+    #[tokio::test]
+    async fn no_more_is_read_than_the_limit() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let (peer, accepted) = tokio::join!(TcpStream::connect(address), listener.accept());
+        let (mut peer, mut local) = (
+            peer.unwrap(),
+            LocalConnection::accepted(accepted.unwrap().0),
+        );
+        let mut local = local.stream();
+        let sent: Vec<u8> = (0..80).flat_map(|_| 0..=249).collect();
+        peer.write_all(&sent).await.unwrap();
+        while unread(&mut local).await < sent.len() {
+            tokio::task::yield_now().await;
+        }
+        let (mut buffer, mut read) = (vec![0; READ_SIZES[2]], Vec::new());
+        for most in [5, 17_000, usize::MAX] {
+            let count = std::future::poll_fn(|context| {
+                poll_receive_blocks(&mut local, context, &mut buffer, most, ReadMode::WhenReady)
+            });
+            let count = count.await.unwrap();
+            assert_eq!(count, most.min(sent.len() - read.len()));
+            each_block(&buffer, count, |block, length| {
+                read.extend_from_slice(&block[FRAME_HEADER_BYTES..][..length]);
+            });
+        }
+        assert_eq!(read, sent);
+        peer.shutdown().await.unwrap();
+        assert_eq!(unread(&mut local).await, 0, "the end of the stream");
+    }
+
+    async fn unread(local: &mut LocalStream<'_>) -> usize {
+        let unread =
+            std::future::poll_fn(|context| local.poll_unread(context, ReadMode::WhenReady));
+        unread.await.unwrap()
+    }
+
+    #[test]
+    fn the_read_size_follows_the_flow() {
+        let mut read_size = ReadSize::default();
+        let mut sizes = Vec::new();
+        for _ in 0..5 {
+            sizes.push(read_size.bytes());
+            let headers = read_size.bytes().div_ceil(RECORD_PLAINTEXT_BYTES) * FRAME_HEADER_BYTES;
+            read_size.follow(read_size.bytes() - headers);
+        }
+        assert_eq!(sizes, [4096, 16_384, 65_536, 262_144, 262_144]);
+        read_size.follow(100_000);
+        assert_eq!(read_size.bytes(), 262_144, "still worth it");
+        read_size.follow(100);
+        read_size.follow(100);
+        read_size.follow(100);
+        read_size.follow(100);
+        assert_eq!(read_size.bytes(), 4096);
+    }
+}

@@ -1,0 +1,380 @@
+//! Serves a flow that the peer of a tunnel has opened: at the core towards a service, at the edge
+//! towards a device. Ward connects for a flow and for nothing else, and no longer than its peer
+//! waits.
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use archive::tap::{FlowInfo, TapFactory};
+use common::ids::{DeviceId, GatewayId};
+use sys::connect::{first, resolve};
+use sys::log::Line;
+use tokio::io::Interest;
+
+use crate::admission::refusal::{RejectReason, RejectedFlow, flow_refused, refusal_line};
+use crate::admission::{AdmittedFlow, FlowGuard};
+use crate::flow::access_log::{OpenFlowGauge, flow_ended};
+use crate::flow::registry::{FlowRecord, log_flow};
+use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
+use crate::socket::tls::service::ServiceTlsConnector;
+use crate::socket::{self, LocalConnection, LocalOptions, ReadMode, tls};
+use crate::telemetry;
+use crate::tunnel::frame::{ControlFrame, FlowNumber, Open};
+use crate::tunnel::{Tunnel, TunnelError};
+use common::address::HostPort;
+
+/// A flow that the peer of a tunnel has opened.
+pub(crate) struct OpenedFlow {
+    /// The tunnel.
+    pub(crate) tunnel: Box<Tunnel>,
+    /// The flow's number on it.
+    pub(crate) number: FlowNumber,
+    /// What the peer has requested.
+    pub(crate) open: Open,
+    /// The peer has its OPEN_OK.
+    pub(crate) is_answered: bool,
+}
+
+impl OpenedFlow {
+    /// A flow as the tunnel has received it.
+    pub(crate) fn new(tunnel: Box<Tunnel>, number: FlowNumber, open: Open) -> Box<Self> {
+        Box::new(Self {
+            tunnel,
+            number,
+            open,
+            is_answered: false,
+        })
+    }
+
+    /// For the registry, the log and the archive.
+    pub(crate) fn info(&self, device: &DeviceId) -> FlowInfo {
+        FlowInfo {
+            flow: self.open.flow,
+            device: device.clone(),
+            protocol: self.open.protocol,
+            service: self.open.service.clone(),
+            incarnations: None,
+        }
+    }
+}
+
+/// How this gateway forwards and records a flow.
+pub(crate) struct Recording<'a> {
+    pub(crate) info: FlowInfo,
+    /// Follow its bytes.
+    pub(crate) taps: &'a dyn TapFactory,
+    /// Edge: the core of the flow.
+    pub(crate) core: Option<&'a GatewayId>,
+    /// Whose the local connection is.
+    pub(crate) side: LocalSide,
+}
+
+/// Serves a flow to its end, over the connection that was made for it.
+///
+/// # Errors
+/// The flow is rejected: there is no such connection.
+pub(crate) async fn serve_opened(
+    // The first argument: dropped last, also when the task is dropped.
+    admitted: AdmittedFlow,
+    opened: Box<OpenedFlow>,
+    connected: Result<LocalConnection, ConnectError>,
+    recording: Recording<'_>,
+    next_tunnel: &mut dyn TunnelSource,
+) -> Result<FinishedFlow, RejectedFlow<Box<OpenedFlow>>> {
+    let connected = match connected {
+        Err(ConnectError::Rejected(reason)) => {
+            let connection = opened;
+            return Err(RejectedFlow { reason, connection });
+        }
+        Err(ConnectError::Abandoned(ending)) => Err(ending),
+        Ok(local) => Ok(local),
+    };
+    let OpenedFlow {
+        mut tunnel,
+        number,
+        open,
+        is_answered,
+    } = *opened;
+    let answered = connected.and_then(|local| match is_answered {
+        true => Ok(local),
+        false => match tunnel.queue(number, &ControlFrame::OpenOk) {
+            Ok(()) => Ok(local),
+            Err(error) => Err(FlowEnd::TunnelLost(error)),
+        },
+    });
+    let report = match answered {
+        Ok(mut local) => {
+            let record = FlowRecord::new(&recording.info, &open, local.tls_version());
+            let parts = FlowParts {
+                local: &mut local,
+                tunnel: &mut tunnel,
+                number,
+                guard: &admitted.guard,
+                replay_kib: open.replay_kib,
+                next_tunnel,
+            };
+            let report = forward(parts, record, &recording).await;
+            report.end(local);
+            report
+        }
+        Err(ending) => not_opened(&recording.info, &open, number, ending),
+    };
+    drop(admitted.permit);
+    Ok(FinishedFlow {
+        tunnel,
+        report,
+        guard: admitted.guard,
+    })
+}
+
+/// Forwards an open flow to its end. The registry, metrics and the archive follow it.
+pub(crate) async fn forward(
+    parts: FlowParts<'_>,
+    record: FlowRecord,
+    recording: &Recording<'_>,
+) -> FlowResult {
+    let taps = recording.taps.flow_opened(record.info());
+    let taps = record.open(taps, recording.core);
+    let mut closed = CloseOnDrop {
+        taps: recording.taps,
+        info: record.info(),
+        complete: false,
+    };
+    let gauge = OpenFlowGauge::new();
+    let report = flow::run_answered(parts, taps, recording.side).await;
+    closed.complete = matches!(report.ending, FlowEnd::Finished);
+    drop(closed);
+    gauge.ended(&report);
+    record.end(&report);
+    report
+}
+
+/// Reports that a flow is over, also when its task is dropped.
+struct CloseOnDrop<'a> {
+    taps: &'a dyn TapFactory,
+    info: &'a FlowInfo,
+    complete: bool,
+}
+
+impl Drop for CloseOnDrop<'_> {
+    fn drop(&mut self) {
+        self.taps.flow_closed(self.info.flow, self.complete);
+    }
+}
+
+/// Counts and logs a flow that ended before it was open.
+pub(crate) fn not_opened(
+    info: &FlowInfo,
+    open: &Open,
+    number: FlowNumber,
+    ending: FlowEnd,
+) -> FlowResult {
+    flow_ended(&ending);
+    let report = FlowResult::not_opened(number, ending);
+    log_flow(info, open, &report);
+    report
+}
+
+/// A flow that was served to its end.
+pub(crate) struct FinishedFlow {
+    /// The tunnel that it ended on.
+    tunnel: Box<Tunnel>,
+    /// How it ended.
+    report: FlowResult,
+    /// Dropped once the tunnel is reset, too.
+    guard: FlowGuard,
+}
+
+impl FinishedFlow {
+    /// Leaves the tunnel, and then drops the guard.
+    pub(crate) fn leave(self, side: LocalSide) -> TunnelReuse {
+        let left = self.report.leave(self.tunnel, side);
+        drop(self.guard);
+        left
+    }
+}
+
+/// Counts and logs a rejected flow, and answers its OPEN. Returns the tunnel, which can carry the
+/// next flow.
+///
+/// # Errors
+/// The tunnel cannot be used any more.
+pub(crate) fn answer_rejected(
+    rejected: RejectedFlow<Box<OpenedFlow>>,
+    device: &str,
+) -> Result<Box<Tunnel>, TunnelError> {
+    let RejectedFlow { reason, connection } = rejected;
+    let OpenedFlow {
+        mut tunnel,
+        number,
+        open,
+        ..
+    } = *connection;
+    if let Some(Line { left_out }) = refusal_line(device, reason) {
+        tracing::info!(flow = %open.flow, %device, service = %open.service, %reason, left_out,
+            "flow rejected");
+    }
+    reject(&mut tunnel, number, reason)?;
+    Ok(tunnel)
+}
+
+/// Answers OPEN or RESUME with a rejection; the tunnel can carry the next flow.
+///
+/// # Errors
+/// The tunnel cannot be used any more.
+pub(crate) fn reject(
+    tunnel: &mut Tunnel,
+    number: FlowNumber,
+    reason: RejectReason,
+) -> Result<(), TunnelError> {
+    flow_refused(reason);
+    tunnel.inbox.end();
+    let rejected = ControlFrame::OpenRejected {
+        reason: reason.as_str().to_owned(),
+        retryable: reason.is_retryable(),
+    };
+    tunnel.queue(number, &rejected)
+}
+
+/// Why there is no connection for a flow.
+#[derive(Debug)]
+pub(crate) enum ConnectError {
+    /// The flow is rejected.
+    Rejected(RejectReason),
+    /// The flow has ended before there was one.
+    Abandoned(FlowEnd),
+}
+
+/// Where and how to connect for a flow.
+pub(crate) struct ConnectTarget<'a> {
+    /// Whichever of this host's addresses answers first.
+    pub(crate) address: &'a HostPort,
+    /// The device's address, where the connection is to come from it; this host's own otherwise.
+    pub(crate) source: Option<IpAddr>,
+    /// Sent before the flow's first byte.
+    pub(crate) header: Vec<u8>,
+    /// How the server is verified, where it speaks TLS.
+    pub(crate) tls: Option<Arc<ServiceTlsConnector>>,
+    /// What the settings say of the connection.
+    pub(crate) options: LocalOptions,
+    /// The time it may take.
+    pub(crate) limit: Duration,
+}
+
+impl<'a> ConnectTarget<'a> {
+    /// The plain one.
+    pub(crate) fn to(address: &'a HostPort, options: LocalOptions, limit: Duration) -> Self {
+        Self {
+            address,
+            source: None,
+            header: Vec::new(),
+            tls: None,
+            options,
+            limit,
+        }
+    }
+}
+
+/// Connects, for as long as the tunnel's peer waits and the device may be served. What that peer's
+/// local connection sent before it reset is delivered all the same, as it would be directly.
+///
+/// # Errors
+/// Why there is no connection.
+pub(crate) async fn connect_for_peer(
+    target: ConnectTarget<'_>,
+    tunnel: &mut Tunnel,
+    guard: &FlowGuard,
+) -> Result<LocalConnection, ConnectError> {
+    tokio::select! {
+        biased;
+        denied = guard.stopped() => Err(ConnectError::Abandoned(FlowEnd::Revoked(denied))),
+        connected = connect(target) => connected.map_err(ConnectError::Rejected),
+        error = tunnel_reset(tunnel) => Err(ConnectError::Abandoned(FlowEnd::TunnelLost(error))),
+    }
+}
+
+/// Returns when the tunnel was reset and nothing of the flow is left to deliver.
+async fn tunnel_reset(tunnel: &mut Tunnel) -> TunnelError {
+    let readiness = tunnel.tcp().ready(Interest::ERROR).await;
+    // Bytes of the flow come before the frame that explains the reset, so one read is enough; the
+    // error itself stays in the socket, and the pump finds it after the bytes.
+    if socket::unread(tunnel.tcp()) > 0 {
+        let mut context = Context::from_waker(Waker::noop());
+        if let Poll::Ready(Err(error)) = tunnel.poll_fill(&mut context, ReadMode::Now) {
+            return error;
+        }
+    }
+    if tunnel
+        .inbox
+        .flow()
+        .is_some_and(|flow| !flow.data.is_empty())
+    {
+        return std::future::pending().await;
+    }
+    let error = readiness.err();
+    error
+        .unwrap_or_else(|| socket::error_of(tunnel.tcp()))
+        .into()
+}
+
+/// Connects.
+///
+/// # Errors
+/// The service was not reached in time.
+pub(crate) async fn connect(target: ConnectTarget<'_>) -> Result<LocalConnection, RejectReason> {
+    let connected = async {
+        let local = connect_any(&target).await.map_err(not_reached)?;
+        let mut local = local.with(target.options);
+        let written = local.stream().write_all(&target.header).await;
+        written.map_err(not_reached)?;
+        if let Some(service) = &target.tls {
+            secure(&mut local, service, target.address).await?;
+        }
+        Ok::<_, RejectReason>(local)
+    };
+    let connected = tokio::time::timeout(target.limit, connected).await;
+    connected.unwrap_or(Err(RejectReason::UpstreamUnreachable))
+}
+
+fn not_reached(error: io::Error) -> RejectReason {
+    if error.kind() == io::ErrorKind::ConnectionRefused {
+        RejectReason::UpstreamRefused
+    } else {
+        RejectReason::UpstreamUnreachable
+    }
+}
+
+async fn secure(
+    local: &mut LocalConnection,
+    service: &Arc<ServiceTlsConnector>,
+    at: &HostPort,
+) -> Result<(), RejectReason> {
+    match tls::service::connect(local.tcp(), service).await {
+        Ok(tls) => {
+            telemetry::service_tls(tls.version());
+            local.secure(Box::new(tls));
+            Ok(())
+        }
+        Err(error) => {
+            tracing::warn!(server = %at, %error, "TLS of the server not usable");
+            Err(RejectReason::UpstreamTls)
+        }
+    }
+}
+
+async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> {
+    let addresses = resolve(target.address.host(), target.address.port()).await?;
+    let connected = first(addresses, async |address| match target.source {
+        None => LocalConnection::connect(address).await,
+        Some(source) => LocalConnection::connect_as(source, address).await,
+    });
+    let connected = connected.await;
+    if let (Some(source), Err(error)) = (target.source, &connected) {
+        tracing::info!(%source, target = %target.address, %error,
+            "server unreachable from the device's own address");
+    }
+    connected
+}

@@ -1,0 +1,479 @@
+//! Synchronises the device table with the KMS: requests leases, follows containment orders,
+//! acknowledges them, and saves both for a restart. Part of the control runtime (ADR 0015).
+//!
+//! ```text
+//!   leases ──▶ book ◀── orders (watch, device table) ──▶ gates ──▶ acknowledgements
+//!                                                          └────▶ keeper (file)
+//! ```
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use common::error::Error;
+use common::ids::DeviceId;
+use futures::{StreamExt, stream};
+use kms_client::Client;
+use kms_client::model::{
+    ContainLevel, Containment as Order, Device, DeviceChange, DeviceState, WatchEventKind,
+};
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use sys::task::AbortOnDrop;
+use tokio::sync::{Notify, watch};
+use tokio::time::{MissedTickBehavior, interval, sleep};
+
+use super::draining::DrainingProcesses;
+use super::{kms_fault, spawn_owned};
+use crate::admission::{ContainmentState, DeviceTable, PendingLease, SavedState, SavedStateFile};
+use crate::config::{Config, RoleConfig};
+use crate::limits::{
+    ACKNOWLEDGEMENTS_MAX, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SAVE_INTERVAL,
+    LEASE_SWEEP_INTERVAL,
+};
+use crate::process::health::Health;
+use crate::telemetry;
+
+/// The device table of this gateway, and the tasks that update it.
+pub(super) struct ContainmentSync {
+    state_writer: Arc<StateWriter>,
+    follower: Arc<SyncTasks>,
+}
+
+/// What the tasks share.
+struct SyncTasks {
+    client: Client,
+    device_table: DeviceTable,
+    pending: PendingLease,
+    health: Health,
+    state_writer: Arc<StateWriter>,
+    /// The first lease was requested, with whatever result.
+    lease_requested: Notify,
+    known: watch::Sender<bool>,
+    /// Whether this process reports the gateway's condition with its leases. During an upgrade two
+    /// processes renew them, and only one reports.
+    reports_condition: AtomicBool,
+}
+
+/// Writes the file, one write at a time.
+struct StateWriter {
+    store: SavedStateFile,
+    served: ArcSwap<HashSet<DeviceId>>,
+    device_table: DeviceTable,
+    changed: Notify,
+}
+
+impl ContainmentSync {
+    /// Loads the saved state. Flows are held to that until the KMS answers.
+    pub(super) fn load(config: &Config, client: &Client) -> Self {
+        let device_table = DeviceTable::refusing(client.former_incarnations());
+        let state_writer = Arc::new(StateWriter {
+            store: SavedStateFile::new(&config.state_dir),
+            served: ArcSwap::from_pointee(served(config)),
+            device_table: device_table.clone(),
+            changed: Notify::new(),
+        });
+        let follower = Arc::new(SyncTasks {
+            client: client.clone(),
+            pending: PendingLease::new(Arc::clone(device_table.lease())),
+            health: Health::new(device_table.clone(), served(config)),
+            device_table,
+            state_writer: Arc::clone(&state_writer),
+            lease_requested: Notify::new(),
+            known: watch::Sender::new(false),
+            reports_condition: AtomicBool::new(false),
+        });
+        let containment = Self {
+            state_writer,
+            follower,
+        };
+        containment.load_saved();
+        containment
+    }
+
+    /// Loads the saved state, where nothing newer is known: at the start, and once a predecessor
+    /// has stopped acknowledging. What that acknowledged was saved before.
+    pub(super) fn load_saved(&self) {
+        let saved = self.state_writer.store.load();
+        let device_table = self.device_table();
+        for former in &saved.former {
+            device_table.former().refuse(former);
+        }
+        // What the KMS has sent since is newer.
+        if let Some(policies) = saved.policies.filter(|_| device_table.policies().is_none()) {
+            apply_policies(&device_table, policies);
+        }
+        for (device, standing) in saved.containments {
+            device_table.apply(&device, standing);
+        }
+        if let Some(until) = saved.until {
+            device_table.lease().extend(until);
+        }
+        // The saved state of a device whose lease has ended lets nothing pass.
+        let served = self.state_writer.served.load();
+        if served.iter().all(|device| device_table.is_in_time(device)) {
+            self.follower.known.send_replace(true);
+        }
+    }
+
+    /// What is known of each device.
+    pub(super) fn device_table(&self) -> DeviceTable {
+        self.state_writer.device_table.clone()
+    }
+
+    /// What is not done for its devices.
+    pub(super) fn health(&self) -> &Health {
+        &self.follower.health
+    }
+
+    /// Keeps from now on what a restart with this configuration needs.
+    pub(super) fn serve(&self, config: &Config) {
+        self.health().serve(served(config));
+        self.state_writer.served.store(Arc::new(served(config)));
+        self.state_writer.changed.notify_one();
+    }
+
+    /// Follows the KMS from now on. The tasks end when their handles are dropped.
+    pub(super) fn follow(&self) -> Vec<AbortOnDrop<()>> {
+        let [leases, orders] = [(); 2].map(|()| Arc::clone(&self.follower));
+        let (device_table, health) = (self.device_table(), self.health().clone());
+        vec![
+            spawn_owned("health", async move { health.watch().await }),
+            spawn_owned("leases", async move { leases.renew().await }),
+            spawn_owned("orders", async move { orders.follow_orders().await }),
+            spawn_owned("lease sweep", async move { sweep(&device_table).await }),
+        ]
+    }
+
+    /// Keeps what the KMS says and acknowledges its orders, for this process and for those before
+    /// it: one process of a gateway does. The tasks end when their handles are dropped.
+    pub(super) fn answer(&self, predecessors: DrainingProcesses) -> Vec<AbortOnDrop<()>> {
+        self.follower
+            .reports_condition
+            .store(true, Ordering::Relaxed);
+        let (follower, state_writer) = (Arc::clone(&self.follower), Arc::clone(&self.state_writer));
+        let acknowledging = async move { follower.acknowledge(&predecessors).await };
+        vec![
+            spawn_owned("acknowledgements", acknowledging),
+            spawn_owned("containment keeper", async move {
+                state_writer.save_loop().await
+            }),
+        ]
+    }
+
+    /// Another process reports the gateway's condition from now on.
+    pub(super) fn stop_reporting_condition(&self) {
+        self.follower
+            .reports_condition
+            .store(false, Ordering::Relaxed);
+    }
+
+    /// Returns when it is known which devices may communicate.
+    pub(super) fn synced(&self) -> impl Future<Output = ()> + use<> {
+        let mut known = self.follower.known.subscribe();
+        // The sender belongs to this gateway: when it is dropped, so is the caller.
+        async move { drop(known.wait_for(|known| *known).await) }
+    }
+}
+
+impl SyncTasks {
+    /// Asks for a lease every few seconds, sooner after a failure.
+    async fn renew(&self) {
+        loop {
+            // Not interrupted: the client tries the next node, and the lease counts from the
+            // request to the node that answered.
+            let reports_condition = self.reports_condition.load(Ordering::Relaxed);
+            let condition = reports_condition.then(|| self.health.condition());
+            let pause = match self
+                .client
+                .renew_lease_with_condition(condition.as_ref())
+                .await
+            {
+                Ok(lease) => {
+                    telemetry::lease_requested("granted");
+                    self.health.record_lease_request(None);
+                    self.taken(self.pending.granted(lease.index, lease.ends_at()));
+                    LEASE_INTERVAL
+                }
+                Err(error) => {
+                    telemetry::lease_requested("failed");
+                    self.health.record_lease_request(Some(&error));
+                    kms_fault("no lease granted", &error);
+                    KMS_RETRY_INTERVAL
+                }
+            };
+            self.lease_requested.notify_one();
+            sleep(pause).await;
+        }
+    }
+
+    /// Follows the watch for ever.
+    async fn follow_orders(&self) {
+        // A stream that opens after a lease was granted knows everything up to its index, so that
+        // the first lease waits for no heartbeat.
+        self.lease_requested.notified().await;
+        let mut watch = self.client.watch();
+        // The watch of the data keys may have reported some before: flows that were opened
+        // meanwhile are cut at the first event.
+        let mut ended = 0;
+        loop {
+            let event = watch.next().await;
+            // Before the event takes a lease into use.
+            let changes = self.device_table.former().changes();
+            if changes != ended {
+                ended = changes;
+                self.device_table.cut_former();
+                self.state_writer.changed.notify_one();
+            }
+            match event.kind {
+                WatchEventKind::DeviceChanged(change) => self.change(change),
+                WatchEventKind::Heartbeat { through_index } => {
+                    self.taken(self.pending.known_through(through_index));
+                }
+                WatchEventKind::Resync => {
+                    // First: policies see devices' gateways, and the saved state may lack those.
+                    self.read_table().await;
+                    if let Some(policies) = event.flow_policies {
+                        let device_table = self.device_table.clone();
+                        if run_blocking(move || apply_policies(&device_table, policies)).await {
+                            self.state_writer.changed.notify_one();
+                        }
+                    }
+                    self.taken(self.pending.known_through(event.applied_index));
+                }
+                WatchEventKind::KeyChanged(_) => {}
+            }
+        }
+    }
+
+    fn change(&self, change: DeviceChange) {
+        let DeviceChange {
+            device_id,
+            state,
+            containment,
+            offline_allowance,
+            revision,
+            gateway,
+        } = change;
+        let Ok(device) = device_id.parse() else {
+            return tracing::warn!("device not served: its id is not a valid name");
+        };
+        let standing = ContainmentState {
+            gateway,
+            ..standing(state, containment, offline_allowance, revision)
+        };
+        if self.device_table.apply(&device, standing) {
+            self.state_writer.changed.notify_one();
+        }
+    }
+
+    /// Reads the containment of all devices, however long that takes. The client requests at least
+    /// the state that the event before reported.
+    async fn read_table(&self) {
+        let devices = loop {
+            match self.client.list_devices().await {
+                Ok(devices) => break devices,
+                Err(error) => {
+                    kms_fault("device list not available", &error);
+                    sleep(KMS_RETRY_INTERVAL).await;
+                }
+            }
+        };
+        let containments: HashMap<_, _> = devices.into_iter().filter_map(of_device).collect();
+        if self.device_table.replace(containments) {
+            self.state_writer.changed.notify_one();
+        }
+    }
+
+    /// Notes that a lease was taken into use.
+    fn taken(&self, taken: bool) {
+        if taken && !self.known.send_replace(true) {
+            // The first one is saved at once: a gateway that is killed continues with it.
+            self.state_writer.changed.notify_one();
+        }
+    }
+
+    /// Acknowledges each order that is enforced, until the KMS has confirmed.
+    async fn acknowledge(&self, predecessors: &DrainingProcesses) {
+        loop {
+            let due = stream::iter(self.device_table.due());
+            let acknowledged = due.map(|(device, epoch)| async move {
+                // The KMS knows one gateway: none of its processes may forward any more.
+                predecessors.wait_enforced(&device, epoch).await
+                    && self.acknowledge_one(device, epoch).await
+            });
+            let acknowledged: Vec<bool> = acknowledged
+                .buffer_unordered(ACKNOWLEDGEMENTS_MAX)
+                .collect()
+                .await;
+            if acknowledged.contains(&false) {
+                sleep(KMS_RETRY_INTERVAL).await;
+            } else if acknowledged.is_empty() {
+                self.device_table.changed().await;
+            }
+        }
+    }
+
+    async fn acknowledge_one(&self, device: DeviceId, epoch: u64) -> bool {
+        let acknowledged = self.client.acknowledge_containment(device.as_str(), epoch);
+        match acknowledged.await {
+            Ok(()) => {
+                telemetry::order_acknowledged("told");
+                tracing::info!(%device, epoch, "containment order enforced and acknowledged");
+                self.device_table.acknowledged(&device, epoch);
+                true
+            }
+            Err(error) => {
+                telemetry::order_acknowledged("failed");
+                not_acknowledged(&device, epoch, &error);
+                false
+            }
+        }
+    }
+}
+
+impl StateWriter {
+    /// Writes what has changed, and from time to time how far the lease has come.
+    async fn save_loop(self: &Arc<Self>) {
+        let mut tick = interval(LEASE_SAVE_INTERVAL);
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut last = SavedState::default();
+        loop {
+            tokio::select! {
+                () = self.changed.notified() => {}
+                _ = tick.tick() => {}
+            }
+            let (now, others) = SavedState::of(&self.device_table, &self.served.load());
+            self.device_table.mark_saved(&others);
+            if now != last && self.write(&now).await {
+                last = now;
+            }
+        }
+    }
+
+    async fn write(self: &Arc<Self>, now: &SavedState) -> bool {
+        let (state_writer, saved) = (Arc::clone(self), now.clone());
+        let write = move || state_writer.store.save(&saved);
+        match tokio::task::spawn_blocking(write).await {
+            Ok(Ok(())) => {
+                self.device_table.mark_saved(&now.containments);
+                return true;
+            }
+            Ok(Err(error)) => {
+                tracing::error!(%error, "old containment order could not be removed from disk; \
+                    the new one is acknowledged once it can be, so free space or repair the file \
+                    system");
+            }
+            Err(error) => tracing::error!(%error, "containment state not saved"),
+        }
+        sleep(KMS_RETRY_INTERVAL).await;
+        self.changed.notify_one();
+        false
+    }
+}
+
+/// Evaluates policies for all live flows on another thread: the control runtime has one, which
+/// receives orders meanwhile.
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match tokio::task::spawn_blocking(work).await {
+        Ok(done) => done,
+        Err(error) => match error.try_into_panic() {
+            Ok(panic) => std::panic::resume_unwind(panic),
+            // The runtime ends, and this task with it.
+            Err(_) => std::future::pending().await,
+        },
+    }
+}
+
+/// Cuts flows on which nothing is written, and reports how long the lease lasts.
+async fn sweep(device_table: &DeviceTable) {
+    let mut tick = interval(LEASE_SWEEP_INTERVAL);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tick.tick().await;
+        let all = device_table.clone();
+        run_blocking(move || all.sweep()).await;
+        let until = device_table.lease().until().unwrap_or_default();
+        telemetry::lease_left(until.saturating_sub(sys::clock::boottime()));
+        telemetry::log_lines_dropped(sys::log::dropped());
+    }
+}
+
+/// The devices that have a way here, in either direction.
+fn served(config: &Config) -> HashSet<DeviceId> {
+    match &config.role {
+        RoleConfig::Edge(edge) => {
+            let forward = edge.routes.iter().map(|route| &route.device);
+            let reverse = edge.reverse.iter().map(|route| &route.device);
+            forward.chain(reverse).cloned().collect()
+        }
+        RoleConfig::Core(core) => {
+            let devices = core.services.iter().flat_map(|service| &service.devices);
+            let reverse = core.reverse.iter().map(|listener| &listener.device);
+            devices.chain(reverse).cloned().collect()
+        }
+    }
+}
+
+fn of_device(device: Device) -> Option<(DeviceId, ContainmentState)> {
+    let Device {
+        id,
+        state,
+        containment,
+        offline_allowance,
+        revision,
+        gateway,
+        ..
+    } = device;
+    let standing = ContainmentState {
+        gateway,
+        ..standing(state, containment, offline_allowance, revision)
+    };
+    Some((id.parse().ok()?, standing))
+}
+
+fn standing(
+    state: DeviceState,
+    order: Order,
+    allowance: Duration,
+    revision: u64,
+) -> ContainmentState {
+    let level = match state {
+        DeviceState::Active => order.level,
+        DeviceState::Revoked => ContainLevel::Revoke,
+    };
+    ContainmentState {
+        revision,
+        epoch: order.epoch,
+        level,
+        services: order.services,
+        allowance,
+        settled: order.settled,
+        gateway: None,
+    }
+}
+
+/// Holds flows to these policies, or to the former ones where this version cannot decide with them.
+/// Returns whether anything has changed.
+fn apply_policies(device_table: &DeviceTable, policies: Arc<[String]>) -> bool {
+    let taken = device_table.set_policies(policies);
+    telemetry::policies_applied(taken.is_ok());
+    taken.unwrap_or_else(|error| {
+        let error = common::error::with_causes(&error);
+        tracing::error!(
+            error,
+            "new policies not readable, former ones stay in force; update this gateway"
+        );
+        false
+    })
+}
+
+fn not_acknowledged(device: &DeviceId, epoch: u64, error: &Error) {
+    static FAILED: Repeats<(DeviceId, u64)> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    if let Some(Line { left_out }) = FAILED.next((device.clone(), epoch)) {
+        let reason = error.reason();
+        tracing::warn!(%device, epoch, %reason, left_out,
+            "containment order not acknowledged yet: {error}");
+    }
+}

@@ -1,0 +1,457 @@
+//! What the control runtime keeps going: the gateway's identity, its devices' certificates, its
+//! announcement, the orders it obeys, the archive.
+
+mod apply_config;
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use archive::maintenance::retention::ClockCheck;
+use archive::maintenance::{RunningJob, anchor, retention, rewrap, upload};
+use archive::reader::S3Store;
+use archive::tap::{NullTap, TapFactory};
+use archive::writer::{self, ArchiveWriter, UploadSettings};
+use common::error::Error;
+use common::identity::{Identity, Lineage, Role as SpiffeRole};
+use common::ids::DeviceId;
+use common::reason::Reason;
+use common::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
+use kms_client::Client;
+use kms_client::model::{ContainLevel, GatewayRole};
+use rustls::ServerConfig;
+use sys::task::AbortOnDrop;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use self::apply_config::open_routes;
+use super::containment_sync::ContainmentSync;
+use super::draining::DrainingProcesses;
+use super::{internal, kms_fault, spawn_owned};
+use crate::admission::DeviceTable;
+use crate::config::{Config, CoreConfig, ReverseListener, RoleConfig};
+use crate::core::CoreContext;
+use crate::edge::{EdgeContext, EdgeRoutes, HealthChecker};
+use crate::limits::{CERTIFICATE_CHECK_INTERVAL, KMS_RETRY_INTERVAL};
+use crate::process::health::Health;
+use crate::process::{BlockingKms, KmsDataKeys};
+use crate::socket::tls::session::TUNNEL_PROTOCOLS;
+use crate::telemetry;
+
+/// What the data threads do, and share.
+#[derive(Clone)]
+pub(super) enum DataPlane {
+    Edge {
+        shared: EdgeContext,
+        edge_routes: EdgeRoutes,
+    },
+    Core {
+        shared: CoreContext,
+        reverse: Vec<Arc<ReverseListener>>,
+    },
+}
+
+/// A gateway that can serve.
+pub(super) struct ControlPlane {
+    pub(super) role: DataPlane,
+    client: Client,
+    containment: ContainmentSync,
+    announcement: Announcement,
+    announced: watch::Sender<bool>,
+    /// Every device has a certificate, or has had one since the start.
+    certified: watch::Sender<bool>,
+    /// Renews the devices' certificates.
+    certificates: Option<AbortOnDrop<()>>,
+    /// An edge's cores.
+    cores: HealthChecker,
+    /// Keep the orders of the KMS and acknowledge them.
+    answers: Vec<AbortOnDrop<()>>,
+    archive: Option<ArchiveWriter>,
+    leases: Option<Arc<KmsDataKeys>>,
+    /// The jobs on the archive, in the order in which they were started.
+    jobs: Vec<RunningJob>,
+    /// The key of the KMS that signs closed segments.
+    sign_with: Option<String>,
+    /// The store that they are uploaded to.
+    upload: Option<UploadSettings>,
+    tasks: Vec<AbortOnDrop<()>>,
+}
+
+#[derive(Clone)]
+struct Announcement {
+    role: GatewayRole,
+    address: Option<String>,
+}
+
+/// Reads what is on disk. The KMS is not needed for that.
+pub(super) async fn prepare(config: &Config) -> Result<ControlPlane, Error> {
+    let client = open_client(config)?;
+    let identity = client.identity();
+    match &config.role {
+        RoleConfig::Edge(_) => Ok(prepare_edge(config, &identity, client)),
+        RoleConfig::Core(core) => prepare_core(config, core, identity, client),
+    }
+}
+
+/// Opens the gateway's own identity.
+pub(super) fn open_client(config: &Config) -> Result<Client, Error> {
+    let client = Client::open(&config.identity_dir)?;
+    require_gateway(config, &client.identity())?;
+    Ok(client)
+}
+
+impl ControlPlane {
+    fn new(
+        role: DataPlane,
+        client: Client,
+        containment: ContainmentSync,
+        announcement: Announcement,
+    ) -> Self {
+        Self {
+            role,
+            client,
+            containment,
+            announcement,
+            announced: watch::Sender::new(false),
+            certified: watch::Sender::new(false),
+            certificates: None,
+            cores: HealthChecker::default(),
+            answers: Vec::new(),
+            archive: None,
+            leases: None,
+            jobs: Vec::new(),
+            sign_with: None,
+            upload: None,
+            tasks: Vec::new(),
+        }
+    }
+
+    /// Starts every background task.
+    pub(super) fn start(&mut self) -> Result<(), Error> {
+        self.announce();
+        self.follow_orders();
+        self.renew_device_certificates();
+        self.watch_cores();
+        self.start_archive_jobs()
+            .map_err(|error| internal("cannot start the archive's jobs", error))
+    }
+
+    /// Tells the cluster that this gateway is there, as soon as the cluster can be reached.
+    fn announce(&mut self) {
+        let (client, announcement) = (self.client.clone(), self.announcement.clone());
+        let announced = self.announced.clone();
+        self.spawn_task("announce", async move {
+            while let Err(error) = client
+                .announce_gateway(announcement.role, announcement.address.as_deref())
+                .await
+            {
+                kms_fault("gateway not announced yet", &error);
+                tokio::time::sleep(KMS_RETRY_INTERVAL).await;
+            }
+            announced.send_replace(true);
+        });
+    }
+
+    /// Gets and renews the certificates of the devices that have a route now.
+    pub(super) fn renew_device_certificates(&mut self) {
+        let DataPlane::Edge { edge_routes, .. } = &self.role else {
+            self.certified.send_replace(true);
+            return;
+        };
+        let (devices, client) = (edge_routes.devices.clone(), self.client.clone());
+        let device_table = self.device_table();
+        let (mut announced, certified) = (self.announced.subscribe(), self.certified.clone());
+        let certify = async move {
+            let obtain = async {
+                if !devices.are_all_certified() {
+                    // Only a known edge gets certificates for devices. When the sender is dropped,
+                    // so is this gateway.
+                    drop(announced.wait_for(|announced| *announced).await);
+                }
+                devices.obtain_missing(&client, &device_table).await;
+                certified.send_replace(true);
+            };
+            futures::join!(devices.renew_loop(&client, &device_table), obtain);
+        };
+        self.certificates = Some(spawn_owned("device certificates", certify));
+    }
+
+    /// Looks after the cores that the routes of now lead to.
+    pub(super) fn watch_cores(&self) {
+        if let DataPlane::Edge { edge_routes, .. } = &self.role {
+            self.cores.apply(edge_routes);
+            self.health().set_routes(edge_routes);
+        }
+    }
+
+    /// What is not done for its devices.
+    pub(super) fn health(&self) -> &Health {
+        self.containment.health()
+    }
+
+    /// Its cores, as it sees them.
+    pub(super) fn cores(&self) -> HealthChecker {
+        self.cores.clone()
+    }
+
+    /// Returns when every device has a certificate, and it is known which may communicate.
+    pub(super) fn prepared(&self) -> impl Future<Output = ()> + use<> {
+        let (mut certified, known) = (self.certified.subscribe(), self.containment.synced());
+        async move {
+            drop(certified.wait_for(|certified| *certified).await);
+            known.await;
+        }
+    }
+
+    /// Holds flows to the orders of the KMS, and requests leases.
+    fn follow_orders(&mut self) {
+        self.tasks.extend(self.containment.follow());
+    }
+
+    /// Acknowledges the orders, as the one process of this gateway that does.
+    pub(super) fn acknowledge_orders(&mut self, state_dir: &Path) {
+        self.containment.load_saved();
+        let predecessors = DrainingProcesses::find(state_dir);
+        self.answers = self.containment.answer(predecessors);
+    }
+
+    /// Leaves to another process what only one may do. Orders and leases are followed as before.
+    pub(super) fn release_exclusive(&mut self) {
+        self.containment.stop_reporting_condition();
+        self.answers.clear();
+        self.certificates = None;
+    }
+
+    /// What is known of its devices.
+    pub(super) fn device_table(&self) -> DeviceTable {
+        self.containment.device_table()
+    }
+
+    /// Whether it writes an archive.
+    pub(super) fn archives(&self) -> bool {
+        self.archive.is_some()
+    }
+
+    /// Starts the jobs on the archive of a core. They are stopped in reverse order.
+    ///
+    /// # Errors
+    /// The system has no thread to give, or the store's settings are wrong.
+    fn start_archive_jobs(&mut self) -> io::Result<()> {
+        if let DataPlane::Edge { .. } = &self.role {
+            return Ok(());
+        }
+        let segments = self.archive.as_ref().map(ArchiveWriter::segments);
+        if let Some(segments) = &segments {
+            self.health().archive_to(segments.clone());
+            let (clock, key) = (self.clock_check(), self.sign_with.clone());
+            let kms = |stopped| self.blocking_kms(stopped);
+            let retention = retention::start(segments.clone(), clock, key, kms)?;
+            let anchor = anchor::start(segments, kms)?;
+            self.jobs.extend([retention, anchor]);
+        }
+        // Without an archive it reports that.
+        let rewrap = rewrap::start(segments.clone(), |stopped| self.blocking_kms(stopped))?;
+        self.jobs.push(rewrap);
+        if let (Some(segments), Some(settings)) = (segments, self.upload.take()) {
+            let store = S3Store::new(settings.store.clone()).map_err(io::Error::other)?;
+            let clock = self.clock_check();
+            let upload = upload::start(segments, settings, Arc::new(store), clock)?;
+            self.jobs.push(upload);
+        }
+        self.watch_archive();
+        Ok(())
+    }
+
+    /// Requests the data keys that the archive lacks, but for revoked devices.
+    fn watch_archive(&mut self) {
+        let device_table = self.device_table();
+        let is_revoked = move |device: &DeviceId| {
+            let containment = device_table.containment(device);
+            containment.is_some_and(|it| it.level == ContainLevel::Revoke)
+        };
+        let watching = self.archive.as_ref().map(|it| it.watch(is_revoked));
+        if let Some(watching) = watching {
+            self.spawn_task("archive watch", watching);
+        }
+    }
+
+    /// The KMS, for the thread of a job.
+    fn blocking_kms(&self, stopped: watch::Receiver<bool>) -> BlockingKms {
+        BlockingKms {
+            client: self.client.clone(),
+            runtime: Handle::current(),
+            leases: self.leases.clone(),
+            announced: self.announced.subscribe(),
+            stopped,
+        }
+    }
+
+    /// Whether the wall clock can be believed: the cluster dates the certificate anew every few
+    /// hours.
+    fn clock_check(&self) -> ClockCheck {
+        let client = self.client.clone();
+        Box::new(move |now_ms| {
+            let identity = client.identity();
+            let facts = identity.facts();
+            (facts.not_before_ms..=facts.not_after_ms).contains(&now_ms)
+        })
+    }
+
+    /// Ends all tasks, the archive last: it still leases data keys while it writes.
+    pub(super) async fn close(self) {
+        let (jobs, archive) = (self.jobs, self.archive);
+        if !jobs.is_empty() || archive.is_some() {
+            let stop = move || {
+                // Before the writer: they work in the folder that it has locked.
+                jobs.into_iter().rev().for_each(RunningJob::stop);
+                archive.into_iter().for_each(ArchiveWriter::stop);
+            };
+            let stopped = tokio::task::spawn_blocking(stop).await;
+            if let Err(error) = stopped {
+                tracing::error!(%error, "the archive was not closed completely");
+            }
+        }
+        drop(self.tasks);
+    }
+
+    fn spawn_task(&mut self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.push(spawn_owned(name, work));
+    }
+}
+
+fn prepare_edge(config: &Config, identity: &Identity, client: Client) -> ControlPlane {
+    let containment = ContainmentSync::load(config, &client);
+    let role = DataPlane::Edge {
+        shared: EdgeContext::new(containment.device_table()),
+        edge_routes: open_routes(
+            config,
+            identity,
+            client.former_incarnations(),
+            &EdgeRoutes::default(),
+        ),
+    };
+    let announcement = Announcement {
+        role: GatewayRole::Edge,
+        address: None,
+    };
+    let mut gateway = ControlPlane::new(role, client, containment, announcement);
+    gateway.renew_own_certificate();
+    gateway
+}
+
+fn prepare_core(
+    config: &Config,
+    core: &CoreConfig,
+    identity: Arc<Identity>,
+    client: Client,
+) -> Result<ControlPlane, Error> {
+    let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client)?));
+    let (archive, leases) = start_archive(core, &client)?;
+    let capture: Arc<dyn TapFactory> = match &archive {
+        Some(archive) => archive.sink(),
+        None => Arc::new(NullTap),
+    };
+    let containment = ContainmentSync::load(config, &client);
+    let (device_table, own) = (
+        containment.device_table(),
+        Lineage::read(identity.certificate())?,
+    );
+    let shared = CoreContext::new(core, Arc::clone(&tls), capture, device_table, own);
+    let announcement = Announcement {
+        role: GatewayRole::Core,
+        address: Some(core.tunnel_listen.to_string()),
+    };
+    let reverse = core.reverse.clone();
+    let role = DataPlane::Core { shared, reverse };
+    let mut gateway = ControlPlane {
+        archive,
+        leases,
+        sign_with: core.archive.as_ref().and_then(|it| it.sign_with.clone()),
+        upload: core.archive.as_ref().and_then(|it| it.upload.clone()),
+        ..ControlPlane::new(role, client, containment, announcement)
+    };
+    gateway.renew_own_certificate();
+    let following = follow_certificate(gateway.client.clone(), identity, tls);
+    gateway.spawn_task("tunnel certificate", following);
+    Ok(gateway)
+}
+
+/// Starts the archive where the configuration asks for one.
+fn start_archive(core: &CoreConfig, client: &Client) -> Result<Archived, Error> {
+    let Some(settings) = core.archive.clone() else {
+        return Ok((None, None));
+    };
+    let keys = Arc::new(KmsDataKeys::start(client.clone()));
+    let started = ArchiveWriter::start(settings, keys.clone());
+    let started = started.map_err(|error| {
+        let reason = match &error {
+            writer::StartError::Locked(_) => Reason::Locked,
+            writer::StartError::Thread(_) => Reason::Internal,
+        };
+        Error::new(reason, error.to_string()).with_source(error)
+    })?;
+    Ok((Some(started), Some(keys)))
+}
+
+/// An archive and the leases that it seals under.
+type Archived = (Option<ArchiveWriter>, Option<Arc<KmsDataKeys>>);
+
+impl ControlPlane {
+    fn renew_own_certificate(&mut self) {
+        let client = self.client.clone();
+        self.spawn_task("gateway certificate", async move {
+            match client.renewal_loop().await {}
+        });
+    }
+}
+
+/// Tunnels made from now on use a renewed certificate; existing ones are not touched.
+async fn follow_certificate(
+    client: Client,
+    mut seen: Arc<Identity>,
+    tls: Arc<ArcSwap<ServerConfig>>,
+) {
+    let mut shown_until_ms = seen.facts().not_after_ms;
+    loop {
+        telemetry::certificate_expires(shown_until_ms);
+        tokio::time::sleep(CERTIFICATE_CHECK_INTERVAL).await;
+        let current = client.identity();
+        if Arc::ptr_eq(&seen, &current) {
+            continue;
+        }
+        match tunnel_tls(&client) {
+            Ok(renewed) => {
+                tls.store(Arc::new(renewed));
+                shown_until_ms = current.facts().not_after_ms;
+            }
+            // The former certificate stays in use, and its expiry is what is reported.
+            Err(error) => tracing::warn!("the gateway's certificate is not usable: {error}"),
+        }
+        seen = current;
+    }
+}
+
+/// Accepts every device certificate of this cluster; what its device may do is checked at each
+/// OPEN.
+fn tunnel_tls(client: &Client) -> Result<ServerConfig, Error> {
+    let identity = client.identity();
+    let devices = ExpectedPeer::of(identity.id().trust_domain(), &[SpiffeRole::Device]);
+    let devices = devices.but_none_of(client.former_incarnations());
+    let mut config = server_config(&identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL)?;
+    config.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
+    Ok(config)
+}
+
+fn require_gateway(config: &Config, identity: &Identity) -> Result<(), Error> {
+    let id = identity.id();
+    if id.role() == SpiffeRole::Gateway && id.id() == config.id.as_str() {
+        return Ok(());
+    }
+    let message = format!(
+        "the identity in {} is {id}, not gateway `{}`; give its folder, or join as this gateway",
+        config.identity_dir.display(),
+        config.id
+    );
+    Err(Error::new(Reason::CertificateForeign, message))
+}

@@ -1,0 +1,98 @@
+//! Processes of this gateway that still end their flows after an upgrade. They follow the KMS by
+//! themselves and acknowledge nothing: this process asks them before it acknowledges an order.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use common::ids::DeviceId;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::UnixStream;
+
+use crate::admin::{self, AdminResponse, Request, SocketPath};
+use crate::limits::PREDECESSOR_TIMEOUT;
+
+/// See the module.
+pub(super) struct DrainingProcesses(Vec<PathBuf>);
+
+impl DrainingProcesses {
+    /// Finds them, also after a crash of this process. To be called once no other can be added: a
+    /// successor takes over from this process.
+    pub(super) fn find(state_dir: &Path) -> Self {
+        let found = admin::predecessors(state_dir).unwrap_or_default();
+        for socket in &found {
+            tracing::info!(socket = %socket.display(), "a former process of this gateway may \
+                still have flows");
+        }
+        Self(found)
+    }
+
+    /// Whether none of them forwards anything any more that this order forbids. One that does not
+    /// answer may.
+    pub(super) async fn wait_enforced(&self, device: &DeviceId, epoch: u64) -> bool {
+        for socket in &self.0 {
+            let answer =
+                tokio::time::timeout(PREDECESSOR_TIMEOUT, is_enforced_by(socket, device, epoch));
+            if !answer.await.unwrap_or(false) {
+                tracing::warn!(%device, epoch, socket = %socket.display(),
+                    "a former process of this gateway has not enforced a containment order yet");
+                return false;
+            }
+        }
+        true
+    }
+}
+
+async fn is_enforced_by(socket: &Path, device: &DeviceId, epoch: u64) -> bool {
+    let request = Request::Obeys {
+        device: device.as_str().to_owned(),
+        epoch,
+    };
+    let answer = async {
+        let address = SocketPath::of(socket)?;
+        let mut stream = UnixStream::connect(address.path()).await?;
+        stream.write_all(&admin::line(&request)?).await?;
+        let mut answer = Vec::new();
+        stream.read_to_end(&mut answer).await?;
+        admin::read::<AdminResponse<bool>>(&answer)
+    };
+    match answer.await {
+        Ok(AdminResponse::Done(obeyed)) => obeyed,
+        Ok(AdminResponse::Refused { .. }) => false,
+        // It has ended, and with it whatever it carried; after a crash its socket's file is left.
+        Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
+            tokio::fs::remove_file(socket).await.unwrap_or_default();
+            true
+        }
+        Err(error) => error.kind() == ErrorKind::NotFound,
+    }
+}
+
+/// How often a former process checks whether an order is enforced.
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(5);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Mutation: no answer that is taken for one.
+    #[tokio::test]
+    async fn a_former_process_counts_until_it_answers_or_has_ended() {
+        let dir = tempfile::tempdir().unwrap();
+        let socket = dir.path().join("predecessor-1.sock");
+        let listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
+        let predecessors = DrainingProcesses::find(dir.path());
+        let device = "mon-1".parse().unwrap();
+        assert!(
+            !predecessors.wait_enforced(&device, 1).await,
+            "it stands still"
+        );
+        drop(listener);
+        assert!(predecessors.wait_enforced(&device, 1).await, "it has ended");
+        assert!(!socket.exists());
+        assert!(
+            predecessors.wait_enforced(&device, 1).await,
+            "and tidied up"
+        );
+    }
+}

@@ -1,0 +1,93 @@
+//! The KMS as the archive's jobs use it, by the client library. Each call blocks: the thread of a
+//! job has nothing else to do.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::kms::{ArchiveReport, LedgerBatch, RewrapItem, RunningRewrap};
+use archive::maintenance::kms::{Kms, RewrapResults};
+use common::error::Error;
+use common::reason::Reason;
+use common::signature::Signature;
+use envelope::id::{ArchiveId, KeyId, KeyVersion};
+use envelope::segment::LedgerChain;
+use kms_client::Client;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use crate::process::KmsDataKeys;
+
+/// For a thread that is not one of the runtime's.
+pub(crate) struct BlockingKms {
+    pub(crate) client: Client,
+    /// Runs the calls.
+    pub(crate) runtime: Handle,
+    /// None without an archive.
+    pub(crate) leases: Option<Arc<KmsDataKeys>>,
+    /// Whether the cluster knows this gateway. It refuses reports of others.
+    pub(crate) announced: watch::Receiver<bool>,
+    /// Whether the gateway stops.
+    pub(crate) stopped: watch::Receiver<bool>,
+}
+
+impl BlockingKms {
+    /// Waits for an answer, no longer than the gateway runs.
+    fn wait<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let mut stopped = self.stopped.clone();
+        self.runtime.block_on(async {
+            tokio::select! {
+                answer = call => answer,
+                _ = stopped.wait_for(|it| *it) => Err(stops()),
+            }
+        })
+    }
+
+    /// The same, once the cluster knows this gateway.
+    fn wait_announced<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let mut announced = self.announced.clone();
+        self.wait(async {
+            announced.wait_for(|it| *it).await.map_err(|_| stops())?;
+            call.await
+        })
+    }
+}
+
+impl Kms for BlockingKms {
+    fn anchor(
+        &self,
+        archive: ArchiveId,
+        batch: Option<&LedgerBatch>,
+    ) -> Result<LedgerChain, Error> {
+        self.wait_announced(self.client.anchor_archive(archive, batch))
+    }
+
+    fn sign(&self, key: &str, message: &[u8]) -> Result<Signature, Error> {
+        self.wait(self.client.sign(key, message, None))
+    }
+
+    fn report(&self, report: Option<&ArchiveReport>) -> Result<Vec<RunningRewrap>, Error> {
+        self.wait_announced(self.client.report_archive(report))
+    }
+
+    fn rewrap(&self, key_id: KeyId, items: &[RewrapItem]) -> Result<RewrapResults, Error> {
+        self.wait_announced(self.client.rewrap_data_keys(key_id, items))
+    }
+
+    fn holds_older(&self, key_id: KeyId, version: KeyVersion) -> bool {
+        let leases = self.leases.as_ref();
+        leases.is_some_and(|leases| leases.holds_older(key_id, version))
+    }
+
+    fn pause(&self, pause: Duration) -> bool {
+        let mut stopped = self.stopped.clone();
+        self.runtime.block_on(async {
+            // An error means that nobody is left to stop the job: as if it were stopped.
+            let stopped = tokio::time::timeout(pause, stopped.wait_for(|it| *it));
+            stopped.await.is_ok()
+        })
+    }
+}
+
+fn stops() -> Error {
+    Error::new(Reason::Unavailable, "this gateway stops")
+}

@@ -1,0 +1,191 @@
+//! Binds everything before anything is served, so that a port in use is reported at once. Listeners
+//! that exist already are taken over: from a service manager, from a predecessor, or from this
+//! gateway before a reload.
+
+use std::io;
+use std::net::SocketAddr;
+
+use common::error::Error;
+use common::reason::Reason;
+
+use crate::config::{Config, CoreConfig, EdgeConfig, RoleConfig, Route};
+use crate::socket::{self, BoundListener, InheritedListeners, SocketKind};
+
+/// Every listener of a gateway.
+pub(super) struct Listeners {
+    /// Of health and metrics; none once another process has them.
+    pub(super) ops: Option<BoundListener>,
+    /// With the address that the configuration names. One for the routes of an edge that share it;
+    /// a core's tunnel listener, and one for each reverse listener.
+    pub(super) data: Vec<(SocketAddr, BoundListener)>,
+    /// What a service manager has and no setting names any more.
+    spare: InheritedListeners,
+}
+
+/// Takes the listeners that a service manager hands over to this process. To be called once, before
+/// the process has threads, the log's included: it changes the environment, which they may read.
+///
+/// # Errors
+/// Something else was handed over.
+pub fn inherited_listeners() -> Result<InheritedListeners, Error> {
+    InheritedListeners::take().map_err(|error| {
+        let message = format!(
+            "a socket from the service manager cannot be used: {error}; \
+             its unit may have ListenStream= with addresses and nothing else"
+        );
+        Error::new(Reason::InvalidArgument, message).with_source(error)
+    })
+}
+
+impl Listeners {
+    /// Binds what the configuration names and was not handed over.
+    pub(super) fn start(config: &Config, mut handed: InheritedListeners) -> Result<Self, Error> {
+        let ops = Some(bind_one(
+            &mut handed,
+            config.ops_listen,
+            SocketKind::Tunnels,
+        )?);
+        let data = bind_data(config, &mut handed)?;
+        let spare = managers(handed);
+        Ok(Self { ops, data, spare })
+    }
+
+    /// Binds what another configuration names and this one does not. What both name is the same
+    /// listener, with the connections in its queue.
+    pub(super) fn rebound(&self, config: &Config) -> Result<Self, Error> {
+        let handed = self.spare.try_clone().and_then(|mut handed| {
+            for (address, listening) in &self.data {
+                let is_managers = listening.early.is_some();
+                handed.add(*address, listening.tcp.try_clone()?, is_managers);
+            }
+            let ops = self.ops.as_ref().map(BoundListener::try_clone);
+            Ok((ops.transpose()?, handed))
+        });
+        let (ops, mut handed) = handed.map_err(|error| no_descriptors(&error))?;
+        let data = bind_data(config, &mut handed)?;
+        let spare = managers(handed);
+        Ok(Self { ops, data, spare })
+    }
+
+    /// Other descriptors for all of them.
+    pub(super) fn hand_over(&self) -> Result<InheritedListeners, Error> {
+        let handed = self.spare.try_clone().and_then(|mut handed| {
+            let data = self.data.iter().map(|(_, listening)| listening);
+            for listening in data.chain(&self.ops) {
+                let tcp = listening.tcp.try_clone()?;
+                handed.add(tcp.local_addr()?, tcp, listening.early.is_some());
+            }
+            Ok(handed)
+        });
+        handed.map_err(|error| no_descriptors(&error))
+    }
+
+    /// Frees the ports of data, once no thread accepts there any more.
+    pub(super) fn close(&mut self) {
+        self.data.clear();
+        self.spare = InheritedListeners::default();
+    }
+}
+
+/// What only a service manager has is retained, for a reload that names it. It prevents no start:
+/// what a reload accepts, the next start accepts as well.
+fn managers(mut handed: InheritedListeners) -> InheritedListeners {
+    handed.retain_managed();
+    for address in handed.left() {
+        tracing::warn!(%address, "the service manager listens here, and no `listen` of the settings \
+            says so: whoever connects waits for ever; write the same address in both, or take it \
+            out of ward-gateway.socket");
+    }
+    handed
+}
+
+fn no_descriptors(error: &io::Error) -> Error {
+    let message = format!(
+        "the listeners cannot be shared: {error}; raise the limit of open files (LimitNOFILE)"
+    );
+    Error::new(Reason::Internal, message)
+}
+
+fn bind_data(
+    config: &Config,
+    handed: &mut InheritedListeners,
+) -> Result<Vec<(SocketAddr, BoundListener)>, Error> {
+    match &config.role {
+        RoleConfig::Edge(edge) => bind_edge(edge, handed),
+        RoleConfig::Core(core) => bind_core(core, handed),
+    }
+}
+
+fn bind_edge(
+    edge: &EdgeConfig,
+    handed: &mut InheritedListeners,
+) -> Result<Vec<(SocketAddr, BoundListener)>, Error> {
+    let shared = edge.routes.chunk_by(Route::shares_listener);
+    let first = shared.filter_map(<[_]>::first);
+    first
+        .map(|route| {
+            let kind = match route.transparent {
+                true => SocketKind::Transparent,
+                false => SocketKind::Local,
+            };
+            Ok((route.listen, bind_one(handed, route.listen, kind)?))
+        })
+        .collect()
+}
+
+fn bind_core(
+    core: &CoreConfig,
+    handed: &mut InheritedListeners,
+) -> Result<Vec<(SocketAddr, BoundListener)>, Error> {
+    if core.services.iter().any(|service| service.preserve_source) {
+        socket::check_transparent().map_err(|error| {
+            let message = format!("`keep_source` cannot be done: {error}; {NET_ADMIN}");
+            Error::new(Reason::InvalidArgument, message).with_source(error)
+        })?;
+    }
+    let tunnels = (core.tunnel_listen, SocketKind::Tunnels);
+    let reverse = core.reverse.iter().map(|it| (it.listen, SocketKind::Local));
+    std::iter::once(tunnels)
+        .chain(reverse)
+        .map(|(address, kind)| Ok((address, bind_one(handed, address, kind)?)))
+        .collect()
+}
+
+fn bind_one(
+    handed: &mut InheritedListeners,
+    address: SocketAddr,
+    kind: SocketKind,
+) -> Result<BoundListener, Error> {
+    handed.listen(address, kind).map_err(|error| {
+        let reason = match error.kind() == io::ErrorKind::AddrInUse {
+            true => Reason::PortInUse,
+            false => Reason::InvalidArgument,
+        };
+        let remedy = match (error.kind(), kind) {
+            (io::ErrorKind::AddrInUse, _) => port_remedy(handed, address),
+            (io::ErrorKind::PermissionDenied, SocketKind::Transparent) => NET_ADMIN.to_owned(),
+            (io::ErrorKind::PermissionDenied, _) => LOW_PORTS.to_owned(),
+            _ => "choose an address of this host".to_owned(),
+        };
+        let message = format!("cannot listen on {address}: {error}; {remedy}");
+        Error::new(reason, message).with_source(error)
+    })
+}
+
+/// What to do where the port is in use already: this gateway may use it.
+fn port_remedy(handed: &InheritedListeners, address: SocketAddr) -> String {
+    match handed.conflicts(address) {
+        None => "stop what listens there, or choose another port".to_owned(),
+        Some((own, false)) => format!("this gateway itself has {own}: restart it"),
+        Some((managers, true)) => format!(
+            "the service manager has {managers} for this gateway: write the same address in \
+             ward-gateway.socket and here"
+        ),
+    }
+}
+
+const LOW_PORTS: &str = "ports below 1024 need CAP_NET_BIND_SERVICE";
+
+/// What to do where the kernel allows only this host's addresses.
+const NET_ADMIN: &str =
+    "addresses of other hosts need CAP_NET_ADMIN: install ward-gateway-transparent.conf";

@@ -1,0 +1,128 @@
+//! A gateway's life: bind everything, serve, say so, take orders, drain. The control runtime is
+//! here; bytes move on the data threads of [`threads`].
+
+mod admin_server;
+mod containment_sync;
+mod control_plane;
+pub(crate) mod data_keys;
+mod draining;
+mod fd_passing;
+pub(crate) mod health;
+pub(crate) mod kms;
+mod lifecycle;
+mod listeners;
+mod lock;
+pub(crate) mod pages;
+mod reload;
+mod successor;
+mod watchdog;
+mod workers;
+
+use std::io;
+use std::time::Duration;
+
+use common::error::Error;
+use common::reason::Reason;
+pub(crate) use data_keys::KmsDataKeys;
+pub(crate) use kms::BlockingKms;
+pub use listeners::inherited_listeners;
+pub use lock::is_running;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use sys::task::AbortOnDrop;
+
+use self::lifecycle::GatewayProcess;
+use self::listeners::Listeners;
+use self::successor::Predecessor;
+use crate::config::LoadedConfig;
+use crate::socket::InheritedListeners;
+
+/// How a gateway is started.
+pub struct StartOptions {
+    /// Its settings.
+    pub file: LoadedConfig,
+    /// What `inherited_listeners` has taken.
+    pub handed: InheritedListeners,
+    /// Whether it stops at the end of standard input, and not at SIGINT or SIGTERM.
+    pub supervised: bool,
+    /// Whether it takes over from the gateway that runs with the same settings.
+    pub take_over: bool,
+}
+
+/// What a gateway process does after a command.
+pub(super) enum NextAction {
+    /// The gateway continues.
+    Serve,
+    /// Another process accepts connections instead; flows may continue for this time.
+    Outlive(Duration),
+    /// No process accepts connections until this one has ended; flows may continue for this time.
+    End(Duration),
+}
+
+/// Runs a gateway until it is stopped, then drains it. Under a supervisor the end of standard input
+/// stops it, otherwise SIGINT or SIGTERM.
+///
+/// # Errors
+/// Why it could not start, or continue: a reason and a sentence that says what to do.
+pub fn run(start: StartOptions) -> Result<(), Error> {
+    let control = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(CONTROL_THREADS)
+        .thread_name("control")
+        .enable_all()
+        .build()
+        .map_err(|error| internal("the control runtime cannot be started", error))?;
+    let result = control.block_on(live(start));
+    // Nothing on it has to be waited for: what matters was drained.
+    control.shutdown_background();
+    result
+}
+
+async fn live(start: StartOptions) -> Result<(), Error> {
+    let stop = sys::shutdown::requested(start.supervised);
+    let running = match start.take_over {
+        false => {
+            let lock = lock::take(&start.file.meant.state_dir)?;
+            let bound = Listeners::start(&start.file.meant, start.handed)?;
+            let mut running = GatewayProcess::prepare(start.file, bound, start.supervised).await?;
+            running.begin(lock).await?;
+            running
+        }
+        true => {
+            Predecessor::find(&start.file)
+                .await?
+                .take_over(start)
+                .await?
+        }
+    };
+    running.run(stop).await
+}
+
+/// Starts a task that ends when its handle is dropped.
+fn spawn_owned(
+    name: &'static str,
+    work: impl Future<Output = ()> + Send + 'static,
+) -> AbortOnDrop<()> {
+    AbortOnDrop(sys::task::spawn(name, work))
+}
+
+/// The gateway continues when its supervisor cannot be notified.
+fn log_notify_error(told: io::Result<()>) {
+    if let Err(error) = told {
+        tracing::warn!(%error, "service manager not notified of the gateway's state");
+    }
+}
+
+/// Logs a failed request to the KMS. Each is repeated every half a second.
+fn kms_fault(what: &'static str, error: &Error) {
+    static FAULTS: Repeats<(&str, String)> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    let reason = error.reason().to_string();
+    if let Some(Line { left_out }) = FAULTS.next((what, reason)) {
+        tracing::warn!(reason = %error.reason(), left_out, "{what}: {error}");
+    }
+}
+
+fn internal(message: &str, error: io::Error) -> Error {
+    Error::new(Reason::Internal, format!("{message}: {error}")).with_source(error)
+}
+
+/// The control runtime renews certificates and serves metrics: one thread is plenty.
+const CONTROL_THREADS: usize = 1;

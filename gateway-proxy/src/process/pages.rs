@@ -1,0 +1,83 @@
+//! Metrics and health, on a port of their own and on the control runtime: `/metrics`, `/live`,
+//! `/ready`. Started by `run`.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::OnceLock;
+
+use axum::Router;
+use axum::http::StatusCode;
+use axum::routing::get;
+use common::page_server::{LimitedListener, with_released_names};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use sys::task::AbortOnDrop;
+use tokio::net::TcpStream;
+
+use crate::limits::OPS_CONNECTIONS_MAX;
+use crate::process::health::Health;
+use crate::socket::BoundListener;
+use crate::socket::listener::Listener;
+
+/// `/ready`: the state, and a line for each thing that is wrong. It names no device.
+pub(crate) fn ready(health: &Health) -> (StatusCode, String) {
+    let now = health.check();
+    let status = match now.is_ready {
+        true => StatusCode::OK,
+        false => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    let faults = now.faults.iter();
+    let faults = faults.map(|fault| fault.line(now.devices) + "\n");
+    (
+        status,
+        format!("{}\n{}", now.state, faults.collect::<String>()),
+    )
+}
+
+/// Serves in the background, until the task is dropped.
+///
+/// # Errors
+/// The listener cannot be taken over.
+pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<AbortOnDrop<()>> {
+    let listener = LimitedListener::new(Listener::new(listener)?, OPS_CONNECTIONS_MAX);
+    let recorder = recorder();
+    let app = Router::new()
+        .route("/live", get(|| async { "live\n" }))
+        .route("/ready", get(move || async move { ready(&health) }))
+        .route(
+            "/metrics",
+            get(move || async move { with_released_names(recorder.render()) }),
+        );
+    Ok(AbortOnDrop(sys::task::spawn("ops", async move {
+        if let Err(error) = axum::serve(listener, app).await {
+            tracing::error!(%error, "metrics and health pages ended");
+        }
+    })))
+}
+
+/// The process has one recorder, however many gateways a test starts in it.
+fn recorder() -> PrometheusHandle {
+    static HANDLE: OnceLock<PrometheusHandle> = OnceLock::new();
+    let install = || {
+        let recorder = PrometheusBuilder::new().build_recorder();
+        let handle = recorder.handle();
+        if metrics::set_global_recorder(recorder).is_err() {
+            tracing::warn!("another recorder is installed; /metrics stays empty");
+        }
+        handle
+    };
+    HANDLE.get_or_init(install).clone()
+}
+
+impl axum::serve::Listener for Listener {
+    type Io = TcpStream;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (TcpStream, SocketAddr) {
+        let accepted = self.next().await;
+        (accepted.tcp, accepted.source)
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Self::local_addr(self)
+    }
+}

@@ -1,0 +1,86 @@
+//! Approvals: list, describe, approve, reject. All are operator verbs.
+
+use bytes::Bytes;
+use common::error::Error;
+use envelope::id::ClusterId;
+use ward_proto::admin::v1 as admin;
+
+use super::Client;
+use crate::model::{Approval, ApprovalId, ApprovalRequest, id_from_wire, malformed_answer};
+
+impl Client {
+    /// Lists the requests that wait for a second operator, and those that are approved and not
+    /// carried out yet.
+    ///
+    /// # Errors
+    ///
+    /// Only those of every verb: no node answered before the deadline.
+    pub async fn list_approvals(&self) -> Result<Vec<Approval>, Error> {
+        let response = self.call(admin::ListApprovalsRequest {}).await?;
+        let approvals = response.approvals.into_iter().map(Approval::try_from);
+        approvals.collect()
+    }
+
+    /// Describes one of them, with its request.
+    ///
+    /// # Errors
+    ///
+    /// `APPROVAL_NOT_FOUND` when none has this id; it may have been carried out or have expired.
+    pub async fn describe_approval(&self, id: &ApprovalId) -> Result<ApprovalRequest, Error> {
+        let request = admin::DescribeApprovalRequest {
+            approval_id: Bytes::copy_from_slice(id),
+        };
+        let response = self.call(request).await?;
+        let cluster_id: ClusterId = id_from_wire("id of the cluster", &response.cluster_id)?;
+        let approval = response.approval;
+        Ok(ApprovalRequest {
+            approval: approval
+                .ok_or_else(|| malformed_answer("approval"))?
+                .try_into()?,
+            request: response.request.to_vec(),
+            cluster_id,
+        })
+    }
+
+    /// Approves the request that [`describe_approval`](Self::describe_approval) showed, by a
+    /// signature of this client's own key.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` to the operator who made the request and to operators whom they invited. `CONFLICT`
+    /// when the request has changed since it was shown. `VERIFY_FAILED` when the parts of what was
+    /// shown do not belong together.
+    pub async fn approve_request(&self, shown: &ApprovalRequest) -> Result<Approval, Error> {
+        let identity = self.inner.nodes.identity();
+        let approval = &shown.approval;
+        let request = admin::ApproveRequestRequest {
+            approval_id: Bytes::copy_from_slice(&approval.id),
+            request_sha256: Bytes::copy_from_slice(&approval.request_sha256),
+            target_revision: approval.target_revision,
+            expires_ms: approval.expires_ms,
+            signature: identity.sign_p256(&shown.statement()?)?.into(),
+            public_key: identity.public_key()?.into(),
+            write: None,
+        };
+        let approved = self.call(request).await?.approval;
+        // The answer has none when the request was carried out in between.
+        let approved = approved.map(Approval::try_from).transpose()?;
+        Ok(approved.unwrap_or_else(|| Approval {
+            approver: Some(identity.id().id().to_owned()),
+            ..approval.clone()
+        }))
+    }
+
+    /// Ends a request, whether or not it was approved.
+    ///
+    /// # Errors
+    ///
+    /// `APPROVAL_NOT_FOUND` when none has this id.
+    pub async fn reject_request(&self, id: &ApprovalId) -> Result<(), Error> {
+        let request = admin::RejectRequestRequest {
+            approval_id: Bytes::copy_from_slice(id),
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+}

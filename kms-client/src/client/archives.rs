@@ -1,0 +1,131 @@
+//! Archives: the KMS's keys for reading them, the anchors of their ledgers, and the data keys that
+//! core gateways rewrap.
+
+use archive::kms::{
+    AnchoredArchives, ArchiveReport, LedgerBatch, RewrapItem, Rewrapped, RunningRewrap,
+};
+use archive::reader::keys::DataKeySource;
+use archive::reader::verify_signatures::PublicKeySource;
+use bytes::Bytes;
+use common::error::Result;
+use common::signature::PublicKey;
+use envelope::context::EncryptionContext;
+use envelope::id::{ArchiveId, KeyId, KeyVersion};
+use envelope::secret::SecretKey;
+use envelope::segment::LedgerChain;
+use ward_proto::v1;
+
+use super::Client;
+use crate::model::{
+    archives_from_wire, batch_to_wire, chain_from_wire, item_to_wire, key_ref, malformed_answer,
+    report_to_wire, rewrapped_from_wire, running_from_wire,
+};
+
+impl Client {
+    /// Lets the cluster follow the ledger of this gateway's archive, or only asks, and answers how
+    /// far it has followed. For core gateways alone.
+    ///
+    /// # Errors
+    ///
+    /// `CONFLICT` when the batch does not continue what the cluster has, or the archive is another
+    /// gateway's; `DENIED` when the caller is not a core gateway.
+    pub async fn anchor_archive(
+        &self,
+        archive: ArchiveId,
+        batch: Option<&LedgerBatch>,
+    ) -> Result<LedgerChain> {
+        let request = v1::AnchorArchiveRequest {
+            archive_id: Bytes::copy_from_slice(archive.as_bytes()),
+            part: batch.map(batch_to_wire),
+        };
+        let response = self.call(request).await?;
+        chain_from_wire(response.entries, &response.head)
+    }
+
+    /// Gets how far the cluster has followed the archives of one gateway: of `gateway`, or of the
+    /// one that has anchored `archive`. None where it has anchored nothing.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` unless a policy lets the caller read audit logs.
+    pub async fn archive_anchors(
+        &self,
+        gateway: Option<&str>,
+        archive: Option<ArchiveId>,
+    ) -> Result<AnchoredArchives> {
+        let id = archive.map(|id| Bytes::copy_from_slice(id.as_bytes()));
+        let request = v1::ReadArchiveAnchorsRequest {
+            gateway_id: gateway.unwrap_or_default().to_owned(),
+            archive_id: id.unwrap_or_default(),
+        };
+        archives_from_wire(self.call(request).await?)
+    }
+
+    /// Reports what this gateway's archive holds, or only asks, and answers the rewrap jobs that
+    /// run. For core gateways alone.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` when the caller is not a core gateway, `INVALID_ARGUMENT` for a report that is too
+    /// large.
+    pub async fn report_archive(
+        &self,
+        report: Option<&ArchiveReport>,
+    ) -> Result<Vec<RunningRewrap>> {
+        let request = v1::ReportArchiveRequest {
+            report: report.map(report_to_wire),
+        };
+        let jobs = self.call(request).await?.rewraps.into_iter();
+        jobs.map(running_from_wire).collect()
+    }
+
+    /// Moves wrapped data keys to the primary version of their own key, or compares moved ones with
+    /// their originals; each is answered by itself, in their order. The caller gets no plaintext.
+    /// For core gateways alone, and keys of devices.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for none or more than 256, `DENIED`, `KEY_NOT_FOUND`, `KEY_DISABLED`. Of
+    /// a single item: `OPEN_FAILED`, `VERSION_DISABLED`, `VERSION_TOO_OLD`.
+    pub async fn rewrap_data_keys(
+        &self,
+        key_id: KeyId,
+        items: &[RewrapItem],
+    ) -> Result<Vec<Result<Rewrapped>>> {
+        let request = v1::RewrapDataKeysRequest {
+            key: key_ref(key_id),
+            items: items.iter().map(item_to_wire).collect(),
+        };
+        let results = self.call(request).await?.results;
+        if results.len() != items.len() {
+            return Err(malformed_answer("number of results"));
+        }
+        Ok(results.into_iter().map(rewrapped_from_wire).collect())
+    }
+}
+
+impl DataKeySource for Client {
+    async fn unwrap_data_key(
+        &self,
+        wrapped: &[u8],
+        context: &EncryptionContext,
+    ) -> Result<SecretKey> {
+        let unwrapped = Self::unwrap_data_key(self, wrapped, context).await?;
+        Ok(unwrapped.secret)
+    }
+}
+
+/// A key of the KMS that signs segments.
+#[derive(Clone, Copy)]
+pub struct SigningKey<'a> {
+    /// Gets the public key.
+    pub client: &'a Client,
+    /// The key's name.
+    pub name: &'a str,
+}
+
+impl PublicKeySource for SigningKey<'_> {
+    async fn public_key(&self, version: Option<KeyVersion>) -> Result<PublicKey> {
+        self.client.public_key(self.name, version).await
+    }
+}

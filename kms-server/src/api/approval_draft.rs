@@ -1,0 +1,157 @@
+//! The request that a second operator is asked to approve.
+
+use common::reason::Reason;
+use envelope::approval::{approval_id, request_sha256};
+use prost::Message;
+
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::raft::Applied;
+use crate::state::commands::{Command, RequestApproval};
+use crate::state::{ApprovalId, ApprovalRecord, Outcome, RecordPath, Role};
+use crate::time::rfc3339;
+
+/// A request for a change. Its write options only identify repetitions, and are not approved.
+pub(crate) trait ApprovableRequest: Message {
+    /// The message's name in its package.
+    const NAME: &'static str;
+
+    /// The encoded request without its options.
+    fn without_options(&self) -> Vec<u8>;
+}
+
+/// What a second operator would be asked to approve.
+pub(crate) struct ApprovalDraft {
+    message: &'static str,
+    request: Vec<u8>,
+    request_sha256: [u8; 32],
+}
+
+impl ApprovalDraft {
+    /// Of this request.
+    pub(crate) fn of<M: ApprovableRequest>(request: &M) -> Self {
+        let request = request.without_options();
+        Self {
+            message: M::NAME,
+            request_sha256: request_sha256(M::NAME, &request),
+            request,
+        }
+    }
+
+    fn id(&self, call: &RequestContext) -> ApprovalId {
+        approval_id(call.caller.id.id(), &self.request_sha256)
+    }
+
+    /// The approval of this request by this caller, if the record that `command` changes is still
+    /// as it was approved. Apply checks it again.
+    pub(crate) fn approved(
+        &self,
+        call: &RequestContext,
+        command: &Command,
+    ) -> Option<ApprovalRecord> {
+        let now_ms = call.now_ms();
+        call.node.replica.read(|index| {
+            let found = index.approval(&self.id(call))?;
+            let approver = found.approver.as_ref();
+            let is_valid = approver.is_some_and(|approver| index.is_accepted(approver))
+                && found.expires_ms > now_ms
+                && found.target_revision == command.target_revision(index);
+            is_valid.then(|| found.clone())
+        })
+    }
+
+    /// The command that stores the request until another operator approves it.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT when it is too large to be stored; when it cannot be sealed.
+    pub(crate) fn request_command(
+        &self,
+        call: &RequestContext,
+        command: &Command,
+        resource: &str,
+    ) -> Result<Command, ApiError> {
+        if call.caller.role != Role::Operator {
+            return Err(ApiError::internal(
+                "a caller that is no operator needs an approval",
+            ));
+        }
+        if self.request.len() > REQUEST_BYTES_MAX {
+            let message = "a request that needs an approval has at most 40 KiB; make it smaller";
+            return Err(ApiError::invalid(message));
+        }
+        let approval_id = self.id(call);
+        let (target_revision, previous) = call.node.replica.read(|index| {
+            let previous = index.approval(&approval_id);
+            let previous = previous.map_or(0, |previous| previous.sealed.revision);
+            (command.target_revision(index), previous)
+        });
+        let sealed = call.node.crypto.seal_record(
+            &RecordPath::approval(&approval_id),
+            previous + 1,
+            sys::clock::wall_ms(),
+            &self.request,
+        )?;
+        Ok(Command::RequestApproval(Box::new(RequestApproval {
+            approval_id,
+            message: self.message.to_owned(),
+            resource: resource.to_owned(),
+            request_sha256: self.request_sha256,
+            sealed,
+            target_revision,
+        })))
+    }
+}
+
+/// Tells the caller how to get the approval that the cluster now waits for.
+pub(crate) fn approval_required(requested: &Applied) -> ApiError {
+    let Outcome::ApprovalRequested {
+        approval_id,
+        expires_ms,
+    } = &requested.outcome
+    else {
+        return ApiError::internal("a write answered as another verb");
+    };
+    let id = hex::encode(approval_id);
+    let until = rfc3339(*expires_ms).unwrap_or_default();
+    let message = format!(
+        "a policy asks for a second operator: let one run `ward approve {id}` until {until}, then \
+         repeat this request as it is"
+    );
+    ApiError::new(Reason::ApprovalRequired, message)
+}
+
+/// Less than a sealed record may have.
+const REQUEST_BYTES_MAX: usize = 40 * 1_024;
+
+/// How the audit record of an approved write names the approval.
+pub(crate) fn approval_note(approval_id: &ApprovalId, approver: &str) -> String {
+    format!("{} by operator/{approver}", resource(approval_id))
+}
+
+/// How audit records name an approval.
+pub(crate) fn resource(id: &ApprovalId) -> String {
+    format!("approval/{}", hex::encode(id))
+}
+
+#[cfg(test)]
+mod tests {
+    use ward_proto::admin::v1 as admin;
+
+    use super::*;
+
+    #[test]
+    fn write_options_are_not_part_of_the_approved_request() {
+        let with = |key: &'static [u8]| admin::DisableKeyRequest {
+            key: None,
+            write: Some(ward_proto::v1::WriteOptions {
+                idempotency_key: key.into(),
+            }),
+        };
+        let [one, other] = [with(b"1"), with(b"2")].map(|request| ApprovalDraft::of(&request));
+        assert_eq!(one.request_sha256, other.request_sha256);
+        assert!(one.request.is_empty());
+        // The same bytes as another message are another request.
+        let enable = ApprovalDraft::of(&admin::EnableKeyRequest::default());
+        assert_ne!(enable.request_sha256, one.request_sha256);
+    }
+}

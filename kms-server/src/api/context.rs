@@ -1,0 +1,167 @@
+//! What the handlers of a node share: the replica, the crypto engine, policies, the audit log,
+//! peers.
+//!
+//! `node::assembly` makes it once, for all listeners.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use common::identity::Identity;
+use envelope::id::ClusterId;
+use futures::future::BoxFuture;
+use tokio_util::sync::CancellationToken;
+
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
+use crate::api::node_clients::NodeClients;
+use crate::api::recent_readers::RecentReaders;
+use crate::api::request_limits::{IdentityRate, RequestPermits};
+use crate::api::write_tasks::WriteTasks;
+use crate::audit::{Audit, BoundKey};
+use crate::containment::{Leases, Pending, PendingContainments};
+use crate::crypto::CryptoEngine;
+use crate::policy;
+use crate::quota::Quotas;
+use crate::raft::peer::LeaderFitness;
+use crate::raft::{Replica, ReplicaRole};
+use crate::state::{Addresses, Index, NodeId, RevokedGateway};
+use common::limiter::KeyedLimiter;
+
+/// Executes a forwarded write here, and answers at which index.
+pub(crate) type Execute = for<'a> fn(
+    &'a Arc<NodeContext>,
+    ForwardedWrite,
+) -> BoxFuture<'a, Result<(ForwardedResult, u64), ApiError>>;
+
+/// This node.
+pub(crate) struct NodeContext {
+    /// Its id.
+    pub(crate) id: NodeId,
+    /// Its cluster.
+    pub(crate) cluster_id: ClusterId,
+    /// Its own certificate, renewed while it runs.
+    pub(crate) identity: Arc<ArcSwap<Identity>>,
+    /// Where others connect to it.
+    pub(crate) addresses: Addresses,
+    /// The replicated state, and how to change it.
+    pub(crate) replica: Replica,
+    /// Key material in use.
+    pub(crate) crypto: CryptoEngine,
+    /// Decides who may do what.
+    pub(crate) policies: policy::Engine,
+    /// The recent uses at this node by identities with a quota.
+    pub(crate) quotas: Quotas,
+    /// The audit log.
+    pub(crate) audit: Audit,
+    /// The key that signs the log's checkpoints, and the proof that it is this node's.
+    pub(crate) audit_key: BoundKey,
+    /// Who was recently recorded as a reader of the audit log.
+    pub(crate) audit_readers: RecentReaders,
+    /// The connections to other nodes.
+    pub(crate) peers: NodeClients,
+    /// Executes what handlers forward to the leader, where this node leads.
+    pub(crate) execute_forwarded: Execute,
+    /// The writes that run.
+    pub(crate) writes: WriteTasks,
+    /// Which containments this node waits for, and since when.
+    pub(crate) waits: PendingContainments,
+    /// The leases that it has granted.
+    pub(crate) leases: Leases,
+    /// Limits watch streams by the caller's SPIFFE URI.
+    pub(crate) watches: KeyedLimiter<String>,
+    /// Limits streams of uses by the caller's SPIFFE URI.
+    pub(crate) use_streams: KeyedLimiter<String>,
+    /// How many requests each identity may make, by themselves and on streams.
+    pub(crate) rate: IdentityRate,
+    /// How many requests are served at once.
+    pub(crate) permits: RequestPermits,
+    /// Cancelled when the node begins to stop. It still serves, and does what has to happen before
+    /// it transfers its leadership.
+    pub(crate) stopping: CancellationToken,
+    /// Cancelled when the node drains: it ends the streams that would never end.
+    pub(crate) draining: CancellationToken,
+}
+
+impl NodeContext {
+    /// Whether this node leads just now.
+    pub(crate) fn leads(&self) -> bool {
+        self.replica.status().role == ReplicaRole::Leader
+    }
+}
+
+impl NodeContext {
+    /// The gateways that have not yet enforced the current order for a device. `term` was read
+    /// before the state.
+    pub(crate) fn pending(&self, index: &Index, term: u64, device_id: &str) -> Vec<Pending> {
+        let now = sys::clock::monotonic();
+        self.waits.pending(index, term, device_id, now)
+    }
+
+    /// Revoked gateways whose leases have expired, so that they forward for no device any more.
+    pub(crate) fn expired_gateways(&self) -> Vec<RevokedGateway> {
+        let term = self.replica.term();
+        self.replica.read(|index| {
+            let now = sys::clock::monotonic();
+            self.waits.expired_gateways(index, term, now)
+        })
+    }
+}
+
+impl NodeContext {
+    /// How well this node can do what a leader must: open the state, write the audit log and the
+    /// Raft log, and date certificates.
+    pub(crate) fn fitness(&self) -> LeaderFitness {
+        if self.crypto.is_sealed() || self.replica.is_stopping() {
+            return LeaderFitness::Unable;
+        }
+        let able = self.audit.is_available() && self.replica.has_space();
+        match (able, self.is_clock_behind()) {
+            (false, _) => LeaderFitness::Unfit,
+            (true, true) => LeaderFitness::ClockBehind,
+            (true, false) => LeaderFitness::Fit,
+        }
+    }
+
+    /// Whether this node's clock is far behind a time that the cluster has recorded. Certificates
+    /// that it dates would have expired for everybody else.
+    pub(crate) fn is_clock_behind(&self) -> bool {
+        let recorded_ms = self.replica.read(|index| index.counters().time_ms);
+        sys::clock::wall_ms().saturating_add(CLOCK_BEHIND_MAX_MS) < recorded_ms
+    }
+}
+
+/// This node as gRPC serves it: the generated traits are implemented for this type.
+#[derive(Clone)]
+pub(crate) struct Api {
+    /// The node.
+    pub(crate) node: Arc<NodeContext>,
+}
+
+/// Who leads, as this node sees it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Leader {
+    /// This node.
+    Here,
+    /// Another one, with this API address.
+    Elsewhere(String),
+    /// This node knows of none.
+    Unknown,
+}
+
+impl NodeContext {
+    /// Who leads just now.
+    pub(crate) fn leader(&self) -> Leader {
+        if self.leads() {
+            return Leader::Here;
+        }
+        match self.replica.leader() {
+            Some((id, member)) if id != self.id => Leader::Elsewhere(member.addresses.api),
+            // This node was the leader or is about to be: the next one is not known.
+            Some(_) | None => Leader::Unknown,
+        }
+    }
+}
+
+/// How far a leader's clock may be behind what the cluster has recorded. Certificates for a day are
+/// still useful then; a clock without a battery is decades behind.
+const CLOCK_BEHIND_MAX_MS: u64 = 6 * 60 * 60 * 1_000;

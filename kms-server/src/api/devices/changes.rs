@@ -1,0 +1,180 @@
+//! EnrollDevice and MoveDevice. A device is enrolled together with its key, in one command.
+
+use envelope::id::{KeyId, KeyVersion};
+use ward_proto::admin::v1::{
+    EnrollDeviceRequest, EnrollDeviceResponse, MoveDeviceRequest, MoveDeviceResponse,
+};
+
+use super::containment::check_allowance;
+use super::{reads, resource};
+use crate::api::convert::{self, check_id};
+use crate::api::error::ApiError;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
+use crate::state::commands::{
+    Command, CreateKey, EnrollDevice, MoveDevice, ReenrollDevice, RotateKey,
+};
+use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, KeyType, Refusal};
+
+/// Serves EnrollDevice.
+pub(crate) async fn enroll(
+    call: &RequestContext,
+    request: EnrollDeviceRequest,
+) -> Result<EnrollDeviceResponse, ApiError> {
+    let action = Action::EnrollDevice;
+    check_id(&request.device_id)?;
+    if !request.gateway.is_empty() {
+        check_id(&request.gateway)?;
+    }
+    let allowance_s = request.offline_allowance_s;
+    check_allowance(allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S))?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), &request.device_id);
+    record.order = request.anew.then(|| "anew".to_owned());
+    let key_id = KeyId::random();
+    let decide = |_barrier: &_| match request.anew {
+        true => decide_replacement(call, &request),
+        false => decide(call, &request, key_id),
+    };
+    let made = propose(call, &intent, OnConflict::Refuse, &mut record, decide).await;
+    let (made, _durable) = call.finish(record, made).await?;
+    let device = resource::of(call, &request.device_id);
+    Ok(EnrollDeviceResponse {
+        device: Some(reads::opened(call, device.record()?)?),
+        applied: convert::applied(made.index),
+    })
+}
+
+/// The device as policies see it, at its future gateway.
+fn enrolled_resource(request: &EnrollDeviceRequest) -> Resource<'_> {
+    Resource::Device(DeviceRef {
+        id: &request.device_id,
+        gateway: (!request.gateway.is_empty()).then_some(request.gateway.as_str()),
+    })
+}
+
+/// Enrols a device in place of a revoked one, whose key gets another version. That ends the
+/// revocation, so the caller must also be permitted to release the device.
+fn decide_replacement(
+    call: &RequestContext,
+    request: &EnrollDeviceRequest,
+) -> Result<(Authorized, Command), ApiError> {
+    let authorized = call.authorize(
+        Action::EnrollDevice,
+        enrolled_resource(request),
+        RequestAttributes::None,
+    )?;
+    let id = &request.device_id;
+    // The release is of the revoked device, at its own gateway.
+    let revoked = resource::of(call, id);
+    drop(call.authorize(
+        Action::ReleaseDevice,
+        revoked.as_resource(),
+        RequestAttributes::None,
+    )?);
+    let found = call.node.replica.read(|index| {
+        let device = index.device(id)?.clone();
+        let key = index.key(&device.key_id)?.clone();
+        Some((device, key))
+    });
+    let (device, key) = found.ok_or(Refusal::DeviceNotFound)?;
+    if device.state != DeviceState::Revoked {
+        return Err(Refusal::DeviceExists.into());
+    }
+    let fields = request.inventory.clone().unwrap_or_default();
+    let revision = device.sealed.revision + 1;
+    let sealed_inventory = reads::seal(call, id, key.key_id, &fields, revision)?;
+    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
+    let (key_type, next) = (
+        KeyType::default(),
+        KeyVersion(key.primary.saturating_add(1)),
+    );
+    let made = crypto.new_key_version(key_type, key.key_id, next, &key.name, now_ms)?;
+    let command = ReenrollDevice {
+        device_id: id.clone(),
+        gateway: request.gateway.clone(),
+        sealed_inventory,
+        rotation: RotateKey {
+            key_id: key.key_id,
+            expected_revision: key.revision,
+            version: next.0,
+            sealed: made.sealed,
+        },
+        offline_allowance_s: request.offline_allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S),
+        by: call.caller.id.to_string(),
+    };
+    Ok((authorized, Command::ReenrollDevice(Box::new(command))))
+}
+
+fn decide(
+    call: &RequestContext,
+    request: &EnrollDeviceRequest,
+    key_id: KeyId,
+) -> Result<(Authorized, Command), ApiError> {
+    let authorized = call.authorize(
+        Action::EnrollDevice,
+        enrolled_resource(request),
+        RequestAttributes::None,
+    )?;
+    let fields = request.inventory.clone().unwrap_or_default();
+    let sealed_inventory = reads::seal(call, &request.device_id, key_id, &fields, 1)?;
+    let name = format!("device/{}", request.device_id);
+    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
+    let (key_type, first) = (KeyType::default(), KeyVersion(1));
+    let made = crypto.new_key_version(key_type, key_id, first, &name, now_ms)?;
+    let command = EnrollDevice {
+        device_id: request.device_id.clone(),
+        gateway: request.gateway.clone(),
+        sealed_inventory,
+        offline_allowance_s: request.offline_allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S),
+        key: CreateKey {
+            key_id,
+            sealed: made.sealed,
+            name,
+        },
+    };
+    Ok((authorized, Command::EnrollDevice(command)))
+}
+
+/// Serves MoveDevice. The caller must be permitted to enrol devices at both gateways.
+pub(crate) async fn move_to(
+    call: &RequestContext,
+    request: MoveDeviceRequest,
+) -> Result<MoveDeviceResponse, ApiError> {
+    check_id(&request.device_id)?;
+    if !request.gateway.is_empty() {
+        check_id(&request.gateway)?;
+    }
+    let (device_id, gateway) = (&request.device_id, &request.gateway);
+    let intent = WriteIntent::new(call, VERB, &request, request.write.as_ref())?;
+    let mut record = call.record(VERB, device_id);
+    record.order = Some(format!("gateway={gateway}"));
+    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+        let resource = Resource::Device(DeviceRef {
+            id: device_id,
+            gateway: (!gateway.is_empty()).then_some(gateway.as_str()),
+        });
+        let authorized = call.authorize(Action::EnrollDevice, resource, RequestAttributes::None)?;
+        let present = resource::of(call, device_id);
+        drop(call.authorize(
+            Action::EnrollDevice,
+            present.as_resource(),
+            RequestAttributes::None,
+        )?);
+        let command = MoveDevice {
+            device_id: device_id.clone(),
+            gateway: gateway.clone(),
+        };
+        Ok((authorized, Command::MoveDevice(command)))
+    });
+    let made = made.await;
+    let (made, _durable) = call.finish(record, made).await?;
+    let device = resource::of(call, device_id);
+    Ok(MoveDeviceResponse {
+        device: Some(reads::unopened(call, device.record()?)),
+        applied: convert::applied(made.index),
+    })
+}
+
+const VERB: &str = "MoveDevice";

@@ -1,0 +1,214 @@
+//! DescribeDevice and ListDevices. Responses may be stale, but not older than the request demands.
+
+use bytes::Bytes;
+use envelope::id::KeyId;
+use prost::Message;
+use ward_proto::v1::{
+    self as proto, DescribeDeviceRequest, DescribeDeviceResponse, Inventory, ListDevicesRequest,
+    ListDevicesResponse,
+};
+
+use super::resource;
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::page::Page;
+use crate::api::request::{RequestContext, finish_public};
+use crate::audit::AuditRecord;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::{ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, RecordPath, Role};
+
+/// Serves DescribeDevice.
+pub(crate) async fn describe(
+    call: &RequestContext,
+    request: DescribeDeviceRequest,
+) -> Result<DescribeDeviceResponse, ApiError> {
+    call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
+        .await?;
+    let mut record = call.record(Action::DescribeDevice.name(), &request.device_id);
+    let found = find(call, &request.device_id, &mut record);
+    let (answer, _durable) = call.finish(record, found).await?;
+    Ok(answer)
+}
+
+fn find(
+    call: &RequestContext,
+    device_id: &str,
+    record: &mut AuditRecord,
+) -> Result<DescribeDeviceResponse, ApiError> {
+    let applied = convert::applied(call.node.replica.applied_index());
+    let (action, device) = (Action::DescribeDevice, resource::of(call, device_id));
+    let _authorized = call.authorize_recorded(
+        record,
+        action,
+        device.as_resource(),
+        RequestAttributes::None,
+    )?;
+    Ok(DescribeDeviceResponse {
+        device: Some(opened(call, device.record()?)?),
+        applied,
+    })
+}
+
+/// Serves ListDevices.
+pub(crate) async fn list(
+    call: &RequestContext,
+    request: ListDevicesRequest,
+) -> Result<ListDevicesResponse, ApiError> {
+    call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
+        .await?;
+    let mut record = call.record(Action::ListDevices.name(), "cluster");
+    let permitted = call.authorize_recorded(
+        &mut record,
+        Action::ListDevices,
+        Resource::Cluster,
+        RequestAttributes::None,
+    );
+    let to_gateway = call.caller.role == Role::Gateway;
+    if to_gateway {
+        // A gateway learns here after an interruption which devices are contained. It gets no
+        // inventory.
+        let _authorized = finish_public(&call.node, record, permitted).await?;
+    } else {
+        let (_authorized, _durable) = call.finish(record, permitted).await?;
+    }
+
+    let page = Page::new(request.page_size, request.page_token);
+    let applied = convert::applied(call.node.replica.applied_index());
+    let records = call
+        .node
+        .replica
+        .read(|index| page.take(index.devices(page.after()).cloned()));
+    let devices = records.iter().map(|record| match to_gateway {
+        true => Ok(unopened(call, record)),
+        false => opened(call, record),
+    });
+    let devices = devices.collect::<Result<Vec<_>, ApiError>>()?;
+    let (devices, next_page_token) = page.finish(devices, |device| &device.device_id);
+    Ok(ListDevicesResponse {
+        devices,
+        next_page_token,
+        applied,
+    })
+}
+
+/// Checks the fields' lengths and seals them for a device with this key. `revision` is the present
+/// one plus 1.
+///
+/// # Errors
+/// INVALID_ARGUMENT for a field beyond its limit.
+pub(super) fn seal(
+    call: &RequestContext,
+    device_id: &str,
+    key_id: KeyId,
+    inventory: &Inventory,
+    revision: u64,
+) -> Result<Vec<u8>, ApiError> {
+    let fields = [
+        &inventory.vendor,
+        &inventory.model,
+        &inventory.serial,
+        &inventory.software_version,
+        &inventory.mac,
+        &inventory.location,
+        &inventory.owner,
+        &inventory.criticality,
+        &inventory.data_sensitivity,
+    ];
+    if fields.iter().any(|field| field.len() > FIELD_BYTES_MAX) {
+        return Err(ApiError::invalid(
+            "an inventory field has at most 256 bytes",
+        ));
+    }
+    let path = RecordPath::device(device_id, key_id);
+    let (now_ms, text) = (sys::clock::wall_ms(), inventory.encode_to_vec());
+    Ok(call
+        .node
+        .crypto
+        .seal_record(&path, revision, now_ms, &text)?)
+}
+
+/// A device with its inventory, for responses that leave after their audit record is durable.
+///
+/// # Errors
+/// When the stored inventory does not open.
+pub(super) fn opened(
+    call: &RequestContext,
+    record: &DeviceRecord,
+) -> Result<proto::Device, ApiError> {
+    let path = RecordPath::device(&record.device_id, record.key_id);
+    let text = call.node.crypto.open_record(&path, &record.sealed)?;
+    let inventory = Inventory::decode(text.expose())
+        .map_err(|_| ApiError::internal("a stored inventory is malformed"))?;
+    Ok(proto::Device {
+        inventory: Some(inventory),
+        ..unopened(call, record)
+    })
+}
+
+/// A device without its inventory. This has no secrets and cannot fail, so it can be returned in an
+/// incident whatever the state of the audit log.
+pub(super) fn unopened(call: &RequestContext, record: &DeviceRecord) -> proto::Device {
+    let order = call
+        .node
+        .replica
+        .read(|index| index.containment(&record.device_id));
+    with_order(record, order)
+}
+
+/// A device without its inventory, with its containment order.
+pub(super) fn with_order(record: &DeviceRecord, order: ContainmentRecord) -> proto::Device {
+    proto::Device {
+        device_id: record.device_id.clone(),
+        inventory: None,
+        state: device_state(record).into(),
+        key_id: Bytes::copy_from_slice(record.key_id.as_bytes()),
+        gateway: record.gateway.clone(),
+        enrolled_ms: record.enrolled_ms,
+        revision: record.revision + order.revision,
+        offline_allowance_s: order.allowance_s,
+        containment: Some(containment(order)),
+    }
+}
+
+/// The message to watchers about a device, without its inventory.
+pub(crate) fn device_changed(
+    record: &DeviceRecord,
+    order: ContainmentRecord,
+) -> proto::DeviceChanged {
+    proto::DeviceChanged {
+        device_id: record.device_id.clone(),
+        state: device_state(record).into(),
+        revision: record.revision + order.revision,
+        offline_allowance_s: order.allowance_s,
+        containment: Some(containment(order)),
+        gateway: record.gateway.clone(),
+    }
+}
+
+fn device_state(record: &DeviceRecord) -> proto::DeviceState {
+    match record.state {
+        DeviceState::Active => proto::DeviceState::Active,
+        DeviceState::Revoked => proto::DeviceState::Revoked,
+    }
+}
+
+fn containment(order: ContainmentRecord) -> proto::Containment {
+    let level = match order.level {
+        ContainLevel::None => proto::ContainLevel::None,
+        ContainLevel::Observe => proto::ContainLevel::Observe,
+        ContainLevel::Restrict => proto::ContainLevel::Restrict,
+        ContainLevel::Isolate => proto::ContainLevel::Isolate,
+        ContainLevel::Revoke => proto::ContainLevel::Revoke,
+    };
+    proto::Containment {
+        level: level.into(),
+        settled: order.is_settled(),
+        services: order.services,
+        epoch: order.epoch,
+        ordered_ms: order.ordered_ms,
+        by: order.by,
+        case_id: order.case_id,
+    }
+}
+
+const FIELD_BYTES_MAX: usize = 256;

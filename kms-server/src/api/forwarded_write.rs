@@ -1,0 +1,146 @@
+//! Writes that any node accepts and the leader executes, as they travel between nodes. Their order
+//! and fields stay: nodes of two versions forward to each other.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::api::caller::Caller;
+use crate::api::error::ApiError;
+use crate::state::commands::{AnchorArchive, ReportArchive};
+use crate::state::{Addresses, GatewayRole, NodeId, SpkiHash};
+
+/// A write for the leader. Both nodes have the same version or successive ones: new variants are
+/// added at the end.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum ForwardedWrite {
+    /// IssueCertificate.
+    IssueCertificate(ForwardedCaller, IssueRequest),
+    /// AnnounceGateway.
+    AnnounceGateway(ForwardedCaller, Announcement),
+    /// Join.
+    Join(JoinAttempt),
+    /// AcknowledgeContainment.
+    AcknowledgeContainment(ForwardedCaller, Acknowledgement),
+    /// ReportArchive.
+    ReportArchive(ForwardedCaller, Report),
+    /// AnchorArchive.
+    AnchorArchive(ForwardedCaller, ReportedLedger),
+}
+
+/// The leader's result.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum ForwardedResult {
+    /// To IssueCertificate.
+    Certificate(Certificate),
+    /// To AnnounceGateway.
+    Announced,
+    /// To Join.
+    Joined(JoinResult),
+    /// To AcknowledgeContainment.
+    Acknowledged,
+    /// To ReportArchive and AnchorArchive.
+    Reported,
+}
+
+/// A caller that a member vouches for.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ForwardedCaller {
+    pub(crate) uri: String,
+    pub(crate) spki_sha256: SpkiHash,
+    pub(crate) expired: bool,
+    /// The caller's address, for the leader's audit record.
+    pub(crate) peer: Option<SocketAddr>,
+}
+
+impl ForwardedCaller {
+    /// Vouches for a caller at this address.
+    pub(crate) fn of(caller: &Caller, peer: Option<SocketAddr>) -> Self {
+        let (uri, spki_sha256) = (caller.id.to_string(), caller.spki_sha256);
+        Self {
+            uri,
+            spki_sha256,
+            expired: caller.expired,
+            peer,
+        }
+    }
+
+    /// The caller, whose status the leader checks again.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT for a malformed SPIFFE URI.
+    pub(crate) fn verified(&self) -> Result<Caller, ApiError> {
+        let id: common::identity::SpiffeId = self
+            .uri
+            .parse()
+            .map_err(|_| ApiError::invalid("a caller is named by its SPIFFE URI"))?;
+        let (role, spki_sha256) = (id.role().into(), self.spki_sha256);
+        Ok(Caller {
+            id,
+            role,
+            spki_sha256,
+            expired: self.expired,
+        })
+    }
+}
+
+/// What a gateway announces.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Announcement {
+    pub(crate) role: GatewayRole,
+    pub(crate) address: String,
+    pub(crate) pid: u32,
+}
+
+/// What a gateway acknowledges.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Acknowledgement {
+    pub(crate) device_id: String,
+    pub(crate) epoch: u64,
+}
+
+/// The part of a ledger that a gateway reports.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ReportedLedger(pub(crate) AnchorArchive);
+
+/// A request for a certificate.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct IssueRequest {
+    /// PKCS#10, DER.
+    pub(crate) csr_der: Vec<u8>,
+    /// The device; empty for the caller itself.
+    pub(crate) device_id: String,
+}
+
+/// An issued certificate.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Certificate {
+    /// DER.
+    pub(crate) der: Vec<u8>,
+    /// The authority's certificates, newest first.
+    pub(crate) ca_der: Vec<Vec<u8>>,
+    /// Milliseconds since 1970-01-01 UTC.
+    pub(crate) not_after_ms: u64,
+}
+
+/// A request to join.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JoinAttempt {
+    /// The token's text; secret.
+    pub(crate) token: String,
+    pub(crate) csr_der: Vec<u8>,
+    pub(crate) addresses: Addresses,
+    /// The caller's address, for the leader's audit record.
+    pub(crate) peer: Option<SocketAddr>,
+}
+
+/// The identity that a program got by joining.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JoinResult {
+    pub(crate) certificate: Certificate,
+    pub(crate) node_id: Option<NodeId>,
+}
+
+/// What a gateway reports of its archive.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Report(pub(crate) ReportArchive);

@@ -1,0 +1,115 @@
+//! AcknowledgeContainment: a gateway confirms that it enforces an order. RenewLease: it may forward
+//! for devices for some more seconds.
+
+use ward_proto::v1::{
+    AcknowledgeContainmentRequest, AcknowledgeContainmentResponse, RenewLeaseRequest,
+    RenewLeaseResponse,
+};
+
+use crate::api::devices::resource;
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{Acknowledgement, ForwardedCaller, ForwardedWrite};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::{RequestContext, finish_revocation};
+use crate::api::{convert, forward};
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::commands::{AcknowledgeContainment, Command};
+use crate::state::is_id;
+
+/// Serves AcknowledgeContainment.
+pub(crate) async fn acknowledge(
+    call: &RequestContext,
+    request: AcknowledgeContainmentRequest,
+) -> Result<AcknowledgeContainmentResponse, ApiError> {
+    if !is_id(&request.device_id) {
+        return Err(ApiError::invalid("acknowledge for a device, by its id"));
+    }
+    let acknowledgement = Acknowledgement {
+        device_id: request.device_id,
+        epoch: request.epoch,
+    };
+    let write = ForwardedWrite::AcknowledgeContainment(
+        ForwardedCaller::of(&call.caller, call.peer),
+        acknowledgement,
+    );
+    let (_, index) = forward::to_leader(&call.node, write).await?;
+    Ok(AcknowledgeContainmentResponse {
+        applied: convert::applied(index),
+    })
+}
+
+/// Records it, on the leader, unless it is already recorded. It succeeds also when no audit record
+/// can be written: a containment order must not wait for a full disk.
+///
+/// # Errors
+/// DENIED for callers that are not gateways, DEVICE_NOT_FOUND, CONFLICT for an epoch that no order
+/// has had.
+pub(crate) async fn on_leader(
+    call: &RequestContext,
+    acknowledgement: &Acknowledgement,
+) -> Result<u64, ApiError> {
+    let action = Action::AcknowledgeContainment;
+    let (device_id, gateway_id) = (&acknowledgement.device_id, call.caller.id.id());
+    let node = &call.node;
+    let known = node
+        .replica
+        .read(|index| index.acknowledged(device_id, gateway_id) >= acknowledgement.epoch);
+    if known && acknowledgement.epoch > 0 {
+        call.check_caller()?;
+        return Ok(node.replica.applied_index());
+    }
+    let mut record = call.record(action.name(), device_id);
+    let intent = WriteIntent::repeatable();
+    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+        let resource = resource::of(call, device_id);
+        let authorized = call.authorize(action, resource.as_resource(), RequestAttributes::None)?;
+        let command = AcknowledgeContainment {
+            gateway_id: gateway_id.to_owned(),
+            device_id: device_id.clone(),
+            epoch: acknowledgement.epoch,
+        };
+        Ok((authorized, Command::AcknowledgeContainment(command)))
+    })
+    .await;
+    Ok(finish_revocation(node, record, made).await?.index)
+}
+
+/// Serves RenewLease. Each gateway calls it every few seconds, and nothing in it is secret. So a
+/// granted lease leaves no audit record, and devices do not lose their connections because an audit
+/// log is full.
+pub(crate) async fn renew(
+    call: &RequestContext,
+    request: RenewLeaseRequest,
+) -> Result<RenewLeaseResponse, ApiError> {
+    match grant(call, request).await {
+        Ok(lease) => Ok(lease),
+        Err(refused) => {
+            let record = call.record(Action::RenewLease.name(), "cluster");
+            let (lease, _durable) = call.finish(record, Err(refused)).await?;
+            Ok(lease)
+        }
+    }
+}
+
+async fn grant(
+    call: &RequestContext,
+    request: RenewLeaseRequest,
+) -> Result<RenewLeaseResponse, ApiError> {
+    call.barrier().await?;
+    call.authorize(
+        Action::RenewLease,
+        Resource::Cluster,
+        RequestAttributes::None,
+    )
+    .map(drop)?;
+    let duration = call.node.waits.lease();
+    let (gateway, now) = (call.caller.id.id(), sys::clock::monotonic());
+    let leases = &call.node.leases;
+    leases.granted(gateway, duration, request.condition, now);
+    Ok(RenewLeaseResponse {
+        // Read after the barrier: it covers every change of a device and every revocation of a
+        // gateway that was confirmed before this request.
+        index: call.node.replica.devices_index(),
+        duration_ms: u64::try_from(duration.as_millis()).unwrap_or(u64::MAX),
+    })
+}

@@ -1,0 +1,276 @@
+//! How the leader executes a write: decide, seal, propose, and repeat after a conflict.
+
+use common::reason::Reason;
+use envelope::id::KeyId;
+use ward_proto::v1::WriteOptions;
+
+use crate::api::approval_draft::{
+    ApprovableRequest, ApprovalDraft, approval_note, approval_required,
+};
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::audit::AuditRecord;
+use crate::limits::CONFLICT_RETRIES_MAX;
+use crate::policy::Authorized;
+use crate::raft::{Applied, ProposeError, ReadBarrier};
+use crate::state::commands::{Approved, Command};
+use crate::state::{Idempotency, Outcome, Proposal, Refusal};
+
+/// What identifies a repetition of a write, and what a second operator would approve.
+pub(crate) struct WriteIntent {
+    idempotency: Option<Idempotency>,
+    /// None for writes that no policy can make wait for a second operator.
+    draft: Option<ApprovalDraft>,
+}
+
+impl WriteIntent {
+    /// Binds the caller's idempotency key to this very request.
+    ///
+    /// # Errors
+    /// When the key is neither absent nor 16 bytes.
+    pub(crate) fn new<M: ApprovableRequest>(
+        call: &RequestContext,
+        verb: &str,
+        request: &M,
+        write: Option<&WriteOptions>,
+    ) -> Result<Self, ApiError> {
+        let key = write
+            .map(|write| write.idempotency_key.as_ref())
+            .unwrap_or_default();
+        let draft = Some(ApprovalDraft::of(request));
+        if key.is_empty() {
+            return Ok(Self {
+                idempotency: None,
+                draft,
+            });
+        }
+        let key: &[u8; 16] = key
+            .try_into()
+            .map_err(|_| ApiError::invalid("an idempotency key has 16 bytes, or is absent"))?;
+        let mut hash = ring::digest::Context::new(&ring::digest::SHA256);
+        hash.update(verb.as_bytes());
+        hash.update(&[0]);
+        hash.update(&request.encode_to_vec());
+        let mut request_sha256 = [0; 32];
+        request_sha256.copy_from_slice(hash.finish().as_ref());
+        let caller = call.caller.id.to_string();
+        Ok(Self {
+            idempotency: Some(Idempotency::new(&caller, key, request_sha256)),
+            draft,
+        })
+    }
+
+    /// A write whose repetitions need not be recognized: each does the same again.
+    pub(crate) fn repeatable() -> Self {
+        Self {
+            idempotency: None,
+            draft: None,
+        }
+    }
+
+    /// As [`Self::repeatable`], for requests that may need an approval.
+    pub(crate) fn repeatable_request<M: ApprovableRequest>(request: &M) -> Self {
+        Self {
+            idempotency: None,
+            draft: Some(ApprovalDraft::of(request)),
+        }
+    }
+
+    /// The outcome of the first attempt, if this is a repetition. It is looked up before the
+    /// request is compared with the state, which the first attempt has changed.
+    fn first_outcome(&self, call: &RequestContext) -> Option<Result<Applied, ApiError>> {
+        let own = self.idempotency.as_ref()?;
+        call.node.replica.read(|index| {
+            let first = index.idempotency(&own.id)?;
+            if first.request_sha256 != own.request_sha256 {
+                return Some(Err(Refusal::IdempotencyReused.into()));
+            }
+            Some(Ok(Applied {
+                index: first.index,
+                outcome: first.outcome.clone(),
+            }))
+        })
+    }
+}
+
+/// What happens to a write after a conflict with a concurrent one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnConflict {
+    /// It is decided again: the caller expects no particular state.
+    Retry,
+    /// It fails: the caller named the state that it expects.
+    Refuse,
+}
+
+/// The command, and the proof that the policies permit it.
+type Decision = Result<(Authorized, Command), ApiError>;
+
+/// As [`propose_recorded`], where `decide` adds nothing to the audit record.
+///
+/// # Errors
+/// As [`propose_recorded`].
+pub(crate) async fn propose(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    on_conflict: OnConflict,
+    record: &mut AuditRecord,
+    mut decide: impl FnMut(&ReadBarrier) -> Decision,
+) -> Result<Applied, ApiError> {
+    let decide = |barrier: &ReadBarrier, _record: &mut AuditRecord| decide(barrier);
+    propose_recorded(call, intent, on_conflict, record, decide).await
+}
+
+/// Proposes the command that `decide` returns, and writes into `record` which policies permitted it
+/// and which key it made or changed.
+///
+/// `decide` runs behind a read barrier, and again after each conflict. It authorizes the request,
+/// seals for the revision that it finds, and returns the command. It also writes into the record
+/// what it found, since a lookup before the barrier may find another key.
+///
+/// Where the policies permit the request only with an approval, it is decided again as if it had
+/// one: nobody is asked to approve what would fail anyway. With an approval the command is
+/// proposed, without one the request is stored until another operator approves it.
+///
+/// # Errors
+/// What `decide` or apply refused, or that no quorum acknowledged. APPROVAL_REQUIRED.
+pub(crate) async fn propose_recorded(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    on_conflict: OnConflict,
+    record: &mut AuditRecord,
+    mut decide: impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision,
+) -> Result<Applied, ApiError> {
+    for _ in 0..CONFLICT_RETRIES_MAX {
+        let barrier = call.barrier().await?;
+        if let Some(first) = intent.first_outcome(call) {
+            return first.inspect(|first| record_key(record, first));
+        }
+        let (authorized, step) = decide_step(call, intent, &barrier, record, &mut decide)?;
+        let needs_approval = matches!(step, WriteStep::RequestApproval(_));
+        let (command, idempotency) = match step {
+            WriteStep::Execute(command) => {
+                record.policies = authorized.policies().to_vec();
+                (command, intent.idempotency.clone())
+            }
+            // The idempotency key is for the write itself, which is not done yet.
+            WriteStep::RequestApproval(command) => (command, None),
+        };
+        let proposal = Proposal {
+            time_ms: sys::clock::wall_ms(),
+            idempotency,
+            guard: Some(call.guard(&authorized)),
+            command,
+        };
+        match call.node.replica.propose(proposal).await {
+            Ok(applied) if needs_approval => return Err(approval_required(&applied)),
+            Ok(applied) => {
+                record_key(record, &applied);
+                return Ok(applied);
+            }
+            Err(ProposeError::Refused(Refusal::StaleGuard)) => {}
+            Err(ProposeError::Refused(Refusal::Conflict))
+                if needs_approval || on_conflict == OnConflict::Retry => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Err(ApiError::new(
+        Reason::Conflict,
+        "it kept changing meanwhile; try again",
+    ))
+}
+
+/// What follows from a decision.
+enum WriteStep {
+    /// Propose the command.
+    Execute(Command),
+    /// Propose to store the request, since only a second operator can permit it.
+    RequestApproval(Command),
+}
+
+/// Decides, with the approval where one is needed.
+fn decide_step(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    barrier: &ReadBarrier,
+    record: &mut AuditRecord,
+    decide: &mut impl FnMut(&ReadBarrier, &mut AuditRecord) -> Decision,
+) -> Result<(Authorized, WriteStep), ApiError> {
+    let (draft, denied) = match (decide(barrier, record), &intent.draft) {
+        (Err(denied), Some(draft)) if denied.reason == Reason::ApprovalRequired => (draft, denied),
+        (decided, _) => {
+            let (authorized, command) = decided?;
+            return Ok((authorized, WriteStep::Execute(command)));
+        }
+    };
+    let (authorized, command) = call.as_approved(|| decide(barrier, record))?;
+    let Some(approval) = draft.approved(call, &command) else {
+        record.policies = denied.denied_by.to_vec();
+        let command = draft.request_command(call, &command, &record.resource)?;
+        return Ok((authorized, WriteStep::RequestApproval(command)));
+    };
+    let approver = approval.approver.map(|approver| approver.id);
+    let note = approval_note(&approval.approval_id, &approver.unwrap_or_default());
+    match &mut record.order {
+        None => record.order = Some(note),
+        // Decided again after a conflict.
+        Some(order) if order.ends_with(&note) => {}
+        Some(order) => *order = format!("{order} {note}"),
+    }
+    let command = Command::Approved(Approved {
+        approval_id: approval.approval_id,
+        command: Box::new(command),
+    });
+    Ok((authorized, WriteStep::Execute(command)))
+}
+
+/// A repetition records the key of the first attempt, not the id that it made up itself.
+fn record_key(record: &mut AuditRecord, applied: &Applied) {
+    record.key_id = changed_key(&applied.outcome).or(record.key_id);
+}
+
+/// The key that a write made or changed.
+///
+/// # Errors
+/// When the outcome is another verb's: an idempotency record can only hold this one.
+pub(crate) fn key_of(outcome: &Outcome) -> Result<KeyId, ApiError> {
+    changed_key(outcome).ok_or_else(|| ApiError::internal("a write answered as another verb"))
+}
+
+fn changed_key(outcome: &Outcome) -> Option<KeyId> {
+    match outcome {
+        Outcome::KeyCreated { key_id }
+        | Outcome::KeyRotated { key_id, .. }
+        | Outcome::KeyStateSet { key_id, .. }
+        | Outcome::DeviceEnrolled { key_id }
+        | Outcome::KeyChanged { key_id }
+        | Outcome::AliasPut { key_id, .. }
+        | Outcome::RewrapStarted { key_id, .. }
+        | Outcome::RewrapCancelled { key_id }
+        | Outcome::AliasDeleted { former: key_id } => Some(*key_id),
+        Outcome::Begun
+        | Outcome::TokenCreated
+        | Outcome::Joined { .. }
+        | Outcome::CertificateRecorded
+        | Outcome::GatewayAnnounced
+        | Outcome::PolicyPut { .. }
+        | Outcome::ContainmentOrdered
+        | Outcome::OfflineAllowanceSet
+        | Outcome::ContainmentAcknowledged
+        | Outcome::ContainmentSettled
+        | Outcome::GatewayRevoked
+        | Outcome::GatewayForgotten
+        | Outcome::AuditAnchored
+        | Outcome::NodeRemoved
+        | Outcome::ImportCreated { .. }
+        | Outcome::QuotaPut { .. }
+        | Outcome::QuotaDeleted
+        | Outcome::ApprovalRequested { .. }
+        | Outcome::RequestApproved
+        | Outcome::RequestRejected
+        | Outcome::PolicyDeleted
+        | Outcome::ArchiveReported
+        | Outcome::ArchiveAnchored
+        | Outcome::DeviceMoved
+        | Outcome::FormatRaised => None,
+    }
+}

@@ -1,0 +1,432 @@
+//! The context of a request: who makes it, what the policies say, and how its audit record becomes
+//! durable.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use common::reason::{IdentityRefusal, Reason};
+use tonic::Request;
+
+use crate::api::caller::Caller;
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
+use crate::api::policy_refresh;
+use crate::audit::{AuditError, AuditRecord, DurableRecord, Outcome, TextPart};
+use crate::listener::connection::PeerInfo;
+use crate::policy::{
+    Action, Authorized, GatewayRole, Principal, PrincipalKind, RequestAttributes,
+    RequestEnvironment, Resource,
+};
+use crate::raft::ReadBarrier;
+use crate::state::{self, Precondition, Role};
+
+/// The caller as policies see it. A gateway has no role before it announces itself, and policies
+/// that read the role fail.
+pub(crate) fn principal(node: &NodeContext, caller: &Caller) -> Principal {
+    principal_named(node, caller.role, caller.id.id())
+}
+
+/// An identity as policies see it, whether or not the cluster knows it.
+pub(crate) fn principal_named(node: &NodeContext, role: Role, id: &str) -> Principal {
+    let kind = match role {
+        Role::Node => PrincipalKind::Node,
+        Role::Gateway => PrincipalKind::Gateway(announced_role(node, id)),
+        Role::Device => PrincipalKind::Device,
+        Role::App => PrincipalKind::App,
+        Role::Operator => PrincipalKind::Operator,
+    };
+    Principal {
+        kind,
+        id: id.to_owned(),
+    }
+}
+
+fn announced_role(node: &NodeContext, gateway: &str) -> Option<GatewayRole> {
+    let role = node
+        .replica
+        .read(|index| index.gateway(gateway).map(|known| known.role))?;
+    Some(match role {
+        state::GatewayRole::Edge => GatewayRole::Edge,
+        state::GatewayRole::Core => GatewayRole::Core,
+    })
+}
+
+/// A request without its message.
+pub(crate) struct RequestContext {
+    /// The node that serves it.
+    pub(crate) node: Arc<NodeContext>,
+    /// Who makes it.
+    pub(crate) caller: Caller,
+    /// The caller's address; none for requests of the node itself.
+    pub(crate) peer: Option<SocketAddr>,
+    /// Whether the policies now decide as if a second operator had approved the request.
+    approved: AtomicBool,
+}
+
+impl RequestContext {
+    /// The context of a request that has passed the middleware.
+    ///
+    /// # Errors
+    /// INTERNAL if the middleware has not identified the caller.
+    pub(crate) fn begin<T>(
+        node: &Arc<NodeContext>,
+        request: &Request<T>,
+    ) -> Result<Self, ApiError> {
+        let Some(caller) = request.extensions().get::<Caller>().cloned() else {
+            return Err(ApiError::internal("a request came without a caller"));
+        };
+        let peer = request
+            .extensions()
+            .get::<PeerInfo>()
+            .map(|remote| remote.address);
+        let node = Arc::clone(node);
+        Ok(Self::new(node, caller, peer))
+    }
+
+    /// The context of a request that another member forwarded.
+    pub(crate) fn on_behalf(
+        node: &Arc<NodeContext>,
+        caller: Caller,
+        peer: Option<SocketAddr>,
+    ) -> Self {
+        Self::new(Arc::clone(node), caller, peer)
+    }
+
+    fn new(node: Arc<NodeContext>, caller: Caller, peer: Option<SocketAddr>) -> Self {
+        Self {
+            node,
+            caller,
+            peer,
+            approved: AtomicBool::new(false),
+        }
+    }
+
+    /// Waits until this node has applied everything that the cluster confirmed before this call,
+    /// and checks the caller again: a confirmed revocation counts.
+    ///
+    /// # Errors
+    /// Without a leader or a quorum, or when the caller's identity has ended.
+    pub(crate) async fn barrier(&self) -> Result<ReadBarrier, ApiError> {
+        let barrier = self.node.replica.read_barrier().await?;
+        self.check_caller()?;
+        Ok(barrier)
+    }
+
+    /// Waits until this node has applied what the caller has already seen. A read barrier brings at
+    /// least that, so no request waits for an index that never comes.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT for an index that no response had, or as [`Self::barrier`].
+    pub(crate) async fn wait_applied(&self, min_index: u64) -> Result<(), ApiError> {
+        if min_index <= self.node.replica.applied_index() {
+            return Ok(());
+        }
+        self.barrier().await?;
+        if min_index > self.node.replica.applied_index() {
+            let message = "no response of this cluster had this index; send one that it returned";
+            return Err(ApiError::invalid(message));
+        }
+        Ok(())
+    }
+
+    /// Decides as if a second operator had approved the request.
+    ///
+    /// # Security
+    /// The result is proposed only in a command that consumes an approval. Only
+    /// [`crate::api::propose`] calls this.
+    pub(in crate::api) fn as_approved<T>(&self, decide: impl FnOnce() -> T) -> T {
+        self.approved.store(true, Ordering::Relaxed);
+        let decided = decide();
+        self.approved.store(false, Ordering::Relaxed);
+        decided
+    }
+
+    /// Checks that the policies permit an action.
+    ///
+    /// # Errors
+    /// DENIED, with the policies that forbid it for the audit record; APPROVAL_REQUIRED if they
+    /// permit it with an approval.
+    pub(crate) fn authorize(
+        &self,
+        action: Action,
+        resource: Resource<'_>,
+        facts: RequestAttributes<'_>,
+    ) -> Result<Authorized, ApiError> {
+        policy_refresh::refresh(&self.node)?;
+        let principal = principal(&self.node, &self.caller);
+        let circumstances = RequestEnvironment {
+            now_ms: sys::clock::wall_ms(),
+            approved: self.approved.load(Ordering::Relaxed),
+        };
+        let request = crate::policy::Request {
+            principal: &principal,
+            action,
+            resource,
+            facts,
+            circumstances,
+        };
+        let policies = &self.node.policies;
+        policies.authorize(&request).map_err(|denied| {
+            let failure = ApiError::from(denied);
+            match policies.would_permit_approved(&request) {
+                true => ApiError {
+                    denied_by: failure.denied_by,
+                    ..ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)
+                },
+                false => failure,
+            }
+        })
+    }
+
+    /// As [`Self::authorize`], and writes into `record` which policies permitted the request.
+    ///
+    /// # Errors
+    /// As [`Self::authorize`].
+    pub(crate) fn authorize_recorded(
+        &self,
+        record: &mut AuditRecord,
+        action: Action,
+        resource: Resource<'_>,
+        facts: RequestAttributes<'_>,
+    ) -> Result<Authorized, ApiError> {
+        let authorized = self.authorize(action, resource, facts)?;
+        record.policies = authorized.policies().to_vec();
+        Ok(authorized)
+    }
+
+    /// Checks behind a read barrier that the caller may read records of the cluster, and makes
+    /// `record` durable.
+    ///
+    /// # Errors
+    /// As [`Self::barrier`] and [`Self::authorize`], or AUDIT_UNAVAILABLE.
+    pub(crate) async fn authorize_read(
+        &self,
+        mut record: AuditRecord,
+        action: Action,
+    ) -> Result<(), ApiError> {
+        let permitted = match self.barrier().await {
+            Ok(_barrier) => self.authorize_recorded(
+                &mut record,
+                action,
+                Resource::Cluster,
+                RequestAttributes::None,
+            ),
+            Err(failure) => Err(failure),
+        };
+        let (_authorized, _durable) = self.finish(record, permitted).await?;
+        Ok(())
+    }
+
+    /// The time that decides whether something has expired. The state's clock may be ahead of this
+    /// node's, and then counts.
+    pub(crate) fn now_ms(&self) -> u64 {
+        let state_ms = self.node.replica.read(|index| index.counters().time_ms);
+        sys::clock::wall_ms().max(state_ms)
+    }
+
+    /// What must still hold when a write that this caller was permitted is applied.
+    pub(crate) fn guard(&self, authorized: &Authorized) -> Precondition {
+        Precondition {
+            policy_epoch: authorized.policy_epoch(),
+            role: self.caller.role,
+            id: self.caller.id.id().to_owned(),
+            spki_sha256: self.caller.spki_sha256,
+        }
+    }
+
+    /// Begins the audit record of this request.
+    pub(crate) fn record(&self, action: &str, resource: &str) -> AuditRecord {
+        let now_ms = sys::clock::wall_ms();
+        let mut record = AuditRecord::new(now_ms, &self.caller.id.to_string(), action, resource);
+        record.peer = source(self.peer);
+        record.applied_index = self.node.replica.applied_index();
+        record.incarnation = self.incarnation();
+        record
+    }
+
+    /// Makes the text durable that the request of `record` has put.
+    ///
+    /// # Errors
+    /// AUDIT_UNAVAILABLE.
+    pub(crate) async fn record_text(
+        &self,
+        record: &AuditRecord,
+        text: &str,
+    ) -> Result<(), AuditError> {
+        for part in TextPart::all(text) {
+            let part = AuditRecord {
+                text: Some(part),
+                ..record.clone()
+            };
+            self.node.audit.record(part).await?;
+        }
+        Ok(())
+    }
+
+    /// The caller's incarnation, unless it is the first.
+    fn incarnation(&self) -> Option<u32> {
+        let (role, id) = (self.caller.role, self.caller.id.id());
+        self.node.replica.read(|index| {
+            let accepted = index.accepts(role, id, &self.caller.spki_sha256) == Some(true);
+            let current = index.incarnation(role, id).current;
+            (accepted && current > 1).then_some(current)
+        })
+    }
+
+    /// Makes the call's record durable; see [`finish`].
+    ///
+    /// # Errors
+    /// The request's own, or AUDIT_UNAVAILABLE.
+    pub(crate) async fn finish<T>(
+        &self,
+        record: AuditRecord,
+        made: Result<T, ApiError>,
+    ) -> Result<(T, DurableRecord), ApiError> {
+        finish(&self.node, record, made).await
+    }
+
+    /// Checks that the policies have not changed since a decision.
+    ///
+    /// # Errors
+    /// EPOCH_MOVED if they have; the caller repeats the request.
+    pub(crate) fn check_policies(&self, authorized: &Authorized) -> Result<(), ApiError> {
+        let present = self
+            .node
+            .replica
+            .read(|index| index.counters().policy_epoch);
+        if present == authorized.policy_epoch() {
+            return Ok(());
+        }
+        let message = "permissions were changed meanwhile; repeat";
+        Err(ApiError::new(Reason::EpochMoved, message))
+    }
+
+    /// Checks that the cluster still accepts the caller.
+    ///
+    /// # Errors
+    /// When its identity has ended.
+    pub(crate) fn check_caller(&self) -> Result<(), ApiError> {
+        check_caller(&self.node, &self.caller)
+    }
+}
+
+const NEEDS_APPROVAL: &str = "a policy asks for a second operator";
+
+/// Checks in the current state that the cluster accepts a caller.
+///
+/// # Errors
+/// When its identity has ended, or is unknown.
+pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), ApiError> {
+    let (role, id, key) = (caller.role, caller.id.id(), &caller.spki_sha256);
+    let (accepted, is_revoked) = node.replica.read(|index| {
+        let accepted = index.accepts(role, id, key);
+        let is_revoked = accepted == Some(false) && index.is_revoked(role, id, key);
+        (accepted, is_revoked)
+    });
+    match accepted {
+        Some(true) => Ok(()),
+        Some(false) if is_revoked => Err(ApiError::identity_ended(IdentityRefusal::Revoked)),
+        Some(false) => Err(ApiError::identity_ended(IdentityRefusal::Replaced)),
+        None => {
+            let message = "the cluster does not know this identity; join with a token";
+            Err(ApiError::new(Reason::Unauthenticated, message))
+        }
+    }
+}
+
+/// Makes a request's audit record durable, whatever its result. A success is returned only together
+/// with the proof of that.
+///
+/// # Errors
+/// The request's own, or AUDIT_UNAVAILABLE.
+pub(crate) async fn finish<T>(
+    node: &NodeContext,
+    record: AuditRecord,
+    made: Result<T, ApiError>,
+) -> Result<(T, DurableRecord), ApiError> {
+    let durable = write_record(node, record, made.as_ref().err()).await;
+    // A refusal has nothing secret: it is returned whether or not it was recorded.
+    let made = made?;
+    Ok((made, durable?))
+}
+
+/// As [`finish`], for a write that only takes rights away. Once the cluster has applied it, it
+/// succeeds without an audit record, too: Raft has recorded it, and a full disk must not hinder an
+/// operator in an incident.
+///
+/// # Errors
+/// The request's own.
+pub(crate) async fn finish_revocation<T>(
+    node: &NodeContext,
+    record: AuditRecord,
+    made: Result<T, ApiError>,
+) -> Result<T, ApiError> {
+    let action = record.action.clone();
+    let durable = write_record(node, record, made.as_ref().err()).await;
+    let made = made?;
+    if let Err(error) = durable {
+        tracing::error!(%error, action, "revocation applied, but its audit record could not be written");
+        metrics::counter!("ward_unaudited_revocations_total").increment(1);
+    }
+    Ok(made)
+}
+
+/// As [`finish`], for responses without secrets that containment needs, also while the audit log
+/// cannot be written.
+///
+/// # Errors
+/// The request's own.
+pub(crate) async fn finish_public<T>(
+    node: &NodeContext,
+    record: AuditRecord,
+    made: Result<T, ApiError>,
+) -> Result<T, ApiError> {
+    let action = record.action.clone();
+    let durable = write_record(node, record, made.as_ref().err()).await;
+    if let Err(error) = durable {
+        tracing::warn!(%error, action, "answered without an audit record: nothing in it is secret");
+    }
+    made
+}
+
+/// Makes a request's audit record durable with its result.
+///
+/// # Errors
+/// When the log cannot be written. No secret may leave then.
+pub(crate) async fn write_record(
+    node: &NodeContext,
+    mut record: AuditRecord,
+    failure: Option<&ApiError>,
+) -> Result<DurableRecord, AuditError> {
+    if let Some(failure) = failure {
+        let refused = matches!(
+            failure.reason,
+            Reason::Denied | Reason::ApprovalRequired | Reason::Unauthenticated
+        );
+        record.outcome = if refused {
+            Outcome::Denied
+        } else {
+            Outcome::Failed
+        };
+        record.reason = Some(failure.reason.to_string());
+        if !failure.denied_by.is_empty() {
+            record.policies = failure.denied_by.to_vec();
+        }
+    }
+    node.audit.record(record).await
+}
+
+/// Counts and logs a response by its verb and its reason, which is `OK` for a success.
+pub(crate) fn count_response(verb: &'static str, reason: &'static str, began: Instant) {
+    let took = sys::clock::monotonic().duration_since(began);
+    metrics::counter!("ward_requests_total", "verb" => verb, "reason" => reason).increment(1);
+    metrics::histogram!("ward_request_seconds", "verb" => verb).record(took.as_secs_f64());
+    tracing::debug!(reason, took_us = took.as_micros(), "answered");
+}
+
+/// A source address in the form of audit records.
+pub(crate) fn source(peer: Option<SocketAddr>) -> String {
+    peer.map_or_else(String::new, |peer| peer.to_string())
+}

@@ -1,0 +1,456 @@
+//! Every verb of the API in one table: its messages, its [`Mode`] and its handler.
+//!
+//! A verb is added by a row here and a handler. Services with streams are written out where their
+//! streams are (`crypto::batch`, `cluster::watch`, `health`), and so is Join, whose callers have no
+//! identity. ADR 0049 says why the table is a macro.
+
+use std::sync::Arc;
+
+use prost::Message;
+use tonic::transport::server::Router;
+use tonic::{Request, Response, Status};
+use tonic_health::pb::health_server;
+use ward_proto::{admin::v1 as admin, v1};
+
+use crate::api::approval_draft::ApprovableRequest;
+use crate::api::context::Api;
+use crate::api::request::RequestContext;
+use crate::api::{
+    approvals, audit, cluster, crypto, devices, gateways, identities, keys, policies, quotas,
+    rewraps,
+};
+use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
+
+/// What surrounds a handler, so that no handler can forget it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// Nothing.
+    Read,
+    /// As [`Self::Read`], but on every node: also on one that is sealed or has no leader.
+    Status,
+    /// The response leaves only after the last check of the key's epoch, the policies and the
+    /// caller.
+    KeyUse,
+    /// The handler runs in a task of its own, so that its audit record becomes durable also when
+    /// the caller gives up. Policies may demand that a second operator approves the request. What
+    /// `then` names is no part of the task: it ends with the caller's deadline.
+    Write,
+    /// As [`Self::Write`], for what changes no record and needs no approval.
+    Task,
+}
+
+impl Mode {
+    const fn served_by(self, service: ServedBy) -> ServedBy {
+        match self {
+            Self::Status => ServedBy::Anywhere,
+            Self::Read | Self::KeyUse | Self::Write | Self::Task => service,
+        }
+    }
+}
+
+/// Makes the services of the table. Each has a header with its generated trait and server, where
+/// its verbs are served, and how large its requests are; and a row for each verb.
+macro_rules! services {
+    ($($package:ident::$module:ident::{$service:ident, $server:ident},
+    $served_by:ident, $max:ident {
+        $($method:ident($request:ident) -> $response:ident:
+            $mode:ident = $handler:path $(, then $then:path)?;)*
+    })*) => {
+        $(
+            #[tonic::async_trait]
+            impl $package::$module::$service for Api {
+                $(async fn $method(
+                    &self,
+                    request: Request<$package::$request>,
+                ) -> Result<Response<$package::$response>, Status> {
+                    let call = RequestContext::begin(&self.node, &request)?;
+                    let request = request.into_inner();
+                    let response = serve!($mode, $request, call, request, $handler $(, $then)?);
+                    Ok(Response::new(response))
+                })*
+            }
+
+            $(approvable!($mode, $package, $request);)*
+        )*
+
+        const SERVICES: &[Service] = &[$(Service {
+            name: $package::$module::SERVICE_NAME,
+            verbs: &[$(Verb {
+                method: verb_name(stringify!($request)),
+                name: verb_name(stringify!($request)),
+                mode: Mode::$mode,
+                served_by: Mode::$mode.served_by(ServedBy::$served_by),
+            },)*],
+        },)*];
+
+        /// Adds the services of the table to a server.
+        pub(crate) fn add_services<L>(router: Router<L>, api: &Api) -> Router<L> {
+            router$(.add_service(
+                $package::$module::$server::new(api.clone())
+                    .max_decoding_message_size($max)
+                    .max_encoding_message_size(RESPONSE_BYTES_MAX),
+            ))*
+        }
+    };
+}
+
+/// Calls a handler as its [`Mode`] says.
+macro_rules! serve {
+    (Read, $message:ident, $call:ident, $request:ident, $handler:path) => {
+        $handler(&$call, $request).await?
+    };
+    (Status, $($rest:tt)*) => {
+        serve!(Read, $($rest)*)
+    };
+    (KeyUse, $message:ident, $call:ident, $request:ident, $handler:path) => {
+        $handler(&$call, $request).await?.release(&$call)?
+    };
+    (Write, $message:ident, $call:ident, $request:ident, $handler:path $(, $then:path)?) => {{
+        let call = Arc::new($call);
+        let own = Arc::clone(&call);
+        let write = async move { $handler(&own, $request).await };
+        let name = verb_name(stringify!($message));
+        let written = call.node.writes.run(name, write).await?;
+        $(let written = $then(&call, written).await?;)?
+        written
+    }};
+    (Task, $($rest:tt)*) => {
+        serve!(Write, $($rest)*)
+    };
+}
+
+/// Lets policies demand an approval of the requests that write.
+macro_rules! approvable {
+    (Write, $package:ident, $request:ident) => {
+        impl ApprovableRequest for $package::$request {
+            const NAME: &'static str = stringify!($request);
+
+            fn without_options(&self) -> Vec<u8> {
+                Self {
+                    write: None,
+                    ..self.clone()
+                }
+                .encode_to_vec()
+            }
+        }
+    };
+    ($mode:ident, $package:ident, $request:ident) => {};
+}
+
+services! {
+    v1::crypto_service_server::{CryptoService, CryptoServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        encrypt(EncryptRequest) -> EncryptResponse: KeyUse = crypto::encrypt;
+        decrypt(DecryptRequest) -> DecryptResponse: KeyUse = crypto::decrypt;
+        re_encrypt(ReEncryptRequest) -> ReEncryptResponse: KeyUse = crypto::re_encrypt;
+        generate_data_key(GenerateDataKeyRequest) -> GenerateDataKeyResponse:
+            KeyUse = crypto::data_keys::generate_data_key;
+        generate_data_key_without_plaintext(GenerateDataKeyWithoutPlaintextRequest)
+            -> GenerateDataKeyWithoutPlaintextResponse:
+            KeyUse = crypto::data_keys::generate_wrapped;
+        unwrap_data_key(UnwrapDataKeyRequest) -> UnwrapDataKeyResponse:
+            KeyUse = crypto::data_keys::unwrap_data_key;
+        sign(SignRequest) -> SignResponse: KeyUse = crypto::signatures::sign;
+        verify(VerifyRequest) -> VerifyResponse: KeyUse = crypto::signatures::verify;
+        generate_mac(GenerateMacRequest) -> GenerateMacResponse:
+            KeyUse = crypto::signatures::generate_mac;
+        verify_mac(VerifyMacRequest) -> VerifyMacResponse: KeyUse = crypto::signatures::verify_mac;
+        generate_random(GenerateRandomRequest) -> GenerateRandomResponse:
+            KeyUse = crypto::data_keys::generate_random;
+    }
+    v1::key_service_server::{KeyService, KeyServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        describe_key(DescribeKeyRequest) -> DescribeKeyResponse: Read = keys::reads::describe;
+        list_keys(ListKeysRequest) -> ListKeysResponse: Read = keys::reads::list;
+        get_public_key(GetPublicKeyRequest) -> GetPublicKeyResponse: Read = keys::reads::public_key;
+        list_aliases(ListAliasesRequest) -> ListAliasesResponse: Read = keys::aliases::list;
+    }
+    v1::device_service_server::{DeviceService, DeviceServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        describe_device(DescribeDeviceRequest) -> DescribeDeviceResponse:
+            Read = devices::reads::describe;
+        list_devices(ListDevicesRequest) -> ListDevicesResponse: Read = devices::reads::list;
+    }
+    v1::certificate_service_server::{CertificateService, CertificateServiceServer},
+    Unsealed, REQUEST_BYTES_MAX {
+        issue_certificate(IssueCertificateRequest) -> IssueCertificateResponse:
+            Read = identities::issue::issue;
+    }
+    v1::cluster_service_server::{ClusterService, ClusterServiceServer},
+    Unsealed, REQUEST_BYTES_MAX {
+        get_cluster_status(GetClusterStatusRequest) -> GetClusterStatusResponse:
+            Status = cluster::status::status;
+        announce_gateway(AnnounceGatewayRequest) -> AnnounceGatewayResponse:
+            Read = cluster::announce_gateway::announce;
+    }
+    v1::gateway_service_server::{GatewayService, GatewayServiceServer},
+    Unsealed, REQUEST_BYTES_MAX {
+        renew_lease(RenewLeaseRequest) -> RenewLeaseResponse: Read = gateways::containment::renew;
+        acknowledge_containment(AcknowledgeContainmentRequest) -> AcknowledgeContainmentResponse:
+            Read = gateways::containment::acknowledge;
+        anchor_archive(AnchorArchiveRequest) -> AnchorArchiveResponse:
+            Read = gateways::anchor::anchor;
+    }
+    // Gateways report and rewrap much in one request.
+    v1::rewrap_service_server::{RewrapService, RewrapServiceServer}, Unsealed, BATCH_BYTES_MAX {
+        report_archive(ReportArchiveRequest) -> ReportArchiveResponse:
+            Read = rewraps::report::report;
+        rewrap_data_keys(RewrapDataKeysRequest) -> RewrapDataKeysResponse:
+            KeyUse = crypto::data_keys::rewrap;
+    }
+    v1::audit_service_server::{AuditService, AuditServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        list_audit_files(ListAuditFilesRequest) -> ListAuditFilesResponse: Read = audit::list;
+        read_audit_file(ReadAuditFileRequest) -> ReadAuditFileResponse: Read = audit::read;
+        read_audit_anchors(ReadAuditAnchorsRequest) -> ReadAuditAnchorsResponse:
+            Read = audit::anchors;
+        read_archive_anchors(ReadArchiveAnchorsRequest) -> ReadArchiveAnchorsResponse:
+            Read = audit::archives;
+    }
+    admin::key_admin_service_server::{KeyAdminService, KeyAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        create_key(CreateKeyRequest) -> CreateKeyResponse: Write = keys::create::create;
+        create_typed_key(CreateTypedKeyRequest) -> CreateTypedKeyResponse:
+            Write = keys::create::create_typed;
+        rotate_key(RotateKeyRequest) -> RotateKeyResponse: Write = keys::changes::rotate;
+        enable_key(EnableKeyRequest) -> EnableKeyResponse: Write = keys::changes::enable;
+        disable_key(DisableKeyRequest) -> DisableKeyResponse: Write = keys::changes::disable;
+        enable_key_version(EnableKeyVersionRequest) -> EnableKeyVersionResponse:
+            Write = keys::changes::enable_version;
+        disable_key_version(DisableKeyVersionRequest) -> DisableKeyVersionResponse:
+            Write = keys::changes::disable_version;
+        set_key_minimum(SetKeyMinimumRequest) -> SetKeyMinimumResponse:
+            Write = keys::changes::set_minimum;
+        set_key_labels(SetKeyLabelsRequest) -> SetKeyLabelsResponse:
+            Write = keys::changes::set_labels;
+        set_key_rotation(SetKeyRotationRequest) -> SetKeyRotationResponse:
+            Write = keys::changes::set_rotation;
+        get_import_parameters(GetImportParametersRequest) -> GetImportParametersResponse:
+            Write = keys::import::parameters;
+        import_key(ImportKeyRequest) -> ImportKeyResponse: Write = keys::import::import;
+        put_alias(PutAliasRequest) -> PutAliasResponse: Write = keys::aliases::put;
+        delete_alias(DeleteAliasRequest) -> DeleteAliasResponse: Write = keys::aliases::delete;
+    }
+    admin::device_admin_service_server::{DeviceAdminService, DeviceAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        enroll_device(EnrollDeviceRequest) -> EnrollDeviceResponse:
+            Write = devices::changes::enroll;
+        move_device(MoveDeviceRequest) -> MoveDeviceResponse: Write = devices::changes::move_to;
+        contain_device(ContainDeviceRequest) -> ContainDeviceResponse:
+            Write = devices::containment::contain, then devices::containment::wait_contained;
+        release_device(ReleaseDeviceRequest) -> ReleaseDeviceResponse:
+            Write = devices::containment::release;
+        revoke_device(RevokeDeviceRequest) -> RevokeDeviceResponse:
+            Write = devices::containment::revoke, then devices::containment::wait_revoked;
+        set_offline_allowance(SetOfflineAllowanceRequest) -> SetOfflineAllowanceResponse:
+            Write = devices::containment::set_allowance;
+        describe_containment(DescribeContainmentRequest) -> DescribeContainmentResponse:
+            Read = devices::containment::describe;
+    }
+    admin::gateway_admin_service_server::{GatewayAdminService, GatewayAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        revoke_gateway(RevokeGatewayRequest) -> RevokeGatewayResponse:
+            Write = gateways::revoke::revoke;
+    }
+    admin::token_admin_service_server::{TokenAdminService, TokenAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        create_join_token(CreateJoinTokenRequest) -> CreateJoinTokenResponse:
+            Write = identities::create_token::create;
+    }
+    admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        remove_node(RemoveNodeRequest) -> RemoveNodeResponse: Write = cluster::remove_node::remove;
+        transfer_leadership(TransferLeadershipRequest) -> TransferLeadershipResponse:
+            Task = cluster::transfer::transfer;
+    }
+    admin::policy_admin_service_server::{PolicyAdminService, PolicyAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        put_policy(PutPolicyRequest) -> PutPolicyResponse: Write = policies::put;
+        delete_policy(DeletePolicyRequest) -> DeletePolicyResponse: Write = policies::delete;
+        list_policies(ListPoliciesRequest) -> ListPoliciesResponse: Read = policies::list;
+        describe_policy(DescribePolicyRequest) -> DescribePolicyResponse: Read = policies::describe;
+        explain_decision(ExplainDecisionRequest) -> ExplainDecisionResponse:
+            Read = policies::explain;
+    }
+    admin::approval_admin_service_server::{ApprovalAdminService, ApprovalAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        list_approvals(ListApprovalsRequest) -> ListApprovalsResponse: Read = approvals::list;
+        describe_approval(DescribeApprovalRequest) -> DescribeApprovalResponse:
+            Read = approvals::describe;
+        approve_request(ApproveRequestRequest) -> ApproveRequestResponse:
+            Write = approvals::approve;
+        reject_request(RejectRequestRequest) -> RejectRequestResponse: Write = approvals::reject;
+    }
+    admin::quota_admin_service_server::{QuotaAdminService, QuotaAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        put_quota(PutQuotaRequest) -> PutQuotaResponse: Write = quotas::put;
+        list_quotas(ListQuotasRequest) -> ListQuotasResponse: Read = quotas::list;
+        delete_quota(DeleteQuotaRequest) -> DeleteQuotaResponse: Write = quotas::delete;
+    }
+    admin::rewrap_admin_service_server::{RewrapAdminService, RewrapAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        start_rewrap(StartRewrapRequest) -> StartRewrapResponse: Write = rewraps::start;
+        cancel_rewrap(CancelRewrapRequest) -> CancelRewrapResponse: Write = rewraps::cancel;
+        read_census(ReadCensusRequest) -> ReadCensusResponse: Read = rewraps::census;
+    }
+}
+
+/// The services that are written out.
+const WRITTEN_OUT: &[Service] = &[
+    Service {
+        name: v1::batch_service_server::SERVICE_NAME,
+        verbs: &[written_out("Batch"), written_out("UseKeys")],
+    },
+    Service {
+        name: v1::watch_service_server::SERVICE_NAME,
+        verbs: &[written_out("Watch")],
+    },
+    Service {
+        name: v1::join_service_server::SERVICE_NAME,
+        verbs: &[written_out("Join")],
+    },
+    Service {
+        name: health_server::SERVICE_NAME,
+        verbs: &[
+            Verb {
+                method: "Check",
+                served_by: ServedBy::Anywhere,
+                ..written_out("CheckHealth")
+            },
+            Verb {
+                method: "Watch",
+                served_by: ServedBy::Anywhere,
+                ..written_out("WatchHealth")
+            },
+        ],
+    },
+];
+
+struct Service {
+    /// `package.Service`.
+    name: &'static str,
+    verbs: &'static [Verb],
+}
+
+/// One RPC of the contract. There are few, so labels made of their names are few, whatever a caller
+/// sends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Verb {
+    method: &'static str,
+    /// In logs, metrics and audit records.
+    pub(crate) name: &'static str,
+    /// Which nodes serve it.
+    pub(crate) served_by: ServedBy,
+    /// What surrounds its handler.
+    pub(crate) mode: Mode,
+}
+
+impl Verb {
+    /// The verb of a gRPC path, `/package.Service/Method`.
+    pub(crate) fn of_path(path: &str) -> Option<Self> {
+        let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+        let mut verbs = service_of(service)?.verbs.iter();
+        verbs.find(|verb| verb.method == method).copied()
+    }
+
+    /// Whether a caller whose certificate has expired may use it.
+    pub(crate) fn renews_certificates(self) -> bool {
+        self.name == "IssueCertificate"
+    }
+}
+
+/// Which nodes serve something.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ServedBy {
+    /// Every node, sealed or not.
+    Anywhere,
+    /// Every node that has the root key.
+    Unsealed,
+    /// The leader alone; others name it.
+    Leader,
+}
+
+/// Which nodes serve a service of the API's listener, by its name `package.Service`: all that serve
+/// any of its verbs. None for an unknown service.
+pub(crate) fn service_served_by(name: &str) -> Option<ServedBy> {
+    let service = service_of(name).filter(|it| it.name != v1::join_service_server::SERVICE_NAME)?;
+    service.verbs.iter().map(|verb| verb.served_by).min()
+}
+
+fn service_of(name: &str) -> Option<&'static Service> {
+    let mut services = SERVICES.iter().chain(WRITTEN_OUT);
+    services.find(|service| service.name == name)
+}
+
+/// The verb of a request: `Decrypt` of `DecryptRequest`.
+const fn verb_name(request: &'static str) -> &'static str {
+    request.split_at(request.len() - "Request".len()).0
+}
+
+const fn written_out(name: &'static str) -> Verb {
+    Verb {
+        method: name,
+        name,
+        served_by: ServedBy::Unsealed,
+        mode: Mode::Read,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prost_reflect::DescriptorPool;
+
+    use super::*;
+
+    /// Nodes call each other on a listener of their own, which has no verbs.
+    fn is_for_peers(path: &str) -> bool {
+        path.starts_with("/ward.peer.")
+    }
+
+    // A verb of the contract that is missing here would be refused as unknown.
+    #[test]
+    fn every_rpc_of_the_contract_is_a_verb() {
+        let paths: Vec<_> = ward_proto::RPCS
+            .iter()
+            .filter(|it| !is_for_peers(it))
+            .collect();
+        for path in &paths {
+            let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
+            assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
+        }
+        assert_eq!(paths.len(), 73);
+    }
+
+    // In another mode, a caller that gives up could leave a write without an audit record.
+    #[test]
+    fn operators_requests_with_write_options_are_writes_and_no_others() {
+        let pool = DescriptorPool::decode(ward_proto::DESCRIPTORS).unwrap();
+        let services = pool
+            .services()
+            .filter(|it| it.package_name() == "ward.admin.v1");
+        for method in services.flat_map(|service| service.methods().collect::<Vec<_>>()) {
+            let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+            let has_options = method.input().get_field_by_name("write").is_some();
+            let is_write = Verb::of_path(&path).unwrap().mode == Mode::Write;
+            assert_eq!(is_write, has_options, "{path}");
+        }
+    }
+
+    #[test]
+    fn the_verbs_of_the_health_service_have_names_of_their_own() {
+        let name = |path| Verb::of_path(path).map(|verb| verb.name);
+        assert_eq!(name("/grpc.health.v1.Health/Check"), Some("CheckHealth"));
+        assert_eq!(name("/grpc.health.v1.Health/Watch"), Some("WatchHealth"));
+        assert_eq!(name("/ward.v1.WatchService/Watch"), Some("Watch"));
+    }
+
+    #[test]
+    fn a_service_is_served_where_any_of_its_verbs_is() {
+        for (name, served_by) in [
+            ("ward.v1.CryptoService", Some(ServedBy::Unsealed)),
+            ("ward.v1.ClusterService", Some(ServedBy::Anywhere)),
+            ("ward.admin.v1.KeyAdminService", Some(ServedBy::Leader)),
+            ("ward.v1.JoinService", None),
+            ("/ward.v1.CryptoService", None),
+            ("", None),
+        ] {
+            assert_eq!(service_served_by(name), served_by, "{name}");
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Runs writes to their end, from the decision to the durable audit record, also when the caller
+//! does not wait any more.
+//!
+//! The deadline or a reset stream drops a request's future at any point. A write must not be
+//! dropped between its proposal and its audit record, or else callers could keep writes out of the
+//! log.
+
+use std::sync::Arc;
+
+use common::reason::Reason;
+use tokio::sync::Semaphore;
+
+use crate::api::error::ApiError;
+use crate::limits::WRITES_IN_FLIGHT_MAX;
+
+/// The writes that this node executes; it owns their tasks until the node has drained.
+pub(crate) struct WriteTasks {
+    permits: Arc<Semaphore>,
+}
+
+impl WriteTasks {
+    /// Allows [`WRITES_IN_FLIGHT_MAX`] at once.
+    pub(crate) fn new() -> Self {
+        Self {
+            permits: Arc::new(Semaphore::new(WRITES_IN_FLIGHT_MAX as usize)),
+        }
+    }
+
+    /// Runs `write` to its end and returns its result. Dropping this future only stops the wait.
+    ///
+    /// # Errors
+    /// OVERLOADED, or the error of the write.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        name: &'static str,
+        write: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
+            let message = "this node carries out as many writes as it may; try again";
+            ApiError::new(Reason::Overloaded, message)
+        })?;
+        let task = sys::task::spawn(name, async move {
+            let done = write.await;
+            drop(permit);
+            done
+        });
+        task.await
+            .unwrap_or_else(|_| Err(ApiError::internal("a write's task ended without an answer")))
+    }
+
+    /// Waits until no write runs.
+    pub(crate) async fn finished(&self) {
+        // The semaphore is never closed, so this cannot fail.
+        drop(self.permits.acquire_many(WRITES_IN_FLIGHT_MAX).await);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::time::Duration;
+
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_write_ends_and_is_recorded_when_its_caller_gives_up() {
+        let (writes, recorded) = (WriteTasks::new(), Arc::new(AtomicBool::new(false)));
+        let (apply, applied) = oneshot::channel::<()>();
+        let record = Arc::clone(&recorded);
+        let write = async move {
+            applied.await.unwrap();
+            record.store(true, Ordering::SeqCst);
+            Ok(())
+        };
+        let running = writes.run("write", write);
+        let given_up = tokio::time::timeout(Duration::from_millis(1), running).await;
+        assert!(given_up.is_err() && !recorded.load(Ordering::SeqCst));
+        apply.send(()).unwrap();
+        writes.finished().await;
+        assert!(recorded.load(Ordering::SeqCst));
+    }
+
+    #[tokio::test]
+    async fn a_failure_reaches_the_caller() {
+        let failing = async { Err::<(), _>(ApiError::invalid("wrong")) };
+        let failed = WriteTasks::new().run("write", failing).await;
+        assert_eq!(failed.unwrap_err().reason, Reason::InvalidArgument);
+    }
+}

@@ -1,0 +1,126 @@
+//! Renews the node's own certificate before half of its lifetime has passed.
+//!
+//! Nodes identify each other by their keys, so an expired certificate can be renewed too. Clients
+//! and gateways check the dates, and reconnect once they are right.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use common::identity::{Identity, IdentityDir};
+use rustls_pki_types::CertificateDer;
+
+use crate::api::caller::Caller;
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::IssueRequest;
+use crate::api::identities::issue::renew;
+use crate::api::request::RequestContext;
+use crate::ca::ServerNames;
+use crate::listener::configs::TlsConfigs;
+use crate::node::NodeError;
+use crate::state::Role;
+
+/// Checks once a second until the node drains: after a year without power, or after a clock was
+/// corrected, clients wait for the new certificate.
+pub(super) async fn renewal_loop(
+    node: &Arc<NodeContext>,
+    directory: &IdentityDir,
+    configs: &TlsConfigs,
+) {
+    let (mut pause, mut retry) = (INTERVAL, INTERVAL);
+    loop {
+        tokio::select! {
+            () = node.draining.cancelled() => return,
+            () = tokio::time::sleep(pause) => {}
+        }
+        pause = INTERVAL;
+        // Without a leader nothing can be renewed, and there is nothing to log.
+        if !is_due(node) || node.replica.leader().is_none() {
+            continue;
+        }
+        let renewed = renew_own(node, directory, configs).await;
+        match &renewed {
+            Ok(()) => tracing::info!("the node's certificate was renewed"),
+            Err(error) => tracing::warn!(%error, "the node's certificate was not renewed yet"),
+        }
+        if renewed.is_ok() && !is_due(node) {
+            retry = INTERVAL;
+        } else {
+            // Each attempt has an audit record, so they become less frequent. If the leader's clock
+            // is behind this node's, a new certificate is due again at once.
+            (pause, retry) = (retry, (retry * 2).min(RETRY_MAX));
+        }
+    }
+}
+
+fn is_due(node: &NodeContext) -> bool {
+    let identity = node.identity.load();
+    identity.facts().is_due_for_renewal(sys::clock::wall_ms()) || lacks_names(node, &identity)
+}
+
+/// Whether the certificate lacks the name or address of this node, which TLS clients without SPIFFE
+/// check: it is older than these names, or the node has moved. Only checked if every member's
+/// version adds the names.
+fn lacks_names(node: &NodeContext, identity: &Identity) -> bool {
+    let format = node.replica.read(|index| index.format_version());
+    let names = ServerNames::of_node(identity.id(), &node.addresses.api);
+    format >= NAMES_SINCE && names.are_missing_in(identity.certificate())
+}
+
+async fn renew_own(
+    node: &Arc<NodeContext>,
+    directory: &IdentityDir,
+    configs: &TlsConfigs,
+) -> Result<(), NodeError> {
+    let facts = node.identity.load().facts().clone();
+    let caller = Caller {
+        expired: facts.is_expired(sys::clock::wall_ms()),
+        id: facts.id,
+        role: Role::Node,
+        spki_sha256: facts.spki_sha256,
+    };
+    // The key is retained: peers identify this node by it.
+    let csr_der = off_runtime(directory, IdentityDir::create_csr).await?;
+    let request = IssueRequest {
+        csr_der,
+        device_id: String::new(),
+    };
+    let call = RequestContext::on_behalf(node, caller, None);
+    let (certificate, _) = renew(&call, request).await.map_err(refused)?;
+    let der = CertificateDer::from(certificate.der);
+    let ca: Vec<_> = certificate
+        .ca_der
+        .into_iter()
+        .map(CertificateDer::from)
+        .collect();
+    let made = move |directory: &IdentityDir| directory.identity_with(&der, &ca);
+    let identity = Arc::new(off_runtime(directory, made).await?);
+    configs.replace(&identity)?;
+    // Used before it is stored: a full disk must not cost a good certificate.
+    node.identity.store(Arc::clone(&identity));
+    off_runtime(directory, move |directory| directory.store(&identity)).await
+}
+
+/// Reads or writes the identity's files, off the runtime.
+async fn off_runtime<T: Send + 'static>(
+    directory: &IdentityDir,
+    work: impl FnOnce(&IdentityDir) -> Result<T, common::error::Error> + Send + 'static,
+) -> Result<T, NodeError> {
+    let directory = directory.clone();
+    let done = tokio::task::spawn_blocking(move || work(&directory)).await;
+    let done = done.map_err(|_| {
+        let message = "a task of this node ended early; see its log";
+        common::error::Error::new(common::reason::Reason::Internal, message)
+    })?;
+    Ok(done?)
+}
+
+fn refused(failure: ApiError) -> NodeError {
+    common::error::Error::new(failure.reason, failure.message).into()
+}
+
+/// The format of the state from which on every member issues certificates with names.
+const NAMES_SINCE: u32 = 6;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(60);

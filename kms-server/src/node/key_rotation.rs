@@ -1,0 +1,183 @@
+//! A background job of the leader: rotates keys by their periods.
+//!
+//! ```text
+//! keys that are due, by this clock ─▶ and by most voters' clocks ─▶ a few keys at a time
+//! ```
+//! One wrong clock rotates no key too early: the leader's own clock only decides when to ask the
+//! others. After a long pause many keys are due at once; a few are rotated at a time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use envelope::id::KeyId;
+use futures::future::join_all;
+use tokio::time::MissedTickBehavior;
+
+use crate::api::context::NodeContext;
+use crate::api::keys::scheduled_rotation::{DueRotation, rotate_due};
+use crate::raft::peer::LeaderFitness;
+
+/// Checks once a second until the node drains.
+pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
+    let mut tick = tokio::time::interval(INTERVAL);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut failed = Failed::default();
+    loop {
+        tokio::select! {
+            () = node.draining.cancelled() => return,
+            _ = tick.tick() => {}
+        }
+        let able = node.leads() && node.fitness() >= LeaderFitness::ClockBehind;
+        let overdue = match able {
+            true => rotate_some(node, &mut failed).await,
+            false => 0,
+        };
+        metrics::gauge!("ward_key_rotations_overdue").set(f64::from(overdue));
+    }
+}
+
+/// Rotates a few of the keys that are due; returns how many are left, up to `DUE_KEYS_MAX`.
+async fn rotate_some(node: &Arc<NodeContext>, failed: &mut Failed) -> u32 {
+    if due(node, sys::clock::wall_ms()).is_empty() {
+        failed.0.clear();
+        return 0;
+    }
+    let Some(now_ms) = agreed_ms(node).await else {
+        tracing::debug!("too few clocks to rotate keys by");
+        return 0;
+    };
+    let due = due(node, now_ms);
+    failed
+        .0
+        .retain(|key_id, _| due.iter().any(|due| due.key_id == *key_id));
+    let mut overdue = u32::try_from(due.len()).unwrap_or(u32::MAX);
+    let now = sys::clock::monotonic();
+    let ready = due.into_iter();
+    let ready = ready.filter(|due| failed.may_try(&due.key_id, now));
+    let ready: Vec<_> = ready.take(ROTATIONS_MAX).collect();
+    for due in ready {
+        let own = Arc::clone(node);
+        let write = async move { rotate_due(&own, due, now_ms).await };
+        match node.writes.run("rotate-due", write).await {
+            Ok(rotated) => {
+                overdue -= 1;
+                if rotated {
+                    tracing::info!(key_id = %due.key_id, "a key was rotated by its period");
+                    count("rotated");
+                }
+            }
+            Err(error) => {
+                let key_id = due.key_id;
+                tracing::warn!(%key_id, %error, "a key is not rotated by its period yet");
+                count("failed");
+                failed.note(key_id, sys::clock::monotonic());
+                // The reason may not be this key: the others wait for the next round.
+                break;
+            }
+        }
+    }
+    overdue
+}
+
+/// The keys that are due at `now_ms`, the oldest first, up to `DUE_KEYS_MAX`.
+fn due(node: &NodeContext, now_ms: u64) -> Vec<DueRotation> {
+    node.replica.read(|index| {
+        let due = index.rotations_due(now_ms).take(DUE_KEYS_MAX);
+        due.map(|(due_ms, key_id)| DueRotation { due_ms, key_id })
+            .collect()
+    })
+}
+
+/// The time by most voters' wall clocks; none if fewer than most of them answer.
+async fn agreed_ms(node: &NodeContext) -> Option<u64> {
+    let members = node.replica.status().members;
+    let voters: Vec<_> = members.into_iter().filter(|member| member.voter).collect();
+    let requests = voters.iter().map(async |voter| match voter.node_id {
+        own if own == node.id => Some(sys::clock::wall_ms()),
+        other => node.peers.wall_ms(other, &voter.member).await,
+    });
+    let clocks = join_all(requests).await.into_iter().flatten().collect();
+    agreed(clocks, voters.len())
+}
+
+/// The median clock, or the lower one of two: rotating slightly late does no harm.
+fn agreed(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
+    clocks.sort_unstable();
+    let middle = clocks.len().checked_sub(1)? / 2;
+    (clocks.len() > voters / 2).then(|| clocks[middle])
+}
+
+/// Keys whose rotation failed, and when each may be tried again, with growing pauses. Only keys
+/// that are due, so at most `DUE_KEYS_MAX`.
+#[derive(Default)]
+struct Failed(BTreeMap<KeyId, (Instant, Duration)>);
+
+impl Failed {
+    fn may_try(&self, key_id: &KeyId, now: Instant) -> bool {
+        self.0.get(key_id).is_none_or(|(again, _)| *again <= now)
+    }
+
+    fn note(&mut self, key_id: KeyId, now: Instant) {
+        let former = self.0.get(&key_id).map(|(_, pause)| *pause);
+        let pause = former.map_or(PAUSE, |pause| (pause * 2).min(PAUSE_MAX));
+        self.0.insert(key_id, (now + pause, pause));
+    }
+}
+
+fn count(outcome: &'static str) {
+    metrics::counter!("ward_key_rotations_total", "outcome" => outcome).increment(1);
+}
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum number of keys that one round rotates.
+const ROTATIONS_MAX: usize = 10;
+/// The maximum number of due keys that one round counts.
+const DUE_KEYS_MAX: usize = 1_000;
+/// The pause after a key's rotation failed, at first and at most.
+const PAUSE: Duration = Duration::from_secs(2);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: u64 = 1_795_000_000_000;
+    const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000;
+
+    // Mutation: the greatest of them, as the state's clock is, and one node rotates everything.
+    #[test]
+    fn one_wrong_clock_of_three_changes_nothing() {
+        for wrong in [NOW + YEAR, 0] {
+            let clocks = agreed(vec![NOW, wrong, NOW + 7], 3).unwrap();
+            assert!((NOW..=NOW + 7).contains(&clocks), "{wrong}");
+        }
+        // Of two clocks, either may be wrong: the later one is not used.
+        assert_eq!(agreed(vec![NOW + YEAR, NOW], 3), Some(NOW));
+        assert_eq!(agreed(vec![NOW + YEAR, NOW], 2), Some(NOW));
+        assert_eq!(agreed(vec![NOW], 1), Some(NOW));
+    }
+
+    #[test]
+    fn fewer_than_most_voters_agree_on_nothing() {
+        assert_eq!(agreed(vec![NOW], 2), None);
+        assert_eq!(agreed(vec![NOW], 3), None);
+        assert_eq!(agreed(vec![NOW, NOW], 4), None);
+        assert_eq!(agreed(Vec::new(), 0), None);
+    }
+
+    #[test]
+    fn a_failed_rotation_is_retried_with_growing_pauses_and_delays_no_other_key() {
+        let (mut failed, began) = (Failed::default(), sys::clock::monotonic());
+        let [bad, good] = [[1; 16], [2; 16]].map(KeyId::from_bytes);
+        let mut now = began;
+        for pause_s in [2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600] {
+            failed.note(bad, now);
+            now += Duration::from_secs(pause_s);
+            let just_before = now - Duration::from_millis(1);
+            assert!(!failed.may_try(&bad, just_before), "{pause_s}");
+            assert!(failed.may_try(&bad, now), "{pause_s}");
+            assert!(failed.may_try(&good, just_before));
+        }
+    }
+}

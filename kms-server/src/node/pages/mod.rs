@@ -1,0 +1,143 @@
+//! Health and metrics, plain HTTP on a port of their own: `/live`, `/ready`, `/health`,
+//! `/metrics`. Nothing here names a key, a device or a caller.
+
+mod listener;
+mod metrics;
+mod status_cache;
+
+use std::future::Future;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, HeaderName};
+use axum::routing::get;
+use common::page_server::LimitedListener;
+use tokio::net::TcpListener;
+
+use self::listener::PageListener;
+use self::status_cache::StatusCache;
+use crate::api::context::NodeContext;
+use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
+use crate::raft::ReplicaRole;
+use crate::time::rfc3339;
+
+/// What the pages report.
+#[derive(Clone)]
+pub(crate) struct Ops {
+    node: Arc<NodeContext>,
+    ready: Arc<AtomicBool>,
+    /// When this process started: a node is sealed from then on, or not at all.
+    began_ms: u64,
+    status_cache: Arc<StatusCache>,
+}
+
+impl Ops {
+    /// Pages for `node`, which is not ready until [`Self::set_ready`].
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        metrics::install();
+        Self {
+            node,
+            ready: Arc::new(AtomicBool::new(false)),
+            began_ms: sys::clock::wall_ms(),
+            status_cache: Arc::new(StatusCache::new(OPS_STATUS_TTL)),
+        }
+    }
+
+    /// Sets whether `/ready` answers 200.
+    pub(crate) fn set_ready(&self, ready: bool) {
+        self.ready.store(ready, Ordering::Release);
+    }
+
+    /// Since when this node lacks the root key, in RFC 3339; none when it has it.
+    fn sealed_since(&self) -> Option<String> {
+        let sealed = self.node.crypto.is_sealed();
+        sealed.then(|| rfc3339(self.began_ms).unwrap_or_default())
+    }
+
+    fn has_stopped(&self) -> bool {
+        self.node.replica.status().role == ReplicaRole::Stopped
+    }
+
+    /// Serves until `stop`.
+    ///
+    /// # Errors
+    /// When the listener fails.
+    pub(crate) async fn serve(
+        self,
+        listener: TcpListener,
+        stop: impl Future<Output = ()> + Send + 'static,
+    ) -> io::Result<()> {
+        let pages = Router::new()
+            .route("/live", get(live))
+            .route("/ready", get(ready))
+            .route("/health", get(health))
+            .route("/metrics", get(metrics_page))
+            .with_state(self);
+        let listener = LimitedListener::new(PageListener(listener), OPS_CONNECTIONS_MAX)
+            .with_connection_age_max(OPS_CONNECTION_AGE_MAX);
+        axum::serve(listener, pages)
+            .with_graceful_shutdown(stop)
+            .await
+    }
+}
+
+/// A node whose replica has ended is about to end itself; until then `/live` reports it.
+async fn live(State(ops): State<Ops>) -> (StatusCode, &'static str) {
+    match ops.has_stopped() {
+        true => (StatusCode::SERVICE_UNAVAILABLE, "stopped\n"),
+        false => (StatusCode::OK, "live\n"),
+    }
+}
+
+/// Whether requests may be sent here. A sealed node refuses everything but requests for its status.
+async fn ready(State(ops): State<Ops>) -> (StatusCode, String) {
+    let unavailable = StatusCode::SERVICE_UNAVAILABLE;
+    if !ops.ready.load(Ordering::Acquire) || ops.has_stopped() {
+        return (unavailable, "not ready\n".to_owned());
+    }
+    match ops.sealed_since() {
+        Some(since) => (unavailable, format!("not ready: {}\n", sealed(&since))),
+        None => (StatusCode::OK, "ready\n".to_owned()),
+    }
+}
+
+fn sealed(since: &str) -> String {
+    format!(
+        "sealed since {since}: only the cluster's status is served; put the seal's secret back (the \
+         path is in the node's log), the node unseals by itself"
+    )
+}
+
+async fn health(State(ops): State<Ops>) -> ([(HeaderName, &'static str); 1], String) {
+    let status = ops.node.replica.status();
+    let health = serde_json::json!({
+        "node": ops.node.id.0,
+        "role": role(status.role),
+        "leader": status.leader.map(|leader| leader.0),
+        "sealed": ops.node.crypto.is_sealed(),
+        "sealed_since": ops.sealed_since(),
+        "audit_available": ops.node.audit.is_available(),
+        "applied_index": status.applied_index,
+        "ready": ops.ready.load(Ordering::Acquire),
+    });
+    ([(CONTENT_TYPE, "application/json")], health.to_string())
+}
+
+async fn metrics_page(State(ops): State<Ops>) -> String {
+    metrics::page(&ops.node, &ops.status_cache).await
+}
+
+/// The word for a role, in the pages and in metrics.
+fn role(role: ReplicaRole) -> &'static str {
+    match role {
+        ReplicaRole::Leader => "leader",
+        ReplicaRole::Follower => "follower",
+        ReplicaRole::Learner => "learner",
+        ReplicaRole::Candidate => "candidate",
+        ReplicaRole::Stopped => "stopped",
+    }
+}

@@ -1,0 +1,178 @@
+//! Devices: enrolled with their key, enrolled again after a revocation, moved to another gateway.
+
+use serde::{Deserialize, Serialize};
+
+use super::incarnations::begin_next_of_device;
+use super::keys::DEVICE_PREFIX;
+use super::{CreateKey, RotateKey, sealed};
+use crate::state::context::ApplyContext;
+use crate::state::names::is_id;
+use crate::state::{
+    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord,
+    DeviceState, IdentityState, KeyType, Outcome, Record, RecordId, RecordPath, Refusal, Role,
+};
+
+/// A device and its key `device/<id>`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EnrollDevice {
+    /// Its id.
+    pub device_id: String,
+    /// The edge gateway that speaks for it; empty means any.
+    pub gateway: String,
+    /// The inventory, a sealed record of revision 1.
+    #[serde(with = "serde_bytes")]
+    pub sealed_inventory: Vec<u8>,
+    /// Its key; the name must be `device/<id>`.
+    pub key: CreateKey,
+    /// How long a gateway without the KMS continues to forward for it, in seconds.
+    pub offline_allowance_s: u32,
+}
+
+impl EnrollDevice {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let own_name = self.key.name.strip_prefix(DEVICE_PREFIX) == Some(&self.device_id);
+        let gateway_allowed = self.gateway.is_empty() || is_id(&self.gateway);
+        if !is_id(&self.device_id) || !own_name || !gateway_allowed {
+            return Err(Refusal::NameInvalid);
+        }
+        if context.index.device(&self.device_id).is_some() {
+            return Err(Refusal::DeviceExists);
+        }
+        if self.offline_allowance_s > ALLOWANCE_MAX_S {
+            return Err(Refusal::TooLarge);
+        }
+        let place = RecordPath::device(&self.device_id, self.key.key_id);
+        let sealed =
+            sealed::check_sealed(context.cluster_id, &place, None, &self.sealed_inventory)?;
+        self.key.create(context, KeyType::default())?;
+        if self.offline_allowance_s != ALLOWANCE_DEFAULT_S {
+            let initial = ContainmentRecord::initial(&self.device_id, self.offline_allowance_s);
+            let id = RecordId::Containment(self.device_id.clone());
+            context
+                .writes
+                .put(id, Record::Containment(Box::new(initial)));
+        }
+        context.writes.put(
+            RecordId::Device(self.device_id.clone()),
+            Record::Device(Box::new(DeviceRecord {
+                device_id: self.device_id.clone(),
+                state: DeviceState::Active,
+                key_id: self.key.key_id,
+                gateway: self.gateway.clone(),
+                enrolled_ms: context.now_ms,
+                revision: 1,
+                sealed,
+            })),
+        );
+        Ok(Outcome::DeviceEnrolled {
+            key_id: self.key.key_id,
+        })
+    }
+}
+
+/// A device with the id of a revoked one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReenrollDevice {
+    /// The id of both.
+    pub device_id: String,
+    /// The edge gateway that speaks for it; empty means any.
+    pub gateway: String,
+    /// The inventory, a sealed record of the next revision.
+    #[serde(with = "serde_bytes")]
+    pub sealed_inventory: Vec<u8>,
+    /// The next version of its key.
+    pub rotation: RotateKey,
+    /// How long a gateway without the KMS continues to forward for it, in seconds.
+    pub offline_allowance_s: u32,
+    /// The SPIFFE URI of who enrols it.
+    pub by: String,
+}
+
+impl ReenrollDevice {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let former = context.index.device(&self.device_id);
+        let former = former.ok_or(Refusal::DeviceNotFound)?;
+        if former.state != DeviceState::Revoked {
+            return Err(Refusal::DeviceExists);
+        }
+        if self.rotation.key_id != former.key_id {
+            return Err(Refusal::RecordUnfit);
+        }
+        if !self.gateway.is_empty() && !is_id(&self.gateway) {
+            return Err(Refusal::NameInvalid);
+        }
+        if self.offline_allowance_s > ALLOWANCE_MAX_S {
+            return Err(Refusal::TooLarge);
+        }
+        let place = RecordPath::device(&self.device_id, former.key_id);
+        let (cluster_id, record) = (context.cluster_id, &self.sealed_inventory);
+        let sealed = sealed::check_sealed(cluster_id, &place, Some(&former.sealed), record)?;
+        let device = DeviceRecord {
+            state: DeviceState::Active,
+            gateway: self.gateway.clone(),
+            enrolled_ms: context.now_ms,
+            revision: former.revision + 1,
+            sealed,
+            ..former.clone()
+        };
+        self.rotation.apply(context)?;
+        self.release(context);
+        let id = RecordId::Device(self.device_id.clone());
+        context.writes.put(id, Record::Device(Box::new(device)));
+        begin_next_of_device(context, &self.device_id);
+        Ok(Outcome::DeviceEnrolled {
+            key_id: self.rotation.key_id,
+        })
+    }
+
+    /// Ends the order that revoked the former one, as a release does.
+    fn release(&self, context: &mut ApplyContext<'_>) {
+        let former = context.index.containment(&self.device_id);
+        let order = ContainmentRecord {
+            level: ContainLevel::None,
+            services: Vec::new(),
+            epoch: former.epoch + 1,
+            ordered_ms: context.now_ms,
+            by: self.by.clone(),
+            case_id: String::new(),
+            allowance_s: self.offline_allowance_s,
+            allowance_held_s: former.allowance_held_s.max(self.offline_allowance_s),
+            revision: former.revision + 1,
+            ..former
+        };
+        let id = RecordId::Containment(self.device_id.clone());
+        context.writes.put(id, Record::Containment(Box::new(order)));
+    }
+}
+
+/// A device and who speaks for it from now on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveDevice {
+    /// Which device.
+    pub device_id: String,
+    /// The edge gateway; empty means any.
+    pub gateway: String,
+}
+
+impl MoveDevice {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let device = context.index.device(&self.device_id);
+        let mut device = device.ok_or(Refusal::DeviceNotFound)?.clone();
+        if device.state == DeviceState::Revoked {
+            return Err(Refusal::DeviceRevoked);
+        }
+        let gateway = context.index.identity(Role::Gateway, &self.gateway);
+        let is_there = gateway.is_some_and(|gateway| gateway.state == IdentityState::Active);
+        if !self.gateway.is_empty() && !is_there {
+            return Err(Refusal::GatewayNotFound);
+        }
+        if device.gateway != self.gateway {
+            self.gateway.clone_into(&mut device.gateway);
+            device.revision += 1;
+            let id = RecordId::Device(self.device_id.clone());
+            context.writes.put(id, Record::Device(Box::new(device)));
+            begin_next_of_device(context, &self.device_id);
+        }
+        Ok(Outcome::DeviceMoved)
+    }
+}

@@ -1,0 +1,180 @@
+//! What may be written to the log: a table of all commands, and a file for each noun. A new command
+//! is a row at the end of the table, and a struct with its `apply` in the file of its noun.
+//!
+//! The leader decides everything that is random, secret or depends on a clock before: a command has
+//! finished ciphertext. `apply` is deterministic and total: it reads the [`Index`], returns an
+//! [`Outcome`] or a [`Refusal`], and never fails.
+//!
+//! [`Index`]: crate::state::Index
+//! [`Outcome`]: crate::state::Outcome
+//! [`Refusal`]: crate::state::Refusal
+
+pub(crate) mod approvals;
+mod archives;
+mod audit;
+mod cluster;
+mod containment;
+mod devices;
+mod gateways;
+mod identities;
+pub(crate) mod imports;
+mod incarnations;
+mod key_names;
+mod keys;
+pub(crate) mod policies;
+mod quotas;
+mod revision;
+mod sealed;
+#[macro_use]
+mod table;
+#[cfg(test)]
+pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
+mod urgency;
+
+pub use approvals::{ApproveRequest, Approved, RejectRequest, RequestApproval};
+pub use archives::{
+    AnchorArchive, CancelRewrap, ReportArchive, ReportedKey, ReportedRewrap, StartRewrap,
+};
+pub(crate) use archives::{REPORT_KEYS_MAX, REPORT_RANGES_MAX};
+pub use audit::{AnchorAudit, AuditHead};
+#[cfg(feature = "rehearse-upgrade")]
+pub use cluster::Rehearsal;
+pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode};
+pub(crate) use containment::SERVICES_MAX;
+pub use containment::{
+    AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
+};
+pub use devices::{EnrollDevice, MoveDevice, ReenrollDevice};
+pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
+pub(crate) use identities::TokenClaim;
+pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
+pub use imports::{CreateImport, ImportKey};
+pub use key_names::{DeleteAlias, PutAlias, SetKeyLabels};
+pub(crate) use key_names::{check_delete, check_put};
+pub use keys::{
+    CreateKey, CreateTypedKey, RotateKey, RotateSigningKey, SetKeyMinimum, SetKeyRotation,
+    SetKeyState, SetVersionState,
+};
+pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
+pub use quotas::{DeleteQuota, PutQuota};
+use table::{none, urgent, waits};
+
+// A row: number in the log and name in logs and metrics, command, format of the state that brought
+// it, whether it waits for space on a full disk, and the revision of what it changes. No row may
+// move or be removed: logs have their order.
+commands! {
+    /// Begins the cluster.
+    0 genesis: Genesis(Box<Genesis>), 5, waits, none;
+    /// Makes a key with its first version.
+    1 create_key: CreateKey(CreateKey), 5, waits, |it, index| revision::key_named(index, &it.name);
+    /// Makes a new primary version.
+    2 rotate_key: RotateKey(RotateKey), 5, waits, |it, index| revision::key(index, &it.key_id);
+    /// Enables or disables a key.
+    3 set_key_state: SetKeyState(SetKeyState), 5, urgent,
+        |it, index| revision::key(index, &it.key_id);
+    /// Enrols a device with its key.
+    4 enroll_device: EnrollDevice(EnrollDevice), 5, waits,
+        |it, index| u64::from(index.device(&it.device_id).is_some());
+    /// Stores the hash of a join token.
+    5 create_join_token: CreateJoinToken(CreateJoinToken), 5, waits,
+        |it, index| revision::identity(index, it.role, &it.id);
+    /// Turns a join token into an identity.
+    6 consume_join_token: ConsumeJoinToken(ConsumeJoinToken), 5, waits, none;
+    /// Records the public key of a certificate before it is handed out.
+    7 record_certificate: RecordCertificate(RecordCertificate), 5, urgency::is_certificate, none;
+    /// Records where a gateway is.
+    8 announce_gateway: AnnounceGateway(AnnounceGateway), 5, waits, none;
+    /// Writes or replaces a policy.
+    9 put_policy: PutPolicy(PutPolicy), 5, waits, |it, index| index.policy_revision(&it.policy_id);
+    /// Orders how far a device is contained.
+    10 order_containment: OrderContainment(OrderContainment), 5, urgent,
+        |it, index| revision::order(index, &it.device_id);
+    /// Sets a device's offline allowance.
+    11 set_offline_allowance: SetOfflineAllowance(SetOfflineAllowance), 5, urgent,
+        |it, index| revision::order(index, &it.device_id);
+    /// Records that a gateway executed an order.
+    12 acknowledge_containment: AcknowledgeContainment(AcknowledgeContainment), 5, urgent, none;
+    /// Records that an order waits for no gateway.
+    13 settle_containment: SettleContainment(SettleContainment), 5, urgent, none;
+    /// Revokes a gateway.
+    14 revoke_gateway: RevokeGateway(RevokeGateway), 5, urgent, none;
+    /// Deletes the record of a revoked gateway.
+    15 forget_gateway: ForgetGateway(ForgetGateway), 5, urgent, none;
+    /// Records the heads of audit logs.
+    16 anchor_audit: AnchorAudit(AnchorAudit), 5, waits, none;
+    /// Removes a node from the cluster for good.
+    17 remove_node: RemoveNode(RemoveNode), 5, urgent, none;
+    /// Raises the version of everything stored.
+    18 raise_format: RaiseFormat(RaiseFormat), 5, waits, none;
+    /// Makes a key of another type than AES-256-GCM.
+    19 create_typed_key: CreateTypedKey(CreateTypedKey), 5, waits,
+        |it, index| revision::key_named(index, &it.key.name);
+    /// Makes a new primary version of a key that signs.
+    20 rotate_signing_key: RotateSigningKey(RotateSigningKey), 5, waits,
+        |it, index| revision::key(index, &it.rotation.key_id);
+    /// Enables or disables one version of a key.
+    21 set_version_state: SetVersionState(SetVersionState), 5, urgent,
+        |it, index| revision::key(index, &it.key_id);
+    /// Sets the lowest versions of a key that may be used.
+    22 set_key_minimum: SetKeyMinimum(SetKeyMinimum), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Sets and removes labels of a key.
+    23 set_key_labels: SetKeyLabels(SetKeyLabels), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Makes an alias or moves it.
+    24 put_alias: PutAlias(PutAlias), 5, waits, |it, index| revision::alias(index, &it.name);
+    /// Deletes an alias.
+    25 delete_alias: DeleteAlias(DeleteAlias), 5, waits,
+        |it, index| revision::alias(index, &it.name);
+    /// Gives a key a rotation period, or takes it away.
+    26 set_key_rotation: SetKeyRotation(SetKeyRotation), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Stores a key pair for one import.
+    27 create_import: CreateImport(Box<CreateImport>), 5, waits,
+        |it, index| revision::key_named(index, &it.name);
+    /// Makes a key of material from outside the cluster.
+    28 import_key: ImportKey(Box<ImportKey>), 5, waits,
+        |it, index| revision::key_named(index, &it.key.key.name);
+    /// Sets a quota.
+    29 put_quota: PutQuota(PutQuota), 5, waits, |it, index| revision::quota(index, it.role, &it.id);
+    /// Deletes a quota.
+    30 delete_quota: DeleteQuota(DeleteQuota), 5, waits,
+        |it, index| revision::quota(index, it.role, &it.id);
+    /// Stores a request that waits for a second operator.
+    31 request_approval: RequestApproval(Box<RequestApproval>), 5, |it| urgency::is_request(it),
+        none;
+    /// Approves a request of another operator.
+    32 approve_request: ApproveRequest(ApproveRequest), 5, urgent, none;
+    /// Ends a request that waits for a second operator.
+    33 reject_request: RejectRequest(RejectRequest), 5, urgent, none;
+    /// Executes what a second operator approved; the row of that command counts.
+    34 approved: Approved(Approved), 5, waits, none;
+    /// Writes or replaces a policy that expires.
+    35 put_ending_policy: PutEndingPolicy(PutEndingPolicy), 5, waits,
+        |it, index| index.policy_revision(&it.put.policy_id);
+    // Urgent, for it may be an order for plain text that ends.
+    /// Deletes a policy.
+    36 delete_policy: DeletePolicy(DeletePolicy), 5, urgent,
+        |it, index| index.policy_revision(&it.policy_id);
+    /// Starts a job that moves archived data keys to newer versions.
+    37 start_rewrap: StartRewrap(StartRewrap), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Cancels such a job.
+    38 cancel_rewrap: CancelRewrap(CancelRewrap), 5, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Records what the archive of a gateway holds.
+    39 report_archive: ReportArchive(Box<ReportArchive>), 5, waits, none;
+    /// Records how far the ledger of an archive goes.
+    40 anchor_archive: AnchorArchive(AnchorArchive), 5, waits, none;
+    /// Assigns a device to another gateway.
+    41 move_device: MoveDevice(MoveDevice), 6, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Enrols a revoked device again.
+    42 enroll_device_anew: ReenrollDevice(Box<ReenrollDevice>), 6, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Changes nothing; no other build can read it.
+    #[cfg(feature = "rehearse-upgrade")]
+    43 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+}

@@ -1,0 +1,40 @@
+//! What apply reads of a sealed record: its clear fields, here and nowhere else.
+//!
+//! A record that does not belong where it is stored would be noticed only when it is needed. So
+//! every replica refuses it before it is stored; reading the clear fields needs no key. Every
+//! command with a sealed record calls this.
+
+use envelope::id::ClusterId;
+use envelope::record::RecordHeader;
+
+use crate::state::limits::SEALED_BYTES_MAX;
+use crate::state::{RecordPath, Refusal, Sealed};
+
+/// Accepts `record` as the successor of `former` at `place`.
+///
+/// # Errors
+/// [`Refusal::Conflict`] when its revision is not the next: it was sealed for a state that is no
+/// longer the newest, and the leader seals again. [`Refusal::RecordUnfit`] when it is no record, or
+/// another cluster's, key's or kind's: that only an error of a leader's program brings about.
+pub(super) fn check_sealed(
+    cluster_id: ClusterId,
+    place: &RecordPath,
+    former: Option<&Sealed>,
+    record: &[u8],
+) -> Result<Sealed, Refusal> {
+    if record.len() > SEALED_BYTES_MAX {
+        return Err(Refusal::TooLarge);
+    }
+    let header = RecordHeader::parse(record).map_err(|_| Refusal::RecordUnfit)?;
+    if header.cluster_id != cluster_id || !place.purpose(&header) {
+        return Err(Refusal::RecordUnfit);
+    }
+    let next = former.map_or(Some(1), |former| former.revision.checked_add(1));
+    if next != Some(header.revision) {
+        return Err(Refusal::Conflict);
+    }
+    Ok(Sealed {
+        revision: header.revision,
+        record: record.to_vec(),
+    })
+}

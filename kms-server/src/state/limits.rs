@@ -1,0 +1,19 @@
+//! The bounds of the replicated state. All nodes must agree on them.
+
+/// The largest sealed blob of one record: with its clear fields it stays far below the 128 KiB that
+/// sled keeps inline.
+pub(crate) const SEALED_BYTES_MAX: usize = 48 * 1024;
+
+/// The longest `host:port`.
+pub(crate) const ADDRESS_BYTES_MAX: usize = 262;
+
+/// The longest SubjectPublicKeyInfo; ECDSA P-256 takes 91 bytes.
+pub(crate) const PUBLIC_KEY_BYTES_MAX: usize = 512;
+
+/// How many public keys an identity may have certificates for at once: its own renewals, and one
+/// for each edge gateway that speaks for a device.
+pub(crate) const IDENTITY_KEYS_MAX: usize = 8;
+
+/// How many expired answers one entry sweeps out: bounded work for each apply, and more than one
+/// entry adds, so that a backlog shrinks.
+pub(crate) const IDEMPOTENCY_SWEEP_MAX: usize = 4;

@@ -1,0 +1,88 @@
+//! How far devices are contained, and what gateways have acknowledged.
+
+use serde::{Deserialize, Serialize};
+
+/// How far a device is contained; a higher level permits less.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ContainLevel {
+    /// Not at all.
+    #[default]
+    None,
+    /// Its flows continue and are reported.
+    Observe,
+    /// Only flows to the named services continue.
+    Restrict,
+    /// No flow continues, until it is released.
+    Isolate,
+    /// No flow continues, for good.
+    Revoke,
+}
+
+/// The order for a device. It is not in the device's record, so that it does not change the
+/// revision of the inventory. A device without one was never contained and has the default
+/// allowance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContainmentRecord {
+    /// Which device.
+    pub device_id: String,
+    /// How far.
+    pub level: ContainLevel,
+    /// At level restrict: the services that its flows may still reach.
+    pub services: Vec<String>,
+    /// Previous plus one with each order, release and change of the allowance.
+    pub epoch: u64,
+    /// By the state's clock; 0 before the first order.
+    pub ordered_ms: u64,
+    /// The SPIFFE URI of who ordered.
+    pub by: String,
+    /// The case it belongs to, or empty.
+    pub case_id: String,
+    /// The newest epoch that no longer waits for gateways.
+    pub settled_epoch: u64,
+    /// How long a gateway without the KMS continues to forward for this device.
+    pub allowance_s: u32,
+    /// The largest allowance that a gateway may still use.
+    pub allowance_held_s: u32,
+    /// Previous plus one at each change.
+    pub revision: u64,
+}
+
+impl ContainmentRecord {
+    /// The state of a device that was never contained.
+    pub fn initial(device_id: &str, allowance_s: u32) -> Self {
+        Self {
+            device_id: device_id.to_owned(),
+            level: ContainLevel::None,
+            services: Vec::new(),
+            epoch: 0,
+            ordered_ms: 0,
+            by: String::new(),
+            case_id: String::new(),
+            settled_epoch: 0,
+            allowance_s,
+            allowance_held_s: allowance_s,
+            revision: 0,
+        }
+    }
+
+    /// Whether the order no longer waits for gateways.
+    pub fn is_settled(&self) -> bool {
+        self.settled_epoch == self.epoch
+    }
+}
+
+/// A gateway that is no longer accepted, under the key that it had: it may continue until its last
+/// lease and the allowances have expired.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RevokedGateway {
+    /// Its id.
+    pub gateway_id: String,
+    /// How often this id was revoked.
+    pub epoch: u64,
+}
+
+/// How long gateways without the KMS continue to forward for a device, unless it has an allowance
+/// of its own.
+pub const ALLOWANCE_DEFAULT_S: u32 = 3_600;
+/// The longest allowance.
+pub const ALLOWANCE_MAX_S: u32 = 86_400;

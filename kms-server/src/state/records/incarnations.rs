@@ -1,0 +1,42 @@
+//! How often an id was enrolled again, and which gateways have the keys of a device's certificates.
+//!
+//! An id of a gateway or device goes on after a revocation, and a device at another gateway, as
+//! another incarnation (ADR 0044). Certificates name it; those of the former ones are refused by
+//! nodes, and by gateways that receive [`Index::ended_incarnation`].
+
+use serde::{Deserialize, Serialize};
+
+use crate::state::SpkiHash;
+
+/// The incarnations of an id. An id without this record is in its first incarnation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IncarnationRecord {
+    /// Which incarnation has the id now, or had it last.
+    pub current: u32,
+    /// Up to this one all are refused; 0 for none.
+    pub ended: u32,
+    /// The id of the join token that may enrol the id of a revoked gateway again. Every other one
+    /// was made before the revocation.
+    pub readmission: Option<[u8; 16]>,
+}
+
+impl Default for IncarnationRecord {
+    fn default() -> Self {
+        Self {
+            current: 1,
+            ended: 0,
+            readmission: None,
+        }
+    }
+}
+
+/// One public key that a gateway has, or had, for a device.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldKey {
+    /// Which key.
+    pub spki_sha256: SpkiHash,
+    /// Whose it is.
+    pub gateway_id: String,
+    /// In which incarnation.
+    pub incarnation: u32,
+}

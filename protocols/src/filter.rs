@@ -1,0 +1,205 @@
+//! What is decided about, and what comes of it. Made by the protocols' grammars, judged by
+//! [`Rules`](crate::rules::Rules).
+
+use std::fmt;
+
+use crate::path::Method;
+
+/// What a device requests. It borrows from the device's own bytes: only its [`class`](Self::class)
+/// may be logged.
+#[derive(Clone, PartialEq, Eq)]
+pub enum ProtocolRequest<'a> {
+    /// An HL7 message.
+    Message {
+        /// Its code and trigger event, such as `ORU^R01`.
+        kind: String,
+    },
+    /// A DICOM association. The titles are as archives list them, or empty.
+    Association {
+        /// The application that gets the request.
+        called: String,
+        /// The application that makes it.
+        calling: String,
+    },
+    /// A request of DIMSE.
+    Command {
+        /// Such as `C-STORE-RQ`.
+        name: &'static str,
+        /// The UID of what it is about.
+        sop_class: String,
+    },
+    /// An MQTT connection with a last will, which the broker publishes.
+    Will {
+        /// Where to.
+        topic: &'a str,
+    },
+    /// An MQTT message.
+    Publish {
+        /// Where to.
+        topic: &'a str,
+    },
+    /// MQTT subscriptions, all those of one packet.
+    Subscribe {
+        /// What to.
+        filters: Vec<&'a str>,
+    },
+    /// An HTTP request.
+    Request {
+        /// As it was written.
+        method: &'a str,
+        /// Without the query.
+        path: &'a str,
+    },
+}
+
+/// What becomes of a unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FilterDecision {
+    /// It may pass.
+    Allowed,
+    /// This rule does not cover it.
+    Refused(Rule),
+}
+
+/// A rule of a route, named as in the settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "each is the field of that name in `Rules`")]
+pub enum Rule {
+    Hl7,
+    CallingAe,
+    CalledAe,
+    SopClasses,
+    MqttPublish,
+    MqttSubscribe,
+    Http,
+}
+
+/// Why nothing more of a device's stream passes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ViolationReason {
+    /// This rule does not permit the request.
+    Rule(Rule),
+    /// It is not what the protocol allows, or could be read in two ways.
+    Malformed,
+    /// It is longer than what is held until it can be decided.
+    TooLarge,
+    /// The flows of the device hold too much already.
+    BufferFull,
+    /// The grammar has a bug.
+    Bug,
+}
+
+/// What was refused, and why, without any data of a patient.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FilterViolation {
+    /// Why.
+    pub reason: ViolationReason,
+    /// What kind of unit it was, where that came to be known.
+    pub class: Option<String>,
+}
+
+impl ProtocolRequest<'_> {
+    /// The kind of message, for logs: never a topic, a path or a title, which devices choose
+    /// freely.
+    #[must_use]
+    pub fn class(&self) -> String {
+        match self {
+            Self::Message { kind } => kind.clone(),
+            Self::Association { .. } => "A-ASSOCIATE-RQ".into(),
+            Self::Command { name, sop_class } => format!("{name} {sop_class}"),
+            Self::Will { .. } => "CONNECT".into(),
+            Self::Publish { .. } => "PUBLISH".into(),
+            Self::Subscribe { .. } => "SUBSCRIBE".into(),
+            Self::Request { method, .. } => {
+                let known = Method::parse(method).name();
+                known.unwrap_or("another method").into()
+            }
+        }
+    }
+}
+
+impl Rule {
+    /// Its name in the settings.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Hl7 => "hl7",
+            Self::CallingAe => "calling_ae",
+            Self::CalledAe => "called_ae",
+            Self::SopClasses => "sop_classes",
+            Self::MqttPublish => "mqtt_publish",
+            Self::MqttSubscribe => "mqtt_subscribe",
+            Self::Http => "http",
+        }
+    }
+}
+
+impl ViolationReason {
+    /// The reason as logs and metrics name it: the rule's name, or what was wrong.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Rule(rule) => rule.as_str(),
+            Self::Malformed => "malformed",
+            Self::TooLarge => "too_large",
+            Self::BufferFull => "no_room",
+            Self::Bug => "bug",
+        }
+    }
+}
+
+impl From<ViolationReason> for FilterViolation {
+    /// For bytes whose class is unknown.
+    fn from(reason: ViolationReason) -> Self {
+        Self {
+            reason,
+            class: None,
+        }
+    }
+}
+
+impl fmt::Display for FilterViolation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.class {
+            Some(class) => write!(out, "{}: {class}", self.reason.as_str()),
+            None => out.write_str(self.reason.as_str()),
+        }
+    }
+}
+
+/// Finds the requests of one protocol in the bytes of a device. Bytes that two servers could read
+/// in two ways are malformed.
+pub trait RequestParser: Send + Sync {
+    /// Reads the next bytes, at least one; they begin where the last step ended. The result depends
+    /// on the stream alone, not on how much of it has arrived.
+    ///
+    /// # Errors
+    /// There is nothing in front that could pass.
+    fn next<'a>(&mut self, bytes: &'a [u8]) -> Result<FilterStep<'a>, ParseStop>;
+
+    /// What was to be decided is allowed.
+    fn allowed(&mut self) {}
+
+    /// The server has sent this to the device.
+    fn record_response(&mut self, bytes: &[u8]);
+
+    /// The answer of the protocol for a refused request, if it has one and the device would
+    /// understand it: not in the middle of another answer.
+    fn refusal(&self, reason: ViolationReason) -> Option<Vec<u8>>;
+}
+
+/// What may pass next, whether all of it has come or not.
+pub enum FilterStep<'a> {
+    /// So many bytes.
+    Pass(u64),
+    /// So many, if this is allowed.
+    Decide(ProtocolRequest<'a>, u64),
+}
+
+/// Why the next bytes cannot be parsed.
+pub enum ParseStop {
+    /// More have to come.
+    Short,
+    /// They are none of the protocol's, or could be read in two ways.
+    Malformed,
+}

@@ -1,0 +1,279 @@
+//! Cuts HL7 v2 in MLLP frames into messages: `SB message EB CR`, one object each.
+//!
+//! ```text
+//!            SB                EB                 CR: the message ends
+//! Between ────────▶ Message ────────▶ BlockEnd ─────────────────────────▶ Between
+//!    │ other           │ SB MSH           │ SB MSH, silence: ends without CR
+//!    ▼                 ▼                  │ other: it was content
+//!  Stray ─────────▶ Between               └▶ Message
+//!         SB MSH
+//! ```
+//!
+//! Texts may have SB and EB too: Word writes SB for a soft line end. So inside of a message, and
+//! behind other bytes, SB only begins a message where a message's first segment follows
+//! (`is_start`).
+//!
+//! NUL, FF, line ends, blanks and a byte order mark between frames are tolerated, and belong to the
+//! message before. Other bytes outside a frame are stray: opaque, up to the next message. The two
+//! directions share which messages are pending (`pending`).
+
+pub(crate) mod filter;
+mod header;
+mod pending;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use header::{AckMode, Fields, Header};
+use memchr::{memchr, memchr2};
+#[cfg(test)]
+pub(super) use pending::OUTSTANDING_MAX;
+
+use self::pending::PendingMessages;
+use crate::framer::{Completeness, Framer, FramerState, FramerStep, IDLE_TIMEOUT};
+
+/// Starts a block.
+pub(crate) const SB: u8 = 0x0b;
+/// Ends a block.
+pub(crate) const EB: u8 = 0x1c;
+/// Follows EB.
+pub(crate) const CR: u8 = 0x0d;
+
+/// What may be between frames; the last three are a byte order mark.
+const FILLER: &[u8] = b"\0\t\n\x0c\r \xef\xbb\xbf";
+
+/// So many blanks at most between an SB inside of a text and the message that it begins.
+const START_BLANKS_MAX: usize = 32;
+
+/// The framing of one direction.
+pub(super) struct Hl7 {
+    state: State,
+    /// From SB to EB.
+    header: Option<Header>,
+    /// This direction's messages, and those of the other one, which are answered here.
+    pending: Rc<RefCell<PendingMessages>>,
+    peer_pending: Rc<RefCell<PendingMessages>>,
+}
+
+enum State {
+    /// Nothing, or only filler.
+    Between,
+    /// After SB.
+    Message,
+    /// After EB.
+    BlockEnd,
+    /// Outside of any frame.
+    Stray,
+}
+
+/// What kind of message begins with this segment, such as `ORU^R01`.
+pub(crate) fn kind_of(segment: &[u8]) -> Option<String> {
+    Fields::read(segment).kind()
+}
+
+/// Whether the SB in front of these bytes begins a message, or a file or a batch of messages;
+/// `None` until more has come. Otherwise it is text. Receivers skip what is blank in front of a
+/// message.
+pub(crate) fn is_start(behind: &[u8]) -> Option<bool> {
+    let blanks = behind.iter().take_while(|byte| is_blank(**byte)).count();
+    if blanks > START_BLANKS_MAX {
+        return Some(false);
+    }
+    let text = &behind[blanks..];
+    let segments = [b"MSH", b"FHS", b"BHS"];
+    if segments.iter().any(|name| text.starts_with(*name)) {
+        return Some(true);
+    }
+    let is_short = segments.iter().any(|name| name.starts_with(text));
+    (!is_short).then_some(false)
+}
+
+/// Whether receivers that trim a line take this off: control characters, a byte order mark, and
+/// what is blank in Unicode.
+pub(crate) fn is_blank(byte: u8) -> bool {
+    !byte.is_ascii_graphic() && !matches!(byte, SB | EB)
+}
+
+/// The framings of a flow's two directions.
+pub(super) fn pair() -> [Hl7; 2] {
+    let [one, other] = [(); 2].map(|()| Rc::<RefCell<PendingMessages>>::default());
+    [
+        Hl7::new(Rc::clone(&one), Rc::clone(&other)),
+        Hl7::new(other, one),
+    ]
+}
+
+impl Framer for Hl7 {
+    fn begin(&self, notes: &mut FramerState) {
+        if matches!(self.state, State::Stray) {
+            notes.outside();
+        }
+    }
+
+    fn step(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
+        match self.state {
+            State::Between => self.between(bytes, notes),
+            State::Message => self.message(bytes, notes),
+            State::BlockEnd => self.block_end(bytes, notes),
+            State::Stray => self.stray(bytes),
+        }
+    }
+
+    fn is_unclear(&self, bytes: &[u8]) -> bool {
+        let may_be_text = !matches!(self.state, State::Between);
+        may_be_text && bytes.first() == Some(&SB) && is_start(&bytes[1..]).is_none()
+    }
+
+    fn filler(&self) -> &'static [u8] {
+        FILLER
+    }
+
+    fn idle_timeout(&self) -> Option<Duration> {
+        // A message that stalls is waited for.
+        let waits = !matches!(self.state, State::Message);
+        waits.then_some(IDLE_TIMEOUT)
+    }
+
+    fn close(&mut self, notes: &mut FramerState) -> Completeness {
+        match std::mem::replace(&mut self.state, State::Between) {
+            State::Between => Completeness::Complete,
+            // Some senders leave the CR out; the message is whole.
+            State::BlockEnd => {
+                notes.anomalies.framing += 1;
+                notes.strikes = 0;
+                Completeness::Complete
+            }
+            State::Message | State::Stray => Completeness::Incomplete,
+        }
+    }
+
+    fn lose(&mut self) -> bool {
+        self.state = State::Stray;
+        self.pending.borrow_mut().lose();
+        true
+    }
+}
+
+impl Hl7 {
+    fn new(
+        pending: Rc<RefCell<PendingMessages>>,
+        peer_pending: Rc<RefCell<PendingMessages>>,
+    ) -> Self {
+        Self {
+            state: State::Between,
+            header: None,
+            pending,
+            peer_pending,
+        }
+    }
+
+    fn between(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
+        let filler = bytes.iter().take_while(|byte| is_filler(**byte)).count();
+        match bytes.get(filler) {
+            None => FramerStep::On(filler),
+            Some(&SB) => {
+                self.state = State::Message;
+                self.header = Some(Header::default());
+                FramerStep::On(filler + 1)
+            }
+            Some(_) => {
+                self.state = State::Stray;
+                notes.outside();
+                notes.record_violation();
+                FramerStep::On(filler)
+            }
+        }
+    }
+
+    fn message(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
+        let text = match begins(bytes) {
+            // The next message begins before this one has ended: this one is incomplete.
+            true => return self.end_unterminated(Completeness::Incomplete, notes),
+            false => usize::from(bytes[0] == SB),
+        };
+        notes.anomalies.framing += text as u32;
+        let mark = memchr2(SB, EB, &bytes[text..]).map(|at| text + at);
+        if let Some(header) = &mut self.header {
+            header.take(&bytes[..mark.unwrap_or(bytes.len())]);
+            header.describe(notes);
+        }
+        match mark {
+            None => FramerStep::On(bytes.len()),
+            Some(at) if bytes[at] == EB => {
+                self.state = State::BlockEnd;
+                self.message_ended(notes);
+                FramerStep::On(at + 1)
+            }
+            Some(at) => FramerStep::On(at),
+        }
+    }
+
+    fn block_end(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
+        match bytes[0] {
+            CR => {
+                self.state = State::Between;
+                notes.strikes = 0;
+                FramerStep::End(1, Completeness::Complete)
+            }
+            _ if begins(bytes) => self.end_unterminated(Completeness::Complete, notes),
+            byte => {
+                self.state = State::Message;
+                notes.anomalies.framing += u32::from(!matches!(byte, SB | EB));
+                FramerStep::On(0)
+            }
+        }
+    }
+
+    /// Ends what is open without its end, in front of another message.
+    fn end_unterminated(&mut self, end: Completeness, notes: &mut FramerState) -> FramerStep {
+        self.state = State::Between;
+        notes.anomalies.framing += 1;
+        notes.strikes = 0;
+        FramerStep::End(0, end)
+    }
+
+    fn stray(&mut self, bytes: &[u8]) -> FramerStep {
+        if begins(bytes) {
+            self.state = State::Between;
+            return FramerStep::End(0, Completeness::Incomplete);
+        }
+        let text = usize::from(bytes[0] == SB);
+        match memchr(SB, &bytes[text..]) {
+            None => FramerStep::On(bytes.len()),
+            Some(at) => FramerStep::On(text + at),
+        }
+    }
+
+    /// A message has come to its EB: its receiver may answer from then on.
+    fn message_ended(&mut self, notes: &mut FramerState) {
+        let Some(mut header) = self.header.take() else {
+            return;
+        };
+        header.end();
+        header.describe(notes);
+        let fields = header.fields();
+        if let Some(answer) = fields.answers()
+            && !self.peer_pending.borrow_mut().answer(answer)
+        {
+            notes.anomalies.answers_out_of_turn += 1;
+        }
+        match fields.ack_mode() {
+            AckMode::Nothing => {}
+            AckMode::Answer(control_id, answers) => {
+                self.pending.borrow_mut().expect_answer(control_id, answers);
+            }
+            AckMode::Perhaps => self.pending.borrow_mut().lose(),
+        }
+    }
+}
+
+/// Whether a message begins here, with its SB.
+fn begins(bytes: &[u8]) -> bool {
+    bytes[0] == SB && is_start(&bytes[1..]) == Some(true)
+}
+
+/// Whether it may be between frames.
+pub(crate) fn is_filler(byte: u8) -> bool {
+    FILLER.contains(&byte)
+}

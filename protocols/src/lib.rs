@@ -1,0 +1,21 @@
+//! HL7, DICOM, MQTT, ASTM and HTTP, as devices use them: where messages end, and whether a route's
+//! rules allow them. No I/O, no clock: the archive and the gateway feed bytes.
+
+pub mod astm;
+pub mod dicom;
+pub mod filter;
+pub mod filters;
+pub mod framer;
+pub mod hl7;
+pub mod http;
+pub mod labels;
+pub mod message_framer;
+pub mod mqtt;
+pub mod path;
+pub mod protocol;
+pub mod responses;
+pub mod rules;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+pub mod text;
+pub mod topic;

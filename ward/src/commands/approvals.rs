@@ -1,0 +1,225 @@
+//! `ward approve` and `ward approval …`.
+
+use std::io::IsTerminal;
+use std::str::FromStr;
+
+use clap::{Args, Subcommand};
+use kms_client::Client;
+use kms_client::model::{Approval, ApprovalRequest};
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, prompt};
+use crate::text::{Table, time};
+
+/// Which request, and whether to ask back.
+#[derive(Args, Debug)]
+pub(crate) struct ApproveArguments {
+    #[command(flatten)]
+    pub(crate) which: ApprovalArguments,
+    /// Approve without asking for confirmation: for scripts that check `ward approval show`.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+/// What to do with approvals.
+#[derive(Debug, Subcommand)]
+pub(crate) enum ApprovalVerb {
+    /// List what waits for a second operator, and what is approved and not done yet.
+    List,
+    /// Show one, with the whole request.
+    Show(ApprovalArguments),
+    /// End one, whether or not it was approved.
+    Reject(ApprovalArguments),
+}
+
+/// Which request.
+#[derive(Args, Debug)]
+pub(crate) struct ApprovalArguments {
+    /// Its id, or the first 4 digits of it or more.
+    #[arg(value_name = "ID")]
+    pub(crate) id: ApprovalPrefix,
+}
+
+/// An id or its beginning, in lower-case hex.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ApprovalPrefix(pub(crate) String);
+
+impl FromStr for ApprovalPrefix {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let digits = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        match digits && (4..=32).contains(&text.len()) {
+            true => Ok(Self(text.to_ascii_lowercase())),
+            false => Err("an id has 32 digits of 0-9 a-f; write at least the first 4".to_owned()),
+        }
+    }
+}
+
+/// Does what was typed after `ward approval`.
+pub(super) async fn run(global: &GlobalOptions, verb: ApprovalVerb) -> Result<(), Failure> {
+    let client = client(global)?;
+    match verb {
+        ApprovalVerb::List => print(global.format(), &client.list_approvals().await?),
+        ApprovalVerb::Show(which) => {
+            let shown = find(&client, &which.id).await?;
+            print(global.format(), &RequestView::of(shown)?)
+        }
+        ApprovalVerb::Reject(which) => {
+            let shown = find(&client, &which.id).await?;
+            client.reject_request(&shown.approval.id).await?;
+            let id = hex::encode(shown.approval.id);
+            print(global.format(), &RejectedView { id })
+        }
+    }
+}
+
+/// Shows the request, asks back, signs.
+pub(super) async fn approve(
+    global: &GlobalOptions,
+    arguments: ApproveArguments,
+) -> Result<(), Failure> {
+    let client = client(global)?;
+    let shown = find(&client, &arguments.which.id).await?;
+    if !arguments.yes {
+        confirm(&RequestView::of(shown.clone())?)?;
+    }
+    let approved = client.approve_request(&shown).await?;
+    print(global.format(), &Approved(approved))
+}
+
+/// The one request whose id begins so.
+async fn find(client: &Client, prefix: &ApprovalPrefix) -> Result<ApprovalRequest, Failure> {
+    let waiting = client.list_approvals().await?;
+    let ids = waiting.iter().map(|approval| approval.id);
+    let found: Vec<_> = ids
+        .filter(|id| hex::encode(id).starts_with(&prefix.0))
+        .collect();
+    match &*found {
+        [id] => Ok(client.describe_approval(id).await?),
+        [] => {
+            let sentence = "no request of this id waits: `ward approval list` shows what does";
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        }
+        _ => {
+            let sentence = "several ids begin so: write more digits";
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        }
+    }
+}
+
+/// # Errors
+/// Anything but a yes, and a standard input that nobody types at.
+fn confirm(request: &RequestView) -> Result<(), Failure> {
+    let refused = |sentence: &str| Failure::new(Reason::INVALID_ARGUMENT, sentence);
+    if !std::io::stdin().is_terminal() {
+        return Err(refused(
+            "standard input is no terminal: check the request with `ward approval show`, then approve it \
+             with --yes",
+        ));
+    }
+    let answer = prompt(&format!("{}Approve? [y/N] ", request.text()))?;
+    match answer.trim() {
+        "y" | "Y" | "yes" => Ok(()),
+        _ => Err(refused("nothing was approved")),
+    }
+}
+
+/// An approval with its request, as shown.
+#[derive(Serialize)]
+struct RequestView {
+    #[serde(flatten)]
+    approval: Approval,
+    target_revision: u64,
+    request_sha256: String,
+    /// The fields of the request, a line each or more.
+    fields: Vec<String>,
+}
+
+/// A request that this command has approved.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Approved(Approval);
+
+/// The answer to a rejection.
+#[derive(Serialize)]
+struct RejectedView {
+    id: String,
+}
+
+impl RequestView {
+    /// # Errors
+    /// When what the node shows does not belong together, or this version does not know it.
+    fn of(shown: ApprovalRequest) -> Result<Self, Failure> {
+        shown.statement()?;
+        Ok(Self {
+            target_revision: shown.approval.target_revision,
+            request_sha256: hex::encode(shown.approval.request_sha256),
+            fields: shown.fields()?,
+            approval: shown.approval,
+        })
+    }
+}
+
+impl Output for Vec<Approval> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["ID", "ASKED BY", "REQUEST", "ON", "APPROVED BY", "ENDS"]);
+        for approval in self {
+            let id = hex::encode(approval.id);
+            table.row([
+                id.get(..8).unwrap_or(&id).to_owned(),
+                approval.proposer.clone(),
+                approval.request_name().to_owned(),
+                approval.resource.clone(),
+                approval.approver.clone().unwrap_or_else(|| "-".to_owned()),
+                time(approval.expires_ms),
+            ]);
+        }
+        table.text()
+    }
+}
+
+impl Output for RequestView {
+    fn text(&self) -> String {
+        let approval = &self.approval;
+        let state = match &approval.approver {
+            Some(approver) => format!("approved by operator {approver}"),
+            None => "waits for a second operator".to_owned(),
+        };
+        let mut text = format!(
+            "{}\n  operator {} asks: {} {}\n  {state}, until {}\n  of revision {} of what it \
+             changes\n",
+            hex::encode(approval.id),
+            approval.proposer,
+            approval.request_name(),
+            approval.resource,
+            time(approval.expires_ms),
+            self.target_revision,
+        );
+        for field in &self.fields {
+            text += &format!("    {field}\n");
+        }
+        text
+    }
+}
+
+impl Output for Approved {
+    fn text(&self) -> String {
+        let Approval {
+            proposer, resource, ..
+        } = &self.0;
+        let request = self.0.request_name();
+        format!(
+            "approved: operator {proposer} can {request} {resource} now, once, by the same command\n"
+        )
+    }
+}
+
+impl Output for RejectedView {
+    fn text(&self) -> String {
+        format!("{} is rejected\n", self.id)
+    }
+}

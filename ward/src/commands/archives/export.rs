@@ -1,0 +1,94 @@
+//! `ward archive export`: a part of the archive as a folder that is one itself.
+
+use std::path::Path;
+
+use archive::reader::{Exported, Filter};
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::known_devices;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::{ExportArchiveArguments, archive};
+use crate::error::Failure;
+use crate::output::{Output, print};
+
+/// Exports the chosen objects; exit code 0 means that none is missing.
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    arguments: &ExportArchiveArguments,
+) -> Result<(), Failure> {
+    let filter = Filter {
+        device: arguments.device.as_ref().map(ToString::to_string),
+    };
+    let archive = archive(global)?;
+    // Before hours of copying.
+    let client = arguments.data_keys.as_ref().map(|_| client(global));
+    let client = client.transpose()?;
+    let exported = archive.export(&filter, &arguments.out)?;
+    if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
+        write_data_keys(&client, &exported, path).await?;
+    }
+    let view = ExportView {
+        objects: exported.objects,
+        bytes: exported.bytes,
+        data_keys: exported.keys.len() as u64,
+        damaged: exported.damaged,
+    };
+    print(global.format(), &view)?;
+    if let Some(device) = filter.device.filter(|_| view.objects == 0) {
+        known_devices::check(&archive, &device);
+    }
+    match exported.damage {
+        Some(why) => Err(Failure::from(why).of(format!(
+            "the export is without {} damaged places of the archive",
+            exported.damaged
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Writes the opened data keys as the reader in Python takes them.
+async fn write_data_keys(
+    client: &kms_client::Client,
+    exported: &Exported,
+    path: &Path,
+) -> Result<(), Failure> {
+    let mut opened = Map::new();
+    for (id, key) in &exported.keys {
+        let unwrapped = client.unwrap_data_key(&key.wrapped, &key.context).await;
+        let unwrapped = unwrapped.map_err(|error| {
+            Failure::from(error).of(format!(
+                "the data key {id} is not opened, and no file written"
+            ))
+        })?;
+        let secret = hex::encode(unwrapped.secret.expose());
+        opened.insert(id.to_string(), Value::String(secret));
+    }
+    let text = json!({ "data_keys": opened }).to_string();
+    sys::file::write_atomic(path, text.as_bytes(), 0o600)
+        .map_err(|error| Failure::io("the data keys", &error))
+}
+
+/// What was exported, as shown.
+#[derive(Serialize)]
+struct ExportView {
+    objects: u64,
+    /// Sealed.
+    bytes: u64,
+    data_keys: u64,
+    /// Places of the archive that could not be read.
+    damaged: u64,
+}
+
+impl Output for ExportView {
+    fn text(&self) -> String {
+        let Self {
+            objects,
+            bytes,
+            data_keys,
+            ..
+        } = self;
+        format!("{objects} objects exported, {bytes} bytes under {data_keys} data keys\n")
+    }
+}

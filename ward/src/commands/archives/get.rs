@@ -1,0 +1,16 @@
+//! `ward archive get`: one object's bytes to standard output.
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::{GetArguments, archive};
+use crate::error::Failure;
+use crate::output::Stdout;
+
+/// Writes the object. Only authentic bytes are written; exit code 0 alone means that they are all.
+pub(crate) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
+    let archive = archive(global)?;
+    let client = client(global)?;
+    let mut out = Stdout::lock();
+    archive.get(arguments.object, &client, &mut out).await?;
+    out.finish()
+}

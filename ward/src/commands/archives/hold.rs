@@ -1,0 +1,99 @@
+//! `ward archive hold` and `release`: whether anything of a device may be deleted. Needs no KMS.
+
+use archive::reader::HoldOrder;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::known_devices;
+use crate::arguments::GlobalOptions;
+use crate::commands::{HoldArguments, archive};
+use crate::error::Failure;
+use crate::output::{Output, print, print_note};
+use crate::text::time;
+
+/// Holds the device, or releases it; when this answers, the gateway obeys.
+pub(crate) fn run(
+    global: &GlobalOptions,
+    arguments: HoldArguments,
+    held: bool,
+) -> Result<(), Failure> {
+    let archive = archive(global)?;
+    let user = || format!("uid:{}", rustix::process::getuid().as_raw());
+    let by = arguments.by.filter(|by| !by.trim().is_empty());
+    let order = HoldOrder {
+        time: time(sys::clock::wall_ms()),
+        held,
+        device: arguments.device.to_string(),
+        by: in_line(&by.unwrap_or_else(user), "_"),
+        reason: in_line(&arguments.reason, " "),
+    };
+    let was_held = archive
+        .holds()
+        .is_ok_and(|held| held.contains_key(&order.device));
+    archive.order_hold(&order)?;
+    match held {
+        true => known_devices::check(&archive, &order.device),
+        false if !was_held => print_note(format_args!("warning: {} was not held", order.device)),
+        false => {}
+    }
+    if !archive.is_written() {
+        print_note(
+            "no gateway writes this archive now: where this folder is a copy, the order counts for \
+             nothing; give it at the gateway",
+        );
+    }
+    print(global.format(), &HoldView::from(order))
+}
+
+/// How somebody writes a name or a reason keeps nothing from being held: it gets into its line.
+fn in_line(text: &str, between: &str) -> String {
+    let words: Vec<_> = text.split_whitespace().collect();
+    visible_value(&words.join(between)).into_owned()
+}
+
+/// An order, as shown.
+#[derive(Serialize)]
+pub(super) struct HoldView {
+    device: String,
+    held: bool,
+    time: String,
+    by: String,
+    reason: String,
+}
+
+impl From<HoldOrder> for HoldView {
+    fn from(order: HoldOrder) -> Self {
+        Self {
+            device: order.device,
+            held: order.held,
+            time: order.time,
+            by: order.by,
+            reason: order.reason,
+        }
+    }
+}
+
+impl HoldView {
+    /// One line for people.
+    pub(super) fn line(&self) -> String {
+        let Self {
+            device,
+            time,
+            by,
+            reason,
+            ..
+        } = self;
+        let [by, reason] = [by, reason].map(|it| visible_value(it));
+        format!("held: {device}, by {by} since {time}: {reason}\n")
+    }
+}
+
+impl Output for HoldView {
+    fn text(&self) -> String {
+        let device = &self.device;
+        match self.held {
+            true => format!("nothing of {device} is deleted until it is released\n"),
+            false => format!("what {device} sent expires as it is configured\n"),
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! `ward archive …`.
+
+pub(crate) mod export;
+pub(crate) mod gaps;
+pub(crate) mod get;
+pub(crate) mod hold;
+pub(crate) mod known_devices;
+pub(crate) mod ledger;
+pub(crate) mod list;
+pub(crate) mod stats;
+pub(crate) mod verify;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use envelope::id::{ArchiveId, ObjectId};
+
+use crate::route::DeviceName;
+
+/// What to do with the archive.
+#[derive(Debug, Subcommand)]
+pub(crate) enum ArchiveVerb {
+    /// List objects, oldest first; also with `ward up` stopped.
+    List(ListArguments),
+    /// Write one object's bytes to standard output.
+    Get(GetArguments),
+    /// Check that everything in the archive is whole and opens.
+    Verify(VerifyArchiveArguments),
+    /// List the gaps: bytes that were forwarded and not archived.
+    Gaps,
+    /// Show how much there is of which device, what was deleted, and what is held.
+    Stats,
+    /// Copy objects with everything that opens them into a folder, still sealed.
+    Export(ExportArchiveArguments),
+    /// Keep everything of a device, however old, until it is released.
+    Hold(HoldArguments),
+    /// Let what a device sent expire again.
+    Release(HoldArguments),
+}
+
+/// Which objects.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    /// Only those of this device.
+    #[arg(long, value_name = "ID")]
+    pub(crate) device: Option<DeviceName>,
+}
+
+/// Which object.
+#[derive(Args, Debug)]
+pub(crate) struct GetArguments {
+    /// Its id, as `ward archive list` shows it.
+    #[arg(value_name = "OBJECT_ID")]
+    pub(crate) object: ObjectId,
+}
+
+/// How strictly to check.
+#[derive(Args, Debug)]
+pub(crate) struct VerifyArchiveArguments {
+    /// Demand that every closed segment is, to the byte, what this key of the KMS signed.
+    #[arg(long, value_name = "KEY")]
+    pub(crate) signed_by: Option<String>,
+    /// Demand that this is the archive of this core gateway, and the only one that it has had.
+    #[arg(long, value_name = "ID")]
+    pub(crate) gateway: Option<String>,
+    /// Another archive that the gateway has had, and that you know of; may be given several times.
+    #[arg(long, value_name = "ARCHIVE_ID", requires = "gateway")]
+    pub(crate) former: Vec<ArchiveId>,
+    /// Use no KMS: compare files with their checksums and with the ledger, and open nothing.
+    #[arg(long, conflicts_with_all = ["signed_by", "gateway"])]
+    pub(crate) no_kms: bool,
+}
+
+/// What to copy, and where to.
+#[derive(Args, Debug)]
+pub(crate) struct ExportArchiveArguments {
+    /// The folder to make; it is an archive of its own, for --archive-dir.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: PathBuf,
+    /// Only what this device sent and was sent.
+    #[arg(long, value_name = "ID")]
+    pub(crate) device: Option<DeviceName>,
+    /// Let the KMS open the data keys and write them into this file: whoever has it can read the
+    /// export, without Ward.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) data_keys: Option<PathBuf>,
+}
+
+/// Whose objects, and why.
+#[derive(Args, Debug)]
+pub(crate) struct HoldArguments {
+    /// The device.
+    #[arg(value_name = "DEVICE")]
+    pub(crate) device: DeviceName,
+    /// The reason, for the record.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: String,
+    /// Who orders it, for the same [default: the number of the user who types].
+    #[arg(long, value_name = "NAME", env = "SUDO_USER")]
+    pub(crate) by: Option<String>,
+}

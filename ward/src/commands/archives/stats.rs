@@ -1,0 +1,123 @@
+//! `ward archive stats`: what there is of which device, what was deleted, what is held. Needs no
+//! KMS.
+
+use archive::reader::{Counts, Stats};
+use serde::Serialize;
+
+use super::hold::HoldView;
+use crate::arguments::GlobalOptions;
+use crate::commands::archive;
+use crate::error::Failure;
+use crate::output::{Output, print};
+use crate::text::{Table, time};
+
+/// Counts by the indexes of the segments.
+pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
+    let archive = archive(global)?;
+    let holds = archive.holds()?;
+    let holds = holds.into_values().map(HoldView::from).collect();
+    print(global.format(), &StatsView::new(archive.stats()?, holds))
+}
+
+/// An archive at a glance, as shown.
+#[derive(Serialize)]
+struct StatsView {
+    segments: u64,
+    objects: u64,
+    bytes: u64,
+    /// Null in an empty archive.
+    from: Option<String>,
+    to: Option<String>,
+    devices: Vec<DeviceView>,
+    /// What was deleted since it had expired.
+    deleted: CountsView,
+    holds: Vec<HoldView>,
+}
+
+#[derive(Serialize)]
+struct DeviceView {
+    /// Empty where nobody knows whose it is.
+    device: String,
+    objects: u64,
+    /// Sealed, which is a little more than was sent.
+    bytes: u64,
+}
+
+#[derive(Serialize)]
+struct CountsView {
+    segments: u64,
+    objects: u64,
+    bytes: u64,
+    /// Null where nothing was deleted.
+    up_to: Option<String>,
+}
+
+impl StatsView {
+    fn new(stats: Stats, holds: Vec<HoldView>) -> Self {
+        let Counts {
+            segments,
+            objects,
+            bytes,
+            from_ms,
+            to_ms,
+        } = stats.held;
+        let devices = stats
+            .devices
+            .into_iter()
+            .map(|(device, counts)| DeviceView {
+                device,
+                objects: counts.objects,
+                bytes: counts.bytes,
+            });
+        Self {
+            segments,
+            objects,
+            bytes,
+            from: from_ms.map(time),
+            to: to_ms.map(time),
+            devices: devices.collect(),
+            deleted: CountsView {
+                segments: stats.deleted.segments,
+                objects: stats.deleted.objects,
+                bytes: stats.deleted.bytes,
+                up_to: stats.deleted.to_ms.map(time),
+            },
+            holds,
+        }
+    }
+}
+
+impl Output for StatsView {
+    fn text(&self) -> String {
+        let none = || "-".to_owned();
+        let mut text = format!(
+            "{} objects in {} segments, {} bytes, from {} to {}\n",
+            self.objects,
+            self.segments,
+            self.bytes,
+            self.from.clone().unwrap_or_else(none),
+            self.to.clone().unwrap_or_else(none),
+        );
+        if let Some(up_to) = &self.deleted.up_to {
+            let CountsView {
+                segments, objects, ..
+            } = self.deleted;
+            let line =
+                format!("deleted: {objects} objects in {segments} segments, up to {up_to}\n");
+            text.push_str(&line);
+        }
+        for hold in &self.holds {
+            text.push_str(&hold.line());
+        }
+        let mut table = Table::new(&["DEVICE", "OBJECTS", "BYTES"]);
+        for device in &self.devices {
+            let name = match device.device.as_str() {
+                "" => "unknown",
+                name => name,
+            };
+            let [objects, bytes] = [device.objects, device.bytes].map(|it| it.to_string());
+            table.row([name.to_owned(), objects, bytes]);
+        }
+        text + &table.text()
+    }
+}

@@ -1,0 +1,248 @@
+//! `ward archive verify`: checks that the archive is whole and that every object in it opens.
+
+use archive::reader::{
+    Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
+};
+use envelope::segment::segment_name;
+use kms_client::client::SigningKey;
+use serde::Serialize;
+
+use super::ledger::LedgerView;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::{VerifyArchiveArguments, archive};
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+
+/// Checks everything; what is found is shown, and a finding is a failure.
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    arguments: &VerifyArchiveArguments,
+) -> Result<(), Failure> {
+    let (archive, client) = (archive(global)?, client(global)?);
+    let structure = archive.verify_structure()?;
+    let report = archive.verify(Filter::default(), &client).await?;
+    let mut found = ReportView::new(&structure, &report);
+    // A KMS that gives no keys gives no anchors either.
+    let reachable = report.stopped.is_none().then_some(&client);
+    found.compare_ledger(LedgerView::find(&archive, reachable, arguments).await?);
+    if let (Some(name), None) = (&arguments.signed_by, &report.stopped) {
+        let key = SigningKey {
+            client: &client,
+            name,
+        };
+        let signatures = archive.verify_signatures(&key).await?;
+        found.intact &= signatures.are_sound();
+        found.signatures = Some(SignaturesView::from(&signatures));
+    }
+    print(global.format(), &found)?;
+    if found.is_damaged() {
+        return Err(damage(&found));
+    }
+    if let Some(ledger) = &found.ledger {
+        ledger.refuse()?;
+    }
+    if let Some(signatures) = found.signatures.filter(|_| !found.intact) {
+        signatures.refuse()?;
+    }
+    if let Some(why) = report.stopped {
+        let checked = found.objects + found.truncated;
+        return Err(Failure::from(why).of(format!(
+            "{checked} objects were checked and no damage was found, then the KMS or the store \
+             could not be asked; check again when it answers"
+        )));
+    }
+    if let Some(why) = report.withheld_why {
+        return Err(Failure::from(why).of(format!(
+            "no damage was found, and {} objects were not checked since the KMS refuses their \
+             keys",
+            found.withheld
+        )));
+    }
+    match found.ledger.and_then(|ledger| ledger.not_compared) {
+        Some(why) => Err(why.of(
+            "no damage was found, and the ledger was not compared with its anchor in the \
+             cluster, so the newest segments may be missing",
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Checks what can be checked without a KMS; nothing is decrypted.
+pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
+    let archive = archive(global)?;
+    let structure = archive.verify_structure()?;
+    let mut found = ReportView::new(&structure, &VerifyReport::default());
+    found.compare_ledger(LedgerView::alone(&archive)?);
+    (found.intact, found.finished) = (false, false);
+    print(global.format(), &found)?;
+    if found.is_damaged() {
+        return Err(damage(&found));
+    }
+    found.ledger.map_or(Ok(()), |ledger| ledger.refuse())
+}
+
+fn damage(found: &ReportView) -> Failure {
+    let sentence = format!(
+        "{} objects do not open, {} places are damaged, {} objects lack their beginning, \
+         {} their key, {} streams have bytes that nothing covers: restore the folder from a copy",
+        found.failed, found.damaged, found.orphans, found.keyless, found.uncovered
+    );
+    Failure::new(Reason::OPEN_FAILED, sentence)
+}
+
+/// What was found, as shown.
+#[derive(Serialize)]
+struct ReportView {
+    /// Whether everything was checked and found whole.
+    #[serde(rename = "sound")]
+    intact: bool,
+    /// Whether everything was checked; false where the KMS did not answer, or was not to be used.
+    finished: bool,
+    objects: u64,
+    bytes: u64,
+    truncated: u64,
+    open: u64,
+    gaps: u64,
+    failed: u64,
+    /// Objects whose keys the KMS refuses, which is no damage.
+    withheld: u64,
+    damaged: u64,
+    orphans: u64,
+    keyless: u64,
+    /// Directions of flows with bytes that neither an object nor a gap covers.
+    uncovered: u64,
+    /// Segments that were deleted since everything in them had expired, which is no damage.
+    deleted_segments: u64,
+    /// Null where there is no ledger, as in an export.
+    ledger: Option<LedgerView>,
+    /// Null unless signatures were to be checked.
+    signatures: Option<SignaturesView>,
+    /// The first of what failed; `failed` counts all.
+    findings: Vec<FindingView>,
+}
+
+/// The signatures of closed segments: numbers of segments, as in their files' names.
+#[derive(Serialize)]
+struct SignaturesView {
+    good: u64,
+    missing: Vec<String>,
+    wrong: Vec<String>,
+}
+
+impl From<&SignatureReport> for SignaturesView {
+    fn from(found: &SignatureReport) -> Self {
+        let names = |segments: &[u64]| segments.iter().copied().map(segment_name).collect();
+        Self {
+            good: found.good,
+            missing: names(&found.missing),
+            wrong: names(&found.wrong),
+        }
+    }
+}
+
+impl SignaturesView {
+    fn refuse(&self) -> Result<(), Failure> {
+        let sentence = match (self.wrong.first(), self.missing.first()) {
+            (Some(first), _) => format!(
+                "{} segments are not what was signed, the first is {first}: restore them from a copy",
+                self.wrong.len()
+            ),
+            (None, Some(first)) => format!(
+                "{} closed segments have no signature, the first is {first}: a gateway signs within \
+                 a minute while the KMS lets it; look at its log",
+                self.missing.len()
+            ),
+            (None, None) => return Ok(()),
+        };
+        Err(Failure::new(Reason::CHECK_FAILED, sentence))
+    }
+}
+
+/// Something that failed.
+#[derive(Serialize)]
+struct FindingView {
+    /// Null for a place that could not be read.
+    object_id: Option<String>,
+    reason: String,
+    what: String,
+}
+
+impl From<&Finding> for FindingView {
+    fn from(finding: &Finding) -> Self {
+        Self {
+            object_id: finding.object.map(|object| object.to_string()),
+            reason: finding.error.reason().to_string(),
+            what: sys::talk::chain(&finding.error),
+        }
+    }
+}
+
+impl ReportView {
+    fn new(structure: &StructureReport, report: &VerifyReport) -> Self {
+        Self {
+            intact: structure.is_sound() && report.is_sound(),
+            finished: report.stopped.is_none(),
+            objects: report.opened,
+            bytes: report.bytes,
+            truncated: report.truncated,
+            open: structure.open,
+            gaps: report.gaps,
+            failed: report.failed,
+            withheld: report.withheld,
+            damaged: structure.damaged,
+            orphans: structure.orphans,
+            keyless: structure.keyless,
+            uncovered: structure.uncovered,
+            deleted_segments: structure.deleted,
+            ledger: None,
+            signatures: None,
+            findings: report.failures.iter().map(FindingView::from).collect(),
+        }
+    }
+
+    fn compare_ledger(&mut self, ledger: Option<LedgerView>) {
+        self.intact &= ledger.as_ref().is_none_or(LedgerView::is_intact);
+        self.finished &= ledger.as_ref().is_none_or(|it| it.not_compared.is_none());
+        self.ledger = ledger;
+    }
+
+    fn is_damaged(&self) -> bool {
+        let places = [self.damaged, self.orphans, self.keyless, self.uncovered];
+        self.failed > 0 || places.iter().any(|count| *count > 0)
+    }
+}
+
+impl Output for ReportView {
+    fn text(&self) -> String {
+        let rows = [
+            ("objects opened", self.objects),
+            ("bytes", self.bytes),
+            ("cut by a stop", self.truncated),
+            ("still open", self.open),
+            ("gaps", self.gaps),
+            ("not opened", self.failed),
+            ("keys kept back", self.withheld),
+            ("damaged places", self.damaged),
+            ("without beginning", self.orphans),
+            ("without key", self.keyless),
+            ("not covered", self.uncovered),
+            ("segments deleted", self.deleted_segments),
+        ];
+        let line = |(name, count): (&str, u64)| format!("{name:<18} {count}\n");
+        let mut text: String = rows.map(line).concat();
+        if let Some(ledger) = &self.ledger {
+            text.push_str(&ledger.text());
+        }
+        if let Some(signatures) = &self.signatures {
+            text.push_str(&line(("segments as signed", signatures.good)));
+            text.push_str(&line(("not as signed", signatures.wrong.len() as u64)));
+            text.push_str(&line(("not signed", signatures.missing.len() as u64)));
+        }
+        for finding in &self.findings {
+            let object = finding.object_id.as_deref().unwrap_or("a place");
+            text.push_str(&format!("{object}: {}\n", finding.what));
+        }
+        text
+    }
+}

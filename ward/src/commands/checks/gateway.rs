@@ -1,0 +1,225 @@
+//! `ward gateway --check`: everything that keeps a gateway from running here, said at once.
+
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::Path;
+
+use archive::reader::S3Store;
+use common::identity::{IdentityDir, Role as SpiffeRole};
+use gateway_proxy::config::Config;
+use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
+use gateway_proxy::socket::{self, SocketKind};
+
+use super::tls;
+use crate::host::checks;
+use crate::report::Report;
+
+/// Looks at the settings, and at everything they name. Binds each port and writes to the archive's
+/// store for a moment; changes nothing, and connects to no server: Ward does that for a device's
+/// flow alone.
+pub(crate) fn report(path: &Path) -> Report {
+    let mut report = Report::default();
+    let written = match ConfigFile::load(path) {
+        Ok(written) => written,
+        Err(error) => {
+            report.error("settings", &error);
+            return report;
+        }
+    };
+    identity(&mut report, &written);
+    if written.state_dir.exists() {
+        checks::folder(&mut report, "state_dir", &written.state_dir);
+    }
+    listeners(&mut report, &written);
+    match written.role {
+        Role::Edge => devices(&mut report, &written),
+        Role::Core => servers(&mut report, &written),
+    }
+    tls::report(&mut report, &written);
+    let problems = Config::errors(written);
+    if problems.is_empty() {
+        report.ok("settings", format!("{} is understood", path.display()));
+    }
+    for problem in &problems {
+        report.error("settings", problem);
+    }
+    report
+}
+
+fn identity(report: &mut Report, written: &ConfigFile) {
+    let dir = &written.identity_dir;
+    if !checks::folder(report, "identity_dir", dir) {
+        return;
+    }
+    checks::identity(report, dir);
+    let Ok(identity) = IdentityDir::new(dir).load() else {
+        return;
+    };
+    let id = identity.id();
+    if id.role() != SpiffeRole::Gateway || id.id() != written.id {
+        let finding = format!("{} is {id}, not gateway `{}`", dir.display(), written.id);
+        report.fail(
+            "id",
+            finding,
+            "set id to what the certificate says, or enrol this gateway",
+        );
+    }
+    match IdentityDir::new(dir).load_endpoints() {
+        Ok(nodes) => report.ok("KMS", format!("{} node(s) are known", nodes.len())),
+        Err(error) => report.error("KMS", &error),
+    }
+}
+
+fn listeners(report: &mut Report, written: &ConfigFile) {
+    let running = gateway_proxy::is_running(&written.state_dir);
+    let mut port = |name: &str, address: SocketAddr, purpose: SocketKind| {
+        let bind = || socket::listen(address, purpose);
+        checks::port(report, name, &address.to_string(), running, SYSTEMD, bind);
+    };
+    port("ops.listen", written.ops.listen, SocketKind::Tunnels);
+    for (at, route) in written.routes.iter().enumerate() {
+        // Another host's address cannot be tried by everybody who may check: see below.
+        if !route.transparent {
+            port(
+                &format!("route[{at}].listen"),
+                route.listen,
+                SocketKind::Local,
+            );
+        }
+    }
+    for (at, reverse) in written.reverse_listeners.iter().enumerate() {
+        let name = format!("reverse_listener[{at}].listen");
+        port(&name, reverse.listen, SocketKind::Local);
+    }
+    if let Some(tunnel) = &written.tunnel {
+        port("tunnel.listen", tunnel.listen, SocketKind::Tunnels);
+    }
+    transparent(report, written);
+}
+
+/// Looks whether addresses of other hosts may be used, where they are to be.
+fn transparent(report: &mut Report, written: &ConfigFile) {
+    let takes = written.routes.iter().any(|route| route.transparent);
+    let keeps = written
+        .services
+        .iter()
+        .any(|service| service.preserve_source);
+    let subject = match (takes, keeps) {
+        (false, false) => return,
+        (true, _) => "transparent",
+        (false, true) => "keep_source",
+    };
+    match socket::check_transparent() {
+        Ok(()) => report.ok(subject, "this user may use addresses of other hosts"),
+        Err(error) => {
+            let finding = format!("this user may not use addresses of other hosts: {error}");
+            let remedy = "the service needs CAP_NET_ADMIN: install ward-gateway-transparent.conf";
+            report.warn(subject, finding, remedy);
+        }
+    }
+}
+
+fn devices(report: &mut Report, written: &ConfigFile) {
+    if written.routes.is_empty() && written.reverse_routes.is_empty() {
+        let remedy = "add a [[route]] for each port that a device connects to";
+        report.warn("route", "no device has a route", remedy);
+    }
+    for (at, core) in written.cores.iter().enumerate() {
+        name(report, &format!("core[{at}].address"), &core.address);
+    }
+    for (at, route) in written.routes.iter().enumerate() {
+        if let Some(core) = &route.core {
+            name(report, &format!("route[{at}].core"), core);
+        }
+        let subject = format!("route[{at}].device");
+        device(report, written, &subject, &route.device);
+    }
+    for (at, route) in written.reverse_routes.iter().enumerate() {
+        if let Some(core) = &route.core {
+            name(report, &format!("reverse_route[{at}].core"), core);
+        }
+        let target = format!("reverse_route[{at}].target");
+        name(report, &target, &route.target);
+        let subject = format!("reverse_route[{at}].device");
+        device(report, written, &subject, &route.device);
+    }
+}
+
+fn device(report: &mut Report, written: &ConfigFile, subject: &str, device: &str) {
+    let dir = written.state_dir.join("devices").join(device);
+    if IdentityDir::new(&dir).has_certificate() {
+        checks::identity(report, &dir);
+        return;
+    }
+    let finding = format!("{device} has no certificate here yet");
+    let remedy =
+        format!("enrol it with `ward device enroll {device}`; the edge then gets one from the KMS");
+    report.warn(subject, finding, remedy);
+}
+
+fn servers(report: &mut Report, written: &ConfigFile) {
+    if written.services.is_empty() {
+        let remedy = "add a [[service]] for each server behind this core";
+        report.warn("service", "no server is named", remedy);
+    }
+    for (at, service) in written.services.iter().enumerate() {
+        name(
+            report,
+            &format!("service[{at}].upstream"),
+            &service.upstream,
+        );
+        if service.devices.is_empty() {
+            let finding = format!("no device may reach `{}`", service.name);
+            let remedy = "name the devices in `devices`";
+            report.warn(format!("service[{at}].devices"), finding, remedy);
+        }
+    }
+    let kept = written.archive.as_ref();
+    if let Some(archive) = kept.filter(|archive| archive.mode == ArchiveMode::On) {
+        if archive.dir.exists() {
+            checks::folder(report, "archive.dir", &archive.dir);
+        }
+        if let Some(store) = &archive.store {
+            try_store(report, store);
+        }
+    }
+}
+
+/// Writes a small file to the archive's store and removes it.
+fn try_store(report: &mut Report, written: &ArchiveStore) {
+    let subject = "archive.store";
+    let tried = match S3Store::new(written.settings()).and_then(|store| store.trial()) {
+        Ok(tried) => tried,
+        Err(error) => return report.error(subject, &error),
+    };
+    let url = &written.url;
+    report.ok(subject, format!("{url} can be written"));
+    if tried.replaces {
+        let finding = format!("{url} replaces files that must not be there yet");
+        let remedy = "the store ignores If-None-Match, so that two archives in one place are \
+                      noticed late: give each core a url of its own";
+        report.warn(subject, finding, remedy);
+    }
+    if tried.keeps_versions {
+        let finding = format!("{url} keeps versions of what is removed");
+        let remedy = "what expires here is hidden there, and removed once the store lets it go: let \
+                      the bucket's retention end with that of the archive, and permit \
+                      s3:DeleteObjectVersion";
+        report.warn(subject, finding, remedy);
+    }
+}
+
+/// Looks a name up, as each connection will; a name server may be away today.
+fn name(report: &mut Report, subject: &str, address: &str) {
+    match address.to_socket_addrs() {
+        Ok(found) if found.len() > 0 => report.ok(subject, format!("{address} is known")),
+        Ok(_) => report.warn(subject, format!("{address} has no address"), NAME),
+        // The check of the settings reports what is not HOST:PORT.
+        Err(error) if error.kind() == std::io::ErrorKind::InvalidInput => {}
+        Err(error) => report.warn(subject, format!("{address} is not found: {error}"), NAME),
+    }
+}
+
+/// Who may have a port while the gateway does not run.
+const SYSTEMD: &str = "; if it is systemd, for ward-gateway.socket, this is as it should be";
+
+const NAME: &str = "check the name, /etc/hosts and the name server, or write an address";

@@ -1,0 +1,84 @@
+//! What `ward gateway --check` finds in the certificate files of TLS on the legs: they are others'
+//! to renew, and a device or server stands still when nobody did.
+
+use std::path::Path;
+use std::time::Duration;
+
+use gateway_proxy::config::CertificateFiles;
+use gateway_proxy::config::file::ConfigFile;
+use gateway_proxy::socket::tls::files::{self, CertificateDates};
+use gateway_proxy::socket::tls::pinned;
+
+use crate::report::Report;
+use crate::text::time;
+
+pub(super) fn report(report: &mut Report, written: &ConfigFile) {
+    for (name, segment) in &written.tls {
+        for (at, own) in segment.certificates.iter().enumerate() {
+            let subject = format!("tls.{name}.certificates[{at}]");
+            if certificate(report, &subject, own).is_some_and(|facts| facts.names.is_empty()) {
+                let finding = format!("{} has no name", own.chain.display());
+                let remedy = "most devices look for the name that they connect to: let the \
+                              authority write it as a subjectAltName";
+                report.warn(&subject, finding, remedy);
+            }
+        }
+        if let Some(path) = &segment.client_ca {
+            trusted(report, &format!("tls.{name}.client_ca"), path);
+        }
+    }
+    for (at, service) in written.services.iter().enumerate() {
+        let Some(tls) = &service.tls else {
+            continue;
+        };
+        if let Some(path) = &tls.ca {
+            trusted(report, &format!("service[{at}].tls.ca"), path);
+        }
+        if let Some(path) = &tls.pinned {
+            let subject = format!("service[{at}].tls.pinned");
+            match pinned::check(path) {
+                Ok(found) => report.ok(&subject, format!("{} holds {found}", path.display())),
+                Err(error) => report.error(&subject, &error),
+            }
+        }
+        if let Some(own) = &tls.certificate {
+            certificate(report, &format!("service[{at}].tls.certificate"), own);
+        }
+    }
+}
+
+/// Looks at a certificate that the gateway shows, its key and its dates.
+fn certificate(
+    report: &mut Report,
+    subject: &str,
+    own: &CertificateFiles,
+) -> Option<CertificateDates> {
+    let facts = match files::certified(own).and_then(|_| files::facts(&own.chain)) {
+        Ok(facts) => facts,
+        Err(error) => {
+            report.error(subject, &error);
+            return None;
+        }
+    };
+    let (path, until) = (own.chain.display(), time(facts.not_after_ms));
+    let left_ms = facts.not_after_ms.saturating_sub(sys::clock::wall_ms());
+    let remedy = "renew it in its place: the gateway reads it again by itself";
+    if left_ms == 0 {
+        report.fail(subject, format!("{path} ended at {until}"), remedy);
+    } else if Duration::from_millis(left_ms) < SOON {
+        report.warn(subject, format!("{path} ends at {until}"), remedy);
+    } else {
+        report.ok(subject, format!("{path} is valid until {until}"));
+    }
+    Some(facts)
+}
+
+fn trusted(report: &mut Report, subject: &str, path: &Path) {
+    match files::certificates(path) {
+        Ok(found) => report.ok(subject, format!("{} holds {}", path.display(), found.len())),
+        Err(error) => report.error(subject, &error),
+    }
+}
+
+/// Time enough for somebody to ask an authority.
+const SOON: Duration = Duration::from_secs(14 * 24 * 3600);

@@ -1,0 +1,164 @@
+//! The health of the cluster and its nodes, as `ward cluster status` words it.
+
+use std::fmt;
+use std::time::Duration;
+
+use kms_client::model::{ClusterHealth, NodeProblem, NodeStatus};
+
+/// The health of one node.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum State {
+    /// Nothing is wrong.
+    Healthy,
+    /// It catches up.
+    CatchingUp,
+    /// It has caught up for the first time, and votes after the second.
+    CaughtUp(Duration, Duration),
+    /// What is wrong with it.
+    Failing(Vec<String>),
+}
+
+impl State {
+    pub(super) fn of(node: &NodeStatus, health: Option<&ClusterHealth>) -> Self {
+        if !node.ailments.is_empty() {
+            let problems = node.ailments.iter();
+            let problems = problems.map(|it| problem_text(*it, node.last_contact));
+            return Self::Failing(problems.collect());
+        }
+        match (node.voter, node.steady, health) {
+            (true, _, _) | (_, _, None) => Self::Healthy,
+            (false, None, Some(_)) => Self::CatchingUp,
+            (false, Some(steady), Some(health)) => Self::CaughtUp(steady, health.steady_needed),
+        }
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Healthy => out.write_str("healthy"),
+            Self::CatchingUp => out.write_str("catching up"),
+            Self::CaughtUp(caught_up, needed) => {
+                let (caught_up, needed) = (caught_up.as_secs(), needed.as_secs());
+                write!(out, "caught up for {caught_up} of {needed} s")
+            }
+            Self::Failing(problems) => out.write_str(&problems.join(", ")),
+        }
+    }
+}
+
+fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String {
+    let text = match problem {
+        NodeProblem::Unreachable => "does not answer",
+        NodeProblem::Silent => {
+            return match last_contact {
+                Some(ago) => format!("not heard by the leader for {} s", ago.as_secs()),
+                None => "never heard by the leader".to_owned(),
+            };
+        }
+        NodeProblem::Behind => "behind",
+        NodeProblem::Sealed => "sealed",
+        NodeProblem::AuditUnavailable => "cannot write its audit log",
+        NodeProblem::StorageFull => "disk full",
+        NodeProblem::ClockBehind => "clock far behind",
+        NodeProblem::LogTorn => "log lost its end, catching up",
+        NodeProblem::Stopping => "stopping",
+        NodeProblem::Leaving => "being removed",
+        NodeProblem::Other => "a problem that this version does not know; a newer ward names it",
+    };
+    text.to_owned()
+}
+
+/// The cluster as a whole, in a line: how many voters may fail, and which nodes have problems.
+pub(super) fn summary<'a>(
+    health: Option<&ClusterHealth>,
+    nodes: impl Iterator<Item = (String, &'a State)>,
+) -> String {
+    let Some(health) = health else {
+        return String::new();
+    };
+    if health.told_by.is_none() {
+        return "not healthy: no leader answers; no voter may fail\n".to_owned();
+    }
+    let failing = nodes.filter(|(_, state)| matches!(state, State::Failing(_)));
+    let failing: Vec<_> = failing
+        .map(|(name, state)| format!("{name} {state}"))
+        .collect();
+    let may_fail = match health.failure_tolerance {
+        0 => "no voter may fail".to_owned(),
+        1 => "1 voter may fail".to_owned(),
+        more => format!("{more} voters may fail"),
+    };
+    match health.healthy {
+        true => format!("healthy; {may_fail}\n"),
+        false => format!("not healthy: {}; {may_fail}\n", failing.join("; ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use common::identity::NodeId;
+    use kms_client::model::NodeRole;
+
+    use super::*;
+
+    fn node(voter: bool, ailments: &[NodeProblem], steady_ms: Option<u64>) -> NodeStatus {
+        NodeStatus {
+            id: NodeId(2),
+            api_address: String::new(),
+            role: NodeRole::Follower,
+            sealed: false,
+            applied_index: 0,
+            pid: None,
+            join_address: String::new(),
+            voter,
+            ailments: ailments.to_vec(),
+            last_contact: Some(Duration::from_millis(12_900)),
+            lag_entries: None,
+            steady: steady_ms.map(Duration::from_millis),
+            format_known: None,
+        }
+    }
+
+    fn health(healthy: bool, failure_tolerance: u32, told_by: Option<NodeId>) -> ClusterHealth {
+        ClusterHealth {
+            healthy,
+            failure_tolerance,
+            steady_needed: Duration::from_secs(5),
+            told_by,
+        }
+    }
+
+    #[test]
+    fn the_problems_of_a_node_are_named() {
+        let check = |node: &NodeStatus, expected: &str| {
+            let state = State::of(node, Some(&health(true, 1, Some(NodeId(1)))));
+            assert_eq!(state.to_string(), expected);
+        };
+        check(&node(true, &[], Some(60_000)), "healthy");
+        check(&node(false, &[], None), "catching up");
+        check(&node(false, &[], Some(3_999)), "caught up for 3 of 5 s");
+        check(
+            &node(true, &[NodeProblem::Silent, NodeProblem::Sealed], None),
+            "not heard by the leader for 12 s, sealed",
+        );
+    }
+
+    #[test]
+    fn the_summary_names_failing_nodes_and_how_many_more_may_fail() {
+        let state = |ailments: &[NodeProblem]| State::of(&node(true, ailments, None), None);
+        let states = [state(&[]), state(&[NodeProblem::Unreachable])];
+        let names = ["node-1", "node-2"].map(str::to_owned);
+        let text = |health: &ClusterHealth| {
+            let nodes = names.iter().cloned().zip(&states);
+            summary(Some(health), nodes)
+        };
+        let by = Some(NodeId(1));
+        assert_eq!(text(&health(true, 2, by)), "healthy; 2 voters may fail\n");
+        assert_eq!(
+            text(&health(false, 0, by)),
+            "not healthy: node-2 does not answer; no voter may fail\n"
+        );
+        assert!(text(&health(false, 0, None)).contains("no leader answers"));
+    }
+}

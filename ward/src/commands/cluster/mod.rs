@@ -1,0 +1,32 @@
+//! `ward cluster …`.
+
+pub(crate) mod health;
+pub(crate) mod status;
+pub(crate) mod transfer;
+
+use clap::{Args, Subcommand};
+
+use crate::commands::gateways::revoke::RevokeGatewayArguments;
+
+/// What to ask of the cluster.
+#[derive(Debug, Subcommand)]
+pub(crate) enum ClusterVerb {
+    /// Show leader, nodes and gateways, their problems, and how many nodes may fail.
+    Status,
+    /// Make another node the leader, before you work on the host of this one.
+    #[command(alias = "transfer")]
+    TransferLeadership(TransferArguments),
+    /// Revoke a gateway that is lost, stolen or taken out of use. Orders wait for it until its last
+    /// lease and the offline allowances have expired.
+    ///
+    /// Asks for confirmation at a terminal.
+    RevokeGateway(RevokeGatewayArguments),
+}
+
+/// Who shall lead.
+#[derive(Args, Debug)]
+pub(crate) struct TransferArguments {
+    /// The N of node-N in `ward cluster status` [default: the fittest].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) to: Option<u64>,
+}

@@ -1,0 +1,103 @@
+//! Confirmation before something is revoked for good: lists what stops, and asks for the id again.
+//! Scripts have no terminal and are not asked.
+
+use std::io::IsTerminal;
+use std::path::Path;
+
+use gateway_proxy::flow::FlowState;
+use kms_client::Client;
+
+use crate::arguments::GlobalOptions;
+use crate::error::{Failure, Reason};
+use crate::output::{print_note, prompt};
+
+/// Confirms that devices are revoked.
+pub(super) async fn confirm_devices(
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    let known = client.list_devices().await.unwrap_or_default();
+    let flows = flows_here(&global.data_dir, "edge");
+    for id in ids {
+        if let Some(device) = known.iter().find(|device| device.id == *id) {
+            let inventory = device.inventory.as_ref();
+            let what = inventory.map(|it| format!("{} {}", it.vendor, it.model));
+            let what = what.map(|what| what.trim().to_owned());
+            let what = what.filter(|what| !what.is_empty());
+            let what = what.map_or(String::new(), |what| format!(" ({what})"));
+            print_note(format_args!(
+                "{id}{what}: {}",
+                connections(&flows, |flow| flow.device == *id)
+            ));
+        }
+    }
+    print_note(
+        "After this they are cut off for good, and their certificates are refused; their archive stays. \
+         `contain --level isolate` cuts them off until `release`.",
+    );
+    confirm(&ids.join(" "))
+}
+
+/// Confirms that a gateway is revoked.
+pub(super) async fn confirm_gateway(
+    global: &GlobalOptions,
+    client: &Client,
+    id: &str,
+) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    let devices = client.list_devices().await.unwrap_or_default();
+    let of_gateway = devices
+        .iter()
+        .filter(|device| device.gateway.as_deref() == Some(id));
+    let of_gateway: Vec<_> = of_gateway.map(|device| &*device.id).collect();
+    let devices = match of_gateway.len() {
+        0 => "no device is bound to it alone".to_owned(),
+        count => format!(
+            "no other gateway serves {count} devices: {}",
+            of_gateway.join(", ")
+        ),
+    };
+    let flows = flows_here(&global.data_dir, id);
+    print_note(format_args!(
+        "{id}: {}; {devices}",
+        connections(&flows, |_| true)
+    ));
+    print_note("After this it forwards nothing, and its certificate is refused for good.");
+    confirm(id)
+}
+
+fn is_at_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// The flows of a gateway of this machine's `ward up`; none where it does not answer.
+fn flows_here(data_dir: &Path, gateway: &str) -> Option<Vec<FlowState>> {
+    crate::commands::gateway_socket::flows_of(&data_dir.join(gateway).join("gateway.toml")).ok()
+}
+
+fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> bool) -> String {
+    match flows {
+        Some(flows) => {
+            let count = flows.iter().filter(|flow| which(flow)).count();
+            format!("{count} connections are open now")
+        }
+        None => "its connections end".to_owned(),
+    }
+}
+
+fn confirm(id: &str) -> Result<(), Failure> {
+    let typed = prompt(&format!("To revoke, type {id} again: "))?;
+    match typed.split_whitespace().eq(id.split_whitespace()) {
+        true => Ok(()),
+        false => {
+            let sentence = "nothing was revoked: the ids do not match";
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! `ward device contain`, `release`, `revoke`, and what `describe` tells of an order under way.
+
+use std::time::{Duration, Instant};
+
+use common::case_id::case_label;
+use kms_client::Client;
+use kms_client::model::{ContainLevel, ContainOrder, ContainmentReport};
+
+use super::each::{self, Outcome};
+use crate::arguments::GlobalOptions;
+use crate::commands::devices::view::ReportView;
+use crate::commands::policies::known_services;
+use crate::commands::{ContainArguments, Level, OrderArguments, RevokeArguments, confirm};
+use crate::error::{Failure, Reason};
+use crate::output::print_note;
+
+/// Contains devices, and waits as long as was asked.
+pub(super) async fn contain(
+    global: &GlobalOptions,
+    client: &Client,
+    arguments: ContainArguments,
+) -> Result<(), Failure> {
+    let ids = &arguments.devices.ids;
+    if arguments.level == Level::Revoke && !arguments.yes {
+        confirm::confirm_devices(global, client, ids).await?;
+    }
+    let order = ContainOrder {
+        level: match arguments.level {
+            Level::Observe => ContainLevel::Observe,
+            Level::Restrict => ContainLevel::Restrict,
+            Level::Isolate => ContainLevel::Isolate,
+            Level::Revoke => ContainLevel::Revoke,
+        },
+        services: arguments.service,
+        case_id: case(&arguments.order),
+    };
+    let wait = Wait::of(&arguments.order);
+    let order_one = async |id: &str| {
+        known_services::check(global, id, &order.services);
+        Ok(client.contain_device(id, &order).await?)
+    };
+    let ask = async |id: String, left| client.describe_containment(&id, left).await;
+    let follow = async |report| wait.follow(&ask, report).await;
+    each::run(global, client, ids, order_one, follow).await
+}
+
+/// Revokes devices, and waits as long as was asked.
+pub(super) async fn revoke(
+    global: &GlobalOptions,
+    client: &Client,
+    arguments: RevokeArguments,
+) -> Result<(), Failure> {
+    let ids = &arguments.devices.ids;
+    if !arguments.yes {
+        confirm::confirm_devices(global, client, ids).await?;
+    }
+    let (case, wait) = (case(&arguments.order), Wait::of(&arguments.order));
+    let order_one = async |id: &str| Ok(client.revoke_device(id, case.as_deref()).await?);
+    let ask = async |id: String, left| client.describe_containment(&id, left).await;
+    let follow = async |report| wait.follow(&ask, report).await;
+    each::run(global, client, ids, order_one, follow).await
+}
+
+/// Ends the orders that stand for devices.
+pub(super) async fn release(
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+) -> Result<(), Failure> {
+    let order_one = async |id: &str| Ok(client.release_device(id).await?);
+    let follow = async |device| {
+        let report = ReportView::new(device, Some(true), Vec::new());
+        Outcome::ordered(report, None)
+    };
+    each::run(global, client, ids, order_one, follow).await
+}
+
+/// Describes a device, and how far its order is carried out where the leader can be asked.
+pub(super) async fn describe(client: &Client, device_id: &str) -> Result<ReportView, Failure> {
+    let device = client.describe_device(device_id).await?;
+    if device.containment.settled || device.containment.level == ContainLevel::None {
+        return Ok(ReportView::new(device, Some(true), Vec::new()));
+    }
+    let containment = client.describe_containment(device_id, Duration::ZERO);
+    match containment.await {
+        Ok(report) => Ok(ReportView::from(report)),
+        Err(error) => {
+            print_note(format!(
+                "how far the order is carried out only the leader tells: {error}"
+            ));
+            Ok(ReportView::new(device, None, Vec::new()))
+        }
+    }
+}
+
+/// The case as it is kept, which is said where that is not as it was typed.
+fn case(order: &OrderArguments) -> Option<String> {
+    let case = Some(case_label(&order.case)).filter(|case| !case.is_empty())?;
+    if case != order.case {
+        print_note(format_args!("the case is kept as {case}"));
+    }
+    Some(case)
+}
+
+/// Until when it is waited for orders to be carried out; they stand in any case.
+struct Wait {
+    seconds: Option<u32>,
+    end: Instant,
+}
+
+impl Wait {
+    fn of(order: &OrderArguments) -> Self {
+        let seconds = Duration::from_secs(order.wait.unwrap_or(0).into());
+        Self {
+            seconds: order.wait,
+            end: sys::clock::monotonic() + seconds,
+        }
+    }
+
+    /// Asks on until the order is complete or the time is over, which is a failure. Asks once at
+    /// least: the time may have passed while others were followed. Asking needs a permission of its
+    /// own, so whoever did not want to wait has no need of it.
+    async fn follow(
+        &self,
+        ask: &impl AsyncFn(String, Duration) -> Result<ContainmentReport, common::error::Error>,
+        mut report: ContainmentReport,
+    ) -> Outcome {
+        let Some(seconds) = self.seconds else {
+            return Outcome::ordered(report.into(), None);
+        };
+        let mut is_over = false;
+        while !report.is_complete() && !is_over {
+            let left = self.end.saturating_duration_since(sys::clock::monotonic());
+            is_over = left.is_zero();
+            match ask(report.device.id.clone(), left).await {
+                Ok(further) => report = further,
+                Err(error) => {
+                    let failure = Failure::from(error).of("the order stands, and how far it is");
+                    return Outcome::ordered(report.into(), Some(failure));
+                }
+            }
+        }
+        let late = (!report.is_complete()).then(|| not_complete(&report, seconds));
+        Outcome::ordered(report.into(), late)
+    }
+}
+
+fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
+    let gateways = report.pending.iter().map(|gateway| &*gateway.gateway_id);
+    let gateways = gateways.collect::<Vec<_>>().join(", ");
+    let id = &report.device.id;
+    let sentence = format!(
+        "the order stands, and after {seconds} s {gateways} had not carried it out; look with \
+         `ward device describe {id}`"
+    );
+    Failure::new(Reason::DEADLINE, sentence)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use envelope::id::KeyId;
+    use kms_client::model::{Containment, Device, DeviceState, PendingGateway};
+
+    use super::*;
+
+    /// An order that one gateway has not carried out.
+    fn pending() -> ContainmentReport {
+        let edge = PendingGateway {
+            gateway_id: "edge".to_owned(),
+            remaining: Duration::from_secs(60),
+        };
+        ContainmentReport {
+            device: Device {
+                id: "mon-1".to_owned(),
+                inventory: None,
+                state: DeviceState::Active,
+                key_id: KeyId::from_bytes([1; 16]),
+                gateway: None,
+                enrolled_ms: 0,
+                revision: 1,
+                containment: Containment::default(),
+                offline_allowance: Duration::ZERO,
+            },
+            pending: vec![edge],
+        }
+    }
+
+    /// How often it is asked how far an order is carried out, where the second answer says that it
+    /// is complete.
+    async fn status_requests(wait: Option<u32>) -> u32 {
+        let order = OrderArguments {
+            case: String::new(),
+            wait,
+        };
+        let status_requests = Cell::new(0);
+        let ask = async |_: String, _: Duration| {
+            status_requests.set(status_requests.get() + 1);
+            let mut report = pending();
+            report
+                .pending
+                .truncate(usize::from(status_requests.get() < 2));
+            Ok(report)
+        };
+        Wait::of(&order).follow(&ask, pending()).await;
+        status_requests.get()
+    }
+
+    // Mutations: whoever may contain a device and may not ask about it is told of a failure; an
+    // order whose time is over before it is followed counts as not carried out.
+    #[tokio::test]
+    async fn the_progress_of_an_order_is_requested_only_with_wait() {
+        assert_eq!(status_requests(None).await, 0);
+        assert_eq!(status_requests(Some(0)).await, 1);
+        assert_eq!(status_requests(Some(60)).await, 2);
+    }
+}

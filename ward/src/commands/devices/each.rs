@@ -1,0 +1,186 @@
+//! One order for one or several devices: each is answered for by itself.
+
+use std::collections::BTreeSet;
+
+use futures::{StreamExt, stream};
+use kms_client::Client;
+use serde::Serialize;
+
+use super::known;
+use super::view::ReportView;
+use crate::arguments::GlobalOptions;
+use crate::error::Failure;
+use crate::output::{Output, print};
+use crate::route::DeviceName;
+use crate::text::Table;
+
+/// What became of an order for one device: it may stand, and yet not be carried out in time.
+pub(super) struct Outcome {
+    report: Option<ReportView>,
+    failure: Option<Failure>,
+}
+
+impl Outcome {
+    /// It stands; a failure says what did not come about.
+    pub(super) fn ordered(report: ReportView, failure: Option<Failure>) -> Self {
+        Self {
+            report: Some(report),
+            failure,
+        }
+    }
+}
+
+/// Gives `order` for each device, then lets `follow` see how far it is carried out, and shows what
+/// became of it. Fails when any did.
+pub(super) async fn run<T>(
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+    order: impl AsyncFn(&str) -> Result<T, Failure>,
+    follow: impl AsyncFn(T) -> Outcome,
+) -> Result<(), Failure> {
+    let mut seen = BTreeSet::new();
+    let ids: Vec<_> = ids.iter().filter(|id| seen.insert(*id)).collect();
+    let order = async |id: &String| match id.parse::<DeviceName>() {
+        Ok(name) => order(name.as_str()).await,
+        Err(problem) => Err(known::no_id(problem)),
+    };
+    let follow = async |id: &String, given| {
+        let outcome = match given {
+            Ok(given) => follow(given).await,
+            Err(failure) => Outcome {
+                report: None,
+                failure: Some(known::with_nearest(client, id, failure).await),
+            },
+        };
+        (id.clone(), outcome)
+    };
+    let mut outcomes = order_all_then_follow(&ids, order, follow).await;
+    if outcomes.len() > 1 {
+        return several(global, outcomes);
+    }
+    match outcomes.pop() {
+        Some((_, Outcome { report, failure })) => {
+            if let Some(report) = report {
+                print(global.format(), &report)?;
+            }
+            failure.map_or(Ok(()), Err)
+        }
+        None => Ok(()),
+    }
+}
+
+/// Gives every order before any is followed: how long it takes to carry one out keeps no other
+/// device connected.
+async fn order_all_then_follow<T, U>(
+    ids: &[&String],
+    order: impl AsyncFn(&String) -> T,
+    follow: impl AsyncFn(&String, T) -> U,
+) -> Vec<U> {
+    let given = ids.iter().map(async |id| (*id, order(id).await));
+    let given: Vec<_> = stream::iter(given).buffered(AT_ONCE_MAX).collect().await;
+    let followed = given.into_iter().map(async |(id, it)| follow(id, it).await);
+    stream::iter(followed).buffered(AT_ONCE_MAX).collect().await
+}
+
+/// Requests under way at a time: as many as a node takes on one connection.
+const AT_ONCE_MAX: usize = 256;
+
+fn several(global: &GlobalOptions, outcomes: Vec<(String, Outcome)>) -> Result<(), Failure> {
+    let count = outcomes.len();
+    let failures = outcomes.iter().filter_map(|(id, outcome)| {
+        let failure = outcome.failure.as_ref()?;
+        Some(failure.clone().of(id))
+    });
+    let failures: Vec<_> = failures.collect();
+    let views = outcomes.into_iter().map(OutcomeView::from);
+    print(global.format(), &OutcomeList(views.collect()))?;
+    match failures.first() {
+        None => Ok(()),
+        Some(first) => {
+            let failed = failures.len();
+            Err(first
+                .clone()
+                .of(format!("{failed} of {count} devices failed, the first")))
+        }
+    }
+}
+
+/// Outcomes, as shown: one JSON array.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct OutcomeList(Vec<OutcomeView>);
+
+/// An outcome, as shown.
+#[derive(Serialize)]
+struct OutcomeView {
+    #[serde(flatten)]
+    of: Of,
+    /// Null when the order stands, and is carried out as far as was waited for.
+    error: Option<ErrorView>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Of {
+    Report(Box<ReportView>),
+    Nothing { device_id: String },
+}
+
+#[derive(Serialize)]
+struct ErrorView {
+    reason: String,
+    message: String,
+}
+
+impl From<(String, Outcome)> for OutcomeView {
+    fn from((device_id, Outcome { report, failure }): (String, Outcome)) -> Self {
+        Self {
+            of: match report {
+                Some(report) => Of::Report(Box::new(report)),
+                None => Of::Nothing { device_id },
+            },
+            error: failure.map(|failure| ErrorView {
+                reason: failure.reason().to_string(),
+                message: failure.sentence().to_owned(),
+            }),
+        }
+    }
+}
+
+impl Output for OutcomeList {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["DEVICE", "CONTAINED", "ORDER"]);
+        for OutcomeView { of, error } in &self.0 {
+            let failed = error
+                .as_ref()
+                .map(|error| format!("failed: {}", error.reason));
+            let (device, level, order) = match of {
+                Of::Report(report) => report.cells(),
+                Of::Nothing { device_id } => (device_id.clone(), "unchanged".to_owned(), None),
+            };
+            table.row([device, level, order.or(failed).unwrap_or_default()]);
+        }
+        table.text()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    // Mutation: each order is followed before the next ones are given.
+    #[tokio::test]
+    async fn every_order_is_given_before_any_is_followed() {
+        let ids: Vec<_> = (0..3 * AT_ONCE_MAX).map(|n| format!("mon-{n}")).collect();
+        let ids: Vec<_> = ids.iter().collect();
+        let ordered = Cell::new(0);
+        let order = async |_: &String| ordered.set(ordered.get() + 1);
+        let follow = async |id: &String, ()| (id.clone(), ordered.get());
+        let followed = order_all_then_follow(&ids, order, follow).await;
+        let expected = ids.iter().map(|id| ((*id).clone(), ids.len()));
+        assert_eq!(followed, expected.collect::<Vec<_>>());
+    }
+}

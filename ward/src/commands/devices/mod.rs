@@ -1,0 +1,280 @@
+//! `ward device …`.
+
+pub(crate) mod contain;
+pub(crate) mod each;
+pub(crate) mod known;
+pub(crate) mod plaintext;
+pub(crate) mod verbs;
+pub(crate) mod view;
+
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStrExt;
+use std::time::Duration;
+
+use clap::builder::{OsStringValueParser, TypedValueParser};
+use clap::{Args, Subcommand};
+
+use crate::duration;
+use crate::route::DeviceName;
+
+/// What to do with devices.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeviceVerb {
+    /// Enrol a device and make its key `device/ID`.
+    Enroll(Box<EnrollArguments>),
+    /// Let another edge gateway serve a device.
+    ///
+    /// Key, archive and containment stay as they are. The certificate that the former gateway has
+    /// for the device is refused from then on, and the new one gets its own.
+    Move(MoveArguments),
+    /// List all devices by id.
+    List,
+    /// Show one device, and how far an order for it is carried out.
+    Describe(DeviceArguments),
+    /// Contain devices; the order replaces the one in force.
+    ///
+    /// Each device has its own result; the exit status is 1 if any has failed.
+    Contain(ContainArguments),
+    /// End the containment of devices.
+    Release(DevicesArguments),
+    /// Revoke devices for good: flows, identity and new data keys; their archive stays readable.
+    ///
+    /// Asks for confirmation at a terminal.
+    Revoke(RevokeArguments),
+    /// Set for how long gateways that cannot reach the KMS serve a device.
+    #[command(alias = "allowance")]
+    OfflineAllowance(AllowanceArguments),
+    /// Let a device's connections go to its server in plain text while no core can forward them.
+    /// Another operator must approve it.
+    ///
+    /// Only routes with `plain` in their edge's gateway.toml do it. Repeat the order, word for
+    /// word, once it is approved.
+    #[command(alias = "plain")]
+    AllowPlaintext(PlainArguments),
+}
+
+impl DeviceVerb {
+    /// The devices that were named, for orders that take several.
+    fn devices(&self) -> Option<&DevicesArguments> {
+        let (Self::Contain(ContainArguments { devices, .. })
+        | Self::Release(devices)
+        | Self::Revoke(RevokeArguments { devices, .. })) = self
+        else {
+            return None;
+        };
+        Some(devices)
+    }
+
+    /// Whether more than one device was named.
+    pub(super) fn names_several(&self) -> bool {
+        self.devices().is_some_and(|devices| devices.ids.len() > 1)
+    }
+
+    /// What one argument alone does not show to be wrong.
+    pub(super) fn conflict(&self) -> Option<String> {
+        if let Some(problem) = self.devices()?.conflict() {
+            return Some(problem);
+        }
+        let Self::Contain(contain) = self else {
+            return None;
+        };
+        match (contain.level == Level::Restrict, contain.service.is_empty()) {
+            (true, true) => Some(
+                "--level restrict needs a --service that stays open; to close all, isolate"
+                    .to_owned(),
+            ),
+            (false, false) => Some("--service goes with --level restrict alone".to_owned()),
+            (true, false) | (false, true) => None,
+        }
+    }
+}
+
+/// Which devices, how far, why.
+#[derive(Args, Debug)]
+pub(crate) struct ContainArguments {
+    #[command(flatten)]
+    pub(crate) devices: DevicesArguments,
+    /// How far: report its flows, keep only some, cut all, or cut all for good.
+    #[arg(long, value_name = "LEVEL", value_enum)]
+    pub(crate) level: Level,
+    /// With --level restrict: a service that its flows may still reach; several are allowed.
+    #[arg(long, value_name = "SERVICE")]
+    pub(crate) service: Vec<String>,
+    #[command(flatten)]
+    pub(crate) order: OrderArguments,
+    /// Do not ask for confirmation before --level revoke, which is for good.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+/// Which devices, why.
+#[derive(Args, Debug)]
+pub(crate) struct RevokeArguments {
+    #[command(flatten)]
+    pub(crate) devices: DevicesArguments,
+    #[command(flatten)]
+    pub(crate) order: OrderArguments,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+/// What goes with an order.
+#[derive(Args, Debug)]
+pub(crate) struct OrderArguments {
+    /// The case it belongs to, as your incident tool names it.
+    #[arg(
+        long,
+        value_name = "CASE",
+        default_value = "",
+        hide_default_value = true,
+        allow_hyphen_values = true,
+        value_parser = OsStringValueParser::new().map(comment)
+    )]
+    pub(crate) case: String,
+    /// Wait until every gateway carried it out or can forward no longer, so many seconds at most
+    /// [default when given without: 10]; exits with 1 when that was not enough.
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "10",
+        value_parser = clap::value_parser!(u32).range(1..=100_000)
+    )]
+    pub(crate) wait: Option<u32>,
+}
+
+/// Which device, how long, why; or no longer.
+#[derive(Args, Debug)]
+pub(crate) struct PlainArguments {
+    #[command(flatten)]
+    pub(crate) device: DeviceArguments,
+    /// For so long: 30m or 4h, at most 24h.
+    #[arg(long = "for", value_name = "TIME", value_parser = plaintext_ttl, required_unless_present = "end")]
+    pub(crate) ttl: Option<Duration>,
+    /// Why, for whoever approves it and for the auditor.
+    #[arg(long, value_name = "WHY", required_unless_present = "end")]
+    pub(crate) reason: Option<String>,
+    /// End the order that is in force. One operator is enough.
+    #[arg(long, conflicts_with_all = ["ttl", "reason"])]
+    pub(crate) end: bool,
+}
+
+fn plaintext_ttl(text: &str) -> Result<Duration, &'static str> {
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    duration::read(text, "smh", DAY).ok_or("a whole number and s, m or h, at most 24h, such as 4h")
+}
+
+/// Which device, how long.
+#[derive(Args, Debug)]
+pub(crate) struct AllowanceArguments {
+    #[command(flatten)]
+    pub(crate) device: DeviceArguments,
+    /// Seconds, 0 (nothing without the KMS) to 86400 (a day).
+    #[arg(value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=86_400))]
+    pub(crate) seconds: u32,
+}
+
+/// How far a device is contained.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Level {
+    /// Its flows go on; gateways report each of them.
+    Observe,
+    /// Only flows to the services named go on.
+    Restrict,
+    /// No flow goes on, until it is released.
+    Isolate,
+    /// No flow goes on, for good.
+    Revoke,
+}
+
+/// What somebody wrote for people, in whatever charset: it is no reason to refuse an order.
+fn comment(text: OsString) -> String {
+    match text.into_string() {
+        Ok(text) => text,
+        Err(text) => text.as_bytes().iter().copied().map(char::from).collect(),
+    }
+}
+
+/// Which devices.
+#[derive(Args, Debug)]
+pub(crate) struct DevicesArguments {
+    /// The ids: 1 to 64 of a-z 0-9 - . _
+    // Read one by one: a mistyped one keeps no other connected.
+    #[arg(value_name = "ID", required = true)]
+    pub(crate) ids: Vec<String>,
+}
+
+impl DevicesArguments {
+    /// Why none of the ids can be one, if that is so.
+    fn conflict(&self) -> Option<String> {
+        let problems = self.ids.iter().map(|id| id.parse::<DeviceName>().err());
+        let problems: Option<Vec<_>> = problems.collect();
+        problems?.into_iter().next()
+    }
+}
+
+/// Which device.
+#[derive(Args, Debug)]
+pub(crate) struct DeviceArguments {
+    /// Its id: 1 to 64 of a-z 0-9 - . _
+    #[arg(value_name = "ID")]
+    pub(crate) id: DeviceName,
+}
+
+/// Which device, and where it is now.
+#[derive(Args, Debug)]
+pub(crate) struct MoveArguments {
+    #[command(flatten)]
+    pub(crate) device: DeviceArguments,
+    /// The edge gateway that serves it from now on; '' for any.
+    #[arg(long, value_name = "EDGE")]
+    pub(crate) gateway: String,
+}
+
+/// The device and what the inventory shall hold of it.
+#[derive(Args, Debug)]
+pub(crate) struct EnrollArguments {
+    /// Its id: 1 to 64 of a-z 0-9 - . _
+    #[arg(value_name = "ID")]
+    pub(crate) id: DeviceName,
+    /// The manufacturer.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) vendor: String,
+    /// The model's name.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) model: String,
+    /// The serial number.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) serial: String,
+    /// The software version, as the vendor writes it.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) software_version: String,
+    /// The MAC address, lower-case, colon-separated.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) mac: String,
+    /// Ward, room, place.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) location: String,
+    /// The department or person that answers for it.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) owner: String,
+    /// How much harm its failure does: life-support, diagnostic, administrative.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) criticality: String,
+    /// What it carries: patient-data, none.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) data_sensitivity: String,
+    /// The edge gateway that serves it [default: any].
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) gateway: String,
+    /// The id is that of a revoked device: another one takes its place, with a new version of its
+    /// key.
+    #[arg(long = "anew")]
+    pub(crate) replace_revoked: bool,
+    /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400
+    /// [default: 3600].
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=86_400))]
+    pub(crate) offline_allowance: Option<u32>,
+}

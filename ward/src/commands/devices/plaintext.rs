@@ -1,0 +1,113 @@
+//! `ward device allow-plaintext`: an order that lets connections of a device go in plain text for a
+//! while. It is a policy like any other, so that it is approved, listed, told to gateways and ended
+//! as those are.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use common::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
+use kms_client::Client;
+use kms_client::model::Policy;
+use serde::Serialize;
+
+use crate::commands::PlainArguments;
+use crate::commands::policies::grant::quoted;
+use crate::error::Failure;
+use crate::output::{Output, print_note};
+use crate::text::time;
+
+/// An order, as shown.
+#[derive(Serialize)]
+pub(super) struct PlainView {
+    device_id: String,
+    policy: String,
+    /// Empty when it has ended.
+    until: String,
+}
+
+/// Puts the order, or ends it.
+pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<PlainView, Failure> {
+    let device = arguments.device.id.as_str();
+    let policy = plain_order_id(device);
+    let until = match arguments.end {
+        true => {
+            client.delete_policy(&policy).await?;
+            String::new()
+        }
+        false => {
+            // An order for none would be approved by somebody, and permit nothing.
+            client.describe_device(device).await?;
+            let reason = arguments.reason.as_deref().unwrap_or_default();
+            let text = text(&policy, device, reason);
+            let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
+            let put = client.put_ending_policy(&policy, &text, ttl).await?;
+            put.ends_ms.map(time).unwrap_or_default()
+        }
+    };
+    Ok(PlainView {
+        device_id: device.to_owned(),
+        policy,
+        until,
+    })
+}
+
+/// Until when flows of devices may go in plain text, by the ids of the orders.
+/// Without a leader it is not known, which is said.
+pub(super) async fn orders(client: &Client) -> Option<BTreeMap<String, u64>> {
+    let told = client.list_policies().await.inspect_err(|error| {
+        print_note(format!(
+            "who may go in plain text only the leader tells: {error}"
+        ));
+    });
+    let plain = told.ok()?.into_iter();
+    let plain = plain.filter(|policy| policy.id.starts_with(PLAIN_ORDER_PREFIX));
+    let ends = |policy: Policy| Some((policy.id, policy.ends_ms?));
+    Some(plain.filter_map(ends).collect())
+}
+
+fn text(policy: &str, device: &str, reason: &str) -> String {
+    format!(
+        "@id({})\n@reason({})\npermit (\n  principal == Ward::Device::{},\n  action == \
+         Ward::Action::\"ConnectPlain\",\n  resource\n);\n",
+        quoted(policy),
+        quoted(reason),
+        quoted(device)
+    )
+}
+
+impl Output for PlainView {
+    fn text(&self) -> String {
+        let (device, until) = (&self.device_id, &self.until);
+        match until.is_empty() {
+            true => format!("connections of {device} go in plain text no longer\n"),
+            false => format!(
+                "connections of {device} may go in plain text until {until}, while no core can carry \
+                 them\nend it: ward device allow-plaintext {device} --end\n"
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kms_server::policy::{PolicySet, PolicyText};
+
+    use super::*;
+
+    #[test]
+    fn an_order_is_one_for_every_device_and_reason() {
+        for device in ["mon-1", &"x".repeat(64)] {
+            let id = plain_order_id(device);
+            assert!(id.len() <= 64, "{id}");
+            let text = text(&id, device, "core \"west\"\nis down");
+            let (name, text) = (&*id, &*text);
+            let set = PolicySet::with(&[PolicyText { name, text }], 1).unwrap();
+            assert_eq!(set.in_plain(), [device]);
+        }
+        let (one, other) = (
+            format!("{}1", "x".repeat(63)),
+            format!("{}2", "x".repeat(63)),
+        );
+        assert_ne!(plain_order_id(&one), plain_order_id(&other));
+    }
+}

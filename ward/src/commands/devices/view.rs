@@ -1,0 +1,217 @@
+//! How devices and their containment are printed.
+
+use std::collections::BTreeMap;
+
+use common::flow_policy::plain_order_id;
+use kms_client::model::{
+    ContainLevel, Containment, ContainmentReport, Device, Inventory, PendingGateway,
+};
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use crate::output::Output;
+use crate::text::time;
+
+/// A device with the order that stands, as shown.
+#[derive(Serialize)]
+pub(super) struct ReportView {
+    #[serde(flatten)]
+    device: DeviceView,
+    /// None when no order stands.
+    #[serde(flatten)]
+    progress: Option<ProgressView>,
+}
+
+impl ReportView {
+    pub(crate) fn new(
+        device: Device,
+        complete: Option<bool>,
+        pending: Vec<PendingGateway>,
+    ) -> Self {
+        let device = DeviceView::from(device);
+        let progress = ProgressView { complete, pending };
+        Self {
+            progress: device.is_contained().then_some(progress),
+            device,
+        }
+    }
+}
+
+impl ReportView {
+    /// The device, how far it is contained, and how far that is carried out.
+    pub(super) fn cells(&self) -> (String, String, Option<String>) {
+        let order = self.progress.as_ref().map(|progress| {
+            let pending = progress.pending.iter().map(|gateway| &*gateway.gateway_id);
+            let pending: Vec<_> = pending.collect();
+            match pending.is_empty() {
+                true => "complete".to_owned(),
+                false => format!("waits for {}", pending.join(", ")),
+            }
+        });
+        let (id, level) = self.device.id_and_level();
+        (id.to_owned(), level.to_owned(), order)
+    }
+
+    /// With the order for plain text that there is for the device among these.
+    pub(super) fn in_plain(self, orders: Option<&BTreeMap<String, u64>>) -> Self {
+        Self {
+            device: self.device.in_plain(orders),
+            ..self
+        }
+    }
+}
+
+impl From<ContainmentReport> for ReportView {
+    fn from(report: ContainmentReport) -> Self {
+        let complete = Some(report.is_complete());
+        Self::new(report.device, complete, report.pending)
+    }
+}
+
+impl Output for ReportView {
+    fn text(&self) -> String {
+        let mut text = self.device.text();
+        let Some(progress) = &self.progress else {
+            return text;
+        };
+        text.push_str(match progress.complete {
+            Some(true) => "order             complete: no gateway acts against it\n",
+            Some(false) => "order             pending\n",
+            None => "order             stands; how far it is, is not known\n",
+        });
+        for gateway in &progress.pending {
+            let (id, seconds) = (
+                &gateway.gateway_id,
+                gateway.remaining.as_millis().div_ceil(1000),
+            );
+            text.push_str(&format!(
+                "waits for         {id}, at most {seconds} s more\n"
+            ));
+        }
+        text
+    }
+}
+
+/// A device, as shown.
+#[derive(Serialize)]
+pub(super) struct DeviceView {
+    pub(crate) device_id: String,
+    pub(crate) state: &'static str,
+    key: String,
+    key_id: String,
+    pub(crate) gateway: String,
+    pub(crate) enrolled: String,
+    /// Where it is told.
+    #[serde(flatten)]
+    pub(crate) inventory: Option<Inventory>,
+    offline_allowance_s: u64,
+    /// Until when its flows may go in plain text; empty when they may not, null where it is not
+    /// known.
+    pub(crate) plain_until: Option<String>,
+    pub(crate) containment: Containment,
+}
+
+impl From<Device> for DeviceView {
+    fn from(device: Device) -> Self {
+        Self {
+            offline_allowance_s: device.offline_allowance.as_secs(),
+            plain_until: None,
+            containment: device.containment,
+            state: device.state.as_str(),
+            key: format!("device/{}", device.id),
+            key_id: device.key_id.to_string(),
+            gateway: device.gateway.unwrap_or_default(),
+            enrolled: time(device.enrolled_ms),
+            device_id: device.id,
+            inventory: device.inventory,
+        }
+    }
+}
+
+impl DeviceView {
+    fn rows(&self) -> Vec<(&'static str, &str)> {
+        let mut rows: Vec<(&str, &str)> = vec![
+            ("device", &self.device_id),
+            ("state", self.state),
+            ("key", &self.key),
+            ("key id", &self.key_id),
+            ("gateway", &self.gateway),
+            ("enrolled", &self.enrolled),
+        ];
+        if let Some(inventory) = &self.inventory {
+            rows.extend([
+                ("vendor", &*inventory.vendor),
+                ("model", &inventory.model),
+                ("serial", &inventory.serial),
+                ("software version", &inventory.software_version),
+                ("mac", &inventory.mac),
+                ("location", &inventory.location),
+                ("owner", &inventory.owner),
+                ("criticality", &inventory.criticality),
+                ("data sensitivity", &inventory.data_sensitivity),
+            ]);
+        }
+        rows
+    }
+
+    /// With the order for plain text that there is for it among these, where they are known.
+    pub(super) fn in_plain(mut self, orders: Option<&BTreeMap<String, u64>>) -> Self {
+        self.plain_until = orders.map(|orders| {
+            let until = orders.get(&plain_order_id(&self.device_id));
+            until.copied().map(time).unwrap_or_default()
+        });
+        self
+    }
+
+    /// Its id, and how far it is contained.
+    pub(super) fn id_and_level(&self) -> (&str, &str) {
+        (&self.device_id, self.containment.level.as_str())
+    }
+
+    /// Whether an order stands.
+    pub(super) fn is_contained(&self) -> bool {
+        self.containment.level != ContainLevel::None
+    }
+
+    fn order_rows(&self) -> Vec<(&'static str, String)> {
+        let mut rows = vec![(
+            "offline allowance",
+            format!("{} s", self.offline_allowance_s),
+        )];
+        rows.push((
+            "PLAIN TEXT until",
+            self.plain_until.clone().unwrap_or_default(),
+        ));
+        if self.is_contained() {
+            let order = &self.containment;
+            rows.push(("contained", order.level.to_string()));
+            rows.push(("services", order.services.join(", ")));
+            rows.push(("ordered", time(order.ordered_ms)));
+            rows.push(("by", order.by.clone()));
+            rows.push(("case", order.case_id.clone()));
+        }
+        rows
+    }
+}
+
+impl Output for DeviceView {
+    fn text(&self) -> String {
+        let rows = self.rows().into_iter();
+        let rows = rows.map(|(name, value)| (name, value.to_owned()));
+        let known = rows
+            .chain(self.order_rows())
+            .filter(|(_, value)| !value.is_empty());
+        known
+            .map(|(name, value)| format!("{name:<17} {}\n", visible_value(&value)))
+            .collect()
+    }
+}
+
+/// How far an order is carried out, as shown.
+#[derive(Serialize)]
+pub(crate) struct ProgressView {
+    /// Whether every gateway carried the order out or can forward no longer; null when the leader
+    /// was not reached.
+    pub(crate) complete: Option<bool>,
+    pub(crate) pending: Vec<PendingGateway>,
+}

@@ -1,0 +1,89 @@
+//! Asks a gateway process on this host through its admin socket.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use gateway_proxy::admin::{self, AdminResponse as Told, Request, SOCKET, Status};
+use gateway_proxy::config::file::ConfigFile;
+use gateway_proxy::flow::FlowState;
+use serde::de::DeserializeOwned;
+
+use crate::error::{Failure, Reason};
+
+/// What the gateway carries.
+pub(crate) fn flows_of(config: &Path) -> Result<Vec<FlowState>, Failure> {
+    Running::of(config)?.request(&Request::Flows)
+}
+
+/// The gateway that runs on the `state_dir` of some settings.
+pub(crate) struct Running {
+    pub(crate) state_dir: PathBuf,
+}
+
+impl Running {
+    /// Reads no more of the file than where that is: the gateway says itself what is wrong with it.
+    pub(crate) fn of(config: &Path) -> Result<Self, Failure> {
+        let written = ConfigFile::load(config);
+        let written = written.map_err(|error| Failure::with_reason("INVALID_ARGUMENT", &error))?;
+        let state_dir = written.state_dir;
+        Ok(Self { state_dir })
+    }
+
+    pub(crate) fn settings(&self) -> Result<toml::Table, Failure> {
+        let said: String = self.request(&Request::Settings)?;
+        said.parse().map_err(|error| {
+            let sentence = format!("the gateway's settings cannot be read: {error}");
+            Failure::new(Reason::INTERNAL, sentence)
+        })
+    }
+
+    pub(crate) fn request<T: DeserializeOwned>(&self, request: &Request) -> Result<T, Failure> {
+        match admin::send_request(&self.state_dir.join(SOCKET), request) {
+            Ok(Told::Done(value)) => Ok(value),
+            Ok(Told::Refused { reason, sentence }) => {
+                Err(Failure::new(Reason::parse(&reason), sentence))
+            }
+            Err(error) => Err(self.connection_error(&error)),
+        }
+    }
+
+    /// Waits until this process is the gateway. One that cannot be ends by itself.
+    pub(crate) fn wait_for(&self, process: u32) -> Result<(), Failure> {
+        loop {
+            // Between two processes nobody answers.
+            let status = self.request::<Status>(&Request::Status);
+            if status.is_ok_and(|status| status.process == process) {
+                return Ok(());
+            }
+            if !Path::new("/proc").join(process.to_string()).exists() {
+                let sentence = format!(
+                    "process {process} was to take over, and has ended: its last words are in the \
+                     gateway's log; see whether `ward gateway status` answers, and start it if not"
+                );
+                return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+            }
+            std::thread::sleep(CHECK_INTERVAL);
+        }
+    }
+
+    fn connection_error(&self, error: &std::io::Error) -> Failure {
+        let dir = self.state_dir.display();
+        if [ErrorKind::NotFound, ErrorKind::ConnectionRefused].contains(&error.kind()) {
+            let sentence = format!("no gateway runs on the state_dir {dir}: start it first");
+            return Failure::new(Reason::UNAVAILABLE, sentence);
+        }
+        if error.kind() == ErrorKind::PermissionDenied {
+            let sentence = format!(
+                "the gateway on {dir} takes orders from its own user and from root alone: repeat \
+                 this as one of them"
+            );
+            return Failure::new(Reason::DENIED, sentence);
+        }
+        let sentence = format!("the gateway on {dir} does not answer: {error}; see its log");
+        Failure::new(Reason::UNAVAILABLE, sentence)
+    }
+}
+
+/// How often it is looked whether the new process answers.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(50);

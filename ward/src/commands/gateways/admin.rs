@@ -1,0 +1,329 @@
+//! `ward gateway status` and others: they send requests to a running gateway's admin socket.
+
+use std::path::Path;
+
+use gateway_proxy::admin::{self, AdminResponse as Told, Fault, MemoryState, Request, Status};
+use gateway_proxy::config::{ConfigDiff, LoadedConfig};
+use gateway_proxy::edge::core_health::CoreState;
+use gateway_proxy::flow::FlowState;
+use gateway_proxy::limits::UPGRADE_DRAIN_TIMEOUT;
+use serde::Serialize;
+
+use super::serve::load;
+use crate::commands::gateway_socket::{Running, flows_of};
+use crate::commands::{DiffArguments, DrainArguments, UpgradeArguments};
+use crate::duration::written;
+use crate::error::{Failure, Reason};
+use crate::output::{Format, Output, line, print};
+use crate::text::Table;
+
+/// Shows how the gateway is, with the former processes that still end their flows.
+pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
+    let gateway = Running::of(config)?;
+    let now = gateway.request(&Request::Status)?;
+    // A file that cannot be used is not what it runs by.
+    let said = LoadedConfig::load(config).ok();
+    let settings = gateway.settings()?;
+    let is_current = said.is_some_and(|file| ConfigDiff::between(&settings, file.raw()).is_empty());
+    let former = admin::predecessors(&gateway.state_dir).unwrap_or_default();
+    // One that has ended meanwhile is gone.
+    let former =
+        former.iter().filter_map(
+            |socket| match admin::send_request(socket, &Request::Status) {
+                Ok(Told::Done(status)) => Some(status),
+                Ok(Told::Refused { .. }) | Err(_) => None,
+            },
+        );
+    let former = former.collect();
+    print(
+        format,
+        &StatusView {
+            now,
+            is_current,
+            former,
+        },
+    )
+}
+
+/// Lists what the gateway carries.
+pub(crate) fn flows(config: &Path, format: Format) -> Result<(), Failure> {
+    print(format, &FlowList(flows_of(config)?))
+}
+
+/// Shows what a reload would change.
+pub(crate) fn diff(arguments: &DiffArguments, format: Format) -> Result<(), Failure> {
+    let next = load(&arguments.config)?;
+    let changes = match &arguments.with {
+        Some(other) => load(other)?.changes(&next),
+        None => ConfigDiff::between(&Running::of(&arguments.config)?.settings()?, next.raw()),
+    };
+    print(format, &ChangeList(changes))
+}
+
+/// Lets the gateway take up its settings file again.
+pub(crate) fn reload(config: &Path, format: Format) -> Result<(), Failure> {
+    let gateway = Running::of(config)?;
+    let file = std::path::absolute(config)
+        .map_err(|error| Failure::io(format!("cannot find {}", config.display()), &error))?;
+    let changes = gateway.request(&Request::Reload { file })?;
+    print(format, &ChangeList(changes))
+}
+
+/// Lets the gateway accept nothing more, and waits for its flows.
+pub(crate) fn drain(arguments: &DrainArguments) -> Result<(), Failure> {
+    let gateway = Running::of(&arguments.gateway.config)?;
+    let within_s = arguments.timeout.as_secs();
+    match gateway.request(&Request::Drain { within_s })? {
+        0_usize => line("every flow has ended; the gateway accepts nothing until it is restarted"),
+        left => {
+            let sentence = format!(
+                "{left} flows are still open: `ward gateway flows` shows them, repeat this to wait \
+                 on, and stopping the gateway resets them"
+            );
+            Err(Failure::new(Reason::DEADLINE, sentence))
+        }
+    }
+}
+
+/// Lets the gateway's program take over from the one that runs.
+pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<(), Failure> {
+    let gateway = Running::of(&arguments.gateway.config)?;
+    // A gateway that runs by something else refuses.
+    let settings = load(&arguments.gateway.config)?.meant;
+    let drain = written(settings.drain, "dhm");
+    if settings.archives() && arguments.timeout.is_some() {
+        let sentence = format!(
+            "a core with an archive has one process at a time: its flows have {drain} to end, the \
+             `drain_seconds` of its settings; leave out --timeout"
+        );
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    let within = arguments.timeout.unwrap_or(UPGRADE_DRAIN_TIMEOUT);
+    let within_s = within.as_secs();
+    let process = gateway.request(&Request::Upgrade { within_s })?;
+    gateway.wait_for(process)?;
+    let former = match settings.archives() {
+        true => format!("has ended, and has reset what was still open after {drain}"),
+        false => format!("ends with its flows, within {}", written(within, "dhm")),
+    };
+    line(format!(
+        "process {process} has taken over; the former one {former}"
+    ))
+}
+
+/// How a gateway is, as shown.
+#[derive(Serialize)]
+struct StatusView {
+    #[serde(flatten)]
+    now: Status,
+    /// Whether its settings are those of the file.
+    is_current: bool,
+    /// Processes that still end their flows after an upgrade.
+    former: Vec<Status>,
+}
+
+impl Output for StatusView {
+    fn text(&self) -> String {
+        let Status {
+            id,
+            role,
+            version,
+            process,
+            state,
+            file,
+            flows,
+            plain_flows,
+            lease_s,
+            cores,
+            memory,
+            devices,
+            faults,
+            ..
+        } = &self.now;
+        let state = state.replace('_', " ");
+        let current = match self.is_current {
+            true => "",
+            false => ", which has changed since: see `ward gateway diff`",
+        };
+        let mut text = format!(
+            "{id} is {state}: {role}, version {version}, process {process}\n\
+             settings: {}{current}\nflows: {flows}\nlease: {lease_s} s\n{}",
+            file.display(),
+            memory_line(memory)
+        );
+        if *plain_flows > 0 {
+            text += &format!("PLAIN TEXT: {plain_flows} flows go past the cores, under an order\n");
+        }
+        for fault in faults {
+            text += &fault_line(fault, *devices);
+        }
+        for core in cores {
+            text += &core_line(core, cores);
+        }
+        for former in &self.former {
+            text += &format!(
+                "process {} ends its flows after an upgrade: {} are left\n",
+                former.process, former.flows
+            );
+        }
+        text
+    }
+}
+
+/// Which devices are not served, and why.
+fn fault_line(fault: &Fault, all: usize) -> String {
+    let more = fault.devices.saturating_sub(fault.names.len());
+    let more = match more {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    format!("{} ({}{more})\n", fault.line(all), fault.names.join(", "))
+}
+
+/// How much waits in flows, and whose it is.
+fn memory_line(memory: &MemoryState) -> String {
+    let [bytes, max, most] =
+        [memory.bytes, memory.max_bytes, memory.device_bytes].map(|it| it >> 20);
+    let whose = match &memory.device {
+        Some(device) if most > 0 => format!(", {most} MiB of them {device}'s"),
+        Some(_) | None => String::new(),
+    };
+    format!("memory: {bytes} of {max} MiB wait in flows{whose}\n")
+}
+
+/// How a core is, and its share of the flows.
+fn core_line(core: &CoreState, all: &[CoreState]) -> String {
+    let is = match (core.away_s, core.last_answer_s) {
+        (Some(away_s), _) => format!("has not answered for {away_s} s"),
+        (None, Some(_)) => "answers".to_owned(),
+        (None, None) => "was not probed yet".to_owned(),
+    };
+    let flows: usize = all.iter().map(|core| core.flows).sum();
+    let (id, address) = (&core.id, &core.address);
+    format!(
+        "core {id} at {address} {is}, and carries {} of {flows} flows\n",
+        core.flows
+    )
+}
+
+/// What a gateway carries, as shown.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct FlowList(Vec<FlowState>);
+
+impl Output for FlowList {
+    fn text(&self) -> String {
+        let heading = [
+            "DEVICE",
+            "SERVICE",
+            "PROTOCOL",
+            "TLS",
+            "SOURCE",
+            "CORE",
+            "LASTED",
+            "TO SERVICE",
+            "TO DEVICE",
+            "FLOW",
+        ];
+        let mut table = Table::new(&heading);
+        for flow in &self.0 {
+            let flow = flow.clone();
+            table.row([
+                flow.device,
+                flow.service,
+                flow.protocol,
+                flow.local_tls.unwrap_or_default(),
+                flow.source
+                    .map_or(String::new(), |source| source.to_string()),
+                match flow.plain {
+                    true => "(plain text)".to_owned(),
+                    false => flow.core.unwrap_or_default(),
+                },
+                format!("{} s", flow.lasted_s),
+                flow.to_service.to_string(),
+                flow.to_device.to_string(),
+                flow.flow,
+            ]);
+        }
+        table.text()
+    }
+}
+
+/// What differs, as shown.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct ChangeList(ConfigDiff);
+
+impl Output for ChangeList {
+    fn text(&self) -> String {
+        match self.0.is_empty() {
+            true => "nothing differs\n".to_owned(),
+            false => self.0.iter().map(|change| format!("{change}\n")).collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn core(id: &str, away_s: Option<u64>, last_answer_s: Option<u64>, flows: usize) -> CoreState {
+        CoreState {
+            id: id.into(),
+            address: "10.20.0.5:7200".into(),
+            away_s,
+            last_answer_s,
+            flows,
+        }
+    }
+
+    #[test]
+    fn each_core_has_a_line() {
+        let all = [
+            core("core-1", None, Some(2), 12),
+            core("core-2", Some(34), Some(40), 8),
+            core("core-3", None, None, 0),
+        ];
+        let lines: String = all.iter().map(|core| core_line(core, &all)).collect();
+        assert_eq!(
+            lines,
+            "core core-1 at 10.20.0.5:7200 answers, and carries 12 of 20 flows\n\
+             core core-2 at 10.20.0.5:7200 has not answered for 34 s, and carries 8 of 20 flows\n\
+             core core-3 at 10.20.0.5:7200 was not probed yet, and carries 0 of 20 flows\n"
+        );
+    }
+
+    #[test]
+    fn a_fault_has_the_number_of_devices_and_names_some() {
+        let fault = Fault {
+            reason: "NO_LEASE".into(),
+            effect: "not_served".into(),
+            sentence: "the KMS was not reached".into(),
+            devices: 3,
+            names: vec!["mon-1".into(), "mon-2".into()],
+            for_s: 12,
+        };
+        assert_eq!(
+            fault_line(&fault, 40),
+            "NO_LEASE: 3 of 40 devices not served for 12 s: the KMS was not reached \
+             (mon-1, mon-2 and 1 more)\n"
+        );
+    }
+
+    #[test]
+    fn the_flow_with_most_memory_is_named() {
+        let mut memory = MemoryState {
+            bytes: 70 << 20,
+            max_bytes: 512 << 20,
+            device: Some("ct-1".into()),
+            device_bytes: 60 << 20,
+        };
+        let named = "memory: 70 of 512 MiB wait in flows, 60 MiB of them ct-1's\n";
+        assert_eq!(memory_line(&memory), named);
+        memory.device = None;
+        assert_eq!(
+            memory_line(&memory),
+            "memory: 70 of 512 MiB wait in flows\n"
+        );
+    }
+}

@@ -1,0 +1,108 @@
+//! `ward gateway …`: what there is to do about a gateway that runs, and about its host.
+
+pub(crate) mod admin;
+pub(crate) mod health;
+pub(crate) mod revoke;
+pub(crate) mod serve;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use gateway_proxy::limits::UPGRADE_DRAIN_MAX;
+
+use crate::duration;
+
+/// What to do about a gateway.
+#[derive(Debug, Subcommand)]
+pub(crate) enum GatewayVerb {
+    /// Show its status, and whether its settings file has changed since it was loaded.
+    Status(GatewayArguments),
+    /// List its flows, the oldest first.
+    Flows(GatewayArguments),
+    /// Show what a reload would change, and what needs a restart.
+    Diff(DiffArguments),
+    /// Reload its settings file: all of it, or nothing and the reason. No flow ends.
+    Reload(GatewayArguments),
+    /// Accept no more flows and wait for the others to end; the process runs until it is stopped.
+    Drain(DrainArguments),
+    /// Replace the process by a new one of the present program; flows stay in the former process.
+    /// At a core with an archive they have the `drain_seconds` of its settings to end.
+    Upgrade(UpgradeArguments),
+    /// Print the commands by which this host's kernel lets the gateway take connections on their
+    /// way, or make them in devices' names. Changes nothing.
+    #[command(alias = "rules")]
+    FirewallRules(RulesArguments),
+}
+
+/// Which gateway.
+#[derive(Args, Debug)]
+pub(crate) struct GatewayArguments {
+    /// Its settings, gateway.toml.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+}
+
+/// What to compare.
+#[derive(Args, Debug)]
+pub(crate) struct DiffArguments {
+    /// The settings that are to come.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Compare with these, and not with the gateway that runs on the same state_dir.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) with: Option<PathBuf>,
+}
+
+/// How long to wait.
+#[derive(Args, Debug)]
+pub(crate) struct DrainArguments {
+    #[command(flatten)]
+    pub(crate) gateway: GatewayArguments,
+    /// Give up waiting after this time; no flow is cut.
+    #[arg(
+        long,
+        alias = "within",
+        value_name = "TIME",
+        default_value = "5m",
+        value_parser = drain_time
+    )]
+    pub(crate) timeout: Duration,
+}
+
+/// How long the former process may last.
+#[derive(Args, Debug)]
+pub(crate) struct UpgradeArguments {
+    #[command(flatten)]
+    pub(crate) gateway: GatewayArguments,
+    /// Reset what is still open after this time, 1h unless given; not for a core with an archive.
+    #[arg(long, alias = "within", value_name = "TIME", value_parser = upgrade_time)]
+    pub(crate) timeout: Option<Duration>,
+}
+
+/// For which gateway.
+#[derive(Args, Debug)]
+pub(crate) struct RulesArguments {
+    /// Its settings, gateway.toml.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Give the gateway, which refuses them, also what others send to the same servers through this
+    /// host; without it they go on as before, in clear.
+    #[arg(long)]
+    pub(crate) closed: bool,
+}
+
+fn drain_time(text: &str) -> Result<Duration, String> {
+    timeout(text, Duration::from_secs(7 * 24 * 60 * 60))
+}
+
+fn upgrade_time(text: &str) -> Result<Duration, String> {
+    timeout(text, UPGRADE_DRAIN_MAX)
+}
+
+fn timeout(text: &str, longest: Duration) -> Result<Duration, String> {
+    duration::read(text, "smhd", longest).ok_or_else(|| {
+        let longest = duration::written(longest, "dh");
+        format!("write a whole number and s, m, h or d, at most {longest}")
+    })
+}

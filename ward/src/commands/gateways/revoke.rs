@@ -1,0 +1,62 @@
+//! `ward cluster revoke-gateway`.
+
+use clap::Args;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::confirm;
+use crate::error::Failure;
+use crate::output::print_note;
+
+/// Revokes a gateway for good.
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    arguments: &RevokeGatewayArguments,
+) -> Result<(), Failure> {
+    let (client, gateway_id) = (client(global)?, &arguments.id);
+    if !arguments.yes {
+        confirm::confirm_gateway(global, &client, gateway_id).await?;
+    }
+    client.revoke_gateway(gateway_id).await?;
+    print_note(success_message(gateway_id));
+    Ok(())
+}
+
+fn success_message(gateway_id: &str) -> String {
+    format!(
+        "{gateway_id} is revoked, and other gateways refuse its certificates. If it runs somewhere, \
+         orders wait for it until its last lease and each device's offline allowance have run out. \
+         To enrol another edge with this id: `ward token create --role edge --id {gateway_id}`; \
+         another core: `ward token create --role core --id {gateway_id}`"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+
+    use super::*;
+    use crate::commands::Cli;
+
+    #[test]
+    fn the_commands_that_it_names_can_be_typed() {
+        let message = success_message("edge-1");
+        let commands: Vec<_> = message.split('`').skip(1).step_by(2).collect();
+        assert_eq!(commands.len(), 2, "{message}");
+        for command in commands {
+            let read = Cli::read(command.split_whitespace().map(OsString::from));
+            assert!(read.is_ok(), "{command}: {}", read.unwrap_err());
+        }
+    }
+}
+
+/// Which gateway.
+#[derive(Args, Debug)]
+pub(crate) struct RevokeGatewayArguments {
+    /// Its id, as `ward cluster status` shows it.
+    #[arg(value_name = "ID")]
+    pub(crate) id: String,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}

@@ -1,0 +1,36 @@
+//! `ward gateway`: one gateway, the same as the program `gateway-proxy`; or the rules of its host.
+
+use std::path::Path;
+
+use gateway_proxy::config::LoadedConfig;
+
+use crate::commands::{RulesArguments, ServeGatewayArguments};
+use crate::error::Failure;
+use crate::host::firewall;
+use crate::output::line;
+
+/// Runs until it is stopped.
+pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Result<(), Failure> {
+    let serve = &arguments.serve;
+    // Before the log has a thread.
+    let handed = gateway_proxy::inherited_listeners()?;
+    let _log = sys::log::start(&serve.log, warnings);
+    let file = load(&serve.config)?;
+    Ok(gateway_proxy::run(gateway_proxy::StartOptions {
+        file,
+        handed,
+        supervised: serve.supervised,
+        take_over: arguments.take_over,
+    })?)
+}
+
+/// Prints the firewall rules of the gateway's host.
+pub(crate) fn rules(arguments: &RulesArguments) -> Result<(), Failure> {
+    let config = load(&arguments.config)?.meant;
+    line(firewall::script(&config, arguments.closed).trim_end())
+}
+
+/// With everything that is wrong with it, so that it is mended once.
+pub(crate) fn load(path: &Path) -> Result<LoadedConfig, Failure> {
+    LoadedConfig::load(path).map_err(|problems| Failure::with_reason("INVALID_ARGUMENT", &problems))
+}

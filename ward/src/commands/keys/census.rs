@@ -1,0 +1,129 @@
+//! `ward key census`: what archives hold under which version of a key, and how well that is known.
+
+use kms_client::Client;
+use kms_client::model::{Census, KeySelector, KnownArchive};
+
+use super::rewrap;
+use crate::commands::CensusArguments;
+use crate::error::Failure;
+use crate::output::{Format, Output, print};
+use crate::text::Table;
+
+/// Does what was typed after `ward key census`.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: CensusArguments,
+) -> Result<(), Failure> {
+    let census = client.census(arguments.name.map(KeySelector::Name)).await?;
+    print(format, &census)
+}
+
+/// What is known of an archive, in one sentence.
+fn archive_text(archive: &KnownArchive, now_ms: u64) -> String {
+    let age = archive.age(now_ms).map(|age| age.as_secs());
+    let mut text = match (age, archive.is_current(now_ms)) {
+        (None, _) => "has never reported: its data keys are not counted".to_owned(),
+        (Some(age), true) => format!("reported {age} s ago"),
+        (Some(age), false) if archive.whole => {
+            format!("last reported {age} s ago: it may hold more data keys by now")
+        }
+        (Some(age), false) => {
+            format!("reported {age} s ago, not completely yet: it may hold more data keys")
+        }
+    };
+    if !archive.serves {
+        text.push_str("; it is no core gateway any more, and its archive may still exist");
+    }
+    if archive.damaged > 0 {
+        let damaged = archive.damaged;
+        text.push_str(&format!(
+            "; {damaged} of its side-cars cannot be read: data keys in them are not counted"
+        ));
+    }
+    format!("archive of {}: {text}\n", archive.gateway_id)
+}
+
+impl Output for Census {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["KEY", "VERSION", "STATE", "TERM", "DATA KEYS", "WHERE"]);
+        for key in &self.keys {
+            for version in &key.versions {
+                let primary = version.version == key.primary_version;
+                let gateways = version.gateways.iter();
+                let gateways = gateways.map(|(id, data_keys)| format!("{id}={data_keys}"));
+                table.row([
+                    key.name.clone(),
+                    format!(
+                        "{}{}",
+                        version.version.0,
+                        if primary { " primary" } else { "" }
+                    ),
+                    version.state.as_str().to_owned(),
+                    version.term.to_string(),
+                    match version.at_most {
+                        true => format!("at most {}", version.data_keys),
+                        false => version.data_keys.to_string(),
+                    },
+                    gateways.collect::<Vec<_>>().join(" "),
+                ]);
+            }
+        }
+        let mut text = table.text();
+        for key in &self.keys {
+            if let Some(rewrap) = &key.rewrap {
+                text.push_str(&rewrap::summary(rewrap, &key.name));
+            }
+        }
+        if self.archives.is_empty() {
+            text.push_str("no gateway has an archive\n");
+        }
+        for archive in &self.archives {
+            text.push_str(&archive_text(archive, self.now_ms));
+        }
+        text.push_str(NOT_COUNTED);
+        text
+    }
+}
+
+const NOT_COUNTED: &str =
+    "data keys that applications store, and copies of archives, are not counted\n";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sentence(reported_ms: Option<u64>, whole: bool, serves: bool, damaged: u32) -> String {
+        let archive = KnownArchive {
+            gateway_id: "core".to_owned(),
+            serves,
+            reported_ms,
+            whole,
+            damaged,
+        };
+        archive_text(&archive, 1_000_000)
+    }
+
+    #[test]
+    fn the_sentence_names_what_is_not_known() {
+        for (shown, part) in [
+            (
+                sentence(Some(997_000), true, true, 0),
+                "core: reported 3 s ago\n",
+            ),
+            (sentence(None, false, true, 0), "has never reported"),
+            (sentence(Some(1), true, true, 0), "last reported"),
+            (
+                sentence(Some(997_000), false, true, 0),
+                "not completely yet",
+            ),
+            (
+                sentence(Some(997_000), true, false, 0),
+                "no core gateway any more",
+            ),
+            (sentence(Some(997_000), true, true, 2), "2 of its side-cars"),
+        ] {
+            assert!(shown.contains(part), "{shown}");
+        }
+    }
+}

@@ -1,0 +1,382 @@
+//! `ward key …`.
+
+pub(crate) mod aliases;
+pub(crate) mod census;
+pub(crate) mod import;
+pub(crate) mod public_key;
+pub(crate) mod rewrap;
+pub(crate) mod rotation;
+pub(crate) mod sha256;
+
+use std::time::Duration;
+
+use clap::builder::PossibleValue;
+use clap::{Args, Subcommand, ValueEnum};
+use common::signature::KeyType;
+use envelope::id::KeyVersion;
+use kms_client::model::{Key, Labels, NewKey};
+
+use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
+use self::import::{ImportArguments, ParametersArguments, WrappedArguments};
+use self::rewrap::{CensusArguments, RewrapArguments};
+use self::rotation::{RotationArguments, period};
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+use crate::text::{Table, time};
+
+/// What to do with keys.
+#[derive(Debug, Subcommand)]
+pub(crate) enum KeyVerb {
+    /// Create a key with its first version.
+    Create(CreateKeyArguments),
+    /// Create a key of existing material, which is sealed on this machine.
+    Import(ImportArguments),
+    /// Get the parameters with which another program seals material.
+    ImportParameters(ParametersArguments),
+    /// Create a key of material that another program has sealed.
+    ImportWrapped(WrappedArguments),
+    /// List keys by name.
+    List(ListKeysArguments),
+    /// Show one key with its versions.
+    Describe(KeyArguments),
+    /// Show the public key of a version that signs, as PEM.
+    #[command(disable_version_flag = true)]
+    PublicKey(PublicKeyArguments),
+    /// Make a new version; everything encrypted from now on uses it.
+    Rotate(RotateArguments),
+    /// Refuse every use of a key, or of one version, on every node, from the answer on.
+    #[command(disable_version_flag = true)]
+    Disable(StateArguments),
+    /// Allow the use of a disabled key, or version, again.
+    #[command(disable_version_flag = true)]
+    Enable(StateArguments),
+    /// Refuse every use of versions below a minimum, or allow it again.
+    #[command(alias = "set-minimum")]
+    SetMinimumVersion(MinimumArguments),
+    /// Let the cluster rotate a key periodically, or stop that.
+    SetRotation(RotationArguments),
+    /// Count the archived data keys under each version of a key, as gateways reported them.
+    Census(CensusArguments),
+    /// Move archived data keys to the newest version of their key, at all gateways.
+    Rewrap(RewrapArguments),
+    /// Set and remove labels, by which `ward key list --label` finds keys.
+    Label(LabelArguments),
+    /// Manage aliases: names of keys, `alias/NAME`, that can be moved from key to key.
+    #[command(subcommand)]
+    Alias(AliasVerb),
+}
+
+impl KeyVerb {
+    /// What one argument alone does not show.
+    pub(crate) fn conflict(&self) -> Option<String> {
+        let labels = match self {
+            Self::Create(arguments) => &arguments.label,
+            Self::List(arguments) => &arguments.label,
+            Self::Label(arguments) => &arguments.set,
+            Self::Describe(_)
+            | Self::PublicKey(_)
+            | Self::Rotate(_)
+            | Self::Disable(_)
+            | Self::Enable(_)
+            | Self::SetMinimumVersion(_)
+            | Self::SetRotation(_)
+            | Self::Census(_)
+            | Self::Rewrap(_)
+            | Self::Import(_)
+            | Self::ImportParameters(_)
+            | Self::ImportWrapped(_)
+            | Self::Alias(_) => return None,
+        };
+        gather_labels(labels).err()
+    }
+}
+
+/// Does what was typed after `ward key`.
+pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
+    let client = client(global)?;
+    let key = match verb {
+        KeyVerb::List(filter) => {
+            let labels = labels(&filter.label)?;
+            let keys = client.list_labelled_keys(&filter.prefix, &labels).await?;
+            return print(global.format(), &keys);
+        }
+        KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
+        KeyVerb::Label(arguments) => {
+            let set = labels(&arguments.set)?;
+            client
+                .set_key_labels(arguments.name, &set, &arguments.remove)
+                .await?
+        }
+        KeyVerb::PublicKey(which) => {
+            return public_key::run(&client, global.format(), which).await;
+        }
+        KeyVerb::Census(arguments) => {
+            return census::run(&client, global.format(), arguments).await;
+        }
+        KeyVerb::Rewrap(arguments) => {
+            return rewrap::run(&client, global.format(), arguments).await;
+        }
+        KeyVerb::Create(key) => {
+            let (key_type, labels) = (key.key_type.0, labels(&key.label)?);
+            let every = key.rotate_every;
+            let key = NewKey {
+                name: key.name,
+                key_type,
+                labels,
+            };
+            rotation::create(&client, key, every).await?
+        }
+        KeyVerb::Import(arguments) => import::import(&client, arguments).await?,
+        KeyVerb::ImportWrapped(arguments) => import::wrapped(&client, arguments).await?,
+        KeyVerb::ImportParameters(arguments) => {
+            return import::parameters(&client, global.format(), arguments).await;
+        }
+        KeyVerb::Describe(key) => client.describe_key(key.name).await?,
+        KeyVerb::Rotate(key) => {
+            let expected = key.expected_primary.map(KeyVersion);
+            client.rotate_key(key.name, expected).await?
+        }
+        KeyVerb::Disable(which) => match which.version.map(KeyVersion) {
+            None => client.disable_key(which.name).await?,
+            Some(version) => client.disable_key_version(which.name, version).await?,
+        },
+        KeyVerb::Enable(which) => match which.version.map(KeyVersion) {
+            None => client.enable_key(which.name).await?,
+            Some(version) => client.enable_key_version(which.name, version).await?,
+        },
+        KeyVerb::SetMinimumVersion(arguments) => {
+            let (encrypt, decrypt) = (
+                arguments.encrypt.map(KeyVersion),
+                arguments.decrypt.map(KeyVersion),
+            );
+            client
+                .set_key_minimum(arguments.name, encrypt, decrypt)
+                .await?
+        }
+        KeyVerb::SetRotation(arguments) => rotation::set(&client, arguments).await?,
+    };
+    print(global.format(), &key)
+}
+
+fn labels(typed: &[Label]) -> Result<Labels, Failure> {
+    gather_labels(typed).map_err(|problem| Failure::new(Reason::INVALID_ARGUMENT, problem))
+}
+
+/// Which key to make.
+#[derive(Args, Debug)]
+pub(crate) struct CreateKeyArguments {
+    /// Its name: 1 to 128 letters, digits and / - . _
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// What it is for; cannot be changed later.
+    #[arg(long = "type", value_name = "TYPE", value_enum, default_value_t)]
+    pub(crate) key_type: KeyTypeArgument,
+    /// A label to find it by. May be repeated.
+    #[arg(long, value_name = "K=V")]
+    pub(crate) label: Vec<Label>,
+    /// Let the cluster rotate it after this time: 12h, 90d, 2y; one hour to ten years.
+    #[arg(long, value_name = "TIME", value_parser = period)]
+    pub(crate) rotate_every: Option<Duration>,
+}
+
+/// Which keys to list.
+#[derive(Args, Debug)]
+pub(crate) struct ListKeysArguments {
+    /// Only keys whose names begin with this.
+    #[arg(
+        long,
+        value_name = "TEXT",
+        default_value = "",
+        hide_default_value = true
+    )]
+    pub(crate) prefix: String,
+    /// Only keys that have this label. May be repeated: all of them.
+    #[arg(long, value_name = "K=V")]
+    pub(crate) label: Vec<Label>,
+}
+
+/// A type of key, by the word that the cluster's answers have.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct KeyTypeArgument(pub(crate) KeyType);
+
+impl ValueEnum for KeyTypeArgument {
+    fn value_variants<'a>() -> &'a [Self] {
+        const ALL: [KeyTypeArgument; 4] = [
+            KeyTypeArgument(KeyType::ALL[0]),
+            KeyTypeArgument(KeyType::ALL[1]),
+            KeyTypeArgument(KeyType::ALL[2]),
+            KeyTypeArgument(KeyType::ALL[3]),
+        ];
+        &ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        let help = match self.0 {
+            KeyType::Aes256Gcm => "encrypts and wraps data keys: encrypt, decrypt",
+            KeyType::HmacSha256 => "authenticates messages: mac, verify-mac",
+            KeyType::Ed25519 | KeyType::EcdsaP256 => "signs messages: sign, verify",
+        };
+        Some(PossibleValue::new(self.0.as_str()).help(help))
+    }
+}
+
+/// Whose public key.
+#[derive(Args, Debug)]
+pub(crate) struct PublicKeyArguments {
+    /// The key's name.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// Of this version [default: the primary].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) version: Option<u32>,
+}
+
+/// Which key to rotate.
+#[derive(Args, Debug)]
+pub(crate) struct RotateArguments {
+    /// Its name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// Only if this version is the primary now, so that two operators do not rotate twice.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) expected_primary: Option<u32>,
+}
+
+/// What to enable or disable.
+#[derive(Args, Debug)]
+pub(crate) struct StateArguments {
+    /// The key's name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// This version alone.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) version: Option<u32>,
+}
+
+/// Which versions may be used.
+#[derive(Args, Debug)]
+pub(crate) struct MinimumArguments {
+    /// The key's name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// The lowest version that may encrypt, sign or authenticate; at most the primary.
+    #[arg(long, value_name = "N", required_unless_present = "decrypt",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) encrypt: Option<u32>,
+    /// The lowest version that may be used at all; raises the other where needed.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) decrypt: Option<u32>,
+}
+
+/// Which key.
+#[derive(Args, Debug)]
+pub(crate) struct KeyArguments {
+    /// Its name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+}
+
+impl Output for Key {
+    fn text(&self) -> String {
+        let mut text = format!(
+            "name             {}\nkey id           {}\ntype             {}\norigin           {}\n\
+             state            {}\nprimary version  {}\nminimum          encrypt {}, decrypt {}\n",
+            self.name,
+            self.id,
+            self.key_type.as_str(),
+            self.origin(),
+            self.state.as_str(),
+            self.primary_version,
+            self.minimum_encrypt,
+            self.minimum_decrypt
+        );
+        for (key, value) in &self.labels {
+            text.push_str(&format!("label            {key}={value}\n"));
+        }
+        for alias in &self.aliases {
+            text.push_str(&format!("alias            {alias}\n"));
+        }
+        text.push_str(&rotation::text(self, sys::clock::wall_ms()));
+        for version in &self.versions {
+            let (state, created) = (version.state.as_str(), time(version.created_ms));
+            let version = version.version.0;
+            text.push_str(&format!("version {version:<8} {state}, made {created}\n"));
+        }
+        text
+    }
+}
+
+impl Output for Vec<Key> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&[
+            "NAME", "TYPE", "ORIGIN", "STATE", "PRIMARY", "VERSIONS", "KEY ID", "LABELS",
+        ]);
+        for key in self {
+            let labels = key.labels.iter();
+            let labels = labels.map(|(key, value)| format!("{key}={value}"));
+            table.row([
+                key.name.clone(),
+                key.key_type.as_str().to_owned(),
+                key.origin().to_owned(),
+                key.state.as_str().to_owned(),
+                key.primary_version.to_string(),
+                key.versions.len().to_string(),
+                key.id.to_string(),
+                labels.collect::<Vec<_>>().join(" "),
+            ]);
+        }
+        table.text()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+
+    use crate::commands::Cli;
+
+    #[test]
+    fn wrong_usage_of_keys_exits_with_2() {
+        for line in [
+            "ward key create k --type rsa",
+            "ward key public-key",
+            "ward key disable k --version 0",
+            "ward key set-minimum-version k",
+            "ward key create k --rotate-every 59m",
+            "ward key set-rotation k",
+            "ward key import k",
+            "ward key import --from f",
+            "ward key import-parameters k --ttl 25h",
+            "ward key import-wrapped 00 --from f",
+            "ward key set-rotation k --every 11y",
+            "ward key set-rotation k --every 1d --never",
+            "ward key rewrap",
+            "ward key rewrap k --rate 0",
+            "ward key rewrap k --rate 100001",
+            "ward key rewrap k --status --rate 5",
+            "ward key rewrap k --cancel --watch",
+            "ward key create k --label site",
+            "ward key create k --label a=1 --label a=2",
+            "ward key list --label =x",
+            "ward key label k",
+            "ward key label k --set a=1 --set a=2",
+            "ward key alias",
+            "ward key alias create alias/a",
+            "ward key alias move alias/a",
+            "ward key set-minimum-version k --decrypt 0",
+            "ward key rotate k --expected-primary 0",
+            "ward sign",
+            "ward sign --key k --version 0",
+            "ward verify --key k",
+            "ward verify --key k AAAA",
+            "ward verify-mac --key k v0:AAAA",
+            "ward random 0",
+            "ward random 1025",
+        ] {
+            let words = line.split_whitespace().map(OsString::from);
+            assert_eq!(Cli::read(words).unwrap_err().exit_code(), 2, "{line}");
+        }
+    }
+}

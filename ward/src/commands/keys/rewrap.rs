@@ -1,0 +1,217 @@
+//! `ward key census` and `ward key rewrap`.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use clap::Args;
+use indicatif::ProgressBar;
+use kms_client::Client;
+use kms_client::model::{GatewayRewrap, KeySelector, Rewrap, RewrapState};
+use serde::Serialize;
+
+use crate::error::{Failure, Reason};
+use crate::output::{Format, Output, print, print_note};
+use crate::text::time;
+
+/// Which keys.
+#[derive(Args, Debug)]
+pub(crate) struct CensusArguments {
+    /// The key's name, or an alias; a device's key is `device/ID` [default: all keys].
+    #[arg(value_name = "NAME")]
+    pub(crate) name: Option<String>,
+}
+
+/// Which key's archived data keys to move.
+#[derive(Args, Debug)]
+pub(crate) struct RewrapArguments {
+    /// The key's name, or an alias; a device's key is `device/ID`.
+    #[arg(value_name = "NAME")]
+    pub(crate) name: String,
+    /// At most so many data keys a second at each gateway [default: 500, or that of the job that
+    /// runs].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub(crate) rate: Option<u32>,
+    /// Show how far it is until it has ended. Ctrl-C ends the showing, not the job.
+    #[arg(long)]
+    pub(crate) watch: bool,
+    /// Start nothing; show how far the last job is.
+    #[arg(long, conflicts_with = "rate")]
+    pub(crate) status: bool,
+    /// End the job that runs. What was moved stays where it is.
+    #[arg(long, conflicts_with_all = ["rate", "watch", "status"])]
+    pub(crate) cancel: bool,
+}
+
+/// Does what was typed after `ward key rewrap`.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: RewrapArguments,
+) -> Result<(), Failure> {
+    let name = arguments.name.as_str();
+    let rewrap = match (arguments.cancel, arguments.status) {
+        (true, _) => client.cancel_rewrap(name).await?,
+        (false, true) => last(client, name).await?,
+        (false, false) => client.start_rewrap(name, arguments.rate).await?,
+    };
+    let rewrap = match arguments.watch {
+        true => watch(client, name, rewrap).await?,
+        false => rewrap,
+    };
+    let view = JobView {
+        name: name.to_owned(),
+        rewrap,
+    };
+    print(format, &view)
+}
+
+/// The last job of a key.
+async fn last(client: &Client, name: &str) -> Result<Rewrap, Failure> {
+    let census = client.census(Some(KeySelector::from(name))).await?;
+    let job = census.keys.into_iter().find_map(|key| key.rewrap);
+    job.ok_or_else(|| {
+        let sentence = format!("nothing was rewrapped of {name} yet: leave --status out to begin");
+        Failure::new(Reason::INVALID_ARGUMENT, sentence)
+    })
+}
+
+/// Shows how far a job is until it has ended: as a bar on a terminal, else a line for each news.
+async fn watch(client: &Client, name: &str, mut rewrap: Rewrap) -> Result<Rewrap, Failure> {
+    // Draws on standard error, and only where that is a terminal.
+    let bar = ProgressBar::new(0);
+    let (mut shown, mut silent) = (String::new(), false);
+    while rewrap.state == RewrapState::Running {
+        let line = waits_for(&rewrap);
+        bar.set_length(rewrap.done() + rewrap.left());
+        bar.set_position(rewrap.done());
+        if line != shown {
+            bar.set_message(line.clone());
+            if !std::io::stderr().is_terminal() {
+                print_note(format_args!(
+                    "{} done, {} left; {line}",
+                    rewrap.done(),
+                    rewrap.left()
+                ));
+            }
+            shown = line;
+        }
+        tokio::time::sleep(POLL).await;
+        match last(client, name).await {
+            Ok(now) => (rewrap, silent) = (now, false),
+            // The job continues without this command; the client finds a new leader soon.
+            Err(failure) if failure.may_pass() => {
+                if !std::mem::replace(&mut silent, true) {
+                    bar.suspend(|| print_note(&failure));
+                }
+            }
+            Err(failure) => return Err(failure),
+        }
+    }
+    bar.finish_and_clear();
+    Ok(rewrap)
+}
+
+/// What a job still waits for, in one line.
+fn waits_for(rewrap: &Rewrap) -> String {
+    let waits = rewrap.gateways.iter().filter_map(|gateway| {
+        let what = remaining(gateway)?;
+        Some(format!("{}: {what}", gateway.gateway_id))
+    });
+    waits.collect::<Vec<_>>().join(", ")
+}
+
+/// What a job still waits for at one gateway, if anything.
+fn remaining(gateway: &GatewayRewrap) -> Option<String> {
+    if !gateway.heard {
+        return Some("has not reported yet".to_owned());
+    }
+    let left = match (gateway.left, gateway.leased) {
+        (0, false) => return None,
+        (0, true) => "data keys in use".to_owned(),
+        (left, _) => format!("{left} left"),
+    };
+    let why = match (gateway.failed, gateway.reason.as_str()) {
+        (_, "") => String::new(),
+        (0, reason) => format!(", blocked: {reason}"),
+        (failed, reason) => format!(", {failed} refused: {reason}"),
+    };
+    Some(left + &why)
+}
+
+/// A job with its key, as shown.
+#[derive(Serialize)]
+struct JobView {
+    name: String,
+    #[serde(flatten)]
+    rewrap: Rewrap,
+}
+
+/// One line about a job of this key.
+pub(super) fn summary(rewrap: &Rewrap, key: &str) -> String {
+    let when = match rewrap.ended_ms {
+        Some(ended_ms) => format!("ended {}", time(ended_ms)),
+        None => {
+            let (started, rate) = (time(rewrap.started_ms), rewrap.rate);
+            format!("since {started}, at most {rate} a second")
+        }
+    };
+    format!(
+        "rewrap of {key} to version {}: {}, {} moved, {} left, {when}\n",
+        rewrap.target,
+        rewrap.state.as_str(),
+        rewrap.done(),
+        rewrap.left()
+    )
+}
+
+impl Output for JobView {
+    fn text(&self) -> String {
+        let mut text = summary(&self.rewrap, &self.name);
+        for gateway in &self.rewrap.gateways {
+            let (id, done, remaining) = (&gateway.gateway_id, gateway.done, remaining(gateway));
+            let remaining = remaining.as_deref().unwrap_or("nothing left");
+            text.push_str(&format!("gateway {id}: {done} moved, {remaining}\n"));
+        }
+        text
+    }
+}
+
+const POLL: Duration = Duration::from_millis(300);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remaining_work_of_a_gateway_is_named() {
+        let gateway = |heard, left, leased, failed, reason: &str| GatewayRewrap {
+            gateway_id: "core".to_owned(),
+            heard,
+            done: 1,
+            left,
+            leased,
+            cursor: None,
+            failed,
+            reason: reason.to_owned(),
+        };
+        for (gateway, expected) in [
+            (
+                gateway(false, 0, false, 0, ""),
+                Some("has not reported yet"),
+            ),
+            (gateway(true, 0, false, 0, ""), None),
+            (gateway(true, 0, true, 0, ""), Some("data keys in use")),
+            (gateway(true, 7, true, 0, ""), Some("7 left")),
+            (
+                gateway(true, 7, false, 0, "KEY_DISABLED"),
+                Some("7 left, blocked: KEY_DISABLED"),
+            ),
+            (
+                gateway(true, 7, false, 2, "OPEN_FAILED"),
+                Some("7 left, 2 refused: OPEN_FAILED"),
+            ),
+        ] {
+            assert_eq!(remaining(&gateway).as_deref(), expected);
+        }
+    }
+}

@@ -1,0 +1,380 @@
+//! The commands: clap checks all arguments before anything runs, then each runs in the file of its
+//! noun.
+
+mod approvals;
+mod archives;
+mod audit;
+pub(crate) mod checks;
+mod cluster;
+mod confirm;
+mod crypto;
+mod devices;
+pub(crate) mod gateway_socket;
+mod gateways;
+mod hints;
+mod join;
+mod keys;
+mod manual;
+mod nodes;
+mod policies;
+mod quotas;
+mod redact;
+mod serve;
+#[cfg(test)]
+mod tests;
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::sync::Arc;
+
+pub(crate) use approvals::{ApprovalVerb, ApproveArguments};
+use archive::reader::{Archive, S3Store, StoreSettings};
+pub(crate) use archives::{
+    ArchiveVerb, ExportArchiveArguments, GetArguments, HoldArguments, ListArguments,
+    VerifyArchiveArguments,
+};
+pub(crate) use audit::{AuditVerb, ExportArguments, TailArguments, VerifyArguments};
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
+pub(crate) use cluster::{ClusterVerb, TransferArguments};
+use common::reason::Reason as KmsReason;
+pub(crate) use crypto::{
+    DecryptArguments, EncryptArguments, RandomArguments, SignArguments, VerifySignedArguments,
+};
+pub(crate) use devices::{
+    ContainArguments, DeviceVerb, EnrollArguments as NewDeviceArguments, Level, OrderArguments,
+    PlainArguments, RevokeArguments,
+};
+pub(crate) use gateways::{
+    DiffArguments, DrainArguments, GatewayVerb, RulesArguments, UpgradeArguments,
+};
+pub(crate) use join::{
+    EnrollArguments, GATEWAY_PORT, InitArguments, NODE_PORT, TokenArguments, TokenRole, TokenVerb,
+};
+pub(crate) use keys::rewrap::CensusArguments;
+pub(crate) use keys::{KeyVerb, PublicKeyArguments};
+pub(crate) use manual::{CompletionsArguments, ManArguments};
+pub(crate) use nodes::NodeVerb;
+pub(crate) use policies::{
+    DraftArguments, ExplainArguments, GrantArguments, PolicyVerb, PrincipalArgument, TestArguments,
+    TimeArgument,
+};
+pub(crate) use quotas::QuotaVerb;
+pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
+
+use crate::arguments::GlobalOptions;
+use crate::client::{client, no_cluster};
+use crate::context::gather;
+#[cfg(feature = "demo")]
+use crate::demo;
+use crate::error::Failure;
+use crate::output::Format;
+use crate::stack::UpArguments;
+use crate::{runtime, stack};
+
+/// Encryption for legacy medical devices that have none.
+#[derive(Debug, Parser)]
+#[command(name = "ward", version, propagate_version = true, max_term_width = 100)]
+pub(crate) struct Cli {
+    #[command(flatten)]
+    pub(crate) global: GlobalOptions,
+    #[command(subcommand)]
+    pub(crate) verb: Verb,
+}
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show what Ward does, on this machine and in less than a minute; changes no cluster of yours.
+    ///
+    /// With --data-dir DIR, a new folder, the data of the demo stays there.
+    #[cfg(feature = "demo")]
+    Demo,
+    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, edge and core gateway.
+    Up(UpArguments),
+    /// Run one KMS node, or remove one from the cluster.
+    Node(ServeOrManage<NodeVerb>),
+    /// Run one gateway, or manage one that runs.
+    Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
+    /// Check that this host can run Ward; exits with 1 when a check fails.
+    Doctor(DoctorArguments),
+    /// Create a new cluster and its first node on this host.
+    Init(InitArguments),
+    /// Invite hosts, applications and people into the cluster.
+    #[command(subcommand)]
+    Token(TokenVerb),
+    /// Join a cluster with a token: makes a key here and gets its certificate.
+    Enroll(EnrollArguments),
+    /// Create, show and change keys.
+    #[command(subcommand)]
+    Key(KeyVerb),
+    /// Encrypt standard input to standard output.
+    Encrypt(EncryptArguments),
+    /// Decrypt standard input to standard output.
+    Decrypt(DecryptArguments),
+    /// Sign standard input with a key of type ed25519 or ecdsa-p256.
+    #[command(disable_version_flag = true)]
+    Sign(SignArguments),
+    /// Verify a signature of standard input; exits with 1 when it is wrong.
+    Verify(VerifySignedArguments),
+    /// Make a message authentication code of standard input, with a key of type hmac-sha-256.
+    #[command(disable_version_flag = true)]
+    Mac(SignArguments),
+    /// Verify such a code of standard input; exits with 1 when it is wrong.
+    VerifyMac(VerifySignedArguments),
+    /// Show random bytes of the cluster, in base64.
+    Random(RandomArguments),
+    /// Enrol, show and contain devices.
+    #[command(subcommand)]
+    Device(DeviceVerb),
+    /// Permit and forbid what operators, gateways and applications may do.
+    #[command(subcommand)]
+    Policy(PolicyVerb),
+    /// Approve, as a second operator, a request that nobody may make alone.
+    Approve(ApproveArguments),
+    /// Show and reject requests that wait for a second operator.
+    #[command(subcommand)]
+    Approval(ApprovalVerb),
+    /// Limit how much applications and operators may use keys.
+    #[command(subcommand)]
+    Quota(QuotaVerb),
+    /// Show the cluster, change its leader, revoke gateways.
+    #[command(subcommand)]
+    Cluster(ClusterVerb),
+    /// Read what the gateways archived.
+    #[command(subcommand)]
+    Archive(ArchiveVerb),
+    /// Read, check and export the nodes' audit logs.
+    #[command(subcommand)]
+    Audit(AuditVerb),
+    /// Write a shell's completion script to standard output.
+    Completions(CompletionsArguments),
+    /// Write the manual pages.
+    Man(ManArguments),
+}
+
+impl Cli {
+    /// Parses a command line, and refuses combinations that clap cannot check.
+    pub(crate) fn read(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        let words: Vec<OsString> = words.into_iter().collect();
+        let matches = Self::command().try_get_matches_from(&words);
+        let refused = |error| redact::redact(hints::with_hint(error, &words), &words);
+        let matches = matches.map_err(refused)?;
+        let mut cli = Self::from_arg_matches(&matches)?;
+        let source = matches.value_source("data_dir");
+        cli.global.data_dir_typed = source == Some(ValueSource::CommandLine);
+        if cli.global.data_dir.as_os_str().is_empty() {
+            // An empty variable counts as unset; an empty argument is an error of a script.
+            if cli.global.data_dir_typed {
+                let problem = "--data-dir is empty: name a directory";
+                return Err(Self::command().error(ErrorKind::InvalidValue, problem));
+            }
+            cli.global.data_dir = crate::arguments::DATA_DIR.into();
+        }
+        match cli.conflict().or_else(|| cli.detached_wait_value(&words)) {
+            Some(problem) => Err(verb_of(&matches).error(ErrorKind::ArgumentConflict, problem)),
+            None => Ok(cli),
+        }
+    }
+
+    /// The problem of a `--wait 10`, whose value would be one more device. With a single device it
+    /// is its id.
+    fn detached_wait_value(&self, words: &[OsString]) -> Option<String> {
+        matches!(&self.verb, Verb::Device(verb) if verb.names_several())
+            .then(|| hints::wait_apart(words))
+            .flatten()
+    }
+
+    fn conflict(&self) -> Option<String> {
+        match &self.verb {
+            Verb::Up(arguments) => arguments.conflict(),
+            Verb::Device(verb) => verb.conflict(),
+            Verb::Key(verb) => verb.conflict(),
+            Verb::Encrypt(EncryptArguments { context, .. })
+            | Verb::Decrypt(DecryptArguments { context }) => gather(context).err(),
+            #[cfg(feature = "demo")]
+            Verb::Demo => None,
+            Verb::Node(_)
+            | Verb::Gateway(_)
+            | Verb::Doctor(_)
+            | Verb::Init(_)
+            | Verb::Token(_)
+            | Verb::Enroll(_)
+            | Verb::Sign(_)
+            | Verb::Verify(_)
+            | Verb::Mac(_)
+            | Verb::VerifyMac(_)
+            | Verb::Random(_)
+            | Verb::Policy(_)
+            | Verb::Approve(_)
+            | Verb::Approval(_)
+            | Verb::Quota(_)
+            | Verb::Cluster(_)
+            | Verb::Archive(_)
+            | Verb::Audit(_)
+            | Verb::Completions(_)
+            | Verb::Man(_) => None,
+        }
+    }
+}
+
+/// The definition of the command that was typed: an error shows its usage.
+fn verb_of(mut matches: &ArgMatches) -> Command {
+    let mut command = Cli::command();
+    // Only then do the verbs know what they are called from.
+    command.build();
+    while let Some((name, inside)) = matches.subcommand() {
+        let Some(verb) = command.find_subcommand(name) else {
+            break;
+        };
+        (command, matches) = (verb.clone(), inside);
+    }
+    command
+}
+
+/// Runs the command.
+pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
+    let Cli { global, verb } = cli;
+    match verb {
+        #[cfg(feature = "demo")]
+        Verb::Demo => demo::run(global.typed_data_dir()),
+        Verb::Up(arguments) => stack::run(&global.data_dir, arguments),
+        Verb::Node(ServeOrManage::Serve(arguments)) if arguments.check => {
+            checks::node::report(&arguments.config).finish(global.format())
+        }
+        Verb::Gateway(ServeOrManage::Serve(arguments)) if arguments.serve.check => {
+            checks::gateway::report(&arguments.serve.config).finish(global.format())
+        }
+        Verb::Node(ServeOrManage::Serve(arguments)) => nodes::serve(&arguments, warnings),
+        Verb::Node(ServeOrManage::Verb(NodeVerb::Remove(which))) => {
+            call_kms(&global, nodes::remove(&global, which))
+        }
+        Verb::Gateway(ServeOrManage::Serve(arguments)) => {
+            gateways::serve::run(&arguments, warnings)
+        }
+        Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Doctor(arguments) => {
+            checks::doctor::report(&arguments, warnings).finish(global.format())
+        }
+        Verb::Init(arguments) => runtime::block_on(join::init::run(&global, arguments)),
+        Verb::Token(TokenVerb::Create(arguments)) => {
+            call_kms(&global, join::token::create(&global, arguments))
+        }
+        Verb::Enroll(arguments) => runtime::block_on(join::enroll::run(&global, arguments)),
+        Verb::Key(verb) => call_kms(&global, keys::run(&global, verb)),
+        Verb::Encrypt(arguments) => call_kms(&global, crypto::encrypt(&global, arguments)),
+        Verb::Decrypt(arguments) => call_kms(&global, crypto::decrypt(&global, arguments)),
+        Verb::Sign(arguments) => call_kms(&global, crypto::sign(&global, arguments)),
+        Verb::Verify(arguments) => call_kms(&global, crypto::verify(&global, arguments)),
+        Verb::Mac(arguments) => call_kms(&global, crypto::mac(&global, arguments)),
+        Verb::VerifyMac(arguments) => call_kms(&global, crypto::verify_mac(&global, arguments)),
+        Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
+        Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
+        Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
+        Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
+        Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),
+        Verb::Quota(verb) => call_kms(&global, quotas::run(&global, verb)),
+        Verb::Cluster(ClusterVerb::Status) => call_kms(&global, cluster::status::run(&global)),
+        Verb::Cluster(ClusterVerb::TransferLeadership(whom)) => {
+            call_kms(&global, cluster::transfer::run(&global, whom))
+        }
+        Verb::Cluster(ClusterVerb::RevokeGateway(gateway)) => {
+            call_kms(&global, gateways::revoke::run(&global, &gateway))
+        }
+        Verb::Archive(verb) => run_archive(&global, verb),
+        Verb::Audit(verb) => run_audit(&global, verb),
+        Verb::Completions(arguments) => manual::completions(&arguments),
+        Verb::Man(arguments) => manual::man(&arguments),
+    }
+}
+
+fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
+    match verb {
+        GatewayVerb::Status(which) => gateways::admin::status(&which.config, format),
+        GatewayVerb::Flows(which) => gateways::admin::flows(&which.config, format),
+        GatewayVerb::Diff(arguments) => gateways::admin::diff(arguments, format),
+        GatewayVerb::Reload(which) => gateways::admin::reload(&which.config, format),
+        GatewayVerb::Drain(arguments) => gateways::admin::drain(arguments),
+        GatewayVerb::Upgrade(arguments) => gateways::admin::upgrade(arguments),
+        GatewayVerb::FirewallRules(arguments) => gateways::serve::rules(arguments),
+    }
+}
+
+fn run_audit(global: &GlobalOptions, verb: AuditVerb) -> Result<(), Failure> {
+    match verb {
+        AuditVerb::Tail(arguments) => call_kms(global, audit::tail::run(global, arguments)),
+        // These read the files of a stack that does not run.
+        AuditVerb::Verify(arguments) => runtime::block_on(audit::verify::run(global, arguments)),
+        AuditVerb::Export(arguments) => runtime::block_on(audit::export::run(global, arguments)),
+    }
+}
+
+/// Runs a command that calls the KMS. An operator's certificate is renewed here when that is due,
+/// since no process of its own does it.
+fn call_kms(
+    global: &GlobalOptions,
+    work: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    runtime::block_on(async {
+        if let Ok(client) = client(global)
+            && client.is_renewal_due()
+            && let Err(failure) = client.renew_certificate().await
+        {
+            tracing::debug!(%failure, "cannot renew the certificate; the command will fail with the reason");
+        }
+        let Err(failure) = work.await else {
+            return Ok(());
+        };
+        let dir = &global.data_dir;
+        if failure.may_pass() && is_stopped(dir) {
+            let why = format!("`ward up` does not run on {}, start it", dir.display());
+            return Err(failure.of(why));
+        }
+        Err(failure)
+    })
+}
+
+/// Whether this is a folder of `ward up`, which does not run.
+fn is_stopped(dir: &Path) -> bool {
+    let lock = dir.join(crate::layout::LOCK_FILE);
+    lock.exists() && !sys::file::Lock::is_held(&lock)
+}
+
+fn run_archive(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failure> {
+    match verb {
+        ArchiveVerb::List(arguments) => archives::list::run(global, &arguments),
+        ArchiveVerb::Gaps => archives::gaps::run(global),
+        ArchiveVerb::Get(arguments) => call_kms(global, archives::get::run(global, &arguments)),
+        ArchiveVerb::Verify(arguments) if arguments.no_kms => archives::verify::without_kms(global),
+        ArchiveVerb::Verify(arguments) => {
+            call_kms(global, archives::verify::run(global, &arguments))
+        }
+        ArchiveVerb::Stats => archives::stats::run(global),
+        // Needs a KMS only for data keys that are asked for.
+        ArchiveVerb::Export(arguments) => {
+            runtime::block_on(archives::export::run(global, &arguments))
+        }
+        ArchiveVerb::Hold(arguments) => archives::hold::run(global, arguments, true),
+        ArchiveVerb::Release(arguments) => archives::hold::run(global, arguments, false),
+    }
+}
+
+/// Opens the archive of the data directory, or the folder or the store that is one itself.
+fn archive(global: &GlobalOptions) -> Result<Archive, Failure> {
+    if let Some(dir) = &global.archive_dir {
+        if let Some(url) = dir.to_str().filter(|dir| dir.starts_with("s3://")) {
+            let store = S3Store::new(StoreSettings::from_environment(url))?;
+            return Ok(Archive::in_store(Arc::new(store))?);
+        }
+        return Ok(Archive::open(dir)?);
+    }
+    let dir = &global.data_dir;
+    Archive::open(dir).map_err(|error| {
+        if error.reason() == KmsReason::NotInitialised {
+            no_cluster(dir, "no archive")
+        } else {
+            error.into()
+        }
+    })
+}

@@ -1,0 +1,112 @@
+//! `ward policy explain`: how a request would be decided, and by which policies.
+
+use common::decision::{Decision, DecisionOutcome};
+use common::identity::Role;
+use kms_client::model::{AccessQuery, Resource};
+use serde::Serialize;
+
+use super::known_services;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::{DraftArguments, ExplainArguments, policies};
+use crate::error::Failure;
+use crate::output::{Output, print};
+
+/// Shows how the cluster would decide; a denial is no failure.
+pub(super) async fn run(
+    global: &GlobalOptions,
+    arguments: ExplainArguments,
+) -> Result<(), Failure> {
+    let draft = draft(arguments.draft)?;
+    let service = arguments.service.zip(arguments.protocol);
+    let flow = service.as_ref().map(|(service, _)| service.clone());
+    let resource = resource(arguments.key, arguments.device, service);
+    let question = AccessQuery {
+        role: arguments.identity.role,
+        id: arguments.identity.id,
+        action: arguments.action,
+        resource,
+        context: arguments.context,
+        count: arguments.count,
+        invited: arguments.invites,
+        approved: arguments.approved,
+        at_ms: arguments.at.map(|at| at.0),
+    };
+    let client = client(global)?;
+    let draft = draft
+        .as_ref()
+        .map(|(id, text)| (id.as_str(), text.as_str()));
+    let decision = client.explain_decision(&question, draft).await?;
+    let mut view = DecisionView::from(decision);
+    view.settings = flow
+        .filter(|_| view.allowed && question.role == Role::Device)
+        .map(|service| known_services::settings_of(global, &question.id, &service));
+    print(global.format(), &view)
+}
+
+/// What was named, of which there is one at most: a key, a device, a service with its protocol.
+pub(super) fn resource(
+    key: Option<String>,
+    device: Option<String>,
+    service: Option<(String, String)>,
+) -> Resource {
+    let service = service.map(|(name, protocol)| Resource::Service { name, protocol });
+    let others = device.map(Resource::Device).or(service);
+    key.map(Resource::Key)
+        .or(others)
+        .unwrap_or(Resource::Cluster)
+}
+
+/// The id and the text of a policy that is tried, if one is.
+pub(super) fn draft(arguments: DraftArguments) -> Result<Option<(String, String)>, Failure> {
+    let DraftArguments { draft, draft_id } = arguments;
+    draft
+        .map(|file| policies::read(&file, draft_id))
+        .transpose()
+}
+
+/// A decision, as shown.
+#[derive(Serialize)]
+struct DecisionView {
+    allowed: bool,
+    because: &'static str,
+    policies: Vec<String>,
+    /// Of a flow that policies permit: whether the settings of gateways allow it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settings: Option<String>,
+}
+
+impl From<Decision> for DecisionView {
+    fn from(decision: Decision) -> Self {
+        Self {
+            allowed: decision.ruling == DecisionOutcome::Allowed,
+            because: because(decision.ruling),
+            policies: decision.policies,
+            settings: None,
+        }
+    }
+}
+
+/// What a ruling means.
+pub(super) fn because(ruling: DecisionOutcome) -> &'static str {
+    match ruling {
+        DecisionOutcome::Allowed => "a policy permits it, and none forbids it",
+        DecisionOutcome::NotPermitted => "no policy permits it",
+        DecisionOutcome::Forbidden => "a policy forbids it, whatever others permit",
+        DecisionOutcome::NotEvaluated => "a policy could not be evaluated; mend it",
+        DecisionOutcome::ApprovalRequired => "a second operator must approve it: `ward approve`",
+        DecisionOutcome::Impossible => {
+            "there is no such request: `ward policy schema` shows which roles make it, and on what"
+        }
+    }
+}
+
+impl Output for DecisionView {
+    fn text(&self) -> String {
+        let word = if self.allowed { "allowed" } else { "denied" };
+        let policies: String = self.policies.iter().map(|id| format!("  {id}\n")).collect();
+        let settings = self.settings.as_ref().map(|told| format!("{told}\n"));
+        let settings = settings.unwrap_or_default();
+        format!("{word}: {}\n{policies}{settings}", self.because)
+    }
+}

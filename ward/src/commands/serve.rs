@@ -1,0 +1,88 @@
+//! `ward node` and `ward gateway`: the processes that `ward up`, or a service manager, starts.
+
+use std::path::PathBuf;
+
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
+
+/// The arguments of `ward node` or `ward gateway`: one process when settings are given, a verb
+/// otherwise.
+#[derive(Debug)]
+pub(crate) enum ServeOrManage<V, S = ServeArguments> {
+    /// Run one.
+    Serve(S),
+    /// Do something else about them.
+    Verb(V),
+}
+
+/// What to look at.
+#[derive(Args, Debug)]
+pub(crate) struct DoctorArguments {
+    /// Also check these settings, a node.toml or gateway.toml, and the disk they are on.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
+}
+
+/// How to run one process.
+#[derive(Args, Debug)]
+pub(crate) struct ServeArguments {
+    /// Its settings: node.toml or gateway.toml.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Check that it can run, print all problems and exit: with 0 when there are none.
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Stop at the end of standard input; ignore SIGINT and SIGTERM.
+    #[arg(long)]
+    pub(crate) supervised: bool,
+    /// What to log: a level, or directives such as `info,kms_server=debug`.
+    #[arg(long, value_name = "FILTER", env = "WARD_LOG", default_value = sys::log::FILTER)]
+    pub(crate) log: String,
+}
+
+/// How to run one gateway.
+#[derive(Args, Debug)]
+pub(crate) struct ServeGatewayArguments {
+    #[command(flatten)]
+    pub(crate) serve: ServeArguments,
+    /// Take over from the gateway that runs with these settings, without refusing a connection;
+    /// `ward gateway upgrade` does it all.
+    #[arg(long, conflicts_with_all = ["check", "supervised"])]
+    pub(crate) take_over: bool,
+}
+
+// By hand: derived, the settings would be demanded of the verbs too.
+impl<V: Subcommand, S: Args> Args for ServeOrManage<V, S> {
+    fn augment_args(command: Command) -> Command {
+        let serve = S::augment_args(command);
+        V::augment_subcommands(serve)
+            .subcommand_required(false)
+            .arg_required_else_help(false)
+            .subcommand_negates_reqs(true)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl<V: Subcommand, S: Args> FromArgMatches for ServeOrManage<V, S> {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let Some(verb) = matches.subcommand_name() else {
+            return S::from_arg_matches(matches).map(Self::Serve);
+        };
+        if matches.value_source("config") == Some(ValueSource::CommandLine) {
+            let problem = format!(
+                "--config runs a process: with `{verb}` leave it out, or write it behind that\n"
+            );
+            return Err(clap::Error::raw(ErrorKind::ArgumentConflict, problem));
+        }
+        V::from_arg_matches(matches).map(Self::Verb)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}

@@ -1,0 +1,142 @@
+//! `ward up`: the whole stack of one machine, from the data directory to Ctrl-C.
+//!
+//! `create_cluster` makes the cluster, `join` adds nodes, gateways and devices, `supervise`
+//! restarts each process (`child`) as the `plan` has it, `startup` has their phases, `running`
+//! stops them.
+
+mod child;
+mod create_cluster;
+mod join;
+mod messages;
+pub(crate) mod options;
+mod plan;
+mod ready_file;
+mod route_listeners;
+mod running;
+mod settings;
+mod stale_processes;
+mod start;
+mod startup;
+mod stop_timeout;
+mod supervise;
+
+use std::convert::Infallible;
+use std::path::Path;
+use std::sync::Arc;
+
+use self::running::Stack;
+use kms_client::Client;
+pub(crate) use options::{ArchiveMode, UpArguments};
+use plan::Plan;
+use ready_file::ReadyFile;
+use sys::file::Lock;
+use sys::task::AbortOnDrop;
+
+use self::options::UpOptions;
+use self::route_listeners::{RouteDirection, RouteListener};
+use crate::error::{Failure, Reason};
+use crate::layout::{Layout, ProcessName};
+use crate::output::print_note;
+use crate::runtime;
+
+/// Runs the stack of `dir` until SIGINT or SIGTERM.
+pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
+    // Before anything is written: a wrong FILE or LISTEN changes nothing.
+    let ready_file = arguments.ready_file.map(ReadyFile::at).transpose()?;
+    let listeners = arguments
+        .route
+        .into_iter()
+        .map(|it| RouteListener::find(it, RouteDirection::ToService));
+    let reverse = arguments.reverse_route.into_iter();
+    let listeners =
+        listeners.chain(reverse.map(|it| RouteListener::find(it, RouteDirection::ToDevice)));
+    let listeners = listeners.collect::<Result<Vec<_>, Failure>>()?;
+    if !arguments.any_address {
+        route_listeners::refuse_any_address(&listeners)?;
+    }
+    if !dir.join("cluster.toml").exists() {
+        // Nor does a port that is in use; here no earlier run can be using it.
+        route_listeners::check(&listeners)?;
+    }
+    let layout = Layout::create(dir)?;
+    let _lock = lock(&layout)?;
+    if let Some(earlier) = &ready_file {
+        earlier.remove()?;
+    }
+    let cluster = create_cluster::load_or_plan(&layout, arguments.nodes)?;
+    let options = UpOptions {
+        listeners,
+        archive: arguments.archive,
+        core_address: arguments.core_address,
+    };
+    let plan = Plan::new(layout, cluster, options);
+    runtime::block_on(serve(Arc::new(plan), ready_file, arguments.supervised))
+}
+
+async fn serve(
+    plan: Arc<Plan>,
+    ready_file: Option<ReadyFile>,
+    supervised: bool,
+) -> Result<(), Failure> {
+    let stop = sys::shutdown::requested(supervised);
+    tokio::pin!(stop);
+    let mut stack = Stack::new(Arc::clone(&plan));
+    let outcome = tokio::select! {
+        started = bring_up(&plan, &mut stack, ready_file.as_ref()) => match started {
+            Ok(client) => {
+                let _fresh = renewal_loop(client);
+                (&mut stop).await.map_err(|error| Failure::io("the signals", &error))
+            }
+            Err(failure) => Err(failure),
+        },
+        _ = &mut stop => Err(Failure::new(
+            Reason::INTERRUPTED,
+            "stopped before everything was up; start it again to continue",
+        )),
+    };
+    let outcome = outcome.and(ready_file.map_or(Ok(()), |file| file.remove()));
+    stack.stop().await;
+    if outcome.is_ok() {
+        print_note("Stopped. The same command brings everything back.");
+    }
+    outcome
+}
+
+async fn bring_up(
+    plan: &Arc<Plan>,
+    stack: &mut Stack,
+    ready_file: Option<&ReadyFile>,
+) -> Result<Client, Failure> {
+    let begun = sys::clock::monotonic();
+    let names: Vec<_> = [ProcessName::Edge, ProcessName::Core]
+        .into_iter()
+        .chain(plan.cluster().node_names())
+        .collect();
+    stale_processes::clear(plan.layout(), &names).await?;
+    route_listeners::check(plan.listeners())?;
+    let client = start::start(stack).await?;
+    messages::running(plan, begun.elapsed());
+    if let Some(file) = ready_file {
+        file.write(plan)?;
+    }
+    Ok(client)
+}
+
+/// Renews the operator's certificate for as long as the stack runs, so that verbs find a valid one.
+fn renewal_loop(client: Client) -> AbortOnDrop<Infallible> {
+    let renewing = async move { client.renewal_loop().await };
+    AbortOnDrop(sys::task::spawn("operator certificate", renewing))
+}
+
+fn lock(layout: &Layout) -> Result<Lock, Failure> {
+    Lock::acquire(&layout.lock()).map_err(|error| {
+        if error.kind() != std::io::ErrorKind::WouldBlock {
+            return Failure::io("the lock of the data directory", &error);
+        }
+        let sentence = format!(
+            "another `ward up` runs on {} ({error}): stop it, or give another --data-dir",
+            layout.root().display()
+        );
+        Failure::new(Reason::LOCKED, sentence)
+    })
+}

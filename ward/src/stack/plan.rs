@@ -1,0 +1,151 @@
+//! What runs, where, and with which settings; shared by the supervisors.
+//!
+//! A supervisor calls [`Plan::prepare`] before every start. It replaces a port that another program
+//! uses by now, and rewrites every file that has it.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::watch;
+
+use super::route_listeners::{self, RouteDirection, RouteListener};
+use super::settings;
+use crate::cluster_file::ClusterFile;
+use crate::error::{Failure, Reason};
+use crate::layout::{Layout, ProcessName};
+use crate::output::print_note;
+use crate::ports::{choose, is_free};
+use crate::stack::ArchiveMode;
+use crate::stack::options::UpOptions;
+
+/// The stack of one data directory, as it runs now.
+pub(crate) struct Plan {
+    layout: Layout,
+    options: UpOptions,
+    cluster: Mutex<ClusterFile>,
+    tunnel: watch::Sender<u16>,
+}
+
+impl Plan {
+    /// Plans the stack; nothing is written yet.
+    pub(crate) fn new(layout: Layout, cluster: ClusterFile, options: UpOptions) -> Self {
+        let (tunnel, _) = watch::channel(cluster.core.tunnel);
+        Self {
+            layout,
+            options,
+            cluster: Mutex::new(cluster),
+            tunnel,
+        }
+    }
+
+    /// Where everything is.
+    pub(crate) fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    /// The device routes.
+    pub(crate) fn listeners(&self) -> &[RouteListener] {
+        &self.options.listeners
+    }
+
+    /// Whether there is an archive.
+    pub(crate) fn archive(&self) -> ArchiveMode {
+        self.options.archive
+    }
+
+    /// The cluster's file as it is now.
+    pub(crate) fn cluster(&self) -> ClusterFile {
+        self.locked().clone()
+    }
+
+    /// Records that the cluster exists: from now on its files are never replaced.
+    pub(crate) fn set_founded(&self) -> Result<(), Failure> {
+        let mut cluster = self.locked();
+        cluster.founded = true;
+        cluster.store(&self.layout.cluster_file())
+    }
+
+    /// Records the id that the cluster gave to `node-{number}`, where it is another one: it lost
+    /// its disk and joined again. All identity folders get the new list of members.
+    pub(crate) fn set_node_id(&self, number: u64, given: u64) -> Result<(), Failure> {
+        let mut cluster = self.locked();
+        let Some(node) = cluster.node_mut(number).filter(|node| node.id != given) else {
+            return Ok(());
+        };
+        let former = std::mem::replace(&mut node.id, given);
+        print_note(format_args!(
+            "node-{number} is member {given} of the cluster now; it was {former}"
+        ));
+        cluster.store(&self.layout.cluster_file())?;
+        settings::write_endpoints(&self.layout, &cluster)
+    }
+
+    /// Sees every change of the core's tunnel port.
+    pub(crate) fn watch_tunnel(&self) -> watch::Receiver<u16> {
+        self.tunnel.subscribe()
+    }
+
+    /// Makes sure that `name` can be started: its ports free, its settings written.
+    pub(crate) fn prepare(&self, name: ProcessName) -> Result<(), Failure> {
+        let mut cluster = self.locked();
+        if replace_taken(&mut cluster, name)? {
+            cluster.store(&self.layout.cluster_file())?;
+            settings::write_endpoints(&self.layout, &cluster)?;
+            self.tunnel.send_if_modified(|port| {
+                std::mem::replace(port, cluster.core.tunnel) != cluster.core.tunnel
+            });
+        }
+        let settings = settings::Settings {
+            layout: &self.layout,
+            cluster: &cluster,
+            options: &self.options,
+        };
+        settings.write(name)
+    }
+
+    /// Judges why `name` ended before it was ready: a failure when starting it again will not
+    /// help, with the sentence for the user.
+    pub(crate) fn classify_exit(&self, name: ProcessName, why: &Failure) -> Option<Failure> {
+        if *why.reason() == Reason::PORT_IN_USE {
+            // A port of ours is replaced at the next start; a device's is the user's to free.
+            return match name {
+                ProcessName::Edge => self.check_listeners(RouteDirection::ToService),
+                ProcessName::Core => self.check_listeners(RouteDirection::ToDevice),
+                ProcessName::Node(_) => None,
+            };
+        }
+        // If a node cannot write its audit log at the start, only the user can mend the disk.
+        let passes = why.may_pass() && *why.reason() != Reason::AUDIT_UNAVAILABLE;
+        (!passes).then(|| why.clone())
+    }
+
+    /// The failure that the user must mend before the gateway can listen, if there is one.
+    fn check_listeners(&self, direction: RouteDirection) -> Option<Failure> {
+        let listeners = self
+            .listeners()
+            .iter()
+            .filter(|listener| listener.direction == direction);
+        route_listeners::check(&listeners.cloned().collect::<Vec<_>>()).err()
+    }
+
+    fn locked(&self) -> MutexGuard<'_, ClusterFile> {
+        // Every change is whole before the lock is released, also when its author panicked.
+        self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Replaces the ports of `name` that cannot be bound now. Answers whether there were any.
+fn replace_taken(cluster: &mut ClusterFile, name: ProcessName) -> Result<bool, Failure> {
+    let mut any = false;
+    for port in cluster.ports_of(name) {
+        if is_free(*port) {
+            continue;
+        }
+        let taken = *port;
+        *port = choose(1)?[0];
+        print_note(format_args!(
+            "{name}: port {taken} is taken, using {port} instead"
+        ));
+        any = true;
+    }
+    Ok(any)
+}

@@ -1,0 +1,374 @@
+//! The settings files of the processes, as they follow from the cluster's file and the routes.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use common::identity::{Endpoint, IdentityDir, NodeId};
+use gateway_proxy::config::file as gateway;
+use kms_server::config::{ConfigFile, FileSealSection, ListenSection, PeerSection, SealSection};
+use protocols::protocol::Protocol;
+use serde::{Deserialize, Serialize};
+
+use super::options::UpOptions;
+use super::route_listeners::{RouteDirection, RouteListener};
+use crate::cluster_file::{ClusterFile, NodePorts};
+use crate::error::{Failure, Reason};
+use crate::layout::{Layout, ProcessName, make_private};
+use crate::ports::local;
+use crate::stack::ArchiveMode;
+
+/// What the settings follow from.
+pub(crate) struct Settings<'a> {
+    pub(crate) layout: &'a Layout,
+    pub(crate) cluster: &'a ClusterFile,
+    pub(crate) options: &'a UpOptions,
+}
+
+impl Settings<'_> {
+    /// Writes the settings of `name`.
+    pub(crate) fn write(&self, name: ProcessName) -> Result<(), Failure> {
+        let text = match name {
+            ProcessName::Node(number) => self.node(number)?,
+            ProcessName::Edge => to_toml(&self.edge())?,
+            ProcessName::Core => format!("{RULES_STAY}{}", to_toml(&self.core()?)?),
+        };
+        make_private(&self.layout.home(name))?;
+        let text = format!("# Written by `ward up` at every start.\n{text}");
+        write(&self.layout.config(name), &text)
+    }
+
+    fn node(&self, number: u64) -> Result<String, Failure> {
+        let Some(own) = self.cluster.node(number) else {
+            return Err(Failure::new(
+                Reason::INTERNAL,
+                format!("node-{number} has no ports"),
+            ));
+        };
+        let peer = |node: &NodePorts| PeerSection {
+            node_id: node.id,
+            address: local(node.peer).to_string(),
+        };
+        let others = self.cluster.nodes.iter().filter(|node| node.id != own.id);
+        let file = ConfigFile {
+            data_dir: self.layout.home(ProcessName::Node(number)),
+            listen: ListenSection {
+                api: local(own.api).to_string(),
+                peer: local(own.peer).to_string(),
+                join: local(own.join).to_string(),
+                ops: local(own.ops).to_string(),
+            },
+            advertise: None,
+            seal: SealSection {
+                file: FileSealSection {
+                    path: self.layout.seal(),
+                },
+            },
+            membership: None,
+            log: None,
+            peers: others.map(peer).collect(),
+        };
+        file.to_toml().map_err(|error| not_written(&error))
+    }
+
+    fn edge(&self) -> gateway::ConfigFile {
+        let own_port = local(self.cluster.core.tunnel);
+        let core = self.options.core_address.unwrap_or(own_port);
+        let route = |listener: &RouteListener| gateway::Route {
+            device: listener.route.device.to_string(),
+            protocol: listener.route.protocol.to_string(),
+            listen: listener.listen,
+            any_address: listener.listens_everywhere(),
+            from: Vec::new(),
+            accept_proxy: Vec::new(),
+            transparent: false,
+            tls: None,
+            core: Some(core.to_string()),
+            core_id: Some(ProcessName::Core.to_string()),
+            cores: Vec::new(),
+            service: listener.route.service(),
+            plain: None,
+            replay_kib: None,
+            allow: None,
+            tcp_user_timeout_seconds: None,
+        };
+        let reverse = |listener: &RouteListener| gateway::ReverseRoute {
+            device: listener.route.device.to_string(),
+            protocol: listener.route.protocol.to_string(),
+            target: listener.route.upstream.to_string(),
+            core: Some(core.to_string()),
+            core_id: Some(ProcessName::Core.to_string()),
+            cores: Vec::new(),
+            service: listener.route.service(),
+            tcp_user_timeout_seconds: None,
+        };
+        gateway::ConfigFile {
+            routes: self
+                .listeners_of(RouteDirection::ToService)
+                .map(route)
+                .collect(),
+            reverse_routes: self
+                .listeners_of(RouteDirection::ToDevice)
+                .map(reverse)
+                .collect(),
+            ..self.gateway(
+                ProcessName::Edge,
+                gateway::Role::Edge,
+                self.cluster.edge.ops,
+            )
+        }
+    }
+
+    fn core(&self) -> Result<gateway::ConfigFile, Failure> {
+        let listener = |listener: &RouteListener| gateway::ReverseListener {
+            device: listener.route.device.to_string(),
+            protocol: listener.route.protocol.to_string(),
+            listen: listener.listen,
+            any_address: listener.listens_everywhere(),
+            from: Vec::new(),
+            service: listener.route.service(),
+            replay_kib: None,
+            tcp_user_timeout_seconds: None,
+        };
+        Ok(gateway::ConfigFile {
+            tunnel: Some(gateway::Tunnel {
+                listen: local(self.cluster.core.tunnel),
+                any_address: false,
+            }),
+            services: services(self.listeners_of(RouteDirection::ToService)),
+            reverse_listeners: self
+                .listeners_of(RouteDirection::ToDevice)
+                .map(listener)
+                .collect(),
+            archive: Some(self.archive()?),
+            ..self.gateway(
+                ProcessName::Core,
+                gateway::Role::Core,
+                self.cluster.core.ops,
+            )
+        })
+    }
+
+    /// The archive, with the rules that users have added to the core's settings.
+    fn archive(&self) -> Result<gateway::Archive, Failure> {
+        let mode = match self.options.archive {
+            ArchiveMode::On => gateway::ArchiveMode::On,
+            ArchiveMode::Off => gateway::ArchiveMode::Off,
+        };
+        let dir = self.layout.archive();
+        Ok(
+            match written_archive(&self.layout.config(ProcessName::Core))? {
+                Some(rules) => gateway::Archive { mode, dir, ..rules },
+                None => gateway::Archive::new(mode, dir),
+            },
+        )
+    }
+
+    fn listeners_of(&self, direction: RouteDirection) -> impl Iterator<Item = &RouteListener> {
+        self.options
+            .listeners
+            .iter()
+            .filter(move |listener| listener.direction == direction)
+    }
+
+    /// What both roles have.
+    fn gateway(&self, name: ProcessName, role: gateway::Role, ops: u16) -> gateway::ConfigFile {
+        gateway::ConfigFile {
+            id: name.to_string(),
+            role,
+            identity_dir: self.layout.identity(name),
+            state_dir: self.layout.home(name),
+            ops: gateway::Ops {
+                listen: local(ops),
+                any_address: false,
+            },
+            tls: BTreeMap::new(),
+            cores: Vec::new(),
+            routes: Vec::new(),
+            reverse_routes: Vec::new(),
+            tunnel: None,
+            services: Vec::new(),
+            reverse_listeners: Vec::new(),
+            archive: None,
+            threads: None,
+            drain_seconds: None,
+            memory_max_mib: None,
+        }
+    }
+}
+
+/// Writes where the nodes are into every identity that exists.
+pub(crate) fn write_endpoints(layout: &Layout, cluster: &ClusterFile) -> Result<(), Failure> {
+    let endpoints: Vec<Endpoint> = cluster.nodes.iter().map(endpoint).collect();
+    for folder in [
+        layout.operator(),
+        layout.identity(ProcessName::Edge),
+        layout.identity(ProcessName::Core),
+    ] {
+        if folder.exists() {
+            IdentityDir::new(folder).store_endpoints(&endpoints)?;
+        }
+    }
+    Ok(())
+}
+
+fn endpoint(node: &NodePorts) -> Endpoint {
+    Endpoint {
+        node_id: NodeId(node.id),
+        api: local(node.api).to_string(),
+        join: Some(local(node.join).to_string()),
+    }
+}
+
+/// One service for each protocol and upstream, open to every device with a route to it.
+fn services<'a>(listeners: impl Iterator<Item = &'a RouteListener>) -> Vec<gateway::Service> {
+    let mut services = BTreeMap::<String, (Protocol, String, Vec<String>)>::new();
+    for RouteListener { route, .. } in listeners {
+        let upstream = route.upstream.to_string();
+        let entry = services.entry(route.service());
+        let (_, _, devices) = entry.or_insert((route.protocol, upstream, Vec::new()));
+        let device = route.device.to_string();
+        if !devices.contains(&device) {
+            devices.push(device);
+        }
+    }
+    services
+        .into_iter()
+        .map(|(name, (protocol, upstream, devices))| gateway::Service {
+            name,
+            protocol: protocol.to_string(),
+            upstream,
+            devices,
+            from: Vec::new(),
+            send_proxy: None,
+            preserve_source: false,
+            tls: None,
+            tcp_user_timeout_seconds: None,
+        })
+        .collect()
+}
+
+/// The section `[archive]` of the core's settings at `path`.
+fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
+    /// The other sections are rewritten.
+    #[derive(Deserialize)]
+    struct Written {
+        archive: Option<gateway::Archive>,
+    }
+    let text = match sys::text::read(path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => {
+            let what = format!("cannot read {}", path.display());
+            return Err(Failure::io(what, &error));
+        }
+    };
+    let written = toml::from_str::<Written>(&text).map_err(|error| {
+        let sentence = format!(
+            "{} cannot be understood ({}): mend its [archive], or remove the file",
+            path.display(),
+            error.message()
+        );
+        Failure::new(Reason::INVALID_ARGUMENT, sentence)
+    })?;
+    Ok(written.archive)
+}
+
+const RULES_STAY: &str =
+    "# Only the rules in [archive] are yours to edit: all but mode and dir stay.\n";
+
+fn to_toml(value: &impl Serialize) -> Result<String, Failure> {
+    toml::to_string(value).map_err(|error| not_written(&error))
+}
+
+fn not_written(error: &toml::ser::Error) -> Failure {
+    let sentence = format!("the settings cannot be written ({error}): use a path that is UTF-8");
+    Failure::new(Reason::INVALID_ARGUMENT, sentence)
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    sys::file::write_atomic(path, text.as_bytes(), 0o600)
+        .map_err(|error| Failure::io("the settings", &error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn listeners(routes: &[&str]) -> Vec<RouteListener> {
+        let listener = |text: &&str| {
+            RouteListener::find(text.parse().unwrap(), RouteDirection::ToService).unwrap()
+        };
+        routes.iter().map(listener).collect()
+    }
+
+    #[test]
+    fn routes_to_one_upstream_share_a_service() {
+        let listeners = listeners(&[
+            "a:hl7@127.0.0.1:1=10.0.0.1:9",
+            "b:hl7@127.0.0.1:2=10.0.0.1:9",
+            "a:hl7@127.0.0.1:3=10.0.0.1:9",
+            "a:tcp@127.0.0.1:4=10.0.0.1:9",
+        ]);
+        let services = services(listeners.iter());
+        assert_eq!(services.len(), 2);
+        assert_eq!(services[0].name, "hl7@10.0.0.1:9");
+        assert_eq!(services[0].devices, ["a", "b"]);
+        assert_eq!(services[1].devices, ["a"]);
+    }
+
+    #[test]
+    fn every_process_reads_its_settings_back() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = Layout::create(dir.path()).unwrap();
+        let cluster = ClusterFile::plan(3).unwrap();
+        let mut listeners = listeners(&["a:hl7@127.0.0.1:1=[::1]:9", "b:tcp@[::]:2=lis:9"]);
+        let back = "c:dicom@127.0.0.1:3=127.0.0.1:4".parse().unwrap();
+        listeners.push(RouteListener::find(back, RouteDirection::ToDevice).unwrap());
+        let options = UpOptions {
+            listeners,
+            archive: ArchiveMode::On,
+            core_address: None,
+        };
+        let settings = Settings {
+            layout: &layout,
+            cluster: &cluster,
+            options: &options,
+        };
+        for name in [ProcessName::Node(1), ProcessName::Edge, ProcessName::Core] {
+            settings.write(name).unwrap();
+        }
+        let node = kms_server::Config::load(&layout.config(ProcessName::Node(1))).unwrap();
+        assert_eq!(node.peers.len(), 2);
+        for gateway in [ProcessName::Edge, ProcessName::Core] {
+            gateway_proxy::config::Config::load(&layout.config(gateway)).unwrap();
+        }
+        // Mutation: what somebody said of the archive is gone at the next start.
+        let core = layout.config(ProcessName::Core);
+        let written = std::fs::read_to_string(&core).unwrap();
+        let rules = "keep_days = 30\n[[archive.device]]\nid = \"a\"\ndurable = true\n";
+        let (before, behind) = written.split_once("[archive]\n").unwrap();
+        let (own, behind) = behind.split_once("\n\n").unwrap_or((behind, ""));
+        let edited = format!("{before}[archive]\n{own}\n{rules}\n{behind}");
+        std::fs::write(&core, edited).unwrap();
+        settings.write(ProcessName::Core).unwrap();
+        let archive = written_archive(&core).unwrap().unwrap();
+        assert_eq!(
+            (archive.retention_days, archive.devices.len()),
+            (Some(30), 1)
+        );
+        gateway_proxy::config::Config::load(&core).unwrap();
+        std::fs::write(&core, "[archive]\nkeep_day = 30\n").unwrap();
+        let refused = settings.write(ProcessName::Core).unwrap_err();
+        assert_eq!(refused.reason(), &Reason::INVALID_ARGUMENT);
+        std::fs::remove_file(&core).unwrap();
+        settings.write(ProcessName::Core).unwrap();
+        for (gateway, reverse) in [
+            (ProcessName::Edge, "reverse_route"),
+            (ProcessName::Core, "reverse_listener"),
+        ] {
+            let written = std::fs::read_to_string(layout.config(gateway)).unwrap();
+            assert_eq!(written.matches(reverse).count(), 1, "{written}");
+        }
+    }
+}
