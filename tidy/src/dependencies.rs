@@ -1,6 +1,7 @@
 //! Every dependency of the workspace has a line that says why it is there.
 
-use crate::{Finding, tree::File};
+use crate::Finding;
+use crate::tree::File;
 
 const SECTION: &str = "[workspace.dependencies]";
 

@@ -1,6 +1,7 @@
 //! Every Rust file opens with `//!`: what it does and who calls it. `ls` is the table of contents.
 
-use crate::{Finding, tree::File};
+use crate::Finding;
+use crate::tree::File;
 
 /// Finds files that do not say what they are.
 pub fn check(files: &[File]) -> Vec<Finding> {

@@ -1,79 +1,110 @@
-//! Dependencies point one way, from the manifests and from the `use` lines; and what only one crate
-//! may touch is touched there alone.
+//! Dependencies point one way, from the manifests and from the paths in the code; and what only one
+//! place may use is used there alone.
 
-use crate::{Finding, source, tree::File};
+use std::collections::BTreeSet;
 
-/// What each crate of ours may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 10] = [
+use proc_macro2::TokenStream;
+use quote::ToTokens;
+
+use crate::source::{Path, paths, tokens};
+use crate::tree::File;
+use crate::{Finding, modules};
+
+/// What each of our crates may know of the others, in its product code.
+const MAY_KNOW: [(&str, &[&str]); 13] = [
     ("proto", &[]),
     ("envelope", &[]),
     ("sys", &[]),
     ("tidy", &[]),
     ("openraft-rt", &[]),
-    ("kms-client", &["envelope", "sys", "ward-proto"]),
+    ("common", &["envelope", "sys"]),
+    ("protocols", &["envelope"]),
+    ("archive", &["common", "envelope", "protocols", "sys"]),
     (
-        "kms-server",
-        &["envelope", "sys", "ward-proto", "kms-client"],
+        "kms-client",
+        &["archive", "common", "envelope", "sys", "ward-proto"],
     ),
-    ("gateway-proxy", &["envelope", "sys", "kms-client"]),
+    ("kms-server", &["common", "envelope", "sys", "ward-proto"]),
+    (
+        "gateway-proxy",
+        &[
+            "archive",
+            "common",
+            "envelope",
+            "kms-client",
+            "protocols",
+            "sys",
+        ],
+    ),
     (
         "ward",
         &[
+            "archive",
+            "common",
             "envelope",
             "sys",
             "kms-client",
             "kms-server",
             "gateway-proxy",
+            "protocols",
         ],
     ),
-    ("cluster-tests", &["envelope", "sys", "kms-client", "ward"]),
+    (
+        "cluster-tests",
+        &["archive", "common", "envelope", "kms-client", "sys", "ward"],
+    ),
 ];
 
 /// Names that only some files may use, and why.
-const RESERVED: [Reserved; 8] = [
+const RESERVED: [Reserved; 9] = [
     Reserved {
         names: &["ring::aead", "ring::hkdf"],
         homes: &["envelope/"],
         why: "only `envelope` touches the AEAD and HKDF; seal through its formats",
     },
     Reserved {
-        names: &["sled::"],
-        homes: &[
-            "kms-server/src/state/",
-            "kms-server/src/raft/",
-            // Plants what only a store that was not deleted would still have.
-            "kms-server/src/replica/tests/disk.rs",
-        ],
+        names: &["sled"],
+        homes: &["kms-server/src/raft/"],
         why: "sled stays behind the state store, so that it can be replaced",
     },
     Reserved {
-        names: &["raft_engine::"],
+        names: &["raft_engine"],
         homes: &["kms-server/src/raft/"],
         why: "the log engine stays behind openraft's storage trait",
     },
     Reserved {
-        names: &["bincode::", "openssl::"],
+        names: &["openraft"],
+        // `stored` holds what openraft writes to its released bytes.
+        homes: &[
+            "kms-server/src/raft/",
+            "kms-server/src/stored/",
+            "openraft-rt/",
+        ],
+        why: "the rest of the server knows `raft::Raft`, so that openraft can be replaced",
+    },
+    Reserved {
+        names: &["bincode", "openssl"],
         homes: &[],
         why: "banned, see deny.toml",
     },
     Reserved {
-        names: &["aws_lc_rs::"],
+        names: &["aws_lc_rs"],
         // The other side of a handshake, in a workspace of its own.
-        homes: &["kms-client/interop/"],
+        homes: &["common/interop/"],
         why: "banned, see deny.toml",
     },
     Reserved {
-        names: &["object_store::", "reqwest::"],
-        homes: &["kms-client/src/archive/s3/"],
-        why: "stores are read and written through `kms_client::archive::S3Store`",
+        names: &["object_store", "reqwest"],
+        homes: &["archive/src/reader/s3/"],
+        why: "stores are read and written through `archive::reader::S3Store`",
     },
     Reserved {
-        names: &["libc::", "std::os::raw"],
+        names: &["libc", "std::os::raw"],
         homes: &["sys/"],
         why: "`sys` is the one door to the operating system",
     },
     Reserved {
-        names: &["ward_proto::"],
+        names: &["ward_proto"],
         homes: &[
             "proto/",
             "kms-client/",
@@ -84,23 +115,39 @@ const RESERVED: [Reserved; 8] = [
     },
 ];
 
-/// What `envelope` must not touch: it is sans-IO, without clock and runtime.
-const NOT_IN_ENVELOPE: [&str; 6] = [
-    "tokio::",
-    "std::fs",
-    "std::net",
-    "std::time",
-    "std::thread",
-    "std::process",
-];
-
 struct Reserved {
     names: &'static [&'static str],
     homes: &'static [&'static str],
     why: &'static str,
 }
 
-/// Finds dependencies against the grain.
+/// Product code that computes and does nothing else; and what it may use all the same.
+const PURE: [(&str, &[&str]); 3] = [
+    // Each encryption begins with a new salt.
+    ("envelope/src/", &["ring::rand"]),
+    ("kms-server/src/state/", &[]),
+    ("protocols/src/", &[]),
+];
+
+/// What does more than to compute: files, sockets, threads, clocks, randomness.
+const IMPURE: [&str; 14] = [
+    "tokio",
+    "sys",
+    "sled",
+    "std::fs",
+    "std::net",
+    "std::thread",
+    "std::process",
+    "std::env",
+    "std::time::Instant",
+    "std::time::SystemTime",
+    "ring::rand",
+    "fastrand",
+    "rand",
+    "getrandom",
+];
+
+/// Finds dependencies in the wrong direction, and names that are used where they must not be.
 pub fn check(files: &[File]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in files {
@@ -114,110 +161,116 @@ pub fn check(files: &[File]) -> Vec<Finding> {
 }
 
 fn may_know(folder: &str) -> Option<&'static [&'static str]> {
-    MAY_KNOW
-        .iter()
-        .find(|(name, _)| *name == folder)
-        .map(|(_, known)| *known)
+    let mut crates = MAY_KNOW.iter();
+    crates.find_map(|(name, known)| (*name == folder).then_some(*known))
 }
 
 fn manifest(file: &File) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    let is_fuzz = file.path.contains("/fuzz/");
-    let Some(allowed) = may_know(file.folder()).filter(|_| !is_fuzz) else {
+    if file.path.contains("/fuzz/") || file.path.contains("/interop/") {
+        return Vec::new();
+    }
+    let Some(allowed) = may_know(file.folder()) else {
         let message = "add the crate to MAY_KNOW in tidy/src/imports.rs, with what it may know";
-        return if is_fuzz {
-            findings
-        } else {
-            vec![Finding::new(&file.path, 1, message)]
-        };
+        return vec![Finding::new(&file.path, 1, message)];
     };
+    let mut findings = Vec::new();
     let mut in_product = false;
     for (at, line) in file.text.lines().enumerate() {
         if line.starts_with('[') {
             in_product = line == "[dependencies]";
         }
         let name = line.split(['.', ' ', '=']).next().unwrap_or_default();
-        if in_product && is_ours(name) && !allowed.contains(&name) {
-            findings.push(Finding::new(
-                &file.path,
-                at + 1,
-                against(file.folder(), name),
-            ));
+        let is_ours = crates().any(|ours| ours == name);
+        if in_product && is_ours && !allowed.contains(&name) {
+            let message = wrong_direction(file.folder(), name);
+            findings.push(Finding::new(&file.path, at + 1, message));
         }
     }
     findings
 }
 
 fn source_file(file: &File) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    let code = source::code(&file.text);
-    let product = if file.is_test() {
-        code.len()
-    } else {
-        product_end(&code)
+    let tokens = tokens(&file.text);
+    let product = match file.is_test() {
+        true => Vec::new(),
+        false => product_paths(tokens.clone()),
     };
-    let mut at = 0;
-    for (number, line) in code.split_inclusive('\n').enumerate() {
-        let mut found = |message: String| {
-            findings.push(Finding::new(&file.path, number + 1, message));
-        };
-        reserved(&file.path, line).into_iter().for_each(&mut found);
-        if at < product && !file.is_test() {
-            direction(file.folder(), line)
-                .into_iter()
-                .for_each(&mut found);
-        }
-        at += line.len();
-    }
-    findings
+    let all = paths(tokens).into_iter().filter_map(|(path, line)| {
+        let found = reserved(&file.path, &path).or_else(|| not_for_examples(file, &path));
+        Some((line, found?))
+    });
+    let product = product.into_iter().filter_map(|(path, line)| {
+        let found = impure(&file.path, &path).or_else(|| direction(file.folder(), &path));
+        Some((line, found?))
+    });
+    // A group of imports is one mistake.
+    let found: BTreeSet<(usize, String)> = all.chain(product).collect();
+    let found = found.into_iter();
+    found
+        .map(|(line, message)| Finding::new(&file.path, line, message))
+        .collect()
 }
 
-fn reserved(path: &str, line: &str) -> Option<String> {
-    let is_used = |name: &&&str| has_path(line, name);
+/// The paths in code that is not compiled for tests alone.
+fn product_paths(tokens: TokenStream) -> Vec<(Path, usize)> {
+    let items = syn::parse2::<syn::File>(tokens).map_or_else(|_| Vec::new(), |file| file.items);
+    let product = items.iter().filter(|item| !modules::is_test(item));
+    product
+        .flat_map(|item| paths(item.to_token_stream()))
+        .collect()
+}
+
+fn reserved(file: &str, path: &Path) -> Option<String> {
+    let is_used = |name: &&&str| begins_with(path, name);
     RESERVED.iter().find_map(|it| {
         let name = it.names.iter().find(is_used)?;
-        let is_home = it.homes.iter().any(|home| path.starts_with(home));
+        let is_home = it.homes.iter().any(|home| file.starts_with(home));
         (!is_home).then(|| format!("`{name}` is not for here: {}", it.why))
     })
 }
 
-fn direction(folder: &str, line: &str) -> Option<String> {
-    if folder == "envelope" {
-        let found = NOT_IN_ENVELOPE.iter().find(|name| has_path(line, name));
-        if let Some(name) = found {
-            return Some(format!(
-                "`{name}`: envelope is sans-IO; let the caller do it"
-            ));
-        }
-    }
-    let allowed = may_know(folder)?;
-    let others = MAY_KNOW
-        .iter()
-        .map(|(name, _)| if *name == "proto" { "ward-proto" } else { name });
-    let mut others = others.filter(|name| *name != folder && !allowed.contains(name));
-    let name = others.find(|name| has_path(line, &format!("{}::", name.replace('-', "_"))))?;
-    Some(against(folder, name))
+fn impure(file: &str, path: &Path) -> Option<String> {
+    let (folder, allowed) = PURE.iter().find(|(folder, _)| file.starts_with(folder))?;
+    let name = IMPURE.iter().find(|name| begins_with(path, name))?;
+    let message = format!("`{name}`: {folder} only computes; let the caller do it");
+    (!allowed.contains(name)).then_some(message)
 }
 
-fn against(folder: &str, name: &str) -> String {
+/// People copy the examples of the client library into projects that depend on it alone.
+fn not_for_examples(file: &File, path: &Path) -> Option<String> {
+    let name = path.first()?.replace('_', "-");
+    let is_foreign = name != "kms-client" && crates().any(|ours| ours == name);
+    let is_example = file.path.starts_with("kms-client/examples/");
+    (is_example && is_foreign).then(|| format!("`{name}`: use what `kms_client` re-exports"))
+}
+
+fn direction(folder: &str, path: &Path) -> Option<String> {
+    let allowed = may_know(folder)?;
+    let name = path.first()?.replace('_', "-");
+    let is_known = name == folder || allowed.contains(&name.as_str());
+    let is_ours = crates().any(|ours| ours == name);
+    (is_ours && !is_known).then(|| wrong_direction(folder, &name))
+}
+
+fn wrong_direction(folder: &str, name: &str) -> String {
     format!("`{folder}` must not know `{name}`: dependencies point one way (ARCHITECTURE.md)")
 }
 
-fn is_ours(name: &str) -> bool {
-    name == "ward-proto" || MAY_KNOW.iter().any(|(ours, _)| *ours == name)
-}
-
-/// Where the product's code ends and the unit tests begin.
-fn product_end(code: &str) -> usize {
-    code.find("#[cfg(test)]\nmod ").unwrap_or(code.len())
-}
-
-/// Says whether `line` has `name` as a path from a crate's root.
-fn has_path(line: &str, name: &str) -> bool {
-    line.match_indices(name).any(|(at, _)| {
-        let before = line[..at].chars().next_back();
-        !before.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == ':')
+/// Our crates as their users name them.
+fn crates() -> impl Iterator<Item = &'static str> {
+    let folders = MAY_KNOW.iter().map(|(folder, _)| *folder);
+    folders.map(|folder| match folder {
+        "proto" => "ward-proto",
+        other => other,
     })
+}
+
+/// Says whether a path from a crate's root begins with the names in `start`.
+fn begins_with(path: &Path, start: &str) -> bool {
+    let mut names = path.iter();
+    start
+        .split("::")
+        .all(|part| names.next().is_some_and(|name| name == part))
 }
 
 #[cfg(test)]
@@ -257,11 +310,14 @@ mod tests {
             0
         );
         assert_eq!(
-            check_one("gateway-proxy/src/lib.rs", "kms_server::run();"),
+            check_one("gateway-proxy/src/lib.rs", "fn f() { kms_server::run(); }"),
             1
         );
         assert_eq!(
-            check_one("gateway-proxy/tests/all/main.rs", "kms_server::run();"),
+            check_one(
+                "gateway-proxy/tests/all/main.rs",
+                "fn f() { kms_server::run(); }"
+            ),
             0
         );
         assert_eq!(
@@ -273,14 +329,21 @@ mod tests {
     }
 
     #[test]
+    fn examples_use_their_own_crate_alone() {
+        let example = "kms-client/examples/a.rs";
+        assert_eq!(check_one(example, "use kms_client::reason::Reason;"), 0);
+        assert_eq!(check_one(example, "use common::reason::Reason;"), 1);
+    }
+
+    #[test]
     fn what_is_reserved_stays_at_home() {
         assert_eq!(check_one("envelope/src/aead.rs", "use ring::aead::Aad;"), 0);
         assert_eq!(
-            check_one("kms-server/src/vault/a.rs", "use ring::aead::Aad;"),
+            check_one("kms-server/src/crypto/a.rs", "use ring::aead::Aad;"),
             1
         );
         assert_eq!(
-            check_one("kms-server/src/state/store.rs", "sled::open(p)"),
+            check_one("kms-server/src/raft/store/mod.rs", "sled::open(p)"),
             0
         );
         assert_eq!(check_one("kms-server/src/api/a.rs", "sled::open(p)"), 1);
@@ -290,5 +353,51 @@ mod tests {
         );
         assert_eq!(check_one("envelope/src/a.rs", "use std::fs;"), 1);
         assert_eq!(check_one("envelope/tests/a/main.rs", "use std::fs;"), 0);
+    }
+
+    #[test]
+    fn grouped_imports_are_read() {
+        assert_eq!(check_one("envelope/src/a.rs", "use std::{fmt, fs};"), 1);
+        assert_eq!(
+            check_one("kms-server/src/api/a.rs", "use {std::fmt, sled::Db};"),
+            1
+        );
+    }
+
+    #[test]
+    fn pure_folders_only_compute() {
+        let state = "kms-server/src/state/a.rs";
+        for line in [
+            "use tokio::sync::mpsc;",
+            "use std::net::TcpStream;",
+            "fn f() { sys::clock::monotonic(); }",
+            "fn f() { std::time::SystemTime::now(); }",
+            "fn f() { ring::rand::SystemRandom::new(); }",
+        ] {
+            assert_eq!(check_one(state, line), 1, "{line}");
+            assert_eq!(check_one("protocols/src/hl7/mod.rs", line), 1, "{line}");
+            assert_eq!(check_one("kms-server/src/node/a.rs", line), 0, "{line}");
+        }
+        assert_eq!(check_one(state, "use std::time::Duration;"), 0);
+        assert_eq!(
+            check_one("envelope/src/a.rs", "use ring::rand::SystemRandom;"),
+            0
+        );
+        let tested = "#[cfg(test)]\nmod tests { use std::fs::read; }";
+        assert_eq!(check_one(state, tested), 0);
+    }
+
+    #[test]
+    fn the_wire_and_raft_stay_in_their_places() {
+        let wire = "use ward_proto::v1::Key;";
+        assert_eq!(check_one("kms-client/src/a.rs", wire), 0);
+        assert_eq!(check_one("kms-server/tests/a/main.rs", wire), 0);
+        assert!(check_one("ward/src/a.rs", wire) > 0);
+        let raft = "use openraft::LogId;";
+        assert_eq!(check_one("kms-server/src/raft/a.rs", raft), 0);
+        assert_eq!(check_one("kms-server/src/state/a.rs", raft), 1);
+        let store = "use object_store::path::Path;";
+        assert_eq!(check_one("archive/src/reader/s3/mod.rs", store), 0);
+        assert_eq!(check_one("archive/src/writer/mod.rs", store), 1);
     }
 }

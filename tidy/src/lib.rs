@@ -4,13 +4,18 @@
 //! finding says where it is and how to mend it. `tests/tidy.rs` runs them over the repository, and
 //! each module's own tests over planted mistakes.
 
+pub mod cycles;
 pub mod dependencies;
+pub mod glossary;
 pub mod headers;
 pub mod imports;
 pub mod lines;
 pub mod links;
+pub mod modules;
+pub mod shared_crate;
 pub mod sizes;
 pub mod source;
+pub mod terms;
 pub mod tree;
 pub mod unfinished;
 

@@ -1,6 +1,7 @@
 //! Lines are at most 100 characters, also in comments, which rustfmt leaves alone.
 
-use crate::{Finding, tree::File};
+use crate::Finding;
+use crate::tree::File;
 
 /// Most characters of a line.
 pub const COLUMNS_MAX: usize = 100;

@@ -2,7 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::{Finding, tree::File};
+use crate::Finding;
+use crate::tree::File;
 
 /// Finds relative links that are dead.
 pub fn check(files: &[File]) -> Vec<Finding> {

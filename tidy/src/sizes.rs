@@ -3,7 +3,8 @@
 
 use std::collections::HashMap;
 
-use crate::{Finding, source, tree::File};
+use crate::tree::File;
+use crate::{Finding, source};
 
 /// Most lines of a file.
 pub const FILE_LINES_MAX: usize = 600;
@@ -103,50 +104,13 @@ fn exceptions(text: &str) -> HashMap<String, (usize, usize)> {
 }
 
 fn functions_of(file: &File) -> Vec<Size> {
-    let code = source::code(&file.text);
-    let mut sizes = Vec::new();
-    for (start, _) in code.match_indices("fn ") {
-        let is_word = |c: char| c.is_alphanumeric() || c == '_';
-        let name = code[start + 3..]
-            .split(|c| !is_word(c))
-            .next()
-            .unwrap_or_default();
-        let is_keyword = !code[..start].chars().next_back().is_some_and(is_word);
-        let Some(end) = body_end(&code[start..]).filter(|_| is_keyword && !name.is_empty()) else {
-            continue;
-        };
-        let at = code[..start].matches('\n').count() + 1;
-        let lines = code[start..start + end].matches('\n').count() + 1;
-        sizes.push(Size {
-            lines,
-            name: format!("{}::{name}", file.path),
-            at,
-        });
-    }
-    sizes
-}
-
-/// Returns where the function that begins here ends; `None` for one without a body.
-fn body_end(code: &str) -> Option<usize> {
-    let mut depth = 0usize;
-    let mut nested = 0usize;
-    for (at, c) in code.char_indices() {
-        match c {
-            // A `;` or `{` inside of `(…)` or `[…]` belongs to a type, such as `[u8; 4]`.
-            '(' | '[' => nested += 1,
-            ')' | ']' => nested = nested.saturating_sub(1),
-            ';' if depth == 0 && nested == 0 => return None,
-            '{' => depth += 1,
-            '}' => {
-                depth = depth.saturating_sub(1);
-                if depth == 0 && nested == 0 {
-                    return Some(at);
-                }
-            }
-            _ => {}
-        }
-    }
-    None
+    let functions = source::functions(source::tokens(&file.text)).into_iter();
+    let size = |function: source::Function| Size {
+        lines: function.end - function.line + 1,
+        name: format!("{}::{}", file.path, function.name),
+        at: function.line,
+    };
+    functions.map(size).collect()
 }
 
 #[cfg(test)]
@@ -158,19 +122,6 @@ mod tests {
             "fn long(a: [u8; 4]) {{\n{}}}\n",
             "    a();\n".repeat(lines - 2)
         )
-    }
-
-    #[test]
-    fn functions_are_measured_from_signature_to_brace() {
-        let text = "//! x\nfn one() {}\n\npub fn two(\n    a: [u8; 4],\n) -> u8 {\n    let s = \"}\";\n    \
-            if a { b } else { c }\n}\ntrait T { fn none(&self); }\ntype F = fn (u8);\n";
-        let sizes = functions(&[File::new("a.rs", text)]);
-        let named: Vec<_> = sizes
-            .iter()
-            .map(|size| (size.name.as_str(), size.lines))
-            .collect();
-        assert_eq!(named, [("a.rs::one", 1), ("a.rs::two", 6)]);
-        assert_eq!(sizes[1].at, 4);
     }
 
     #[test]

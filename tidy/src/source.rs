@@ -1,167 +1,145 @@
-//! Rust source without its comments and literals, so that checks look at code alone.
-//!
-//! Not a parser: it knows just enough of the lexical grammar to blank what is not code, and keeps
-//! every line and column where it was.
+//! Rust source as tokens, without comments: the paths that it names and the functions that it
+//! defines, each with its line. What macros contain counts.
 
-/// Replaces comments and the content of string and character literals by spaces.
-pub fn code(text: &str) -> String {
-    let mut scanner = Scanner {
-        rest: text,
-        out: String::with_capacity(text.len()),
-    };
-    while !scanner.rest.is_empty() {
-        scanner.step();
-    }
-    scanner.out
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
+
+/// The names of a path.
+pub type Path = Vec<String>;
+
+/// A function with a body.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Function {
+    /// Its name.
+    pub name: String,
+    /// The line of its signature.
+    pub line: usize,
+    /// The line of its closing brace.
+    pub end: usize,
 }
 
-/// Returns what [`code`] leaves out, line by line: comments and literals, with code blanked.
-pub fn comments(text: &str) -> String {
-    let code = code(text);
-    let pairs = text.chars().zip(code.chars());
-    pairs
-        .map(|(all, code)| if all == '\n' || all != code { all } else { ' ' })
-        .collect()
+/// Reads source; text that is not Rust has no tokens.
+pub fn tokens(text: &str) -> TokenStream {
+    text.parse().unwrap_or_default()
 }
 
-struct Scanner<'a> {
-    rest: &'a str,
-    out: String,
+/// Returns every path of at least two names with its line. `a::{b, c}` is `a::b` and `a::c`.
+pub fn paths(tokens: TokenStream) -> Vec<(Path, usize)> {
+    let mut found = Vec::new();
+    read_paths(tokens, &[], &mut found);
+    found
 }
 
-impl Scanner<'_> {
-    fn step(&mut self) {
-        if self.rest.starts_with("//") {
-            let end = self.rest.find('\n').unwrap_or(self.rest.len());
-            self.blank(end);
-        } else if self.rest.starts_with("/*") {
-            self.blank(block_comment(self.rest));
-        } else if let Some(len) = raw_string(self.rest) {
-            self.blank(len);
-        } else if self.rest.starts_with('"') {
-            self.blank(string(self.rest));
-        } else if let Some(len) = character(self.rest) {
-            self.blank(len);
-        } else {
-            self.word();
+fn read_paths(tokens: TokenStream, prefix: &[String], found: &mut Vec<(Path, usize)>) {
+    let mut path = prefix.to_vec();
+    let (mut colons, mut line) = (0, 0);
+    for token in tokens {
+        if is_mark(&token, ':') {
+            colons += 1;
+            continue;
         }
-    }
-
-    /// Keeps one character, or a whole word, so that the `r` of a name begins no raw string.
-    fn word(&mut self) {
-        let is_word = |c: char| c.is_alphanumeric() || c == '_';
-        let prefix = ["b\"", "c\""]
-            .iter()
-            .any(|prefix| self.rest.starts_with(prefix));
-        let word = self.rest.find(|c| !is_word(c)).unwrap_or(self.rest.len());
-        let first = self.rest.chars().next().map_or(0, char::len_utf8);
-        let len = if prefix { 1 } else { word.max(first) };
-        let (kept, rest) = self.rest.split_at(len);
-        self.out.push_str(kept);
-        self.rest = rest;
-    }
-
-    fn blank(&mut self, len: usize) {
-        let (blanked, rest) = self.rest.split_at(len);
-        self.out
-            .extend(blanked.chars().map(|c| if c == '\n' { '\n' } else { ' ' }));
-        self.rest = rest;
-    }
-}
-
-fn block_comment(text: &str) -> usize {
-    let (mut depth, mut at) = (0, 0);
-    while at < text.len() {
-        if text[at..].starts_with("/*") {
-            (depth, at) = (depth + 1, at + 2);
-        } else if text[at..].starts_with("*/") {
-            (depth, at) = (depth - 1, at + 2);
-            if depth == 0 {
-                return at;
+        let continues = std::mem::take(&mut colons) == 2;
+        if let TokenTree::Group(group) = &token
+            && continues
+            && group.delimiter() == Delimiter::Brace
+        {
+            read_paths(group.stream(), &path, found);
+            path.clear();
+            continue;
+        }
+        if !continues {
+            add(&mut path, prefix, line, found);
+        }
+        match token {
+            TokenTree::Ident(name) => {
+                line = name.span().start().line;
+                path.push(name.to_string());
             }
-        } else {
-            at += text[at..].chars().next().map_or(1, char::len_utf8);
+            TokenTree::Group(group) => read_paths(group.stream(), &[], found),
+            TokenTree::Punct(_) | TokenTree::Literal(_) => {}
         }
     }
-    text.len()
+    add(&mut path, prefix, line, found);
 }
 
-fn raw_string(text: &str) -> Option<usize> {
-    let prefix = ["br", "cr", "r"]
-        .iter()
-        .find(|prefix| text.starts_with(**prefix))?;
-    let hashes = text[prefix.len()..]
-        .chars()
-        .take_while(|c| *c == '#')
-        .count();
-    let start = prefix.len() + hashes;
-    if !text[start..].starts_with('"') {
-        return None;
+/// Adds a complete path, and begins the next one.
+fn add(path: &mut Path, prefix: &[String], line: usize, found: &mut Vec<(Path, usize)>) {
+    let path = std::mem::replace(path, prefix.to_vec());
+    if path.len() > prefix.len().max(1) {
+        found.push((path, line));
     }
-    let end = format!("\"{}", "#".repeat(hashes));
-    let len = text[start + 1..]
-        .find(&end)
-        .map(|at| start + 1 + at + end.len());
-    Some(len.unwrap_or(text.len()))
 }
 
-fn string(text: &str) -> usize {
-    let mut escaped = false;
-    for (at, c) in text.char_indices().skip(1) {
-        match c {
-            _ if escaped => escaped = false,
-            '\\' => escaped = true,
-            '"' => return at + 1,
-            _ => {}
+/// Returns every function that has a body.
+pub fn functions(tokens: TokenStream) -> Vec<Function> {
+    let tokens: Vec<TokenTree> = tokens.into_iter().collect();
+    let mut found = Vec::new();
+    for (at, token) in tokens.iter().enumerate() {
+        if let TokenTree::Group(group) = token {
+            found.extend(functions(group.stream()));
+        }
+        if let [TokenTree::Ident(keyword), TokenTree::Ident(name), rest @ ..] = &tokens[at..]
+            && keyword == "fn"
+            && let Some(end) = body_end(rest)
+        {
+            let (name, line) = (name.to_string(), keyword.span().start().line);
+            found.push(Function { name, line, end });
         }
     }
-    text.len()
+    found
 }
 
-/// Tells a character literal from a lifetime, which has no closing quote.
-fn character(text: &str) -> Option<usize> {
-    let rest = text.strip_prefix('\'')?;
-    if let Some(escaped) = rest.strip_prefix('\\') {
-        let first = escaped.chars().next()?.len_utf8();
-        return escaped[first..].find('\'').map(|at| 2 + first + at + 1);
-    }
-    let first = rest.chars().next()?.len_utf8();
-    rest[first..].starts_with('\'').then_some(1 + first + 1)
+/// The line on which the body behind a function's name ends; none where there is no body.
+fn body_end(signature: &[TokenTree]) -> Option<usize> {
+    let mut signature = signature.iter().take_while(|token| !is_mark(token, ';'));
+    signature.find_map(|token| match token {
+        TokenTree::Group(body) if body.delimiter() == Delimiter::Brace => {
+            Some(body.span_close().end().line)
+        }
+        TokenTree::Group(_) | TokenTree::Ident(_) | TokenTree::Punct(_) | TokenTree::Literal(_) => {
+            None
+        }
+    })
+}
+
+fn is_mark(token: &TokenTree, mark: char) -> bool {
+    matches!(token, TokenTree::Punct(punct) if punct.as_char() == mark)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn check(text: &str, expected: &str) {
-        assert_eq!(code(text), expected);
-        assert_eq!(code(text).chars().count(), text.chars().count());
+    fn check(text: &str, expected: &[&str]) {
+        let found = paths(tokens(text)).into_iter();
+        let found: Vec<String> = found.map(|(path, _)| path.join("::")).collect();
+        assert_eq!(found, expected, "{text}");
     }
 
     #[test]
-    fn comments_are_blanked() {
-        check("a // b\nc", "a     \nc");
-        check("a /* b /* c */ d */ e", "a                   e");
-        check("/// ü\nfn", "     \nfn");
+    fn paths_are_found_in_code_and_not_in_comments_or_literals() {
+        check("a::b(c::d(), e) // f::g", &["a::b", "c::d"]);
+        check("/* a::b */ x! { c::d } \"e::f\"", &["c::d"]);
+        check("let a: b::C = d;", &["b::C"]);
+        check("::a::b", &["a::b"]);
+        check("a", &[]);
     }
 
     #[test]
-    fn literals_are_blanked() {
-        check(r#"a("b \" // c") d"#, r#"a(           ) d"#);
-        check(r##"a(r#"b " c"#) d"##, r##"a(          ) d"##);
-        check(r#"b"x{" y"#, r#"b     y"#);
-        check("'{' 'a", "    'a");
-        check(r"'\'' '\u{7F}' x", "              x");
+    fn groups_of_imports_are_spelled_out() {
+        let expected = ["std::io::self", "std::io::Read", "std::fs"];
+        check("use std::{io::{self, Read}, fs};", &expected);
     }
 
     #[test]
-    fn names_and_lifetimes_are_code() {
-        check("for<'a> bar\"x\"", "for<'a> bar   ");
-        check("r#type", "r#type");
-    }
-
-    #[test]
-    fn comments_alone_keep_their_place() {
-        assert_eq!(comments("let a; // why\nb"), "       // why\n ");
+    fn functions_reach_from_their_signature_to_their_closing_brace() {
+        let text = "fn one() {}\n\npub fn two(\n    a: [u8; 4],\n) -> u8 {\n    \"}\";\n}\n\
+            trait T { fn none(&self); }\ntype F = fn (u8);\nx! { fn three() {} }\n";
+        let found = functions(tokens(text)).into_iter();
+        let found: Vec<_> = found.map(|it| (it.name, it.line, it.end)).collect();
+        let expected = [("one", 1, 1), ("two", 3, 7), ("three", 10, 10)];
+        assert_eq!(
+            found,
+            expected.map(|(name, line, end)| (name.to_owned(), line, end))
+        );
     }
 }

@@ -1,9 +1,7 @@
 //! The files of the repository, read once for all checks.
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// Folders that hold nothing of ours.
 const FOREIGN: [&str; 5] = ["target", ".git", "ward-data", "corpus", "artifacts"];

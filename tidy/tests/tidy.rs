@@ -1,23 +1,25 @@
 //! Runs every check over the repository. A finding says how to mend it.
 
+use std::sync::LazyLock;
+
+use tidy::sizes::{self, FILE_LINES_P95, FUNCTION_LINES_P95, Size};
+use tidy::tree::{self, File};
 use tidy::{
-    Finding, dependencies, headers, imports, lines, links,
-    sizes::{self, FILE_LINES_P95, FUNCTION_LINES_P95, Size},
-    tree::{self, File},
+    Finding, cycles, dependencies, glossary, headers, imports, lines, links, shared_crate, terms,
     unfinished,
 };
 
-fn repository() -> Vec<File> {
-    let files = tree::read(&tree::root()).expect("the repository can be read");
-    assert!(
-        files.iter().any(|file| file.path == "Cargo.toml"),
-        "this is not the repository"
-    );
-    files
+/// The files of the repository, read once for all tests.
+fn repository() -> &'static [File] {
+    static FILES: LazyLock<Vec<File>> =
+        LazyLock::new(|| tree::read(&tree::root()).expect("the repository can be read"));
+    let is_root = FILES.iter().any(|file| file.path == "Cargo.toml");
+    assert!(is_root, "this is not the repository");
+    &FILES
 }
 
 fn check(find: impl Fn(&[File]) -> Vec<Finding>) {
-    let findings: Vec<String> = find(&repository()).iter().map(Finding::to_string).collect();
+    let findings: Vec<String> = find(repository()).iter().map(Finding::to_string).collect();
     assert!(findings.is_empty(), "\n\n{}\n", findings.join("\n"));
 }
 
@@ -42,6 +44,11 @@ fn dependencies_point_one_way() {
 }
 
 #[test]
+fn modules_import_each_other_without_cycles() {
+    check(cycles::check);
+}
+
+#[test]
 fn nothing_is_unfinished() {
     check(unfinished::check);
 }
@@ -59,7 +66,7 @@ fn every_dependency_has_its_reason() {
 #[test]
 fn most_files_and_functions_are_smaller_still() {
     let files = repository();
-    let (by_file, by_function) = (sizes::files(&files), sizes::functions(&files));
+    let (by_file, by_function) = (sizes::files(files), sizes::functions(files));
     for (what, sizes, p95_max) in [
         ("files", &by_file, FILE_LINES_P95),
         ("functions", &by_function, FUNCTION_LINES_P95),
@@ -80,4 +87,19 @@ fn most_files_and_functions_are_smaller_still() {
             "95 in 100 {what} have at most {p95} lines, not {p95_max}; split some"
         );
     }
+}
+
+#[test]
+fn names_are_made_of_standard_terms() {
+    check(terms::check);
+}
+
+#[test]
+fn common_is_a_closed_list_of_modules() {
+    check(shared_crate::check);
+}
+
+#[test]
+fn each_term_of_the_glossary_is_defined_once() {
+    check(glossary::check);
 }
