@@ -45,14 +45,13 @@ pub struct ArchiveReport {
     pub whole: bool,
     /// Side-cars that cannot be read.
     pub damaged: u32,
-    /// Keys of which something else than before lies in the archive: at most 256, with 4 096 ranges
-    /// in all.
+    /// Keys whose census in the archive has changed: at most 256, with 4 096 ranges in all.
     pub keys: Vec<(KeyId, Vec<CensusRange>)>,
     /// Jobs that are further than before; at most 256.
     pub rewraps: Vec<RewrapProgress>,
 }
 
-/// So many wrapped data keys lie under these versions.
+/// The number of data keys wrapped under these versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CensusRange {
     /// The lowest version.
@@ -98,7 +97,7 @@ pub struct RunningRewrap {
 /// A wrapped data key that is to be moved, or was.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RewrapItem {
-    /// As it lies in the archive.
+    /// As it is stored in the archive.
     pub wrapped: Vec<u8>,
     /// The whole context it was wrapped under.
     pub context: EncryptionContext,

@@ -48,8 +48,8 @@ pub trait TapFactory: Send + Sync + 'static {
     /// Must not block; a full archive records a gap instead.
     fn flow_opened(&self, flow: &FlowInfo) -> FlowTaps;
 
-    /// A flow is over. `complete` is true when both directions ended with a FIN. Called once, after
-    /// the last call to either tap.
+    /// A flow has ended. `complete` is true when both directions ended with a FIN. Called once,
+    /// after the last call to either tap.
     fn flow_closed(&self, flow: FlowId, complete: bool);
 }
 

@@ -5,9 +5,9 @@
 /// order is refused for the name that an incident tool uses.
 #[must_use]
 pub fn case_label(case: &str) -> String {
-    let words: Vec<_> = case.split_whitespace().collect();
+    let tokens: Vec<_> = case.split_whitespace().collect();
     let mut label = String::new();
-    for letter in words.join("_").chars() {
+    for letter in tokens.join("_").chars() {
         let encoded = match letter.is_ascii_graphic() {
             true => letter.to_string(),
             false => percent_encoded(letter),

@@ -66,8 +66,8 @@ impl FlowPolicies {
             let policy = Policy::from_str(text).map_err(unreadable)?;
             let id = policy.annotation("id").unwrap_or_default().to_owned();
             // Cedar has no way to an attribute but its name.
-            let words = policy.to_json().map_err(unreadable)?.to_string();
-            let depends_on_time = words.contains("\"now\"");
+            let json = policy.to_json().map_err(unreadable)?.to_string();
+            let depends_on_time = json.contains("\"now\"");
             let named = policy.new_id(PolicyId::new(id));
             if named.effect() == Effect::Forbid || permits_plaintext(&named) {
                 plain.add(&named, depends_on_time)?;
@@ -232,8 +232,8 @@ pub fn plain_order_id(device: &str) -> String {
     }
     let hash = digest(&SHA256, device.as_bytes());
     let hash = hex::encode(&hash.as_ref()[..8]);
-    let room = POLICY_ID_MAX - PLAIN_ORDER_PREFIX.len() - hash.len() - 1;
-    let begin: String = device.chars().take(room).collect();
+    let length_max = POLICY_ID_MAX - PLAIN_ORDER_PREFIX.len() - hash.len() - 1;
+    let begin: String = device.chars().take(length_max).collect();
     format!("{PLAIN_ORDER_PREFIX}{begin}-{hash}")
 }
 

@@ -24,7 +24,7 @@ pub const IDENTITY_ENDED: &str = "this identity was revoked or has a new key; jo
 /// this.
 pub const IDENTITY_METADATA: &str = "ward-identity";
 
-/// Why a node honours an identity no longer.
+/// Why a node no longer accepts an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum IdentityRefusal {

@@ -272,11 +272,11 @@ mod tests {
             let answer = line(&AdminResponse::Done("id = \"edge\"")).unwrap();
             stream.write_all(&answer).unwrap();
         });
-        let told: AdminResponse<String> = send_request(&path, &Request::Settings).unwrap();
-        assert!(matches!(told, AdminResponse::Done(text) if text == "id = \"edge\""));
+        let reply: AdminResponse<String> = send_request(&path, &Request::Settings).unwrap();
+        assert!(matches!(reply, AdminResponse::Done(text) if text == "id = \"edge\""));
         answer.join().unwrap();
         // The process has ended, and the file of its socket still exists.
-        let gone = send_request::<String>(&path, &Request::Settings).unwrap_err();
-        assert_eq!(gone.kind(), io::ErrorKind::ConnectionRefused);
+        let connect_error = send_request::<String>(&path, &Request::Settings).unwrap_err();
+        assert_eq!(connect_error.kind(), io::ErrorKind::ConnectionRefused);
     }
 }

@@ -59,21 +59,21 @@ impl Buffer {
         self.end - self.start
     }
 
-    /// At least `room` bytes after its content, to be written and then counted by
+    /// At least `additional` bytes after its content, to be written and then counted by
     /// [`advance`](Self::advance).
-    pub fn spare_capacity(&mut self, room: usize) -> &mut [u8] {
+    pub fn spare_capacity(&mut self, additional: usize) -> &mut [u8] {
         if self.bytes.is_empty() {
             *self = Self::take();
         }
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
         }
-        if self.end + room > self.bytes.len() && self.start >= self.len() {
+        if self.end + additional > self.bytes.len() && self.start >= self.len() {
             // Never emptied, it would otherwise grow for as long as bytes pass through it.
             self.bytes.copy_within(self.start..self.end, 0);
             (self.start, self.end) = (0, self.len());
         }
-        let needed = self.end + room;
+        let needed = self.end + additional;
         if self.bytes.len() < needed {
             self.bytes.resize(needed.next_power_of_two(), 0);
         }

@@ -45,7 +45,7 @@ impl Drain {
         (part.start.clone().drop_guard(), part)
     }
 
-    /// Waits until all tasks have ended or the time is over. Returns how many are left.
+    /// Waits until all tasks have ended or the deadline has passed. Returns how many are left.
     pub async fn finished(&self, deadline: Duration) -> usize {
         self.tasks.close();
         // The tracker also wakes when another task has begun since the last one ended.

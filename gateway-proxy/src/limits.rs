@@ -249,7 +249,7 @@ pub const OPEN_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time that such a header may take. A proxy sends it at once.
 pub const PROXY_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a connection that a proxy makes by itself may send nothing before it is taken for a
+/// How long a connection that a proxy makes by itself may send nothing before it is treated as a
 /// device's: a health check ends at once.
 pub const PROXY_CHECK_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -279,8 +279,8 @@ pub const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
 /// longer than connecting to the device may take, so that the edge can say what the matter is.
 pub const OFFER_ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The longest time between an edge's offers to a core that does not want them or is away; it
-/// doubles up to there, from [`OFFER_RETRY_INTERVAL`].
+/// The longest time between an edge's offers to a core that does not accept them or is unreachable;
+/// it doubles up to there, from [`OFFER_RETRY_INTERVAL`].
 pub const OFFER_RETRY_MAX: Duration = Duration::from_secs(60);
 
 /// How long an edge waits before it offers again what has failed.
@@ -299,10 +299,10 @@ pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Most unanswered probes before a connection is dead. The kernel takes 127.
 pub const KEEPALIVE_PROBES_MAX: u64 = 120;
 
-/// How long a device or a server may send nothing before it is taken for dead, unless its route has
-/// another value: as long as the kernel grants an idle connection by default. A monitor comes back
-/// into reach of the radio and continues; one that was switched on again answers the next probe
-/// with a reset.
+/// How long a device or a server may send nothing before it is considered dead, unless its route
+/// has another value: as long as the kernel grants an idle connection by default. A monitor comes
+/// back into reach of the radio and continues; one that was switched on again answers the next
+/// probe with a reset.
 pub const LOCAL_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
 
 /// The least that a route may say.
@@ -382,7 +382,7 @@ pub const UPGRADE_DRAIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 pub const UPGRADE_DRAIN_MAX: Duration = Duration::from_secs(12 * 3_600);
 
 /// How long a process stays at least once another has taken over: edges may still open flows on
-/// tunnels that they believe to be idle.
+/// tunnels that they consider idle.
 pub const HANDOFF_DRAIN_MIN: Duration = Duration::from_secs(1);
 
 /// Orders of the admin socket that wait for the one before them.

@@ -313,7 +313,7 @@ pub fn is_idle(tcp: &TcpStream) -> bool {
     peek(tcp) == Err(rustix::io::Errno::WOULDBLOCK)
 }
 
-/// Looks whether there is anything to read, the end of the stream included.
+/// Checks whether there is anything to read, the end of the stream included.
 fn peek(tcp: &TcpStream) -> rustix::io::Result<()> {
     let flags = RecvFlags::PEEK | RecvFlags::DONTWAIT;
     rustix::net::recv(tcp, &mut [0], flags).map(drop)

@@ -97,7 +97,7 @@ pub(crate) fn policies_applied(taken: bool) {
     gauge!("ward_flow_policies_unreadable").set(u8::from(!taken));
 }
 
-/// How long the lease still lasts; 0 when it is over and only offline allowances are left.
+/// How long the lease still lasts; 0 when it has expired and only offline allowances are left.
 pub(crate) fn lease_left(left: Duration) {
     gauge!("ward_lease_seconds").set(left.as_secs_f64());
 }

@@ -1,4 +1,4 @@
-//! Stands in for `openraft-rt` 0.10.2: what openraft 0.10.2 asks of an asynchronous runtime.
+//! Replaces `openraft-rt` 0.10.2: what openraft 0.10.2 requires of an asynchronous runtime.
 //!
 //! The registry has openraft 0.10.2, and of the crate with its runtime interface only
 //! 0.10.0-alpha.37. What openraft uses of that interface is written here: traits, and futures over

@@ -6,13 +6,13 @@
 //! Neutral ─────▶ Sending ─────────▶ Frame ────────────▶ Checksum ────────────▶ Sending
 //!   │ ACK, NAK      │ EOT: the session ends, for both directions
 //!   ▼               ▼
-//! Answering      Neutral              what else stands outside of a session is stray, up to an ENQ
+//! Answering      Neutral              anything else outside of a session is stray, up to an ENQ
 //! ```
 //!
 //! Where both bid at once, one of them yields and answers: its part of that session begins with the
-//! ENQ in vain. An analyser that falls silent has ended its session, as its host sees it, too. A
-//! frame outside of any session belongs to one whose ENQ Ward has lost. The two directions share
-//! which session each has open.
+//! unsuccessful ENQ. An analyser that stops sending has ended its session, as its host sees it,
+//! too. A frame outside of any session belongs to one whose ENQ Ward has lost. The two directions
+//! share which session each has open.
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -64,10 +64,10 @@ pub fn associate(kind: u8, contexts: usize) -> Vec<u8> {
     pdu(kind, &body)
 }
 
-/// A C-STORE-RQ in PDUs whose fragments have at most `room` bytes of data set.
-pub fn store(data_set: &[u8], room: usize) -> Vec<u8> {
+/// A C-STORE-RQ in PDUs whose fragments have at most `fragment_bytes` bytes of data set.
+pub fn store(data_set: &[u8], fragment_bytes: usize) -> Vec<u8> {
     let mut stream = pdu(4, &pdv(1, 3, &command(0x0001, STORE, true)));
-    let fragments: Vec<_> = data_set.chunks(room).collect();
+    let fragments: Vec<_> = data_set.chunks(fragment_bytes).collect();
     for (number, fragment) in fragments.iter().enumerate() {
         let last = number + 1 == fragments.len();
         stream.extend(pdu(4, &pdv(1, if last { 2 } else { 0 }, fragment)));

@@ -50,12 +50,12 @@ mod tests {
 
     #[test]
     fn clocks_run_forward() {
-        let (up, steady) = (boottime(), monotonic());
+        let (up, monotonic_start) = (boottime(), monotonic());
         assert!(up > Duration::ZERO);
         assert!(boottime() >= up);
         assert_eq!(boot_id(), boot_id());
         assert!(!boot_id().is_empty());
-        assert!(monotonic() >= steady);
+        assert!(monotonic() >= monotonic_start);
     }
 
     #[test]

@@ -92,7 +92,7 @@ pub enum Notification {
 }
 
 /// The supervisor's end: one for each start of a child, so that messages of an old child are not
-/// taken for the new one's.
+/// mistaken for the new one's.
 #[derive(Debug)]
 pub struct Listener {
     socket: tokio::net::UnixDatagram,
@@ -129,8 +129,8 @@ impl Listener {
     pub async fn next(&self) -> io::Result<Notification> {
         loop {
             let received = self.socket.async_io(Interest::READABLE, || self.receive());
-            if let Some(word) = received.await? {
-                return Ok(word);
+            if let Some(notification) = received.await? {
+                return Ok(notification);
             }
         }
     }
@@ -214,8 +214,8 @@ mod tests {
             Notification::Status("READY=1 is not said yet".into()),
             Notification::Ready,
         ] {
-            let heard = timeout(Duration::from_secs(10), listener.next());
-            assert_eq!(heard.await.unwrap().unwrap(), expected);
+            let received = timeout(Duration::from_secs(10), listener.next());
+            assert_eq!(received.await.unwrap().unwrap(), expected);
         }
     }
 

@@ -22,8 +22,8 @@ pub fn print_error(reason: impl Display, why: &(dyn Error + 'static)) {
 /// The line `error[REASON]: …`: one line, whatever `sentence` is made of.
 #[must_use]
 pub fn complaint(reason: impl Display, sentence: &str) -> String {
-    let words = sentence.split_whitespace().collect::<Vec<_>>();
-    format!("error[{reason}]: {}", words.join(" "))
+    let tokens = sentence.split_whitespace().collect::<Vec<_>>();
+    format!("error[{reason}]: {}", tokens.join(" "))
 }
 
 /// The whole chain, outermost first; a cause that its parent already quotes is not repeated.

@@ -62,8 +62,8 @@ impl Archive {
     }
 
     /// Opens the data key of an object, with the side-car that is at hand. Where the version that
-    /// it lies under may not be used any more, the gateway may have moved it to a newer one since
-    /// the side-car was read: it is read again then.
+    /// it is wrapped under may not be used any more, the gateway may have rewrapped it under a
+    /// newer one since the side-car was read: it is read again then.
     ///
     /// # Errors
     ///

@@ -52,9 +52,9 @@ impl HoldOrder {
     /// Writes the line; `None` when a field has what no line can have.
     fn line(&self) -> Option<String> {
         let verb = if self.held { "hold" } else { "release" };
-        let words = [&self.time, &self.device, &self.by];
-        let is_word = |text: &&String| !text.is_empty() && !text.contains(char::is_whitespace);
-        if !words.iter().all(is_word) || self.reason.contains(char::is_control) {
+        let fields = [&self.time, &self.device, &self.by];
+        let is_token = |text: &&String| !text.is_empty() && !text.contains(char::is_whitespace);
+        if !fields.iter().all(is_token) || self.reason.contains(char::is_control) {
             return None;
         }
         let Self {

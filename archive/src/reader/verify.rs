@@ -181,7 +181,7 @@ impl Unchecked {
 }
 
 impl VerifyReport {
-    /// Tells whether every object was checked and opened.
+    /// Whether every object was checked and opened.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.failed == 0 && self.withheld == 0 && self.stopped.is_none()

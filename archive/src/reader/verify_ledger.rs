@@ -197,8 +197,8 @@ impl Archive {
                 None => found.foreign.push(*sequence),
             }
         }
-        let is_gone = |sequence: &u64| here.binary_search(sequence).is_err();
-        let removed = content.segments.keys().copied().filter(is_gone);
+        let is_removed = |sequence: &u64| here.binary_search(sequence).is_err();
+        let removed = content.segments.keys().copied().filter(is_removed);
         found.missing.extend(removed);
         Ok(())
     }

@@ -167,8 +167,8 @@ impl Backpressure {
         self.is_full(device) && !self.blocks(device)
     }
 
-    /// Waits until the archive can take more of a direction of a flow. `is_congested` tells whether
-    /// the queue is full.
+    /// Waits until the archive can take more of a direction of a flow. `is_congested` reports
+    /// whether the queue is full.
     pub(super) fn poll(
         &self,
         device: &str,
@@ -195,7 +195,7 @@ impl Backpressure {
         }
     }
 
-    /// A direction is over and waits for nothing any more.
+    /// A direction has ended and waits for nothing any more.
     pub(super) fn forget(&self, of: (FlowId, Direction)) {
         self.for_device.remove(of);
         self.for_thread.remove(of);

@@ -157,7 +157,7 @@ impl ArchivedFlow {
         self.closing = Some(Closing { complete, at_ms });
     }
 
-    /// Writes the flow's end once everything before is written; `true` when it is over.
+    /// Writes the flow's end once everything before is written; `true` when it has ended.
     pub(super) fn try_finish(&mut self, context: &mut WriteContext<'_>) -> bool {
         let Some(closing) = &self.closing else {
             return false;

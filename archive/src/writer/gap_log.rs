@@ -60,7 +60,7 @@ impl GapLog {
         }
     }
 
-    /// Logs how many gaps had no line, once their minute is over.
+    /// Logs how many gaps had no line, once their minute has elapsed.
     pub(super) fn sum_up(&mut self, now: Instant) {
         if now < self.since + MINUTE {
             return;

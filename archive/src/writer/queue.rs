@@ -320,10 +320,10 @@ impl QueueReceiver {
         }
         // The queue is checked again after the time was read, so that not each event costs a look
         // at the clock: only what is recorded later may still be on its way.
-        let asked_ms = sys::clock::wall_ms();
+        let requested_ms = sys::clock::wall_ms();
         let event = self.events.try_recv().ok();
         if event.is_none() {
-            self.taken_until_ms = asked_ms;
+            self.taken_until_ms = requested_ms;
         }
         event
     }

@@ -255,14 +255,14 @@ impl SegmentWriter {
         }
     }
 
-    /// Ends the segment whose time is over although nothing is written to it.
+    /// Ends the segment that has reached its maximum age, even if nothing is written to it.
     pub(super) fn end_old(&mut self) {
         if self.pending.is_empty() && self.old_in() == Some(Duration::ZERO) {
             self.end_segment();
         }
     }
 
-    /// When the time of the segment that is written is over; `None` where there is none.
+    /// The time until the open segment reaches its maximum age; `None` where there is none.
     pub(super) fn old_in(&self) -> Option<Duration> {
         let segment = self.segment.as_ref()?;
         Some(self.segment_age.saturating_sub(segment.age()))
@@ -282,8 +282,8 @@ impl SegmentWriter {
         write: impl FnOnce(&mut Vec<u8>) -> bool,
     ) -> bool {
         let before = self.pending.len();
-        let keep = write(&mut self.pending);
-        if !keep {
+        let retain = write(&mut self.pending);
+        if !retain {
             self.pending.truncate(before);
             return false;
         }

@@ -65,7 +65,7 @@ pub(super) struct ArchivedStream {
     /// The bytes behind it that [wait](MessageFramer::waits) for more; a kilobyte at most.
     waiting: Vec<u8>,
     object: Option<ObjectWriter>,
-    /// The wait for a data key was in vain; until there is one, bytes are a gap at once.
+    /// The wait for a data key timed out; until there is one, bytes are a gap at once.
     keyless: bool,
     gap: Option<OpenGap>,
     /// Everything up to the end is in objects and gaps.

@@ -51,8 +51,8 @@ impl CertificateInfo {
         now_ms > self.not_after_ms
     }
 
-    /// Whether the certificate should be renewed: two fifths of its lifetime are over, which leaves
-    /// time for several tries before half of it is.
+    /// Whether the certificate should be renewed: two fifths of its lifetime have elapsed, which
+    /// leaves time for several tries before half of it has.
     #[must_use]
     pub fn is_due_for_renewal(&self, now_ms: u64) -> bool {
         let lifetime_ms = self.not_after_ms.saturating_sub(self.not_before_ms);

@@ -125,7 +125,7 @@ impl IdentityDir {
     ///
     /// [`Reason::Storage`] when one cannot be removed.
     pub fn forget(&self) -> Result<(), Error> {
-        // The certificate first: without its key it would be taken for a damaged identity.
+        // The certificate first: without its key it would be mistaken for a damaged identity.
         for name in [CERTIFICATE, KEY] {
             match std::fs::remove_file(self.path.join(name)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {

@@ -71,9 +71,9 @@ impl Lineage {
         let mut lineage = Vec::new();
         if let Ok((_, parsed)) = X509Certificate::from_der(certificate) {
             let descriptions = parsed.subject().iter_by_oid(&OID_X509_DESCRIPTION);
-            let words = descriptions.filter_map(|text| text.as_str().ok());
-            let words = words.flat_map(str::split_whitespace);
-            lineage.extend(words.filter_map(|word| word.parse::<Incarnation>().ok()));
+            let tokens = descriptions.filter_map(|text| text.as_str().ok());
+            let tokens = tokens.flat_map(str::split_whitespace);
+            lineage.extend(tokens.filter_map(|token| token.parse::<Incarnation>().ok()));
         }
         if !lineage.iter().any(|it| named(it.role, &it.id)) {
             lineage.push(Incarnation {

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn each_name_stands_in_the_table_once() {
+    fn each_name_is_in_the_table_once() {
         let names = RENAMED.iter().flat_map(|(released, name)| [released, name]);
         let names: std::collections::BTreeSet<_> = names.collect();
         assert_eq!(names.len(), 2 * RENAMED.len());

@@ -90,7 +90,8 @@ pub fn pinned_server_config(
 }
 
 /// Serves as `identity` clients that `verifier` accepts: for a server that knows its peers in a
-/// way of its own, such as a node that knows members by their keys and strangers not at all.
+/// way of its own, such as a node that authenticates members by their keys and other clients not at
+/// all.
 ///
 /// # Errors
 ///

@@ -26,20 +26,20 @@ fn shake(
 ) {
     let mut client = ClientConnection::new(Arc::new(client), server_name()).unwrap();
     let mut server = ServerConnection::new(Arc::new(server)).unwrap();
-    let (mut client_says, mut server_says) = (Ok(()), Ok(()));
+    let (mut client_result, mut server_result) = (Ok(()), Ok(()));
     for _ in 0..6 {
         let mut wire = Vec::new();
         while client.wants_write() {
             client.write_tls(&mut wire).unwrap();
         }
-        server_says = server_says.and(feed_server(&mut server, &wire));
+        server_result = server_result.and(feed_server(&mut server, &wire));
         let mut wire = Vec::new();
         while server.wants_write() {
             server.write_tls(&mut wire).unwrap();
         }
-        client_says = client_says.and(feed_client(&mut client, &wire));
+        client_result = client_result.and(feed_client(&mut client, &wire));
     }
-    (client_says, server_says.map(|()| server))
+    (client_result, server_result.map(|()| server))
 }
 
 fn feed_server(server: &mut ServerConnection, mut wire: &[u8]) -> Result<(), rustls::Error> {
@@ -128,11 +128,11 @@ fn without_a_certificate_there_is_no_identity() {
 #[test]
 fn a_client_of_another_authority_is_refused() {
     let (ours, theirs) = (Authority::new("ward.test"), Authority::new("ward.test"));
-    let stranger = theirs.identity(Role::App, "reader");
+    let untrusted = theirs.identity(Role::App, "reader");
     // It even trusts our authority; only its own certificate is foreign.
     let key_of_theirs = connect(&ours, &ours.identity(Role::App, "x"));
     let mut config = key_of_theirs;
-    config.client_auth_cert_resolver = connect(&theirs, &stranger).client_auth_cert_resolver;
+    config.client_auth_cert_resolver = connect(&theirs, &untrusted).client_auth_cert_resolver;
     let (client, server) = shake(config, serve(&ours, ExpiryCheck::LeftToTheServer));
     assert!(matches!(
         server.err().unwrap(),
@@ -241,13 +241,13 @@ fn nodes_know_each_other_by_key_whatever_the_dates_and_the_authority() {
     };
     let client = |trusted| pinned_client_config(&first, trusted, ALPN_H2).unwrap();
     let server = |trusted| pinned_server_config(&second, trusted, ALPN_H2).unwrap();
-    let (client_result, heard) = shake(client(only(&second)), server(only(&first)));
+    let (client_result, server_result) = shake(client(only(&second)), server(only(&first)));
     client_result.unwrap();
-    heard.unwrap();
+    server_result.unwrap();
     let (client_result, _) = shake(client(only(&first)), server(only(&first)));
     assert!(is_refused_peer(&client_result.unwrap_err()));
-    let (_, heard) = shake(client(only(&second)), server(only(&second)));
-    assert!(is_refused_peer(&heard.err().unwrap()));
+    let (_, server_result) = shake(client(only(&second)), server(only(&second)));
+    assert!(is_refused_peer(&server_result.err().unwrap()));
 }
 
 #[test]
@@ -287,11 +287,12 @@ fn a_joiner_trusts_only_a_node_of_the_pinned_authority() {
     let (refused, _) = shake(joiner(), listener(&ours.identity(Role::Gateway, "edge")));
     assert!(is_refused_peer(&refused.unwrap_err()));
 
-    // A stranger may send our authority's certificate along: its own is still not signed by it.
-    let stranger = theirs.identity(Role::Node, "1");
-    let chain = vec![stranger.certificate().clone(), ours.certificate()];
-    let mixed = rustls::sign::CertifiedKey::new(chain, stranger.certified().key.clone());
-    let mut config = listener(&stranger);
+    // An untrusted peer may send our authority's certificate along: its own is still not signed by
+    // it.
+    let untrusted = theirs.identity(Role::Node, "1");
+    let chain = vec![untrusted.certificate().clone(), ours.certificate()];
+    let mixed = rustls::sign::CertifiedKey::new(chain, untrusted.certified().key.clone());
+    let mut config = listener(&untrusted);
     config.cert_resolver = Arc::new(rustls::sign::SingleCertAndKey::from(mixed));
     let (refused, _) = shake(joiner(), config);
     assert!(matches!(

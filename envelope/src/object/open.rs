@@ -9,7 +9,7 @@ use crate::secret::{SecretBytes, SecretKey, SecretVec};
 ///
 /// What [`update`](Self::update) releases is a true beginning of the plaintext. Only
 /// [`finish`](Self::finish) proves that it is the whole: a caller that forwards the pieces must
-/// tell its receiver when that fails.
+/// notify its receiver when that fails.
 pub struct Opener {
     prologue: Prologue,
     chunks: ChunkOpener,

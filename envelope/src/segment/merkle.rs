@@ -48,7 +48,7 @@ impl MerkleTree {
     }
 }
 
-/// What a leaf and what a node begins with, so that neither is taken for the other.
+/// What a leaf and what a node begins with, so that neither is mistaken for the other.
 const LEAF: u8 = 0;
 const NODE: u8 = 1;
 

@@ -9,7 +9,7 @@
 //! ledger            a chain over all that were closed and deleted, which the KMS follows
 //!
 //! fragment    object bytes, in order; the fragments of different objects interleave,
-//!             and an object may go on in the next segment
+//!             and an object may continue in the next segment
 //! flow        opened, carried into this segment, or closed
 //! gap         bytes that were forwarded and not kept
 //! mark        the moment of a group commit

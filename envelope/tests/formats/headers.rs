@@ -1,4 +1,4 @@
-//! What stands before an object, and the join token: parsed piece by piece, bounded, canonical.
+//! What precedes an object, and the join token: parsed piece by piece, bounded, canonical.
 
 use envelope::FormatError;
 use envelope::blob::{self, Purpose};
@@ -86,8 +86,8 @@ fn a_malformed_prologue_says_what_is_wrong() {
 #[test]
 fn the_longest_prologue_is_as_long_as_the_limit_says() {
     let mut longest = prologue();
-    let room = envelope::limits::CONTEXT_BYTES_MAX - longest.context.encode().len();
-    longest.context.insert("x", "x".repeat(room - 5)).unwrap();
+    let capacity = envelope::limits::CONTEXT_BYTES_MAX - longest.context.encode().len();
+    longest.context.insert("x", "x".repeat(capacity - 5)).unwrap();
     assert_eq!(longest.encode().len(), PROLOGUE_BYTES_MAX);
     assert_eq!(HEADER_MAX, PROLOGUE_BYTES_MAX + 56);
     assert!(Prologue::parse(&longest.encode()).unwrap().is_some());

@@ -169,13 +169,13 @@ fn a_chunk_opens_at_its_own_position_only() {
     let chunks: Vec<&[u8]> = sealed.bytes[sealed.body..]
         .chunks(SEALED_CHUNK_BYTES)
         .collect();
-    for (place, chunk) in chunks.iter().enumerate() {
-        let is_last = place == chunks.len() - 1;
+    for (position, chunk) in chunks.iter().enumerate() {
+        let is_last = position == chunks.len() - 1;
         for number in 0..6 {
             let opened = opener.open_chunk(number, chunk, is_last);
-            assert_eq!(opened.is_ok(), number == place as u64);
+            assert_eq!(opened.is_ok(), number == position as u64);
         }
-        let number = place as u64;
+        let number = position as u64;
         assert_eq!(
             opener.open_chunk(number, chunk, !is_last).err(),
             Some(OpenFailed)

@@ -35,7 +35,7 @@ pub struct ContainmentState {
     pub allowance: Duration,
     /// Nobody needs to acknowledge this epoch any more.
     pub settled: bool,
-    /// The edge gateway that speaks for it; none means any. Policies see it.
+    /// The edge gateway that serves it; none means any. Policies see it.
     pub gateway: Option<String>,
 }
 
@@ -50,7 +50,7 @@ pub struct DeviceAccess {
     allowance_ns: AtomicU64,
     /// Locked when a flow opens or ends and when an order comes, never for a flow's bytes.
     state: Mutex<State>,
-    /// Told when a flow that was to stop has stopped.
+    /// Notified when a flow that was to stop has stopped.
     stopped: Arc<Notify>,
     /// Memory that its flows have.
     memory: Arc<MemoryUsage>,
@@ -314,7 +314,7 @@ impl DeviceAccess {
     pub(super) fn check_lease(&self) -> Result<(), DenyReason> {
         let until = self.lease.until_ns();
         let allowance = self.allowance_ns.load(Ordering::Relaxed);
-        // A lease that never was is over, however long the allowance.
+        // A lease that was never granted counts as expired, however long the allowance.
         if until > 0 && nanoseconds(sys::clock::boottime()) < until.saturating_add(allowance) {
             return Ok(());
         }

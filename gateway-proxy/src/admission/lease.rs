@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// The end of the lease on `CLOCK_BOOTTIME`, which also runs while the machine sleeps. Before the
-/// first one it is over.
+/// first one it counts as expired.
 #[derive(Debug, Default)]
 pub struct ForwardingLease(AtomicU64);
 

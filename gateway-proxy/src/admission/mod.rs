@@ -119,7 +119,7 @@ pub(crate) enum Leave {
     Unknown,
     /// An order forbids all of its flows.
     Forbidden,
-    /// The time is over up to which it could be served without the KMS.
+    /// The time for which it could be served without the KMS has elapsed.
     Over,
     /// It may.
     Given,

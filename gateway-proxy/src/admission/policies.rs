@@ -80,8 +80,7 @@ impl FlowAuthorizer {
         current.is_some_and(|current| current.depends_on_time(plaintext))
     }
 
-    /// Whether a flow of this device may be forwarded now. `gateway` is the edge that speaks for
-    /// it.
+    /// Whether a flow of this device may be forwarded now. `gateway` is the edge that serves it.
     pub(super) fn authorize(
         &self,
         device: &DeviceId,

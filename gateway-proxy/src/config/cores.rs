@@ -174,7 +174,7 @@ mod tests {
         let (at, id) = (Some("10.20.0.5:7200"), Some("core-1"));
         assert_eq!(order(&some, 1, &named(None, None, &one)).unwrap(), ["b"]);
         assert_eq!(order(&some, 1, &named(at, id, &[])).unwrap(), ["core-1"]);
-        for (cores, named, said) in [
+        for (cores, named, expected) in [
             (&some, named(at, id, &one), "route[0].cores: `core` names"),
             (
                 &some,
@@ -198,7 +198,7 @@ mod tests {
             ),
         ] {
             let refused = order(cores, 1, &named).unwrap_err();
-            assert!(refused.contains(said), "{refused}");
+            assert!(refused.contains(expected), "{refused}");
         }
     }
 

@@ -124,17 +124,17 @@ impl ConfigDiff {
                     needs_restart,
                 );
             }
-            let told = |entry: &&Table| format!("{more} {}", text(entry, more));
-            for gone in now.iter().skip(both) {
+            let describe = |entry: &&Table| format!("{more} {}", text(entry, more));
+            for removed in now.iter().skip(both) {
                 self.push(
                     ChangeKind::Removed,
                     subject.clone(),
-                    told(gone),
+                    describe(removed),
                     needs_restart,
                 );
             }
             for new in next.iter().skip(both) {
-                self.push(ChangeKind::Added, subject.clone(), told(new), needs_restart);
+                self.push(ChangeKind::Added, subject.clone(), describe(new), needs_restart);
             }
         }
     }

@@ -147,12 +147,12 @@ mod tests {
                 "route[0].allow: it needs a known protocol",
             ),
         ] {
-            let said = rule_errors(protocol, written);
+            let errors = rule_errors(protocol, written);
             let fits = match expected {
-                "" => said.is_empty(),
-                expected => said.starts_with(expected),
+                "" => errors.is_empty(),
+                expected => errors.starts_with(expected),
             };
-            assert!(fits, "{protocol}, {written}: {said:?}");
+            assert!(fits, "{protocol}, {written}: {errors:?}");
         }
     }
 }

@@ -18,7 +18,7 @@ pub struct LoadedConfig {
     pub meant: Config,
 }
 
-/// Everything that keeps a file from being used: it is mended once, not once a mistake.
+/// All errors that make a file unusable, so that they can be fixed in one pass.
 #[derive(Debug)]
 pub struct ConfigErrors(Vec<ConfigError>);
 

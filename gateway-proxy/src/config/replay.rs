@@ -38,8 +38,8 @@ mod tests {
     fn messages_are_buffered_by_default_and_other_protocols_if_configured() {
         let kib = |written, protocol: Protocol| kib("it".into(), written, protocol).ok();
         for protocol in Protocol::ALL {
-            let is_kept = matches!(protocol, Protocol::Hl7 | Protocol::Dicom);
-            let usual = if is_kept { 1024 } else { 0 };
+            let is_buffered = matches!(protocol, Protocol::Hl7 | Protocol::Dicom);
+            let usual = if is_buffered { 1024 } else { 0 };
             let expected = [
                 (None, Some(usual)),
                 (Some(0), Some(0)),

@@ -228,8 +228,8 @@ fn what_identifies_a_device_must_be_configured() {
         &route_with(&format!("{from}accept_proxy = [\"balancer\"]\n")),
         "route[0].accept_proxy: write an address",
     );
-    let told = format!("{from}keep_source = true\nsend_proxy = \"v2\"\n");
-    load(&service_with(&told)).unwrap();
+    let with_proxy = format!("{from}keep_source = true\nsend_proxy = \"v2\"\n");
+    load(&service_with(&with_proxy)).unwrap();
     refused(&service_with("send_proxy = \"v3\"\n"), "unknown variant");
 }
 
@@ -275,15 +275,15 @@ fn tls_of_a_device_ends_at_the_edge_if_its_route_has_a_tls_profile() {
         &route_in("[tls.imaging]\ncertificates = []\n"),
         "tls.imaging.certificates: write",
     );
-    let asking = format!("{SEGMENT}client_ca = \"ca\"\n");
-    let RoleConfig::Edge(edge) = load(&route_in(&asking)).unwrap().role else {
+    let mutual_tls = format!("{SEGMENT}client_ca = \"ca\"\n");
+    let RoleConfig::Edge(edge) = load(&route_in(&mutual_tls)).unwrap().role else {
         panic!("not an edge")
     };
     // Who could go around the question by speaking older TLS would.
     assert!(edge.routes[0].tls.as_ref().unwrap().refuses_weak());
     let also_plain = "also_plain = true\n";
     refused(
-        &route_in(&format!("{asking}{also_plain}")),
+        &route_in(&format!("{mutual_tls}{also_plain}")),
         "remove one of the two",
     );
     let also_plain = route_in(&format!("{SEGMENT}{also_plain}"));

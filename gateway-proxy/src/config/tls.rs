@@ -29,7 +29,7 @@ pub struct TlsProfile {
 /// How a server that speaks TLS is verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerTls {
-    /// Whom to believe.
+    /// The trust anchor.
     pub trust: TrustAnchor,
     /// The name that its certificate must have.
     pub name: ServerName<'static>,
@@ -41,7 +41,7 @@ pub struct ServerTls {
     pub alpn: Option<&'static [u8]>,
 }
 
-/// Whom to believe about a server: a PEM file of either.
+/// The trust anchor for a server: a PEM file of either.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TrustAnchor {
     /// Whom these authorities have given a certificate of the right name.

@@ -1,5 +1,5 @@
 //! Finds everything that is wrong with a written configuration, where [`Config::check`] stops at
-//! the first: an engineer mends a file once, not once a mistake.
+//! the first: an engineer can fix all mistakes in one pass.
 
 use common::ids::GatewayId;
 

@@ -26,7 +26,7 @@ pub(super) struct Held<'a> {
     pub(super) taps: &'a dyn TapFactory,
     pub(super) info: FlowInfo,
     pub(super) number: FlowNumber,
-    /// Told whenever the service is reached.
+    /// Notified whenever the service is reached.
     pub(super) reached: &'a Notify,
 }
 
@@ -35,7 +35,7 @@ impl Held<'_> {
     /// has its OPEN_OK.
     ///
     /// # Errors
-    /// `refused`, where the device is still there; otherwise why the flow is over.
+    /// `refused`, where the device is still connected; otherwise why the flow has ended.
     pub(super) async fn connect<'w>(
         self,
         target: impl Fn() -> ConnectTarget<'w>,

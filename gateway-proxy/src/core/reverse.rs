@@ -213,7 +213,7 @@ async fn serve(
         );
         return Some(tunnel);
     }
-    // Where the edge is revoked, or speaks for the device no longer, another one may.
+    // Where the edge is revoked, or no longer serves the device, another one may.
     if tunnel.admit(&request.admitted.guard).is_err() {
         tunnel.close();
         find_another(shared, request, drain);

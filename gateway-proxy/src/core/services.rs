@@ -30,7 +30,7 @@ pub(super) type ServiceMap = HashMap<ServiceName, ResolvedService>;
 pub(super) struct ResolvedService {
     pub(super) service: Arc<Service>,
     pub(super) tls: Option<Arc<ServiceTlsConnector>>,
-    /// Told whenever it is reached.
+    /// Notified whenever it is reached.
     pub(super) reached: Arc<Notify>,
 }
 
@@ -79,7 +79,7 @@ impl Services {
         if protocol == Protocol::Tls && !service.speaks_tls() {
             return Err(RejectReason::UpstreamTls);
         }
-        // What the edge says of the device's address is believed within these networks.
+        // The device address that the edge reports is trusted within these networks.
         let may_have = |source: SocketAddr| service.from.contains(source.ip());
         if !service.from.is_everywhere() && !open.source.is_some_and(may_have) {
             return Err(RejectReason::SourceDenied);

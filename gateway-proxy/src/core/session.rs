@@ -45,7 +45,7 @@ pub(super) async fn serve(
         Ok(established) => established,
         Err(error) => {
             telemetry::tunnel_refused("HANDSHAKE");
-            // Whose it would have been is not known before the handshake is over.
+            // The peer's identity is not known before the handshake is complete.
             if let Some(Line { left_out }) = REFUSED.next(source.ip()) {
                 let error = common::error::with_causes(&error);
                 tracing::info!(%source, error, left_out, "tunnel rejected");

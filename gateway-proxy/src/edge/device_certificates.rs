@@ -1,6 +1,6 @@
 //! The devices' certificates at the edge: the key pair is made here and stays here, the KMS signs.
-//! Kept on disk, so that the edge starts without the KMS; renewed before half their life is over.
-//! The control runtime drives it.
+//! Stored on disk, so that the edge starts without the KMS; renewed before half their lifetime has
+//! elapsed. The control runtime drives it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -112,9 +112,9 @@ impl DeviceCertificates {
         }
     }
 
-    /// Returns when every device that this edge speaks for, and that is not revoked, has a
-    /// certificate that is still valid, however long the KMS is away. Devices that have one are
-    /// served meanwhile. It goes in rounds, each device once a round, so that devices the KMS
+    /// Returns when every device that this edge is responsible for, and that is not revoked, has a
+    /// certificate that is still valid, however long the KMS is unreachable. Devices that have one
+    /// are served meanwhile. It goes in rounds, each device once a round, so that devices the KMS
     /// refuses do not keep others waiting.
     pub async fn obtain_missing(&self, client: &Client, device_table: &DeviceTable) {
         let here = Here::new(client, device_table);
@@ -147,9 +147,9 @@ impl DeviceCertificates {
         missing.map(|store| &store.device)
     }
 
-    /// Renews each certificate before half its life is over, and takes a new key and certificate in
-    /// place of those that are refused. Never ends. A device that has none is first left to
-    /// [`obtain_missing`](Self::obtain_missing).
+    /// Renews each certificate before half its lifetime has elapsed, and takes a new key and
+    /// certificate in place of those that are refused. Never ends. A device that has none is first
+    /// left to [`obtain_missing`](Self::obtain_missing).
     pub async fn renew_loop(&self, client: &Client, device_table: &DeviceTable) {
         let (permits, here) = (
             Semaphore::new(ENROLMENTS_MAX),
@@ -191,7 +191,7 @@ impl Here {
         }
     }
 
-    /// Whether another edge speaks for the device.
+    /// Whether another edge serves the device.
     fn is_elsewhere(&self, device: &DeviceId) -> bool {
         let gateway = self
             .device_table

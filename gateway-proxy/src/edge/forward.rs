@@ -405,7 +405,7 @@ fn update_health(pool: &TunnelPool, report: &FlowResult, reused: bool) {
 
 /// The result of offering a flow to a core.
 enum AttemptOutcome {
-    /// The flow is over.
+    /// The flow has ended.
     Ended(FlowResult),
     /// Another core may take it.
     Refused(FlowResult),
@@ -415,8 +415,8 @@ enum AttemptOutcome {
     Congested,
 }
 
-/// Of what two cores have made of a flow: one that is there and says no is not forgotten for one
-/// that is away.
+/// Chooses between two cores' results: a refusal by a reachable core takes precedence over a core
+/// that is unreachable.
 fn more_relevant(former: Option<FlowResult>, report: FlowResult) -> FlowResult {
     match former {
         Some(former) if !plaintext::was_never_sent(&former) => former,
@@ -431,7 +431,7 @@ fn begin(tunnel: &mut Tunnel, open: &Open) -> Result<FlowNumber, TunnelError> {
     Ok(number)
 }
 
-/// Whether a flow that is over is opened once more.
+/// Whether a flow that has ended is opened once more.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RetryDecision {
     /// At the same core, on a new tunnel.

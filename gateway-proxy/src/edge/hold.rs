@@ -73,7 +73,7 @@ impl<'a> Hold<'a> {
                 sleep(HOLD_RETRY_INTERVAL).await;
             }
         };
-        let is_wanted = tokio::select! {
+        let is_needed = tokio::select! {
             biased;
             _ = self.guard.stopped() => false,
             // Each holds a descriptor that a device needs which is there.
@@ -81,7 +81,7 @@ impl<'a> Hold<'a> {
             () = waited => true,
         };
         self.pause = (2 * self.pause).min(HOLD_RETRY_MAX);
-        is_wanted
+        is_needed
     }
 
     /// The flow was opened after all, or is not offered again.
@@ -129,8 +129,8 @@ fn temporary(opened: &Result<FlowResult, RejectReason>) -> Option<&str> {
         Ok(report) => match &report.ending {
             FlowEnd::Rejected { reason, retryable } => retryable.then_some(reason.as_str()),
             FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer => {
-                let is_unheard = plaintext::was_never_sent(report);
-                is_unheard.then(|| RejectReason::CoreUnreachable.as_str())
+                let is_unsent = plaintext::was_never_sent(report);
+                is_unsent.then(|| RejectReason::CoreUnreachable.as_str())
             }
             FlowEnd::Finished
             | FlowEnd::LocalLost(_)

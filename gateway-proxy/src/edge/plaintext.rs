@@ -151,7 +151,7 @@ async fn pump(
     // Resets must be seen also while a lane does not read, because its other side is stalled.
     let mut device_fails = pin!(socket::failed(device.tcp()));
     let mut server_fails = pin!(socket::failed(server.tcp()));
-    let carried = poll_fn(|context| {
+    let forwarding = poll_fn(|context| {
         let [to_service, to_device] = &mut *directions;
         let sent = match to_service.poll(&mut device, &mut server, guard, context) {
             Poll::Ready(Err(Fault::Cut(denied))) => return Poll::Ready(FlowEnd::Revoked(denied)),
@@ -186,7 +186,7 @@ async fn pump(
     tokio::select! {
         biased;
         denied = guard.stopped() => FlowEnd::Revoked(denied),
-        ending = carried => ending,
+        ending = forwarding => ending,
     }
 }
 

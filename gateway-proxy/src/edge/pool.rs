@@ -414,7 +414,7 @@ impl TunnelPool {
         });
     }
 
-    /// Closes what is idle, for good: flows that are left close their tunnels when they end.
+    /// Closes what is idle, permanently: flows that are left close their tunnels when they end.
     pub(super) fn close(&self) {
         let mut state = self.state();
         state.is_over = true;

@@ -24,7 +24,7 @@ impl Default for HeaderReader {
 
 impl HeaderReader {
     /// Takes the header off: the addresses in it are the connection's own from then on. `None`
-    /// when the connection is over.
+    /// when the connection has ended.
     pub(super) async fn read(&self, passed_on: IncomingConnection) -> Option<IncomingConnection> {
         let proxy = passed_on.source;
         let Ok(_permit) = self.0.try_acquire() else {
@@ -35,8 +35,8 @@ impl HeaderReader {
             }
             return None;
         };
-        let told = match proxy_protocol::read_header(&passed_on.tcp).await {
-            Ok(told) => told,
+        let addresses = match proxy_protocol::read_header(&passed_on.tcp).await {
+            Ok(addresses) => addresses,
             Err(error) => {
                 let reason = RejectReason::NoProxyHeader;
                 crate::admission::refusal::flow_refused(reason);
@@ -48,12 +48,12 @@ impl HeaderReader {
             }
         };
         // In version 1, a proxy that checks whether the gateway is up names itself.
-        let device = match told {
-            Some(told) if told.source.ip() != proxy.ip() => Some(told),
-            Some(told) if !ends_at_once(&passed_on.tcp).await => Some(told),
+        let device = match addresses {
+            Some(addresses) if addresses.source.ip() != proxy.ip() => Some(addresses),
+            Some(addresses) if !ends_at_once(&passed_on.tcp).await => Some(addresses),
             Some(_) | None => None,
         };
-        let Some(told) = device else {
+        let Some(addresses) = device else {
             // It belongs to no device.
             if let Err(error) = LocalConnection::accepted(passed_on.tcp).close() {
                 tracing::debug!(%proxy, %error, "connection of the proxy itself was reset");
@@ -61,8 +61,8 @@ impl HeaderReader {
             return None;
         };
         Some(IncomingConnection {
-            source: told.source,
-            destination: Some(told.destination),
+            source: addresses.source,
+            destination: Some(addresses.destination),
             ..passed_on
         })
     }
@@ -70,6 +70,6 @@ impl HeaderReader {
 
 /// Whether a connection has ended without a single byte.
 async fn ends_at_once(tcp: &TcpStream) -> bool {
-    let said = tokio::time::timeout(PROXY_CHECK_TIMEOUT, tcp.peek(&mut [0])).await;
-    matches!(said, Ok(Ok(0) | Err(_)))
+    let peeked = tokio::time::timeout(PROXY_CHECK_TIMEOUT, tcp.peek(&mut [0])).await;
+    matches!(peeked, Ok(Ok(0) | Err(_)))
 }

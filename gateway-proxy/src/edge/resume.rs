@@ -95,7 +95,7 @@ impl ResumeClient {
         })
     }
 
-    /// Informs the core that the flow is over, since the reset of the tunnel may look like a lost
+    /// Informs the core that the flow has ended, since the reset of the tunnel may look like a lost
     /// path.
     pub(super) fn send_end(self) {
         // Owned by the runtime; ends with its two tries, which have a timeout.

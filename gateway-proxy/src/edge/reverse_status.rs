@@ -230,8 +230,8 @@ mod tests {
     fn a_missing_certificate_is_checked_for_at_the_shortest_interval() {
         let (mut state, now) = (State::default(), sys::clock::monotonic());
         for round in 0..100 {
-            let told = state.record_failure(ReverseRouteProblem::NoCertificate, now);
-            assert_eq!(told, (round == 0, OFFER_RETRY_INTERVAL));
+            let outcome = state.record_failure(ReverseRouteProblem::NoCertificate, now);
+            assert_eq!(outcome, (round == 0, OFFER_RETRY_INTERVAL));
         }
     }
 }

@@ -93,8 +93,8 @@ impl Flow<'_> {
     fn poll_send_rest(&mut self, context: &mut Context<'_>, was_held: bool) -> Poll<Option<bool>> {
         // What is read is dropped, and without replay only TCP's flow control limits how much that
         // is: nothing is read while the archive has no capacity.
-        let is_heard = self.replays || !was_held;
-        if is_heard && self.poll_receipts(context).is_err() {
+        let reads_receipts = self.replays || !was_held;
+        if reads_receipts && self.poll_receipts(context).is_err() {
             return Poll::Ready(None);
         }
         let is_read = match self.poll_outbound(context, ReadMode::Now) {
@@ -139,7 +139,7 @@ impl Flow<'_> {
         Ok(())
     }
 
-    /// Tells the peer that the stream ends here, and not cleanly. It ends the tunnel when it has
+    /// Notifies the peer that the stream ends here, and not cleanly. It ends the tunnel when it has
     /// delivered everything.
     async fn send_truncated(&mut self) {
         let reason = TRUNCATED.to_owned();

@@ -65,8 +65,8 @@ impl Flow<'_> {
             // A core that is still connecting to its service answers nothing else, the answer of
             // one that is not read is not seen, and no other tunnel is better where bytes would be
             // lost with this one.
-            let is_heard = self.unanswered.is_none() && !self.inbound.is_paused();
-            let must_stay = !is_heard || !self.outbound.replay.is_whole();
+            let is_responsive = self.unanswered.is_none() && !self.inbound.is_paused();
+            let must_stay = !is_responsive || !self.outbound.replay.is_whole();
             if self.tunnel.take_received() || must_stay {
                 heartbeat.sent_ping = None;
                 continue;

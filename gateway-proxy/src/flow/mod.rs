@@ -379,10 +379,10 @@ impl Flow<'_> {
             return Poll::Pending;
         };
         while deadline.as_mut().poll(context).is_ready() {
-            let is_last_look = !std::mem::take(&mut self.options.has_others);
+            let is_last_check = !std::mem::take(&mut self.options.has_others);
             let progress = sys::tcp::progress(self.tunnel.tcp());
             let is_unreached = |it: Progress| it.in_flight && it.silent_for >= CORE_TIMEOUT;
-            if is_last_look || progress.is_ok_and(is_unreached) {
+            if is_last_check || progress.is_ok_and(is_unreached) {
                 return Poll::Ready(FlowEnd::NoAnswer);
             }
             // It has received the OPEN, and may still be connecting to its service.

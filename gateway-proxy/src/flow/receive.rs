@@ -140,8 +140,8 @@ impl Flow<'_> {
                 self.inbound.is_paused = self.inbound.is_held;
                 return false;
             }
-            let has_room = self.inbound.poll_capacity(context).is_ready();
-            self.inbound.is_paused = !(has_room && (is_passed || self.may_wait()));
+            let has_capacity = self.inbound.poll_capacity(context).is_ready();
+            self.inbound.is_paused = !(has_capacity && (is_passed || self.may_wait()));
             return !self.inbound.is_paused;
         }
         self.inbound.is_paused = !is_passed && !self.may_wait();

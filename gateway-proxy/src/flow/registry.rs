@@ -85,7 +85,7 @@ impl FlowRecord {
         self.open(taps, None)
     }
 
-    /// The flow is over.
+    /// The flow has ended.
     pub(crate) fn end(self, report: &FlowResult) {
         self.0.unlist();
         crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), Some(report));
@@ -161,7 +161,7 @@ pub(crate) fn plain_count() -> usize {
         .count()
 }
 
-/// Tells of those that have lasted.
+/// Logs the long-lived flows that are due.
 pub(crate) fn log_long_lived() {
     for live in each().filter(|live| live.is_due(live.since.elapsed())) {
         crate::flow::access_log::log_flow_lasts(&live.info, &live.state());

@@ -218,7 +218,8 @@ impl Flow<'_> {
         }
     }
 
-    /// Tells the peer that the byte that was read is urgent, if it is and the peer knows of that.
+    /// Notifies the peer that the byte that was read is urgent, if it is and the peer supports
+    /// that.
     fn mark_urgent(&mut self) -> Result<(), TunnelError> {
         if !self.local.is_urgent() || !self.tunnel.knows_urgent() {
             return Ok(());
@@ -314,7 +315,7 @@ fn poll_receive_blocks(
     local.poll_receive_vectored(context, &mut slices[..used], mode)
 }
 
-/// Calls `work` for each block that `count` received bytes lie in, with their number in it.
+/// Calls `work` for each block that `count` received bytes occupy, with their number in it.
 fn each_block(buffer: &[u8], count: usize, mut work: impl FnMut(&[u8], usize)) {
     let mut left = count;
     for block in buffer.chunks(RECORD_PLAINTEXT_BYTES) {

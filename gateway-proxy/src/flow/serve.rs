@@ -152,7 +152,7 @@ pub(crate) async fn forward(
     report
 }
 
-/// Reports that a flow is over, also when its task is dropped.
+/// Reports that a flow has ended, also when its task is dropped.
 struct CloseOnDrop<'a> {
     taps: &'a dyn TapFactory,
     info: &'a FlowInfo,

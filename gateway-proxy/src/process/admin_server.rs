@@ -34,7 +34,7 @@ use crate::process::health::Health;
 
 /// What the gateway's own task is to do.
 pub(super) enum AdminCommand {
-    /// Take up the settings file again.
+    /// Reload the settings file.
     Reload(AdminReply<ConfigDiff>),
     /// Accept nothing more; the reply is how many flows are left in the end.
     Drain(Duration, AdminReply<usize>),
@@ -205,10 +205,10 @@ impl AdminState {
     }
 
     /// Another file would be in force until the next start only.
-    fn is_own(&self, asked: &Path) -> Result<(), Error> {
+    fn is_own(&self, requested: &Path) -> Result<(), Error> {
         let file = self.file.load();
-        let [asked_for, own] = [asked, file.path()].map(std::fs::canonicalize);
-        if asked_for.ok() == own.ok() {
+        let [canonical, own] = [requested, file.path()].map(std::fs::canonicalize);
+        if canonical.ok() == own.ok() {
             return Ok(());
         }
         let message = format!(
@@ -276,8 +276,8 @@ mod tests {
             let folder = dir.path().join("x".repeat(bytes));
             let listener = bind(&folder).unwrap();
             let socket = folder.join(SOCKET);
-            let asked = UnixStream::connect(SocketPath::of(&socket).unwrap().path()).await;
-            assert!(asked.is_ok() && listener.accept().await.is_ok(), "{bytes}");
+            let connected = UnixStream::connect(SocketPath::of(&socket).unwrap().path()).await;
+            assert!(connected.is_ok() && listener.accept().await.is_ok(), "{bytes}");
         }
     }
 }

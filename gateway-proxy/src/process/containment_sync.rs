@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   leases ──▶ book ◀── orders (watch, device table) ──▶ gates ──▶ acknowledgements
-//!                                                          └────▶ keeper (file)
+//!                                                          └────▶ state writer (file)
 //! ```
 
 use std::collections::{HashMap, HashSet};

@@ -75,7 +75,7 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 mod tests {
     use super::*;
 
-    /// Mutation: no answer that is taken for one.
+    /// Mutation: a missing response is treated as a response.
     #[tokio::test]
     async fn a_former_process_counts_until_it_answers_or_has_ended() {
         let dir = tempfile::tempdir().unwrap();

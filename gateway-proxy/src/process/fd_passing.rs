@@ -33,15 +33,15 @@ pub(super) async fn send(stream: &UnixStream, listeners: &InheritedListeners) ->
     stream.async_io(Interest::WRITABLE, send).await
 }
 
-fn send_one(stream: &UnixStream, word: u8, listener: Option<&TcpListener>) -> io::Result<()> {
+fn send_one(stream: &UnixStream, tag: u8, listener: Option<&TcpListener>) -> io::Result<()> {
     let descriptor = listener.map(|listener| [listener.as_fd()]);
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
-    let mut beside = SendAncillaryBuffer::new(&mut space);
+    let mut ancillary = SendAncillaryBuffer::new(&mut space);
     if let Some(descriptor) = &descriptor {
-        beside.push(SendAncillaryMessage::ScmRights(descriptor));
+        ancillary.push(SendAncillaryMessage::ScmRights(descriptor));
     }
     let flags = SendFlags::NOSIGNAL | SendFlags::DONTWAIT;
-    sendmsg(stream, &[IoSlice::new(&[word])], &mut beside, flags)?;
+    sendmsg(stream, &[IoSlice::new(&[tag])], &mut ancillary, flags)?;
     Ok(())
 }
 
@@ -51,9 +51,9 @@ pub(super) async fn receive(stream: &UnixStream) -> io::Result<InheritedListener
     loop {
         let received = stream.async_io(Interest::READABLE, || receive_one(stream));
         match received.await? {
-            (word @ (MANAGERS | OWN), Some(descriptor)) => {
+            (tag @ (MANAGERS | OWN), Some(descriptor)) => {
                 let tcp = TcpListener::from(descriptor);
-                listeners.add(tcp.local_addr()?, tcp, word == MANAGERS);
+                listeners.add(tcp.local_addr()?, tcp, tag == MANAGERS);
             }
             (END, None) => return Ok(listeners),
             _ => return Err(io::Error::other("it does not hand over its listeners")),
@@ -63,26 +63,26 @@ pub(super) async fn receive(stream: &UnixStream) -> io::Result<InheritedListener
 
 /// One byte at a time: what belongs to the next one stays where it is.
 fn receive_one(stream: &UnixStream) -> io::Result<(u8, Option<OwnedFd>)> {
-    let mut word = [0];
+    let mut tag = [0];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
-    let mut beside = RecvAncillaryBuffer::new(&mut space);
+    let mut ancillary = RecvAncillaryBuffer::new(&mut space);
     let flags = RecvFlags::DONTWAIT | RecvFlags::CMSG_CLOEXEC;
     let received = recvmsg(
         stream,
-        &mut [IoSliceMut::new(&mut word)],
-        &mut beside,
+        &mut [IoSliceMut::new(&mut tag)],
+        &mut ancillary,
         flags,
     )?;
     if received.bytes == 0 {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
     let mut descriptor = None;
-    for message in beside.drain() {
+    for message in ancillary.drain() {
         if let RecvAncillaryMessage::ScmRights(mut descriptors) = message {
             descriptor = descriptors.next();
         }
     }
-    Ok((word[0], descriptor))
+    Ok((tag[0], descriptor))
 }
 
 #[cfg(test)]

@@ -203,8 +203,8 @@ impl Health {
 
     fn archive_lacks(&self, device: &DeviceId) -> Option<Cause> {
         let archive = self.0.archive.load();
-        let (lack, stands_still) = archive.as_ref()?.backpressure().lack(device)?;
-        Some(Cause::Archive(lack, stands_still))
+        let (lack, is_blocked) = archive.as_ref()?.backpressure().lack(device)?;
+        Some(Cause::Archive(lack, is_blocked))
     }
 
     fn faults(&self, concerned: BTreeMap<Cause, Vec<&DeviceId>>) -> Vec<Fault> {
@@ -241,7 +241,7 @@ impl Health {
     }
 }
 
-/// Logs what has begun and what is over. Returns what is known by now.
+/// Logs what has begun and what has ended. Returns what is known by now.
 fn log_changes(known: Vec<[String; 2]>, now: &Condition) -> Vec<[String; 2]> {
     let key = |fault: &Fault| [fault.reason.clone(), fault.effect.clone()];
     for fault in now.faults.iter().filter(|it| !known.contains(&key(it))) {

@@ -54,7 +54,7 @@ pub(super) struct GatewayProcess {
     admin: Option<AbortOnDrop<()>>,
     orders: mpsc::Receiver<AdminCommand>,
     desk: AdminState,
-    /// Tells the service manager that the gateway lives.
+    /// Notifies the service manager that the gateway is alive.
     watchdog_task: Option<AbortOnDrop<()>>,
     _records: AbortOnDrop<()>,
 }
@@ -232,7 +232,7 @@ impl GatewayProcess {
         }
     }
 
-    /// Reports that it is stopping because it was told to. Returns how long flows may continue.
+    /// Reports that it is stopping on request. Returns how long flows may continue.
     fn stopping(&self) -> Duration {
         log_notify_error(sys::notify::stopping());
         tracing::info!("draining");
@@ -281,7 +281,7 @@ impl GatewayProcess {
         }
     }
 
-    /// Ends, once its flows have, or their time is over.
+    /// Ends, once its flows have, or `within` has elapsed.
     async fn end(mut self, within: Duration) -> Result<(), Error> {
         self.stop_accepting();
         self.refuse_orders();
@@ -482,10 +482,10 @@ impl GatewayProcess {
         self.pause_accepting().await;
         self.release_exclusive();
         let state_dir = self.state_dir();
-        let aside = draining_socket(&state_dir);
+        let renamed = draining_socket(&state_dir);
         let taken = async {
             // By that name it is found for as long as it runs.
-            std::fs::rename(state_dir.join(SOCKET), &aside)?;
+            std::fs::rename(state_dir.join(SOCKET), &renamed)?;
             stream.write_u8(YOURS).await?;
             stream.read_u8().await
         };
@@ -495,7 +495,7 @@ impl GatewayProcess {
             && let Ok(lock) = lock::take(&state_dir)
         {
             tracing::error!("the new process did not accept connections; this one continues");
-            std::fs::remove_file(aside).unwrap_or_default();
+            std::fs::remove_file(renamed).unwrap_or_default();
             return self.resume_accepting(lock).await;
         }
         succeeded_by(&stream);
@@ -515,7 +515,7 @@ impl GatewayProcess {
     }
 }
 
-/// Tells the service manager that the process at the other end is the gateway from now on.
+/// Notifies the service manager that the process at the other end is the gateway from now on.
 fn succeeded_by(successor: &UnixStream) {
     if let Some(pid) = successor.peer_cred().ok().and_then(|peer| peer.pid()) {
         // The new process has the watchdog's whole time for its first notification.

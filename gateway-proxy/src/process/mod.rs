@@ -105,8 +105,8 @@ fn spawn_owned(
 }
 
 /// The gateway continues when its supervisor cannot be notified.
-fn log_notify_error(told: io::Result<()>) {
-    if let Err(error) = told {
+fn log_notify_error(result: io::Result<()>) {
+    if let Err(error) = result {
         tracing::warn!(%error, "service manager not notified of the gateway's state");
     }
 }

@@ -79,11 +79,11 @@ impl Predecessor {
 
     /// Says that everything is prepared, and waits until that one accepts nothing more.
     async fn request_hand_off(&mut self, limit: Duration) -> Result<(), Error> {
-        let aside = async {
+        let exchange = async {
             self.stream.write_u8(PREPARED).await?;
             self.stream.read_u8().await
         };
-        match timeout(limit, aside).await {
+        match timeout(limit, exchange).await {
             Ok(Ok(YOURS)) => Ok(()),
             // It has ended, on purpose or not.
             Ok(Err(error))

@@ -38,7 +38,7 @@ pub async fn acknowledged(tcp: &TcpStream) {
     }
 }
 
-/// Returns when the peer has taken nothing for longer than `patience`.
+/// Returns when the peer has taken nothing for longer than `stall_limit`.
 pub async fn stalled(tcp: &TcpStream, stall_limit: StallLimit) {
     let acknowledged = || sys::tcp::progress(tcp).map(|it| it.acknowledged).ok();
     let (mut before, mut stalled) = (acknowledged(), Duration::ZERO);

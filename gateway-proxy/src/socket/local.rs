@@ -39,7 +39,7 @@ pub struct LocalConnection {
 /// What the settings say of a local connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalOptions {
-    /// How long its peer may send nothing before it is taken for dead.
+    /// How long its peer may send nothing before it is considered dead.
     pub user_timeout: Duration,
     /// Whether TCP's urgent data is passed on as such. It is a byte like any other where the
     /// protocol has no use for it.

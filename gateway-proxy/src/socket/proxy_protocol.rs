@@ -49,8 +49,8 @@ pub enum HeaderError {
     Lost(#[from] io::Error),
 }
 
-/// Takes the header off a connection, and not a byte behind it. `None` when the sender speaks for
-/// itself, as for a check of its own: it says nothing of addresses, or nothing at all.
+/// Takes the header off a connection, and not a byte behind it. `None` when the connection is the
+/// sender's own, as for a health check: it sends no addresses, or nothing at all.
 ///
 /// # Errors
 /// Why there is none.
@@ -85,9 +85,9 @@ async fn read(tcp: &TcpStream) -> Result<Option<Addresses>, HeaderError> {
     // What follows the addresses is dropped piece by piece.
     while held < whole {
         tcp.readable().await?;
-        let kept = held.min(ADDRESSES_END);
-        let capacity = (whole - held).min(buffer.len() - kept);
-        match tcp.try_read(&mut buffer[kept..kept + capacity]) {
+        let stored = held.min(ADDRESSES_END);
+        let capacity = (whole - held).min(buffer.len() - stored);
+        match tcp.try_read(&mut buffer[stored..stored + capacity]) {
             Ok(0) => return Err(HeaderError::Cut),
             Ok(count) => held += count,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -108,9 +108,9 @@ fn without_more(buffer: &mut [u8; HEADER_BUFFER_BYTES], whole: usize) -> &[u8] {
         3 => 216,
         _ => 0,
     };
-    let kept = addresses.min(whole - FIXED_BYTES);
-    buffer[14..FIXED_BYTES].copy_from_slice(&(kept as u16).to_be_bytes());
-    &buffer[..FIXED_BYTES + kept]
+    let stored = addresses.min(whole - FIXED_BYTES);
+    buffer[14..FIXED_BYTES].copy_from_slice(&(stored as u16).to_be_bytes());
+    &buffer[..FIXED_BYTES + stored]
 }
 
 /// Where the header ends that these bytes begin, also when it is not complete; `None` when they are

@@ -37,7 +37,7 @@ pub(super) fn bind_source(socket: &TcpSocket, source: IpAddr) -> io::Result<()> 
     socket.bind(SocketAddr::new(source, 0))
 }
 
-/// Looks whether this process may have such sockets.
+/// Checks whether this process may have such sockets.
 ///
 /// # Errors
 /// `PermissionDenied` when it lacks CAP_NET_ADMIN.

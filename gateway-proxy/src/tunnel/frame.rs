@@ -63,7 +63,7 @@ pub enum ControlFrame {
     },
     /// The edge requests to resume a flow on this connection.
     Resume(Resume),
-    /// The edge reports that a flow is over, since the core may not know it otherwise.
+    /// The edge reports that a flow has ended, since the core may not know it otherwise.
     Over {
         /// The flow.
         flow: FlowId,
@@ -234,7 +234,7 @@ pub(crate) const FLAG_ANSWER: u8 = 1;
 /// Flag of an ACK of a stream that is not over.
 pub(crate) const FLAG_SO_FAR: u8 = 1;
 
-/// Flag of a RESUME that requests nothing, but reports that the flow is over.
+/// Flag of a RESUME that requests nothing, but reports that the flow has ended.
 pub(crate) const FLAG_OVER: u8 = 1;
 
 /// The header of a DATA frame with `length` bytes after it.

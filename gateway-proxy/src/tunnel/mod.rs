@@ -39,7 +39,7 @@ pub struct Tunnel {
     has_received: bool,
     /// The flow on it, which ends with it unless a later frame says otherwise.
     current_flow: Option<FlowNumber>,
-    /// Whom the peer's certificate speaks for, read with the first flow.
+    /// The lineage in the peer's certificate, read with the first flow.
     lineage: Option<Arc<Lineage>>,
 }
 
@@ -112,7 +112,7 @@ impl TunnelError {
 /// Why a flow whose tunnel was lost is not resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResumeError {
-    /// The peer says that the flow is over.
+    /// The peer reports that the flow has ended.
     Over,
     /// The peer does not know the flow: it has ended there, or its gateway was restarted.
     Unknown,
@@ -176,7 +176,7 @@ impl Tunnel {
     }
 
     /// A flow begins on it. If the tunnel is dropped before the flow has ended, because its gateway
-    /// stops, the peer is informed that the flow is over.
+    /// stops, the peer is informed that the flow has ended.
     pub fn begin_flow(&mut self, flow: FlowNumber) {
         self.current_flow = Some(flow);
     }
@@ -310,7 +310,7 @@ impl Tunnel {
     /// Seals a frame, to be sent with the next flush.
     ///
     /// # Errors
-    /// The session is over.
+    /// The session has ended.
     pub fn queue(&mut self, flow: FlowNumber, control: &ControlFrame) -> Result<(), TunnelError> {
         let mut bytes = Vec::with_capacity(128);
         frame::write(flow, control, &mut bytes);
@@ -320,7 +320,7 @@ impl Tunnel {
     /// Seals frames that are already written, to be sent with the next flush.
     ///
     /// # Errors
-    /// The session is over.
+    /// The session has ended.
     pub fn queue_plain(&mut self, frames: &[u8]) -> Result<(), TunnelError> {
         Ok(self.session.seal(frames, &mut self.unread, &mut self.out)?)
     }
@@ -369,10 +369,10 @@ impl Tunnel {
     ) -> Poll<Result<Progress, TunnelError>> {
         buffers::with_sealed(|buffer| {
             let held = self.unread.len();
-            let Some(room) = buffer.get_mut(held..held + TUNNEL_READ_BYTES) else {
+            let Some(spare) = buffer.get_mut(held..held + TUNNEL_READ_BYTES) else {
                 return Poll::Ready(Err(TunnelError::Oversized));
             };
-            let count = ready!(socket::poll_receive(&self.tcp, context, room, mode))?;
+            let count = ready!(socket::poll_receive(&self.tcp, context, spare, mode))?;
             if count == 0 {
                 return Poll::Ready(Err(TunnelError::Ended));
             }
@@ -416,10 +416,10 @@ impl Tunnel {
         Ok(())
     }
 
-    /// Tells the peer that this gateway drains, with the next flush.
+    /// Notifies the peer that this gateway drains, with the next flush.
     ///
     /// # Errors
-    /// The session is over.
+    /// The session has ended.
     pub fn go_away(&mut self) -> Result<(), TunnelError> {
         let deadline_ms = DRAIN_TIMEOUT.as_millis() as u32;
         self.queue(

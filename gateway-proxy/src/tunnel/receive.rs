@@ -44,7 +44,7 @@ pub struct ReceiveState {
     pub offered: Option<ServiceName>,
     /// The peer does not want the connection any more, and why.
     pub aborted: Option<String>,
-    /// Frames dropped because their flow is over.
+    /// Frames dropped because their flow has ended.
     pub stale: u64,
 }
 
@@ -260,7 +260,7 @@ impl ReceiveState {
         if self.next.is_some() {
             return Err(ProtocolViolation::OutOfTurn);
         }
-        // The edge opens a flow only when the one before is over for it; then all of that one's
+        // The edge opens a flow only when the one before has ended for it; then all of that one's
         // bytes were delivered here.
         let over = |flow: &ReceivedFlow| flow.data.is_empty() && flow.acknowledged.is_some();
         if !self.current.as_ref().is_none_or(over) {

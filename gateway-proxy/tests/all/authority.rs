@@ -60,11 +60,11 @@ impl Authority {
     }
 
     /// An identity that is valid for a while.
-    pub(crate) fn identity_until(&self, role: &str, id: &str, life: Duration) -> Identity {
+    pub(crate) fn identity_until(&self, role: &str, id: &str, lifetime: Duration) -> Identity {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
         let mut params = params(role, id);
         params.not_before = (now() - Duration::from_secs(60)).into();
-        params.not_after = (now() + life).into();
+        params.not_after = (now() + lifetime).into();
         self.issue(params, key)
     }
 

@@ -137,7 +137,7 @@ fn reset_without_capacity(case: Case) -> (u64, u64) {
     pass(&mut device, &mut server, QUESTION);
     pass(&mut server, &mut device, ANSWER);
     shut.shut_behind(QUESTION.len() + ANSWER.len());
-    let (mut from, mut to, said) = match case.from_device {
+    let (mut from, mut to, already_sent) = match case.from_device {
         true => (device, server, QUESTION.len()),
         false => (server, device, ANSWER.len()),
     };
@@ -153,11 +153,11 @@ fn reset_without_capacity(case: Case) -> (u64, u64) {
     let end = to.read_to_end(&mut arrived).unwrap_err();
     assert_eq!(end.kind(), ErrorKind::ConnectionReset, "{case:?}");
     // The kernel counts the SYN of the connection, and what was sent before.
-    (taken - said as u64 - 1, arrived.len() as u64)
+    (taken - already_sent as u64 - 1, arrived.len() as u64)
 }
 
-// Mutations: a tunnel that was lost while the archive had no room is left as it is; the wait for
-// the archive is taken for a peer's stall.
+// Mutations: a tunnel that was lost while the archive was full is left as it is; the wait for
+// the archive is mistaken for a peer's stall.
 #[test]
 fn bytes_before_a_reset_wait_for_archive_capacity() {
     std::thread::scope(|scope| {

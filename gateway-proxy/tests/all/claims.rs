@@ -70,13 +70,13 @@ async fn resume(tunnel: &mut Tunnel, open: &Open, offset: u64) -> Result<OpenRes
 fn a_late_resume_does_not_affect_a_flow_that_was_resumed_already() {
     let (pair, tls) = pair();
     block_on(async {
-        let wanted = new_open();
+        let open_request = new_open();
         let mut current = tunnel(&pair, tls.clone()).await;
-        let number = open(&mut current, &wanted).await;
+        let number = open(&mut current, &open_request).await;
         let mut server = accept(&pair.server);
         server.write_all(b"alarm").unwrap();
-        let heard = |tunnel: &mut Tunnel| tunnel.inbox.flow().unwrap().data.len() == 5;
-        fill_until(&mut current, heard).await.unwrap();
+        let has_data = |tunnel: &mut Tunnel| tunnel.inbox.flow().unwrap().data.len() == 5;
+        fill_until(&mut current, has_data).await.unwrap();
         current
             .queue(number, &ControlFrame::Delivered { offset: 5 })
             .unwrap();
@@ -88,16 +88,16 @@ fn a_late_resume_does_not_affect_a_flow_that_was_resumed_already() {
         fill_until(&mut current, answered).await.unwrap();
 
         let mut late = tunnel(&pair, tls).await;
-        let answer = resume(&mut late, &wanted, 0).await;
+        let answer = resume(&mut late, &open_request, 0).await;
         assert_eq!(answer, Err("BYTES_LOST".to_owned()));
 
         let mut message = frame::data_header(number, 2).to_vec();
         message.extend_from_slice(b"ok");
         current.queue_plain(&message).unwrap();
         fill_until(&mut current, |_| true).await.unwrap();
-        let mut heard = [0; 2];
-        server.read_exact(&mut heard).unwrap();
-        assert_eq!(heard, *b"ok");
+        let mut received = [0; 2];
+        server.read_exact(&mut received).unwrap();
+        assert_eq!(received, *b"ok");
     });
 }
 
@@ -114,21 +114,21 @@ fn a_flow_that_was_opened_twice_is_resumed_where_it_was_answered() {
         };
         let mut tunnels = Vec::new();
         let mut servers = Vec::new();
-        for wanted in [&first, &second] {
+        for open_request in [&first, &second] {
             let mut tunnel = tunnel(&pair, tls.clone()).await;
-            open(&mut tunnel, wanted).await;
+            open(&mut tunnel, open_request).await;
             tunnels.push(tunnel);
             servers.push(accept(&pair.server));
         }
-        for (wanted, server) in [&first, &second].into_iter().zip(&mut servers) {
+        for (open_request, server) in [&first, &second].into_iter().zip(&mut servers) {
             let mut next = tunnel(&pair, tls.clone()).await;
             assert_eq!(
-                resume(&mut next, wanted, 0).await,
+                resume(&mut next, open_request, 0).await,
                 Ok(OpenResponse::Accepted)
             );
             server.write_all(b"x").unwrap();
-            let heard = |tunnel: &mut Tunnel| !tunnel.inbox.flow().unwrap().data.is_empty();
-            fill_until(&mut next, heard).await.unwrap();
+            let has_data = |tunnel: &mut Tunnel| !tunnel.inbox.flow().unwrap().data.is_empty();
+            fill_until(&mut next, has_data).await.unwrap();
         }
     });
 }

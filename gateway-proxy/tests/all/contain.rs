@@ -57,13 +57,13 @@ pub(crate) fn due(device_table: &DeviceTable) {
 
 /// One end of a flow learns of a reset, also without reading.
 pub(crate) fn hears_reset(name: &str, tcp: &TcpStream) {
-    let patience = Timespec {
+    let poll_timeout = Timespec {
         tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
     };
     let mut fds = [PollFd::new(tcp, PollFlags::empty())];
     assert_eq!(
-        poll(&mut fds, Some(&patience)).unwrap(),
+        poll(&mut fds, Some(&poll_timeout)).unwrap(),
         1,
         "the {name} hears nothing"
     );
@@ -114,9 +114,9 @@ fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
                 }
             }
         });
-        let mut place = [0; 64 * 1024];
+        let mut buffer = [0; 64 * 1024];
         for _ in 0..64 {
-            streaming.1.read_exact(&mut place).unwrap();
+            streaming.1.read_exact(&mut buffer).unwrap();
         }
         order(device_table, 1, ContainLevel::Isolate);
         due(device_table);
@@ -175,10 +175,10 @@ fn after_the_lease_a_flow_forwards_nothing() {
         // The lease was over before; no sweep runs here, so it is the pump that finds it.
         stand(device_table, 1, ContainLevel::None, "lab", 0);
         device.write_all(b"too late").unwrap();
-        let mut heard = Vec::new();
-        let end = server.read_to_end(&mut heard).unwrap_err();
+        let mut received = Vec::new();
+        let end = server.read_to_end(&mut received).unwrap_err();
         assert_eq!(end.kind(), ErrorKind::ConnectionReset);
-        assert!(heard.is_empty(), "{} bytes were forwarded", heard.len());
+        assert!(received.is_empty(), "{} bytes were forwarded", received.len());
         refused(&pair);
     }
 }
@@ -315,12 +315,12 @@ const LAST_BYTES: &[u8] = b"fire and forget";
 /// One of the connections to a service forwards the device's last bytes, and then its reset.
 fn expect_last_bytes(mut next: impl FnMut() -> TcpStream) {
     loop {
-        let (mut server, mut heard) = (next(), Vec::new());
-        let end = server.read_to_end(&mut heard);
-        if heard.is_empty() {
+        let (mut server, mut received) = (next(), Vec::new());
+        let end = server.read_to_end(&mut received);
+        if received.is_empty() {
             continue;
         }
-        assert_eq!(heard, LAST_BYTES);
+        assert_eq!(received, LAST_BYTES);
         assert_eq!(end.unwrap_err().kind(), ErrorKind::ConnectionReset);
         return;
     }

@@ -33,7 +33,7 @@ impl Two {
         two
     }
 
-    /// Where the edge believes its cores to be.
+    /// Sets the addresses at which the edge expects its cores.
     fn lead_to(&self, first: SocketAddr, second: SocketAddr) {
         let route = self.house.route;
         let rest = format!(
@@ -96,17 +96,17 @@ fn is_reset_within(device: &mut TcpStream, time: Duration) {
     assert!(begun.elapsed() < time);
 }
 
-// Mutations: a core that is away stays the first choice; the priorities the other way round.
+// Mutations: a core that is unreachable stays the first choice; the priorities the other way round.
 #[test]
 fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     let two = Two::new();
     let (core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut old, _server, carries, _) = two.connect();
-    assert_eq!(carries, "core");
+    let (mut old, _server, core_id, _) = two.connect();
+    assert_eq!(core_id, "core");
     drop(core);
     for _ in 0..5 {
-        let (_device, _server, carries, took) = two.connect();
-        assert_eq!(carries, "core-2");
+        let (_device, _server, core_id, took) = two.connect();
+        assert_eq!(core_id, "core-2");
         assert!(took < AT_ONCE, "{took:?}");
     }
     assert!(two.is_away("core"));
@@ -148,17 +148,17 @@ fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
     drop((core, second));
 }
 
-// Mutation: a drain that is taken for a lost path.
+// Mutation: a drain that is mistaken for a lost path.
 #[test]
 fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
     let two = Two::new();
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut device, mut server, carries, _) = two.connect();
-    assert_eq!(carries, "core");
+    let (mut device, mut server, core_id, _) = two.connect();
+    assert_eq!(core_id, "core");
     let left: usize = two.house.order("core", &Request::Drain { within_s: 0 });
     assert_eq!(left, 1);
-    let (_device, _server, carries, took) = two.connect();
-    assert_eq!(carries, "core-2");
+    let (_device, _server, core_id, took) = two.connect();
+    assert_eq!(core_id, "core-2");
     assert!(took < AT_ONCE, "{took:?}");
     pass(&mut device, &mut server, b"still here");
     assert_eq!((two.core("core").flows, two.core("core-2").flows), (1, 1));
@@ -173,8 +173,8 @@ fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_ther
     two.house.refused();
     assert!(begun.elapsed() < AT_ONCE);
     let _second = two.start("core-2");
-    let (_device, _server, carries, took) = two.connect();
-    assert_eq!(carries, "core-2");
+    let (_device, _server, core_id, took) = two.connect();
+    assert_eq!(core_id, "core-2");
     assert!(took < AT_ONCE, "{took:?}");
 }
 
@@ -186,8 +186,8 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     two.lead_to(silent.local_addr().unwrap(), two.second);
     let (_second, _edge) = (two.start("core-2"), two.start_edge());
-    let (_device, _server, carries, took) = two.connect();
-    assert_eq!(carries, "core-2");
+    let (_device, _server, core_id, took) = two.connect();
+    assert_eq!(core_id, "core-2");
     assert!(took < CORE_TIMEOUT + AT_ONCE, "{took:?}");
     until("it is known", || two.is_away("core").then_some(()));
     let (.., took) = two.connect();
@@ -251,8 +251,8 @@ fn goes_on_after_a_pause() -> bool {
     two.lead_to(first.0, second.0);
     let (first, second) = (first.1, second.1);
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut device, mut server, carries, _) = two.connect();
-    assert_eq!(carries, "core");
+    let (mut device, mut server, core_id, _) = two.connect();
+    assert_eq!(core_id, "core");
     first.fall_silent();
     second.fall_silent();
     first.reset();
@@ -310,8 +310,8 @@ fn cores_come_and_go_by_a_reload() {
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     let (mut device, mut server, ..) = two.connect();
     let second = two.second;
-    let gone = format!("[[core]]\nid = \"core-2\"\naddress = \"{second}\"\npriority = 2\n");
-    two.house.edit("edge", &gone, "");
+    let second_entry = format!("[[core]]\nid = \"core-2\"\naddress = \"{second}\"\npriority = 2\n");
+    two.house.edit("edge", &second_entry, "");
     let removed = format!("- core core-2: address {second}");
     assert_eq!(two.house.reload("edge"), [removed]);
     until("nothing is said of it any more", || {

@@ -12,7 +12,7 @@ use crate::pair::{Setup, until};
 #[test]
 fn a_device_makes_few_tunnels_at_a_time() {
     let (relay, pair) = Setup::default().relayed();
-    // Nobody answers, so that each takes its place until its time is over.
+    // Nobody answers, so that each holds its permit until it times out.
     relay.fall_silent();
     let crowd: Vec<_> = (0..2 * DIALS_PER_DEVICE_MAX)
         .map(|_| pair.device())

@@ -120,9 +120,9 @@ fn an_answer_of_the_server_is_passed_on_and_never_invented() {
     let mut device = pair.device();
     device.write_all(&request()).unwrap();
     let mut server = accept(&pair.server);
-    let mut asked = vec![0; request().len()];
-    server.read_exact(&mut asked).unwrap();
-    assert_eq!(asked, request());
+    let mut request_bytes = vec![0; request().len()];
+    server.read_exact(&mut request_bytes).unwrap();
+    assert_eq!(request_bytes, request());
     // The server closes without a message, as it would directly.
     socket2::SockRef::from(&server)
         .set_linger(Some(std::time::Duration::ZERO))

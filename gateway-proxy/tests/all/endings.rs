@@ -90,11 +90,11 @@ fn fill(tcp: &mut TcpStream) {
 /// Waits for an error without reading a byte, as a stalled reader does.
 fn await_error(tcp: &TcpStream) -> Saw {
     let mut fds = [PollFd::new(tcp, PollFlags::empty())];
-    let patience = Timespec {
+    let poll_timeout = Timespec {
         tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
     };
-    assert_eq!(poll(&mut fds, Some(&patience)).unwrap(), 1, "no error came");
+    assert_eq!(poll(&mut fds, Some(&poll_timeout)).unwrap(), 1, "no error came");
     assert!(
         fds[0].revents().contains(PollFlags::ERR),
         "{:?}",

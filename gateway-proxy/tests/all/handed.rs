@@ -75,17 +75,17 @@ fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
     let path = house.dir.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
     socket.set_read_timeout(Some(TIMEOUT)).unwrap();
-    let hear = || {
-        let mut word = [0; 64];
-        let count = socket.recv(&mut word).unwrap();
-        String::from_utf8_lossy(&word[..count]).into_owned()
+    let receive = || {
+        let mut message = [0; 64];
+        let count = socket.recv(&mut message).unwrap();
+        String::from_utf8_lossy(&message[..count]).into_owned()
     };
     let _core = start(&house.config("core"), &[]);
     let mut edge = start_with(None, &path, &house.config("edge"));
-    let mut heard = Vec::new();
+    let mut received = Vec::new();
     until("it is ready and lives", || {
-        heard.push(hear());
-        let times = |word: &str| heard.iter().filter(|it| *it == word).count();
+        received.push(receive());
+        let times = |message: &str| received.iter().filter(|it| *it == message).count();
         (times("READY=1") == 1 && times("WATCHDOG=1") >= 3).then_some(())
     });
     until("its page says the same", || {
@@ -93,7 +93,7 @@ fn the_service_manager_is_notified_of_ready_alive_and_stopping() {
     });
     edge.signal(Signal::TERM);
     until("it says that it stops", || {
-        (hear() == "STOPPING=1").then_some(())
+        (receive() == "STOPPING=1").then_some(())
     });
     assert_eq!(edge.exit_code(), Some(0));
 }

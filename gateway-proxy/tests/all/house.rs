@@ -128,9 +128,9 @@ impl House {
     /// Lets a core take no device's certificate any more, as one does whose clock is years ahead.
     pub(crate) fn distrust(&self, id: &str) {
         let identity = self.dir.path().join(id).join("identity");
-        let stranger = self.dir.path().join("stranger");
-        Authority::new().write_identity(&stranger, "gateway", id);
-        std::fs::copy(stranger.join("ca.pem"), identity.join("ca.pem")).unwrap();
+        let untrusted = self.dir.path().join("stranger");
+        Authority::new().write_identity(&untrusted, "gateway", id);
+        std::fs::copy(untrusted.join("ca.pem"), identity.join("ca.pem")).unwrap();
     }
 
     /// The state that a gateway has saved while the KMS was reachable.
@@ -147,14 +147,14 @@ impl House {
             allowance,
             ..ContainmentState::default()
         };
-        let kept = SavedState {
+        let saved = SavedState {
             until,
             containments: vec![(device, containment)],
             policies: None,
             former: Vec::new(),
         };
         let store = SavedStateFile::new(&self.dir.path().join(id));
-        store.save(&kept).unwrap();
+        store.save(&saved).unwrap();
     }
 
     pub(crate) fn refused(&self) {

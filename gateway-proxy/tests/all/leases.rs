@@ -84,8 +84,8 @@ fn without_the_kms_a_gateway_forwards_for_the_allowance_and_then_stops() {
     // Mutation: a page that reports the process alone.
     let page = get(house.edge_ops, "/ready").unwrap();
     assert!(page.contains("503"), "{page}");
-    let told = "not_ready\nNO_LEASE: 1 of 1 devices not served for ";
-    assert!(page.contains(told), "{page}");
+    let expected = "not_ready\nNO_LEASE: 1 of 1 devices not served for ";
+    assert!(page.contains(expected), "{page}");
     let status: Status = house.order("edge", &Request::Status);
     assert_eq!((status.state.as_str(), status.devices), ("not_ready", 1));
     assert_eq!(status.faults[0].names, ["mon-1"]);
@@ -117,13 +117,13 @@ fn a_gateway_paused_beyond_its_lease_forwards_nothing() {
         paused.signal(Signal::CONT);
         for (device, server) in flows {
             for (name, mut end) in [("device", device), ("server", server)] {
-                let mut heard = Vec::new();
-                let error = end.read_to_end(&mut heard).unwrap_err();
+                let mut received = Vec::new();
+                let error = end.read_to_end(&mut received).unwrap_err();
                 assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{victim}, {name}");
                 assert!(
-                    heard.is_empty(),
+                    received.is_empty(),
                     "{victim}: the {name} got {} bytes",
-                    heard.len()
+                    received.len()
                 );
             }
         }
@@ -142,9 +142,9 @@ fn paused_while_it_streams_a_gateway_completes_one_write_at_most() {
         let total = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&total);
         let reader = std::thread::spawn(move || {
-            let mut place = vec![0; 1 << 18];
+            let mut buffer = vec![0; 1 << 18];
             loop {
-                match server.read(&mut place) {
+                match server.read(&mut buffer) {
                     Ok(count @ 1..) => counted.fetch_add(count, Ordering::SeqCst),
                     Ok(0) => panic!("a cut stream ended cleanly"),
                     Err(error) => return error.kind(),

@@ -63,8 +63,8 @@ fn a_server_receives_the_device_s_address() {
         }
         .start();
         let (mut device, mut server) = pair.connect();
-        let told = header(version, device.local_addr().unwrap(), pair.edge);
-        read(&mut server, &told);
+        let expected = header(version, device.local_addr().unwrap(), pair.edge);
+        read(&mut server, &expected);
         pass(&mut device, &mut server, b"question");
         pass(&mut server, &mut device, b"answer");
         drop(device);
@@ -88,23 +88,23 @@ fn the_device_address_from_a_proxy_reaches_the_server() {
     let pair = proxied();
     let (source, destination) = ("192.0.2.7:50000", "198.51.100.9:104");
     let [source, destination] = [source, destination].map(|it| it.parse().unwrap());
-    let told = header(ProxyVersion::V1, source, destination);
+    let expected = header(ProxyVersion::V1, source, destination);
     for version in VERSIONS {
         let mut device = pair.device();
-        let mut said = header(version, source, destination);
-        said.extend_from_slice(b"question");
-        device.write_all(&said).unwrap();
+        let mut sent = header(version, source, destination);
+        sent.extend_from_slice(b"question");
+        device.write_all(&sent).unwrap();
         let mut server = accept(&pair.server);
-        read(&mut server, &told);
+        read(&mut server, &expected);
         read(&mut server, b"question");
         pass(&mut server, &mut device, b"answer");
     }
     // A device that connects without a proxy has the address that the kernel reports.
     let mut device = connect_from("127.0.0.2", pair.edge);
     device.write_all(b"question").unwrap();
-    let told = header(ProxyVersion::V1, device.local_addr().unwrap(), pair.edge);
+    let expected = header(ProxyVersion::V1, device.local_addr().unwrap(), pair.edge);
     let mut server = accept(&pair.server);
-    read(&mut server, &told);
+    read(&mut server, &expected);
     read(&mut server, b"question");
 }
 
@@ -117,8 +117,8 @@ fn another_device_behind_the_same_proxy_is_not_taken_for_the_device() {
         .zip(["192.0.2.8:50000", "127.0.0.1:50000"])
     {
         let mut sibling = pair.device();
-        let said = header(version, source.parse().unwrap(), pair.edge);
-        sibling.write_all(&said).unwrap();
+        let sent = header(version, source.parse().unwrap(), pair.edge);
+        sibling.write_all(&sent).unwrap();
         is_reset(&mut sibling);
     }
     hears_nothing(&pair.server);
@@ -156,12 +156,12 @@ fn a_header_may_be_as_long_as_the_format_allows() {
     let [source, destination] =
         ["192.0.2.7:50000", "198.51.100.9:104"].map(|it| it.parse().unwrap());
     for more in [500, 1_024, 65_535 - 12] {
-        let mut said = header(ProxyVersion::V2, source, destination);
-        said[14..16].copy_from_slice(&(12 + more as u16).to_be_bytes());
-        said.extend(vec![0xee; more]);
-        said.extend_from_slice(b"question");
+        let mut sent = header(ProxyVersion::V2, source, destination);
+        sent[14..16].copy_from_slice(&(12 + more as u16).to_be_bytes());
+        sent.extend(vec![0xee; more]);
+        sent.extend_from_slice(b"question");
         let mut device = pair.device();
-        device.write_all(&said).unwrap();
+        device.write_all(&sent).unwrap();
         let mut server = accept(&pair.server);
         read(&mut server, &header(ProxyVersion::V1, source, destination));
         read(&mut server, b"question");
@@ -171,7 +171,7 @@ fn a_header_may_be_as_long_as_the_format_allows() {
 #[test]
 fn a_connection_without_its_header_is_reset() {
     let pair = proxied();
-    for (said, what) in [
+    for (sent, what) in [
         (&b"\x0bMSH|^~\\&|"[..], "no header"),
         (b"PROXY TCP4 192.0.2.7 198.51.100.9 50000\r\n", "malformed"),
         (&[MARK, &[0x21, 0x11, 0, 2, 1, 1]].concat(), "malformed"),
@@ -179,7 +179,7 @@ fn a_connection_without_its_header_is_reset() {
         (b"PROXY TCP4 192.0.2.7", "cut"),
     ] {
         let mut device = pair.device();
-        device.write_all(said).unwrap();
+        device.write_all(sent).unwrap();
         if what == "cut" {
             device.shutdown(Shutdown::Write).unwrap();
         }

@@ -362,7 +362,7 @@ impl Drop for Half {
     }
 }
 
-/// Gates that let the device through: its lease is over, and its allowance lasts as long as any
+/// Gates that let the device through: its lease has expired, and its allowance lasts as long as any
 /// test.
 fn open_gates() -> DeviceTable {
     let device_table = DeviceTable::default();
@@ -448,21 +448,21 @@ fn start_core(
     );
     let listener = socket::listen_tunnels(config.tunnel_listen).unwrap();
     let address = listener.local_addr().unwrap();
-    let beside = socket::listen_local(reverse.listen).unwrap();
-    let beside_address = beside.local_addr().unwrap();
+    let reverse_listener = socket::listen_local(reverse.listen).unwrap();
+    let reverse_address = reverse_listener.local_addr().unwrap();
     let mut listening = None;
     let half = Half::start(|drain| {
         let (shared_too, drain_too) = (shared.clone(), drain.clone());
         listening = Some(Half::on_own_runtime(async move {
-            let beside = Listener::new(beside.into()).unwrap();
-            core::listen(shared_too, reverse, beside, drain_too).await;
+            let reverse_listener = Listener::new(reverse_listener.into()).unwrap();
+            core::listen(shared_too, reverse, reverse_listener, drain_too).await;
         }));
         async move {
             let listener = Listener::new(listener.into()).unwrap();
             core::serve(shared, listener, drain).await;
         }
     });
-    (half, listening.unwrap(), address, beside_address)
+    (half, listening.unwrap(), address, reverse_address)
 }
 
 fn start_edge(

@@ -1,4 +1,4 @@
-//! Paths that fail for a while and come back, with every connection still standing. TCP gets over
+//! Paths that fail for a while and come back, with every connection still open. TCP recovers from
 //! that, and so does each flow.
 
 use std::io::{ErrorKind, Read, Write};
@@ -33,9 +33,9 @@ fn a_flow_without_replay_survives_a_pause_of_its_path() {
     server.write_all(b"!").unwrap();
     exchange(&mut other_device, &mut other_server, 2);
     relay.pass_packets();
-    let mut heard = [0];
-    device.read_exact(&mut heard).unwrap();
-    assert_eq!(heard, *b"!");
+    let mut received = [0];
+    device.read_exact(&mut received).unwrap();
+    assert_eq!(received, *b"!");
     exchange(&mut device, &mut server, 2);
     finish(device, server);
 }

@@ -41,7 +41,7 @@ fn refused(pair: &Pair) {
 
 // Mutation: a flow's pass is not held to the order any more once it has connected.
 #[test]
-fn a_flow_goes_in_plain_text_for_as_long_as_the_order_stands() {
+fn a_flow_is_forwarded_in_plain_text_while_the_order_is_in_force() {
     let pair = in_plain();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"\x0bMSH|\x1c\r");

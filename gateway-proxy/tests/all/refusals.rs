@@ -25,11 +25,11 @@ use crate::pair::{Pair, Setup, TIMEOUT, device_tls, nobody, pass, until};
 /// bytes are on their way by the time that the core rejects the flow.
 #[track_caller]
 fn refused(pair: &Pair) {
-    for words in ["", "a message"] {
+    for payload in ["", "a message"] {
         let mut device = pair.device();
-        device.write_all(words.as_bytes()).unwrap();
+        device.write_all(payload.as_bytes()).unwrap();
         let error = device.read(&mut [0]).unwrap_err();
-        assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{words:?}");
+        assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{payload:?}");
     }
     not_connected(&pair.server);
 }
@@ -54,12 +54,12 @@ fn a_refusing_server_is_a_reset_connection() {
 // Mutation: an idle client takes a permit, or one address takes all of them.
 #[test]
 fn idle_connections_block_no_gateway() {
-    for words in ["", "\x16"] {
-        idle_clients_block_nobody(words);
+    for payload in ["", "\x16"] {
+        idle_clients_block_nobody(payload);
     }
 }
 
-fn idle_clients_block_nobody(words: &str) {
+fn idle_clients_block_nobody(payload: &str) {
     // Both ends of each are in this process.
     let files = 4 * HANDSHAKES_MAX as u64;
     let mut limit = getrlimit(Resource::Nofile);
@@ -69,7 +69,7 @@ fn idle_clients_block_nobody(words: &str) {
     let clients: Vec<_> = (0..HANDSHAKES_MAX + 8)
         .map(|_| {
             let mut client = connect_from([127, 0, 0, 66], pair.core);
-            client.write_all(words.as_bytes()).unwrap();
+            client.write_all(payload.as_bytes()).unwrap();
             client
         })
         .collect();
@@ -387,8 +387,8 @@ fn bytes_from_core(pair: &Pair, tls: Arc<rustls::ClientConfig>) -> usize {
     let mut tcp = TcpStream::connect(pair.core).unwrap();
     tcp.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut stream = rustls::Stream::new(&mut connection, &mut tcp);
-    let mut place = [0; 64];
-    until("the core gives up", || match stream.read(&mut place) {
+    let mut buffer = [0; 64];
+    until("the core gives up", || match stream.read(&mut buffer) {
         Ok(count) => Some(count),
         Err(_) => Some(0),
     })

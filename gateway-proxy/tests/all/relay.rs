@@ -199,15 +199,15 @@ fn pump(mut from: TcpStream, mut to: TcpStream, state: Arc<Mutex<State>>, number
 }
 
 fn pass_on(from: &mut TcpStream, to: &mut TcpStream, state: &Mutex<State>, number: usize) {
-    let mut place = vec![0; 64 * 1024];
+    let mut buffer = vec![0; 64 * 1024];
     loop {
-        match from.read(&mut place) {
+        match from.read(&mut buffer) {
             Ok(0) => {
                 to.shutdown(Shutdown::Write).unwrap_or_default();
                 return;
             }
             Ok(count) => {
-                let bytes = &place[..count];
+                let bytes = &buffer[..count];
                 let mut now = state.lock().unwrap();
                 now.seen.extend_from_slice(bytes);
                 let silent = number < now.silent;

@@ -31,12 +31,12 @@ impl Knocking {
         let server = server.try_clone().unwrap();
         server.set_nonblocking(false).unwrap();
         std::thread::spawn(move || {
-            for leg in server.incoming() {
+            for tcp in server.incoming() {
                 // A thread each: one flow may be stuck in another process.
                 std::thread::spawn(move || {
-                    let mut leg = leg.unwrap();
+                    let mut tcp = tcp.unwrap();
                     let mut byte = [0];
-                    while leg.read_exact(&mut byte).is_ok() && leg.write_all(&byte).is_ok() {}
+                    while tcp.read_exact(&mut byte).is_ok() && tcp.write_all(&byte).is_ok() {}
                 });
             }
         });
@@ -187,7 +187,7 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
     let taken = taken.local_addr().unwrap();
     let two = format!("{good}{}", house.route_at(taken, "from = [\"nowhere\"]\n"));
     let everywhere = format!("0.0.0.0:{}", house.route.port());
-    for (text, reason, said) in [
+    for (text, reason, expected) in [
         (
             "id = ".to_owned(),
             "INVALID_ARGUMENT",
@@ -218,7 +218,7 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
         std::fs::write(house.config("edge"), &text).unwrap();
         let (why, sentence) = house.refusal("edge", &house.reloading("edge"));
         assert_eq!(why, reason, "{sentence}");
-        assert!(sentence.contains(said), "{sentence}");
+        assert!(sentence.contains(expected), "{sentence}");
         let page = get(house.edge_ops, "/metrics").unwrap();
         assert!(page.contains("ward_reload_refused 1"), "{page}");
         let (mut device, mut server) = house.connect();
@@ -230,7 +230,7 @@ fn a_rejected_reload_changes_nothing_and_is_reported() {
     };
     let (_, sentence) = house.refusal("edge", &other);
     assert!(sentence.contains("this gateway uses"), "{sentence}");
-    // Mended; a signal is an order as well.
+    // With the file fixed, a signal also triggers a reload.
     std::fs::write(house.config("edge"), good + "# mended\n").unwrap();
     edge.signal(Signal::HUP);
     until("the file is taken up", || {
@@ -259,19 +259,19 @@ fn only_the_gateway_s_user_may_use_the_admin_socket() {
     for path in socket.ancestors().take(3) {
         std::fs::set_permissions(path, PermissionsExt::from_mode(0o777)).unwrap();
     }
-    // Whose a thread is, is its own.
-    let stranger = std::thread::spawn(move || {
+    // Each thread has its own user id.
+    let other_user = std::thread::spawn(move || {
         let nobody = rustix::process::Uid::from_raw(65_534);
         rustix::thread::set_thread_res_uid(nobody, nobody, nobody).unwrap();
         admin::send_request::<Status>(&socket, &Request::Status).unwrap_err()
     });
-    let refused = stranger.join().unwrap();
-    let gone = [
+    let refused = other_user.join().unwrap();
+    let closed_kinds = [
         ErrorKind::UnexpectedEof,
         ErrorKind::ConnectionReset,
         ErrorKind::BrokenPipe,
     ];
-    assert!(gone.contains(&refused.kind()), "{refused:?}");
+    assert!(closed_kinds.contains(&refused.kind()), "{refused:?}");
 }
 
 /// The thread that would be busy also requests leases.

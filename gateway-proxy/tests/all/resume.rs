@@ -144,8 +144,8 @@ fn a_flow_without_replay_resumes_if_nothing_was_in_flight() {
 // Mutation: a flow continues after a gap.
 #[test]
 fn a_flow_without_replay_is_reset_at_both_ends_if_bytes_were_in_flight() {
-    let ways = CUTS.into_iter().flat_map(|cut| [(cut, true), (cut, false)]);
-    for (cut, from_device) in ways {
+    let cases = CUTS.into_iter().flat_map(|cut| [(cut, true), (cut, false)]);
+    for (cut, from_device) in cases {
         let (relay, pair) = Setup::default().relayed();
         let (mut device, mut server) = pair.connect();
         exchange(&mut device, &mut server, 1);
@@ -177,9 +177,9 @@ fn a_silently_dead_path_is_left_in_time() {
     let begun = sys::clock::monotonic();
     // The server speaks: the edge has nothing to send that could go unanswered.
     server.write_all(b"an alarm").unwrap();
-    let mut heard = [0; 8];
-    device.read_exact(&mut heard).unwrap();
-    assert_eq!(&heard, b"an alarm");
+    let mut received = [0; 8];
+    device.read_exact(&mut received).unwrap();
+    assert_eq!(&received, b"an alarm");
     assert!(begun.elapsed() < 4 * FLOW_PING_INTERVAL + Duration::from_secs(3));
     assert!(relay.connections() > before);
     finish(device, server);
@@ -212,10 +212,10 @@ fn an_order_cuts_a_flow_between_its_tunnels_at_either_half() {
     for end in ends {
         let (_relay, pair, device, server) = between_tunnels();
         let begun = sys::clock::monotonic();
-        for (device_table, leg) in [(&pair.edge_devices, &device), (&pair.core_devices, &server)] {
+        for (device_table, tcp) in [(&pair.edge_devices, &device), (&pair.core_devices, &server)] {
             end(device_table);
             due(device_table);
-            hears_reset("leg", leg);
+            hears_reset("leg", tcp);
         }
         assert!(begun.elapsed() < RESUME_HOLD / 2);
     }

@@ -242,12 +242,12 @@ fn offered(pair: &Pair, device: &Arc<rustls::ClientConfig>, service: &str, count
             tunnels.push(offer(pair, device, service).await);
         }
         // The core takes them in any order: whichever it refuses is the one too many.
-        let heard = tunnels
+        let received = tunnels
             .iter_mut()
             .map(|tunnel| Box::pin(tunnel.read_more()));
-        let heard = futures::future::select_all(heard);
-        let (heard, _, _) = tokio::time::timeout(TIMEOUT, heard).await.unwrap();
-        let error = heard.unwrap_err();
+        let received = futures::future::select_all(received);
+        let (received, _, _) = tokio::time::timeout(TIMEOUT, received).await.unwrap();
+        let error = received.unwrap_err();
         let TunnelError::Aborted(reason) = error else {
             panic!("the core said {error:?}");
         };
@@ -279,9 +279,9 @@ fn an_expired_device_is_not_reached() {
 #[test]
 fn a_tunnel_whose_certificate_expires_while_offered_is_not_used() {
     let authority = Authority::new();
-    let life = Duration::from_secs(3);
-    let ending = device_tls(&authority.identity_until("device", "mon-1", life));
-    let ended_ms = sys::clock::wall_ms() + life.as_millis() as u64;
+    let lifetime = Duration::from_secs(3);
+    let ending = device_tls(&authority.identity_until("device", "mon-1", lifetime));
+    let ended_ms = sys::clock::wall_ms() + lifetime.as_millis() as u64;
     let (pair, device) = without_certificate_of(authority);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut tunnel = runtime.block_on(offer(&pair, &ending, "back"));
@@ -317,9 +317,9 @@ fn a_server_that_waited_long_for_a_tunnel_waits_for_the_answer_too() {
     tunnel.queue_plain(&data).unwrap();
     runtime.block_on(flush(&mut tunnel));
     server.set_read_timeout(Some(TIMEOUT)).unwrap();
-    let mut heard = [0; 4];
-    server.read_exact(&mut heard).unwrap();
-    assert_eq!(&heard, b"late");
+    let mut received = [0; 4];
+    server.read_exact(&mut received).unwrap();
+    assert_eq!(&received, b"late");
 }
 
 /// The edge may have connected to the device already, and be about to use that connection.
@@ -433,12 +433,12 @@ fn without_certificate_of(authority: Authority) -> (Pair, Arc<rustls::ClientConf
 #[test]
 fn a_departed_server_does_not_wait_for_a_tunnel() {
     let (pair, device) = without_certificate();
-    let gone = server(&pair);
+    let aborted = server(&pair);
     let device_table = &pair.core_devices;
     until("the core waits", || {
         (device_table.live_flows() > 0).then_some(())
     });
-    reset(gone);
+    reset(aborted);
     let begun = sys::clock::monotonic();
     until("it waits no more", || {
         (device_table.live_flows() == 0).then_some(())

@@ -13,8 +13,8 @@ use crate::pair::{accept, pass, until};
 pub(crate) const DEVICES: [(&str, &str); 2] = [("mon-1", "127.0.0.1"), ("mon-2", "127.0.0.2")];
 
 /// A house where mon-1 and mon-2 connect to the same address, and each has a server of its own.
-/// `more` is in both routes; `believed` are the addresses that the core lets the devices have.
-pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, believed: &str) -> House {
+/// `more` is in both routes; `allowed_sources` are the addresses that the core accepts for devices.
+pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &str) -> House {
     let house = House::new();
     house.enrol("mon-2");
     let (route, tunnel) = (house.route, house.tunnel);
@@ -27,7 +27,7 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, believed: &str) -> 
         );
         services += &format!(
             "[[service]]\nname = \"of-{device}\"\nprotocol = \"tcp\"\nupstream = \"{}\"\n\
-             devices = [\"{device}\"]\nfrom = [\"{believed}\"]\n",
+             devices = [\"{device}\"]\nfrom = [\"{allowed_sources}\"]\n",
             server.local_addr().unwrap()
         );
     }
@@ -40,14 +40,14 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, believed: &str) -> 
         };
         let containments =
             DEVICES.map(|(device, _)| (device.parse().unwrap(), containment.clone()));
-        let kept = SavedState {
+        let saved = SavedState {
             until: Some(sys::clock::boottime()),
             containments: containments.into(),
             policies: None,
             former: Vec::new(),
         };
         SavedStateFile::new(&house.dir.path().join(gateway))
-            .save(&kept)
+            .save(&saved)
             .unwrap();
     }
     house
@@ -64,8 +64,8 @@ fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
     let house = shared(&servers, "", "127.0.0.0/8");
     let _both = house.start_both();
     for ((device, address), server) in DEVICES.iter().zip(&servers) {
-        let mut leg = connect_from(address, house.route);
-        pass(&mut leg, &mut accept(server), device.as_bytes());
+        let mut connection = connect_from(address, house.route);
+        pass(&mut connection, &mut accept(server), device.as_bytes());
     }
     let mut third = connect_from("127.0.0.3", house.route);
     let refused = third.read(&mut [0]).unwrap_err();
@@ -85,8 +85,8 @@ fn devices_behind_one_proxy_are_distinguished_by_their_addresses() {
     for ((device, address), server) in DEVICES.iter().zip(&servers) {
         let mut proxy = connect_from("127.0.0.9", house.route);
         let source = format!("{address}:50000").parse().unwrap();
-        let told = header(ProxyVersion::V2, source, house.route);
-        proxy.write_all(&told).unwrap();
+        let proxy_header = header(ProxyVersion::V2, source, house.route);
+        proxy.write_all(&proxy_header).unwrap();
         pass(&mut proxy, &mut accept(server), device.as_bytes());
     }
 }
@@ -97,7 +97,7 @@ fn a_core_refuses_an_address_that_its_service_does_not_name() {
     let servers = servers();
     let house = shared(&servers, "", "127.0.0.2");
     let _both = house.start_both();
-    // The edge lets both through; the core believes it of mon-2 alone.
+    // The edge lets both through; the core accepts the address for mon-2 only.
     is_reset(&mut connect_from("127.0.0.1", house.route));
     hears_nothing(&servers[0]);
     let mut device = connect_from("127.0.0.2", house.route);

@@ -204,9 +204,9 @@ impl Actor {
     }
 
     fn read_byte(&mut self) -> u8 {
-        let mut word = [0];
-        self.0.read_exact(&mut word).unwrap();
-        word[0]
+        let mut message = [0];
+        self.0.read_exact(&mut message).unwrap();
+        message[0]
     }
 }
 
@@ -306,10 +306,10 @@ impl Manager {
         let socket = UnixDatagram::bind(&path).unwrap();
         let (sender, messages) = mpsc::channel();
         thread::spawn(move || {
-            let mut heard = [0; 64];
-            while let Ok(count) = socket.recv(&mut heard) {
-                let word = String::from_utf8_lossy(&heard[..count]).into_owned();
-                if sender.send(word).is_err() {
+            let mut received = [0; 64];
+            while let Ok(count) = socket.recv(&mut received) {
+                let message = String::from_utf8_lossy(&received[..count]).into_owned();
+                if sender.send(message).is_err() {
                     return;
                 }
             }
@@ -318,8 +318,8 @@ impl Manager {
     }
 
     /// Waits for this notification.
-    fn hears(&self, word: &str) {
-        while self.messages.recv_timeout(TIMEOUT).expect(word) != word {}
+    fn hears(&self, message: &str) {
+        while self.messages.recv_timeout(TIMEOUT).expect(message) != message {}
     }
 }
 

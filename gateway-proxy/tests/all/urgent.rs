@@ -48,9 +48,9 @@ fn receive_some(to: &TcpStream, awaits_urgent: bool, stream: &mut Vec<u8>, urgen
         // A read that passes the mark would take the byte away.
         return;
     }
-    let mut place = [0; 16];
-    match (&*to).read(&mut place) {
-        Ok(count) => stream.extend_from_slice(&place[..count]),
+    let mut buffer = [0; 16];
+    match (&*to).read(&mut buffer) {
+        Ok(count) => stream.extend_from_slice(&buffer[..count]),
         Err(error) => assert_eq!(error.kind(), ErrorKind::WouldBlock),
     }
 }
@@ -120,8 +120,8 @@ fn bytes_after_an_urgent_byte_are_forwarded() {
         device.write_all(b"DE").unwrap();
         let mut server = accept(&pair.server);
         SockRef::from(&server).set_out_of_band_inline(true).unwrap();
-        let mut heard = [0; 5];
-        server.read_exact(&mut heard).unwrap();
-        assert_eq!(&heard, b"ABCDE");
+        let mut received = [0; 5];
+        server.read_exact(&mut received).unwrap();
+        assert_eq!(&received, b"ABCDE");
     }
 }

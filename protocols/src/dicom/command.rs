@@ -90,8 +90,8 @@ impl Command {
     fn value(&mut self, bytes: &[u8]) -> usize {
         let used = bytes.len().min(self.left as usize);
         self.left -= used as u32;
-        let room = UID_BYTES_MAX + 1 - self.value.len();
-        self.value.extend_from_slice(&bytes[..used.min(room)]);
+        let capacity = UID_BYTES_MAX + 1 - self.value.len();
+        self.value.extend_from_slice(&bytes[..used.min(capacity)]);
         if self.left == 0 {
             self.end_element();
         }

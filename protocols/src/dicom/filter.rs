@@ -9,8 +9,8 @@
 //! A command set is buffered with all headers between its fragments. No message may begin inside of
 //! another one: framers follow that, and servers need not.
 //!
-//! A refused association is rejected for good. A refused request ends it with A-ABORT: an answer to
-//! the request, also one with a status of failure, would be the server's.
+//! A refused association is rejected permanently. A refused request ends it with A-ABORT: an answer
+//! to the request, also one with a status of failure, would be the server's.
 
 use super::headers::{
     A_ABORT, A_ASSOCIATE_RQ, A_RELEASE_RP, A_RELEASE_RQ, FragmentHeader, HEADER_BYTES, P_DATA,
@@ -69,7 +69,7 @@ impl RequestParser for Dicom {
     }
 
     fn refusal(&self, reason: ViolationReason) -> Option<Vec<u8>> {
-        /// Rejected for good, by the service user (PS3.8, table 9-21).
+        /// Rejected permanently, by the service user (PS3.8, table 9-21).
         const REJECTED: [u8; 9] = [3, 0, 0, 0, 0, 4, 0, 1, 1];
         /// By the service provider, which gives no reason (PS3.8, table 9-26).
         const ABORTED: [u8; 10] = [A_ABORT, 0, 0, 0, 0, 4, 0, 0, 2, 0];

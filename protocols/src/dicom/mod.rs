@@ -6,8 +6,8 @@
 //! Header ─────────▶ Control ──────────────────────────────────────────────────────▶ Header
 //!    │  ▲                      6 bytes
 //!    │  └──────────── PdvHead ◀──────── P-DATA-TF
-//!    │   PDU is over   │   ▲
-//!    ▼                 ▼   │ fragment is over; the object ends when no message is open
+//!    │   PDU has ended │   ▲
+//!    ▼                 ▼   │ fragment has ended; the object ends when no message is open
 //!  Opaque            Fragment
 //! ```
 //!

@@ -9,9 +9,9 @@
 //! ```
 //!
 //! Texts may have SB and EB too, and some receivers end or begin a message there: so the filter
-//! decides about each MSH that any of them could take for the beginning of a message. Other bytes
-//! do not pass: text between frames, a batch's own header. HL7 has no answer for a refusal by a
-//! gateway: any answer would be the application's.
+//! decides about each MSH that any of them could interpret as the beginning of a message. Other
+//! bytes do not pass: text between frames, a batch's own header. HL7 has no answer for a refusal by
+//! a gateway: any answer would be the application's.
 
 use memchr::memchr3;
 

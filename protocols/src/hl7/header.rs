@@ -61,15 +61,15 @@ impl Header {
         if self.whole {
             return;
         }
-        let room = HEADER_BYTES_MAX - self.text.len();
-        self.text.extend_from_slice(&bytes[..bytes.len().min(room)]);
+        let capacity = HEADER_BYTES_MAX - self.text.len();
+        self.text.extend_from_slice(&bytes[..bytes.len().min(capacity)]);
         self.whole = self.is_over() || self.text.len() == HEADER_BYTES_MAX;
         if self.whole {
             self.text.truncate(self.last);
         }
     }
 
-    /// The message is over.
+    /// The message has ended.
     pub(super) fn end(&mut self) {
         self.whole = true;
     }
@@ -172,13 +172,13 @@ impl Fields<'_> {
         let Some(msh) = self.msh else {
             return AckMode::Perhaps;
         };
-        let asked_for = !matches!(msh[15], b"" | b"NE");
-        if self.msa.is_some() && !asked_for {
+        let is_requested = !matches!(msh[15], b"" | b"NE");
+        if self.msa.is_some() && !is_requested {
             return AckMode::Nothing;
         }
         // In the enhanced mode there is an answer when the message is in custody, and then one of
         // the application, maybe behind the answers to later messages.
-        AckMode::Answer(msh[10], if asked_for { 2 } else { 1 })
+        AckMode::Answer(msh[10], if is_requested { 2 } else { 1 })
     }
 
     /// A message's code and trigger event, such as `ORU^R01`.

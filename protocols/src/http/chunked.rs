@@ -48,9 +48,9 @@ impl Chunked {
         }
         let end = memchr(b'\n', bytes);
         let used = end.map_or(bytes.len(), |at| at + 1);
-        let room = LINE_BYTES_MAX - self.line.len();
-        if used > room {
-            return Err(room);
+        let capacity = LINE_BYTES_MAX - self.line.len();
+        if used > capacity {
+            return Err(capacity);
         }
         self.line.extend_from_slice(&bytes[..used]);
         if end.is_none() {
@@ -97,7 +97,7 @@ impl Chunked {
 /// A chunk's size, in front of what extends it.
 fn size(line: &[u8]) -> Option<u64> {
     let digits = line.split(|byte| *byte == b';').next()?.trim_ascii_end();
-    let sound = !digits.is_empty() && digits.iter().all(u8::is_ascii_hexdigit);
-    let digits = std::str::from_utf8(digits).ok().filter(|_| sound)?;
+    let is_hex = !digits.is_empty() && digits.iter().all(u8::is_ascii_hexdigit);
+    let digits = std::str::from_utf8(digits).ok().filter(|_| is_hex)?;
     u64::from_str_radix(digits, 16).ok()
 }

@@ -52,7 +52,7 @@ impl RequestParser for Http {
             ViolationReason::Malformed | ViolationReason::TooLarge => "400 Bad Request",
             ViolationReason::BufferFull | ViolationReason::Bug => "503 Service Unavailable",
         };
-        // Before that it would be taken for the answer to another request.
+        // Before that it would be mistaken for the answer to another request.
         let is_next = self.answers.are_all_given();
         is_next.then(|| {
             format!("HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n").into()
@@ -117,7 +117,7 @@ fn pass_line(chunked: &mut Chunked, bytes: &[u8]) -> Result<(u64, bool), ParseSt
     Ok((line.len() as u64 + chunked.skip_data(), is_last))
 }
 
-/// Whether a request has this field to be taken for something else than it begins with.
+/// Whether this field could make a server interpret a request differently from its request line.
 fn misleads(field: &Header<'_>) -> bool {
     const FIELDS: [&str; 6] = [
         "Upgrade",

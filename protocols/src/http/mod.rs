@@ -191,9 +191,9 @@ impl Stream {
         notes: &mut FramerState,
     ) -> FramerStep {
         let used = memchr(b'\n', bytes).map_or(bytes.len(), |at| at + 1);
-        let room = HEAD_BYTES_MAX - head.len();
-        if used > room {
-            return FramerStep::Degrade(room);
+        let capacity = HEAD_BYTES_MAX - head.len();
+        if used > capacity {
+            return FramerStep::Degrade(capacity);
         }
         head.extend_from_slice(&bytes[..used]);
         if !head.ends_with(b"\n\r\n") && !head.ends_with(b"\n\n") {

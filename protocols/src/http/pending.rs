@@ -1,4 +1,4 @@
-//! Follows the responses to known requests: an answer of the gateway must not be taken for the
+//! Follows the responses to known requests: an answer of the gateway must not be mistaken for the
 //! server's answer to another request.
 
 use super::{Exchange, FramerState, FramerStep, Stream, WAITING_MAX};

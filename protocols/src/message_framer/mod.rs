@@ -228,15 +228,15 @@ impl MessageFramer {
     /// A whole unit has ended in front of `used`: takes the filler behind it, which belongs to it.
     fn behind(&mut self, bytes: &[u8], used: usize) -> Framed {
         let filler = self.filler();
-        let room = self.limit().saturating_sub(self.bytes);
-        let room = usize::try_from(room).unwrap_or(usize::MAX);
-        let rest = bytes[used..].iter().take(room);
+        let capacity = self.limit().saturating_sub(self.bytes);
+        let capacity = usize::try_from(capacity).unwrap_or(usize::MAX);
+        let rest = bytes[used..].iter().take(capacity);
         let count = rest.take_while(|byte| filler.contains(byte)).count();
         let used = used + count;
         self.bytes += count as u64;
         // More of it may follow.
-        let may_go_on = used == bytes.len() && count < room && !self.last;
-        self.whole = may_go_on && !filler.is_empty();
+        let may_continue = used == bytes.len() && count < capacity && !self.last;
+        self.whole = may_continue && !filler.is_empty();
         let end = (!self.whole).then(|| {
             self.bytes = 0;
             Completeness::Complete
@@ -265,8 +265,8 @@ impl MessageFramer {
 
     /// One step; it uses at least a byte, or changes what comes next.
     fn step(&mut self, bytes: &[u8]) -> Framed {
-        let room = usize::try_from(self.limit() - self.bytes).unwrap_or(usize::MAX);
-        let bytes = &bytes[..bytes.len().min(room)];
+        let capacity = usize::try_from(self.limit() - self.bytes).unwrap_or(usize::MAX);
+        let bytes = &bytes[..bytes.len().min(capacity)];
         let Some(framer) = &mut self.framer else {
             return unfinished(bytes.len());
         };

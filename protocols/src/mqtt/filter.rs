@@ -109,7 +109,7 @@ impl Mqtt {
             return Err(ParseStop::Malformed);
         }
         let has_will = fields.byte()? & 4 != 0;
-        let _keep_alive = fields.pair()?;
+        let _keepalive = fields.pair()?;
         fields.properties(version)?;
         let _client = fields.text()?;
         let mut will = None;

@@ -3,9 +3,9 @@
 //! that follow each other closely are one object, and so are pings, however far apart.
 //!
 //! ```text
-//!         type, flags, length: 2 to 5 bytes        the packet is over: the object ends,
+//!         type, flags, length: 2 to 5 bytes        the packet has ended: the object ends,
 //! Header ───────────────────────────────────▶ Body ─────────────────────────────────────▶ Header
-//!                                                  or goes on with the next of its kind
+//!                                                  or continues with the next of its kind
 //! ```
 //!
 //! All versions frame packets in the same way, so that the two directions share nothing. A packet

@@ -7,7 +7,7 @@ use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The syncs of what lies in one folder, until this is dropped.
+/// The syncs of the files in one folder, until this is dropped.
 #[derive(Debug)]
 pub struct Syncs(Arc<Watched>);
 

@@ -94,10 +94,10 @@ pub fn start(filter: &str, warnings: &[String]) -> Flush {
 fn parse(text: &str) -> (EnvFilter, Vec<&str>) {
     let mut filter = EnvFilter::default();
     let mut ignored = Vec::new();
-    for word in text.split(',').filter(|word| !word.trim().is_empty()) {
-        match word.trim().parse::<Directive>() {
+    for term in text.split(',').filter(|term| !term.trim().is_empty()) {
+        match term.trim().parse::<Directive>() {
             Ok(directive) => filter = filter.add_directive(directive),
-            Err(_) => ignored.push(word),
+            Err(_) => ignored.push(term),
         }
     }
     if let Ok(directive) = QUOTING.parse() {

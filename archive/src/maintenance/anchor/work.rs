@@ -202,5 +202,5 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// After a failure.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
-/// Only an operator can mend a ledger that diverges, and each check leaves an audit record.
+/// Only an operator can fix a ledger that diverges, and each check leaves an audit record.
 const DIVERGED_PAUSE: Duration = Duration::from_secs(3_600);

@@ -172,8 +172,8 @@ impl SegmentCatalog {
     /// The segments of which everything has expired by `now_ms`, oldest first.
     ///
     /// An object expires with its end, so a segment is as old as the last one in which there is
-    /// more of its objects. What nothing was added to for so long is over, although its flow is
-    /// open.
+    /// more of its objects. An object that nothing was added to for so long counts as ended,
+    /// although its flow is open.
     pub(super) fn expired(&self, now_ms: u64) -> Vec<u64> {
         let dated: Vec<(u64, Option<u64>)> = self
             .segments
@@ -188,7 +188,7 @@ impl SegmentCatalog {
             let last_ms = dated[..end].last().and_then(|(_, last_ms)| *last_ms);
             let end_ms = last_ms
                 .zip(entry.retention_ms)
-                .map(|(last, keep)| last.saturating_add(keep));
+                .map(|(last, retention)| last.saturating_add(retention));
             // What grew in the newest one may continue in the open one.
             let is_growing = self.growing_from.is_some_and(|from| from <= sequence);
             !is_growing && end_ms.is_some_and(|end_ms| end_ms <= now_ms)

@@ -92,7 +92,7 @@ impl DeletionLog {
             return Ok(false);
         }
         if !self.left.contains(&sequence) {
-            // First: what is recorded and not entered is taken for forged.
+            // The ledger first: a deletion record without a ledger entry is treated as forged.
             let event = LedgerEvent::Deleted;
             self.book.append(event, sequence, summary)?;
             reached(CrashPoint::Entered)?;

@@ -115,9 +115,9 @@ impl WrappedKeyIndex {
             if stops() {
                 return Ok(());
             }
-            let looked_at = self.closed.contains(&sequence)
+            let is_checked = self.closed.contains(&sequence)
                 || self.damaged.get(&sequence).is_some_and(|next| *next > now);
-            if looked_at {
+            if is_checked {
                 continue;
             }
             self.count(&segments, sequence, sequence < open_from, again)?;
@@ -192,7 +192,7 @@ impl WrappedKeyIndex {
         self.closed.remove(&sequence);
     }
 
-    /// How many data keys of a key lie under older versions than `target`.
+    /// How many data keys of a key are wrapped under older versions than `target`.
     pub(super) fn left(&self, key_id: KeyId, target: KeyVersion) -> RemainingKeys {
         let older = |counts: &Counts| {
             let range = (key_id, KeyVersion(0))..(key_id, target);
@@ -204,7 +204,7 @@ impl WrappedKeyIndex {
         }
     }
 
-    /// What lies under which versions, for each key.
+    /// How many data keys are wrapped under which versions, for each key.
     pub(super) fn census(&self) -> BTreeMap<KeyId, Vec<CensusRange>> {
         let mut all = self.in_closed.clone();
         for (under, count) in &self.in_open {

@@ -8,7 +8,7 @@ use envelope::id::{KeyId, SegmentId};
 use super::limits::{REPORT_KEYS, REPORT_RANGES};
 use crate::kms::{ArchiveReport, CensusRange, RewrapProgress};
 
-/// What lies under which versions, for each key.
+/// How many data keys are wrapped under which versions, for each key.
 pub(super) type Census = BTreeMap<KeyId, Vec<CensusRange>>;
 
 /// What was reported in this session.

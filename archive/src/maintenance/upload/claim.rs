@@ -1,4 +1,4 @@
-//! The begin of uploads: finds out what is in the store, and that it is this archive's. Two
+//! The start of uploads: finds out what is in the store, and that it is this archive's. Two
 //! archives with one prefix could not be told apart, and deletions of the one would look like
 //! losses of the other.
 
@@ -69,8 +69,8 @@ impl UploadWorker {
         Ok(())
     }
 
-    /// Tests once whether two archives with one prefix would be noticed. Uploads go on if not: each
-    /// checks before it writes, and only a write in between is not noticed.
+    /// Tests once whether two archives with one prefix would be noticed. Uploads continue if not:
+    /// each checks before it writes, and only a write in between is not noticed.
     fn try_out(&mut self) {
         if self.tried {
             return;

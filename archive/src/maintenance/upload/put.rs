@@ -75,7 +75,7 @@ impl UploadWorker {
         }
         match SideCar::decode(&there) {
             Ok(there) if !has_all_of(&here, &there) => Err(self.damaged(&name)),
-            // One that is damaged there is mended by this one.
+            // A damaged remote copy is replaced by this one.
             Ok(_) | Err(_) => Ok(RemoteCopy::Other),
         }
     }

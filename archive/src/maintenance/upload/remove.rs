@@ -106,12 +106,12 @@ impl UploadWorker {
             if is_held(&record.summary, &held) {
                 return Ok(());
             }
-            let is_gone = self.remove_file(FileKind::Segment, sequence)?;
+            let is_removed = self.remove_file(FileKind::Segment, sequence)?;
             drop(lock);
-            let is_gone = is_gone
+            let is_removed = is_removed
                 && self.remove_file(FileKind::Index, sequence)?
                 && self.remove_file(FileKind::Signature, sequence)?;
-            if !is_gone {
+            if !is_removed {
                 return Ok(());
             }
         }

@@ -112,9 +112,9 @@ pub(super) fn is_refused(error: &io::Error) -> bool {
 /// The text of a store's answer between two marks.
 fn between<'a>(text: &'a str, begin: &str, end: char) -> Option<&'a str> {
     let from = text.find(begin)? + begin.len();
-    let word = text[from..].split(end).next()?;
-    let is_word = word.bytes().all(|it| it.is_ascii_alphanumeric());
-    (is_word && (1..=64).contains(&word.len())).then_some(word)
+    let token = text[from..].split(end).next()?;
+    let is_token = token.bytes().all(|it| it.is_ascii_alphanumeric());
+    (is_token && (1..=64).contains(&token.len())).then_some(token)
 }
 
 /// The innermost cause, from the operating system or TLS.
@@ -124,8 +124,8 @@ fn root_of(error: &StoreError) -> String {
         cause = Some(inner);
     }
     let text = cause.map_or_else(String::new, ToString::to_string);
-    let is_said = !text.is_empty() && !text.contains(['<', '\n']);
-    if is_said {
+    let is_present = !text.is_empty() && !text.contains(['<', '\n']);
+    if is_present {
         text
     } else {
         "no reason given".to_owned()

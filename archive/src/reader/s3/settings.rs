@@ -66,8 +66,8 @@ impl StoreSettings {
         if !endpoint.starts_with("https://") && !endpoint.starts_with("http://") {
             return refused(format!("the endpoint `{endpoint}` begins with no https://"));
         }
-        let place = self.url.strip_prefix("s3://").map(|it| it.split('/'));
-        let mut parts = place.into_iter().flatten().filter(|part| !part.is_empty());
+        let location = self.url.strip_prefix("s3://").map(|it| it.split('/'));
+        let mut parts = location.into_iter().flatten().filter(|part| !part.is_empty());
         let (bucket, prefix) = (parts.next(), parts.collect::<Vec<_>>());
         let is_plain = |part: &&str| {
             part.bytes()
@@ -182,17 +182,17 @@ mod tests {
 
     #[test]
     fn a_url_names_a_bucket_and_a_prefix() {
-        let place = |url: &str| {
+        let location = |url: &str| {
             let url = url.to_owned();
             let settings = StoreSettings {
                 url,
                 ..StoreSettings::default()
             };
-            let place = settings.place();
-            place.map(|(bucket, prefix)| format!("{bucket} {}", prefix.join("/")))
+            let location = settings.place();
+            location.map(|(bucket, prefix)| format!("{bucket} {}", prefix.join("/")))
         };
-        assert_eq!(place("s3://ward/core-1").unwrap(), "ward core-1");
-        assert_eq!(place("s3://ward/a/b.c_d/").unwrap(), "ward a/b.c_d");
+        assert_eq!(location("s3://ward/core-1").unwrap(), "ward core-1");
+        assert_eq!(location("s3://ward/a/b.c_d/").unwrap(), "ward a/b.c_d");
         for url in [
             "ward/core-1",
             "s3://ward",
@@ -200,7 +200,7 @@ mod tests {
             "s3://ward/a b",
             "s3:///a",
         ] {
-            let refused = place(url);
+            let refused = location(url);
             assert_eq!(
                 refused.unwrap_err().reason(),
                 Reason::InvalidArgument,

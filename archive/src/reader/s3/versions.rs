@@ -116,10 +116,10 @@ impl Bucket {
         if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
             return Err(failed(status, &answer));
         }
-        let tells = status.is_success() && answer.contains("<ListVersionsResult");
+        let is_listing = status.is_success() && answer.contains("<ListVersionsResult");
         Ok(match status {
             StatusCode::FORBIDDEN => VersionListing::Unavailable(Removed::Unchecked),
-            _ if tells => VersionListing::Versions(versions(&answer, key.as_ref())),
+            _ if is_listing => VersionListing::Versions(versions(&answer, key.as_ref())),
             // It knows of no versions.
             _ => VersionListing::Unavailable(Removed::Whole),
         })

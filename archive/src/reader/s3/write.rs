@@ -160,10 +160,10 @@ impl S3Store {
             self.create(TRIAL, b"ward".to_vec())?;
             self.read(TRIAL, 0..1)?;
             self.names(TRIAL)?;
-            let keeps_versions = hidden(self.remove(TRIAL))?;
+            let is_versioned = hidden(self.remove(TRIAL))?;
             Ok(Trial {
                 replaces: self.replaces()?,
-                keeps_versions,
+                keeps_versions: is_versioned,
             })
         };
         tried().map_err(|error| crate::reader::location::unreadable(TRIAL.as_ref(), error))

@@ -65,7 +65,7 @@ fn after_a_failed_sync_the_segment_is_cut_and_its_entries_go_into_the_next() {
     assert!(writer.is_clean());
 }
 
-// Mutation: the keeper may have the segment before it is cut, and signs what is not in it.
+// Mutation: maintenance gets the segment before it is truncated, and signs what is not in it.
 #[test]
 fn a_segment_is_released_once_it_is_truncated() {
     let dir = tempfile::tempdir().unwrap();
@@ -77,13 +77,13 @@ fn a_segment_is_released_once_it_is_truncated() {
     writer.append(&mark(3));
     writer.commit(4, 4, OpenFlows::default).unwrap_err();
     let path = dir.path().join(segment_name(1));
-    let aside = path.with_extension("aside");
-    fs::rename(&path, &aside).unwrap();
+    let renamed = path.with_extension("aside");
+    fs::rename(&path, &renamed).unwrap();
     // Also where somebody wants it to end.
     writer.end_segment();
     writer.commit(5, 5, OpenFlows::default).unwrap_err();
     assert_eq!(open_from.first(), 1);
-    fs::rename(&aside, &path).unwrap();
+    fs::rename(&renamed, &path).unwrap();
     writer.commit(6, 6, OpenFlows::default).unwrap();
     assert_eq!(open_from.first(), 3, "ended as was asked");
 }

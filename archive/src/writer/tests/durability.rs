@@ -284,7 +284,7 @@ fn damage_before_intact_entries_does_not_count_as_a_torn_tail() {
     let path = rig.path().join("0000000000000001.seg");
     let mut bytes = std::fs::read(&path).unwrap();
     let marks = entry_ends(&path);
-    // The last message stands before its mark and the end.
+    // The last message precedes its mark and the end.
     let before_last = marks[marks.len() - 5] as usize;
     bytes[before_last + 1] = 0xff;
     std::fs::write(&path, &bytes).unwrap();
@@ -336,8 +336,8 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
     flow.taps.to_service.record(&message(0));
     rig.flush();
     // The folder of the next side-car is gone: nothing under a new data key can be written.
-    let aside = rig.path().with_extension("aside");
-    std::fs::rename(rig.path(), &aside).unwrap();
+    let renamed = rig.path().with_extension("aside");
+    std::fs::rename(rig.path(), &renamed).unwrap();
     rig.keys.rotate();
     let begun = sys::clock::monotonic();
     for number in 1..200 {
@@ -352,7 +352,7 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
     for number in 200..400 {
         flow.taps.to_service.record(&message(number));
     }
-    std::fs::rename(&aside, rig.path()).unwrap();
+    std::fs::rename(&renamed, rig.path()).unwrap();
     rig.flush();
     flow.taps.to_service.record(&message(400));
     rig.close(flow);

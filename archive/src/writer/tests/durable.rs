@@ -1,4 +1,4 @@
-//! A durable device hears an answer only once its request is on the disk.
+//! A durable device receives an answer only once its request is on the disk.
 
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -96,15 +96,15 @@ fn without_a_data_key_or_a_disk_an_answer_waits() {
     }
     rig.keys.withhold(false);
     until("the data key", || may_answer(&mut flow).then_some(()));
-    let aside = rig.path().with_extension("aside");
-    std::fs::rename(rig.path(), &aside).unwrap();
+    let renamed = rig.path().with_extension("aside");
+    std::fs::rename(rig.path(), &renamed).unwrap();
     rig.keys.renew();
     flow.taps.to_service.record(&message(1));
     for _ in 0..20 {
         assert!(!may_answer(&mut flow));
         std::thread::park_timeout(Duration::from_millis(5));
     }
-    std::fs::rename(&aside, rig.path()).unwrap();
+    std::fs::rename(&renamed, rig.path()).unwrap();
     until("the disk", || may_answer(&mut flow).then_some(()));
     assert_eq!(rig.objects().len(), 2);
 }

@@ -58,7 +58,7 @@ fn objects_after_a_session_are_listed_at_once() {
 /// Some end a frame in CR LF, and keep a connection open with NULs.
 // Mutations: what follows a message ends after a moment, as an object; or the last of it is lost.
 #[test]
-fn a_message_is_one_object_whatever_stands_between() {
+fn a_message_is_one_object_whatever_is_in_between() {
     let rig = TestArchive::start();
     let mut flow = rig.open(Protocol::Hl7);
     let mut sent = Vec::new();
@@ -78,7 +78,7 @@ fn a_message_is_one_object_whatever_stands_between() {
     assert_eq!(rig.joined(&objects, Direction::ToService), sent);
 }
 
-/// The data key of a connection that was quiet for an hour is over; the next one takes a moment.
+/// The data key of a connection that was idle for an hour has expired; the next one takes a moment.
 // Mutation: what waits for more is a gap as soon as the connection ends.
 #[test]
 fn filler_at_the_end_of_a_connection_waits_for_a_data_key() {
@@ -145,7 +145,7 @@ fn events_that_waited_for_a_data_key_are_handled_in_order() {
     rig.close(flow);
 }
 
-// Mutation: `ArchivedFlow::next` lets a direction go on while the other one waits.
+// Mutation: `ArchivedFlow::next` lets a direction continue while the other one waits.
 #[test]
 fn a_response_waits_behind_its_request_for_a_data_key() {
     let rig = TestArchive::start();

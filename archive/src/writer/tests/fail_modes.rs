@@ -1,4 +1,4 @@
-//! What a device's flows do while the archive cannot keep them: go on with a gap, or stand still.
+//! What a device's flows do while the archive cannot store them: continue with a gap, or block.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,7 +14,7 @@ use super::fixture::{TestFlow, message, until};
 use crate::writer::limits::TICK_QUIET;
 use crate::writer::{FailMode, Lack, RetentionRule, RetentionRules, WriterConfig};
 
-/// `ct-1` and `mr-1` stand still, all others go on.
+/// `ct-1` and `mr-1` are blocked, all others continue.
 fn rules(settings: &mut WriterConfig) {
     let stops = |device: &str| {
         let rule = RetentionRule {
@@ -50,9 +50,8 @@ fn goes_on(flow: &mut TestFlow) -> bool {
     to_service
 }
 
-// Mutation: `ArchivedFlow::retry` gives up a flow that stands still as it does any other, or only
-// the flow that waits stands still: a device that connects for each message would lose nothing of
-// none.
+// Mutation: `ArchivedFlow::retry` gives up a blocked flow as it does any other, or only the flow
+// that waits is blocked: a device that connects for each message would never be blocked.
 #[test]
 fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
     let rig = rig();
@@ -83,17 +82,17 @@ fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
     );
 }
 
-// Mutation: only a device that stands still is told to lack a data key; or one that sends nothing
-// any more lacks it for ever.
+// Mutation: only a blocked device is reported to lack a data key; or one that sends nothing any
+// more lacks it for ever.
 #[test]
 fn a_device_that_is_not_archived_lacks_a_data_key_until_there_is_one() {
     let rig = rig();
     let segments = rig.running().segments();
     let lack = || {
         // The first look is at once.
-        let look = async { timeout(TICK_QUIET, rig.running().watch(|_| false)).await };
+        let check = async { timeout(TICK_QUIET, rig.running().watch(|_| false)).await };
         let time = Builder::new_current_thread().enable_time().build();
-        time.unwrap().block_on(look).unwrap_err();
+        time.unwrap().block_on(check).unwrap_err();
         segments.backpressure().lack(&"mon-1".parse().unwrap())
     };
     rig.keys.withhold(true);
@@ -112,8 +111,8 @@ fn without_a_disk_a_device_is_blocked_or_continues_as_configured() {
     let rig = rig();
     let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
     rig.flush();
-    let aside = rig.path().with_extension("aside");
-    std::fs::rename(rig.path(), &aside).unwrap();
+    let renamed = rig.path().with_extension("aside");
+    std::fs::rename(rig.path(), &renamed).unwrap();
     rig.keys.renew();
     scanner.taps.to_service.record(&message(1));
     until("the scanner to stand still", || {
@@ -121,7 +120,7 @@ fn without_a_disk_a_device_is_blocked_or_continues_as_configured() {
         (!goes_on(&mut scanner)).then_some(())
     });
     monitor.taps.to_service.record(&message(2));
-    std::fs::rename(&aside, rig.path()).unwrap();
+    std::fs::rename(&renamed, rig.path()).unwrap();
     until("the scanner to go on", || {
         goes_on(&mut scanner).then_some(())
     });

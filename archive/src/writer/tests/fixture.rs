@@ -47,7 +47,7 @@ pub(crate) struct TestKeys {
     current: Mutex<Current>,
 }
 
-/// What some work tells of the points that it reaches.
+/// A callback that a job calls at each point that it reaches.
 pub(crate) type KeyRequests<P> = Box<dyn FnMut(P) -> io::Result<()> + Send>;
 
 /// The key that wraps all data keys.
@@ -266,7 +266,7 @@ impl TestArchive {
     }
 
     /// Copies the folder when this point of some work is first reached, as a power cut would leave
-    /// it. Answers where to, and what is to be told of each point.
+    /// it. Returns the path of the copy, and the callback for each point.
     pub(crate) fn copy_at<P>(&self, point: P) -> (PathBuf, KeyRequests<P>)
     where
         P: PartialEq + Debug + Send + 'static,

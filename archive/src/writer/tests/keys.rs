@@ -1,4 +1,4 @@
-//! Data keys: rotation, wrong keys, side-cars, and what never stands on disk.
+//! Data keys: rotation, wrong keys, side-cars, and what is never written to disk.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -94,7 +94,7 @@ fn a_changed_byte_is_found_by_both_checks_and_never_written() {
     let object = rig.objects()[0].clone();
     let path = rig.path().join("0000000000000001.seg");
     let mut bytes = std::fs::read(&path).unwrap();
-    // The first object's last sealed byte stands before trailer and checksum of its fragment.
+    // The first object's last sealed byte precedes the trailer and checksum of its fragment.
     let id = object.object_id.as_bytes();
     let at = bytes.windows(16).position(|window| window == id).unwrap();
     let length = u32::from_be_bytes(bytes[at - 4..at].try_into().unwrap()) as usize;
@@ -107,7 +107,7 @@ fn a_changed_byte_is_found_by_both_checks_and_never_written() {
         "{structure:?}"
     );
     assert!(!structure.is_sound());
-    // With a checksum that fits, only the object's own encryption can tell.
+    // With a matching checksum, only the object's own encryption detects the change.
     let end = at + 16 + length;
     let sum = envelope::segment::checksum(&bytes[at - 8..end]);
     bytes[end..end + 4].copy_from_slice(&sum.to_be_bytes());

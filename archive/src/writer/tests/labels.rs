@@ -1,5 +1,5 @@
-//! What stands in clear in front of an object: read from its bytes, proven when it is opened, and
-//! there however slowly the bytes come.
+//! The cleartext label in front of an object: read from its bytes, authenticated when it is opened,
+//! and present however slowly the bytes arrive.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ fn each_object_has_labels_that_opening_it_authenticates() {
     rig.close(flow);
 }
 
-// Mutation: an object is sealed from its beginning, and anew with its label.
+// Mutation: an object is sealed from its beginning, and again with its label.
 #[test]
 fn an_objects_key_is_derived_once() {
     let rig = TestArchive::start();

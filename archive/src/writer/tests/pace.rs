@@ -1,4 +1,4 @@
-//! What a device that goes on whatever happens loses to an archive that is behind.
+//! What a device with fail mode `gap` loses to an archive that is behind.
 
 use std::future::poll_fn;
 use std::time::Duration;

@@ -49,7 +49,7 @@ fn a_message_that_ends_late_is_listed_where_it_began() {
     let rig = TestArchive::start();
     let (mut slow, mut quick) = (rig.open(Protocol::Hl7), rig.open(Protocol::Hl7));
     let (first, rest) = (message(1), message(2));
-    // So much tells what kind of message it is; before that, an object is not written.
+    // These bytes determine the message type; before that, an object is not written.
     let header = first.len() - 5;
     slow.taps.to_service.record(&first[..header]);
     quick.taps.to_service.record(&rest);

@@ -266,7 +266,7 @@ fn the_saved_state_is_read_back_and_nothing_else() {
         .map(|id| id.parse().unwrap())
         .into_iter()
         .zip(containments);
-    let kept = SavedState {
+    let saved = SavedState {
         until: Some(Duration::from_secs(77)),
         containments: containments.collect(),
         policies: Some(Arc::new([
@@ -274,40 +274,40 @@ fn the_saved_state_is_read_back_and_nothing_else() {
         ])),
         former: vec!["gateway/edge#1".parse().unwrap()],
     };
-    store.save(&kept).unwrap();
-    assert_eq!(store.load(), kept);
+    store.save(&saved).unwrap();
+    assert_eq!(store.load(), saved);
     let device_table = DeviceTable::default();
-    for (device, containment) in &kept.containments {
+    for (device, containment) in &saved.containments {
         device_table.apply(device, containment.clone());
     }
     let (of_served, others) = SavedState::of(&device_table, &HashSet::from([device()]));
     store.save(&of_served).unwrap();
     assert_eq!(
         store.load().containments,
-        kept.containments[..1],
+        saved.containments[..1],
         "who has no route here is left out"
     );
-    assert_eq!(others, kept.containments[1..]);
+    assert_eq!(others, saved.containments[1..]);
 }
 
 #[test]
 fn after_a_reboot_orders_count_and_the_lease_does_not() {
     let dir = tempfile::tempdir().unwrap();
     let store = SavedStateFile::new(dir.path());
-    let kept = SavedState {
+    let saved = SavedState {
         until: Some(Duration::from_secs(77)),
         containments: vec![(device(), at(1, ContainLevel::Isolate))],
         policies: None,
         former: Vec::new(),
     };
-    store.save(&kept).unwrap();
+    store.save(&saved).unwrap();
     let path = dir.path().join("containment.toml");
     let text = std::fs::read_to_string(&path).unwrap();
     let rebooted = text.replace(&sys::clock::boot_id(), "another-run");
     std::fs::write(&path, rebooted).unwrap();
     let read = store.load();
     assert_eq!(read.until, None);
-    assert_eq!(read.containments, kept.containments);
+    assert_eq!(read.containments, saved.containments);
     for damaged in [&text[..text.len() / 2], "version = 9", ""] {
         std::fs::write(&path, damaged).unwrap();
         assert_eq!(store.load(), SavedState::default(), "{damaged}");
@@ -324,8 +324,8 @@ fn a_state_file_that_cannot_be_updated_is_removed() {
         former: Vec::new(),
     };
     std::fs::write(dir.path().join("file"), "no folder").unwrap();
-    let gone = SavedStateFile::new(&dir.path().join("file"));
-    assert!(gone.save(&free).is_ok(), "nothing old stands there");
+    let unwritable = SavedStateFile::new(&dir.path().join("file"));
+    assert!(unwritable.save(&free).is_ok(), "nothing old stands there");
     let blocked = SavedStateFile::new(dir.path());
     std::fs::create_dir(dir.path().join("containment.toml")).unwrap();
     assert!(

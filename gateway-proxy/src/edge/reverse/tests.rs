@@ -95,7 +95,7 @@ async fn a_ping_is_answered_by_its_own_pong_only() {
     assert!(ping.is_overdue(sys::clock::monotonic() + PING_TIMEOUT));
 }
 
-/// Hears what the core answers.
+/// Receives the core's response.
 async fn exchange(tunnel: &mut Tunnel, core: &mut Tunnel) {
     let answering = async {
         loop {

@@ -137,7 +137,7 @@ impl ControlPlane {
             .map_err(|error| internal("cannot start the archive's jobs", error))
     }
 
-    /// Tells the cluster that this gateway is there, as soon as the cluster can be reached.
+    /// Announces this gateway to the cluster, as soon as the cluster can be reached.
     fn announce(&mut self) {
         let (client, announcement) = (self.client.clone(), self.announcement.clone());
         let announced = self.announced.clone();
@@ -287,8 +287,7 @@ impl ControlPlane {
         }
     }
 
-    /// Whether the wall clock can be believed: the cluster dates the certificate anew every few
-    /// hours.
+    /// Whether the wall clock can be trusted: the cluster reissues the certificate every few hours.
     fn clock_check(&self) -> ClockCheck {
         let client = self.client.clone();
         Box::new(move |now_ms| {

@@ -212,9 +212,9 @@ impl FilteredReader {
 }
 
 /// A grammar that panics has not understood what it read: that does not pass.
-fn guarded<T>(look: impl FnOnce() -> T) -> Result<T, FilterViolation> {
+fn guarded<T>(check: impl FnOnce() -> T) -> Result<T, FilterViolation> {
     // An unfinished state is never used again.
-    catch_unwind(AssertUnwindSafe(look)).map_err(|_| ViolationReason::Bug.into())
+    catch_unwind(AssertUnwindSafe(check)).map_err(|_| ViolationReason::Bug.into())
 }
 
 impl std::fmt::Debug for FilteredReader {

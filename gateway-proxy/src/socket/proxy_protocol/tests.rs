@@ -14,18 +14,18 @@ fn addresses(source: &str, destination: &str) -> Addresses {
     }
 }
 
-fn written(version: ProxyVersion, told: Addresses) -> Vec<u8> {
-    header(version, Some(told.source), Some(told.destination))
+fn written(version: ProxyVersion, original: Addresses) -> Vec<u8> {
+    header(version, Some(original.source), Some(original.destination))
 }
 
 #[test]
 fn written_headers_are_read_back_and_end_where_their_bytes_say() {
-    for told in [
+    for original in [
         addresses("192.0.2.7:50000", "10.3.0.7:2575"),
         addresses("[2001:db8::7]:1", "[::1]:65535"),
     ] {
         for version in VERSIONS {
-            let mut bytes = written(version, told);
+            let mut bytes = written(version, original);
             let whole = bytes.len();
             bytes.extend_from_slice(b"\r\nPROXY \r\n");
             for upto in 0..=bytes.len() {
@@ -34,7 +34,7 @@ fn written_headers_are_read_back_and_end_where_their_bytes_say() {
                 assert!(known, "{version:?}, {upto} bytes: {found:?}");
                 assert!(upto < whole || found == Some(whole), "{version:?} {upto}");
             }
-            assert_eq!(parse(&bytes[..whole]).unwrap(), Some(told));
+            assert_eq!(parse(&bytes[..whole]).unwrap(), Some(original));
         }
     }
 }
@@ -42,10 +42,10 @@ fn written_headers_are_read_back_and_end_where_their_bytes_say() {
 /// Mutation: `to_canonical` left out, so that no network of IPv4 has the address.
 #[test]
 fn mapped_ipv4_addresses_are_accepted() {
-    let told = addresses("[::ffff:192.0.2.7]:50000", "[::ffff:10.3.0.7]:2575");
+    let original = addresses("[::ffff:192.0.2.7]:50000", "[::ffff:10.3.0.7]:2575");
     let plain = addresses("192.0.2.7:50000", "10.3.0.7:2575");
     for version in VERSIONS {
-        assert_eq!(parse(&written(version, told)).unwrap(), Some(plain));
+        assert_eq!(parse(&written(version, original)).unwrap(), Some(plain));
     }
 }
 
@@ -106,8 +106,8 @@ fn a_malformed_header_is_refused() {
 #[tokio::test]
 async fn nothing_after_the_header_is_consumed() {
     for version in VERSIONS {
-        let told = addresses("192.0.2.7:50000", "10.3.0.7:2575");
-        let header = written(version, told);
+        let original = addresses("192.0.2.7:50000", "10.3.0.7:2575");
+        let header = written(version, original);
         for first in [1, 14, header.len() - 1, header.len()] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
@@ -124,7 +124,7 @@ async fn nothing_after_the_header_is_consumed() {
                 sender.write_all(&more).await.unwrap();
             };
             let (taken, ()) = tokio::join!(read_header(&tcp), send);
-            assert_eq!(taken.unwrap(), Some(told));
+            assert_eq!(taken.unwrap(), Some(original));
             let mut left = [0; 64];
             tcp.readable().await.unwrap();
             let count = tcp.try_read(&mut left).unwrap();

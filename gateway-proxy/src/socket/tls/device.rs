@@ -67,7 +67,8 @@ pub enum DeviceTlsError {
     Failed(#[from] io::Error),
 }
 
-/// Hears what a device speaks, and makes the handshake where it is TLS that can end here.
+/// Detects a device's protocol, and performs the handshake where it is TLS that can be terminated
+/// here.
 ///
 /// # Errors
 /// The connection cannot be forwarded.

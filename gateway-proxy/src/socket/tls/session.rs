@@ -118,8 +118,8 @@ impl TlsSession {
     /// say is appended to `out`.
     ///
     /// # Errors
-    /// The session is over; an alert for the peer may be in `out`. An error of `plain` is given
-    /// back as it is.
+    /// The session has ended; an alert for the peer may be in `out`. An error of `plain` is
+    /// returned as it is.
     pub fn receive<E: From<TlsError>>(
         &mut self,
         sealed: &mut [u8],
@@ -136,7 +136,7 @@ impl TlsSession {
     /// [`receive`](Self::receive) left over.
     ///
     /// # Errors
-    /// The session is over.
+    /// The session has ended.
     pub fn seal(
         &mut self,
         plain: &[u8],
@@ -152,7 +152,7 @@ impl TlsSession {
     /// Appends close_notify to `out`.
     ///
     /// # Errors
-    /// The session is over already.
+    /// The session has already ended.
     pub fn close(&mut self, unread: &mut [u8], out: &mut Buffer) -> Result<(), TlsError> {
         match &mut self.end {
             End::Edge(connection) => close(&mut **connection, unread, out),

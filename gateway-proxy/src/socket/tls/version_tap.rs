@@ -1,5 +1,5 @@
-//! Tells which TLS a device speaks to its server, where it passes through the gateway unopened. It
-//! reads copies of the first bytes, after they were forwarded.
+//! Detects which TLS version a device uses with its server, where it passes through the gateway
+//! undecrypted. It reads copies of the first bytes, after they were forwarded.
 
 use archive::tap::Tap;
 use common::ids::DeviceId;

@@ -94,11 +94,11 @@ fn every_frame_comes_back_over_every_chunking() {
     }
     for chunk in 1..bytes.len() {
         let received = parse(&bytes, chunk).unwrap();
-        let wanted: Vec<_> = every_control()
+        let expected: Vec<_> = every_control()
             .into_iter()
             .map(|(flow, control)| Received::Control(flow, control))
             .collect();
-        assert_eq!(received, wanted, "in chunks of {chunk}");
+        assert_eq!(received, expected, "in chunks of {chunk}");
     }
 }
 

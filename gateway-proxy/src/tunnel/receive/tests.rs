@@ -174,7 +174,8 @@ fn each_side_sends_only_its_own_frames() {
     );
 }
 
-// Mutation: what was sent stays buffered until the flow is over, although its end was acknowledged.
+// Mutation: what was sent stays buffered until the flow has ended, although its end was
+// acknowledged.
 #[test]
 fn the_final_ack_reports_the_delivered_bytes_too() {
     let mut inbox = core_with_a_flow();

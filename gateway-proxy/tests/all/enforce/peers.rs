@@ -34,7 +34,7 @@ fn output_text(output: &Output) -> String {
 }
 
 #[test]
-fn dcmtk_is_told_which_title_is_refused_and_aborted_for_a_class() {
+fn dcmtk_receives_which_title_is_refused_and_an_abort_for_a_class() {
     if !are_installed(&["/usr/bin/dump2dcm"]) {
         return;
     }
@@ -83,7 +83,7 @@ fn dcmtk_is_told_which_title_is_refused_and_aborted_for_a_class() {
 }
 
 #[test]
-fn mosquitto_is_told_that_it_is_not_authorized() {
+fn mosquitto_receives_not_authorized() {
     if !are_installed(&["mosquitto", "mosquitto_pub"]) {
         return;
     }
@@ -127,19 +127,19 @@ fn curl_gets_403() {
         .spawn();
     let mut device = Running(device.unwrap());
     let mut server = accept(&pair.server);
-    let mut asked = [0; 4096];
-    let count = server.read(&mut asked).unwrap();
-    assert!(asked[..count].starts_with(b"GET /fhir/metadata HTTP/1.1\r\n"));
+    let mut request_bytes = [0; 4096];
+    let count = server.read(&mut request_bytes).unwrap();
+    assert!(request_bytes[..count].starts_with(b"GET /fhir/metadata HTTP/1.1\r\n"));
     server
         .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
         .unwrap();
-    let mut told = String::new();
+    let mut printed = String::new();
     device
         .0
         .stdout
         .take()
         .unwrap()
-        .read_to_string(&mut told)
+        .read_to_string(&mut printed)
         .unwrap();
-    assert_eq!(told, "200 1\n403 0\n");
+    assert_eq!(printed, "200 1\n403 0\n");
 }

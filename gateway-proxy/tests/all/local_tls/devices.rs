@@ -103,7 +103,7 @@ fn a_device_gets_the_certificate_that_it_requests() {
 /// Mutation: a segment whose `client_ca` is forgotten.
 #[test]
 fn where_certificates_are_required_no_device_connects_without_one() {
-    let (hospital, stranger) = (Hospital::new(), Hospital::new());
+    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
     let mut segment = hospital.segment(&["edge.hospital"]);
     segment.client_ca = Some(hospital.ca());
     let setup = Setup {
@@ -111,7 +111,7 @@ fn where_certificates_are_required_no_device_connects_without_one() {
         ..Setup::default()
     };
     let pair = setup.start();
-    let [own, foreign] = [&hospital, &stranger].map(|by| by.issue("ct-1.hospital"));
+    let [own, foreign] = [&hospital, &untrusted].map(|by| by.issue("ct-1.hospital"));
     let yesterday = now() - Duration::from_secs(24 * 3600);
     let expired = hospital.issue_until("old.hospital", yesterday);
     for version in VERSIONS {
@@ -140,17 +140,17 @@ fn clear_text_passes_only_if_configured() {
     let mut plain = pair.device();
     plain.write_all(b"\x0bMSH").unwrap();
     let mut server = accept(&pair.server);
-    let mut heard = [0; 4];
-    server.read_exact(&mut heard).unwrap();
-    assert_eq!(&heard, b"\x0bMSH", "not a byte is lost by looking");
+    let mut received = [0; 4];
+    server.read_exact(&mut received).unwrap();
+    assert_eq!(&received, b"\x0bMSH", "not a byte is lost by looking");
     pass(&mut server, &mut plain, b"answer");
     // Mutation: the runtime does not report again what it has reported already.
     let mut unclear = pair.device();
     unclear.write_all(b"\x16").unwrap();
-    let mut heard = [0];
-    accept(&pair.server).read_exact(&mut heard).unwrap();
-    assert_eq!(&heard, b"\x16");
-    // Mutation: a device that sends nothing is taken for a slow speaker of TLS, and reset.
+    let mut received = [0];
+    accept(&pair.server).read_exact(&mut received).unwrap();
+    assert_eq!(&received, b"\x16");
+    // Mutation: a device that sends nothing is mistaken for a slow TLS client, and reset.
     let mut silent = pair.device();
     pass(
         &mut accept(&pair.server),

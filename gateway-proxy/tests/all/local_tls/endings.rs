@@ -40,7 +40,7 @@ fn close_notify_is_an_end_and_leaves_the_other_direction_open() {
     }
 }
 
-/// Mutation: a FIN that is taken for the end, as in clear.
+/// Mutation: a FIN that is mistaken for the end, as in clear.
 #[test]
 fn a_truncated_stream_is_never_a_clean_end() {
     let (hospital, pair) = tls_device_pair();
@@ -112,7 +112,7 @@ fn an_end_that_has_finished_may_close_without_waiting() {
 fn every_byte_before_an_end_without_close_notify_arrives() {
     let hospital = Hospital::new();
     let own = hospital.issue("pacs.hospital");
-    let said: Vec<u8> = (0..400_000_u32).map(|at| at as u8).collect();
+    let sent: Vec<u8> = (0..400_000_u32).map(|at| at as u8).collect();
     for replay_kib in [0, 1024] {
         let pair = Setup {
             replay_kib,
@@ -127,14 +127,14 @@ fn every_byte_before_an_end_without_close_notify_arrives() {
             pass(&mut device, &mut server, b"question");
             pass(&mut server, &mut device, b"answer");
             let (arrived, end) = match from_device {
-                true => send_and_cut(device, server, &said),
-                false => send_and_cut(server, device, &said),
+                true => send_and_cut(device, server, &sent),
+                false => send_and_cut(server, device, &sent),
             };
             assert!(
-                arrived == said,
+                arrived == sent,
                 "{} of {} bytes, replay_kib = {replay_kib}, from_device = {from_device}",
                 arrived.len(),
-                said.len()
+                sent.len()
             );
             assert_eq!(end, Some(ErrorKind::ConnectionReset));
         }
@@ -145,9 +145,9 @@ fn every_byte_before_an_end_without_close_notify_arrives() {
 fn send_and_cut(
     mut from: impl Write + Send,
     mut to: impl Read,
-    said: &[u8],
+    sent: &[u8],
 ) -> (Vec<u8>, Option<ErrorKind>) {
-    from.write_all(said).unwrap();
+    from.write_all(sent).unwrap();
     from.flush().unwrap();
     drop(from);
     end_of(&mut to)

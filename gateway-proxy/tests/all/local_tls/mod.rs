@@ -52,6 +52,6 @@ fn end_of(reader: &mut impl Read) -> (Vec<u8>, Option<ErrorKind>) {
 
 /// Whether a handshake is refused: by the peer, or by a reset.
 fn is_refused(device: &mut Device) -> bool {
-    let said = device.write_all(b"question").and_then(|()| device.flush());
-    said.is_err() || end_of(device).1.is_some()
+    let written = device.write_all(b"question").and_then(|()| device.flush());
+    written.is_err() || end_of(device).1.is_some()
 }

@@ -96,8 +96,8 @@ fn openssl_speaks_tls_1_0_through_the_tunnel() {
     let mut question = device.0.stdin.take().unwrap();
     question.write_all(b"desserts\n").unwrap();
     let mut answer = String::new();
-    let mut said = BufReader::new(device.0.stdout.take().unwrap());
-    said.read_line(&mut answer).unwrap();
+    let mut output = BufReader::new(device.0.stdout.take().unwrap());
+    output.read_line(&mut answer).unwrap();
     assert_eq!(answer, "stressed\n");
 }
 
@@ -158,15 +158,15 @@ fn curl_speaks_https_to_the_edge_and_the_core_to_the_server() {
         let mut device = Running(device.unwrap());
         let tcp = accept(&pair.server);
         let mut server = hospital.server(tcp, &own, &super::pki::VERSIONS, true);
-        let mut asked = [0; 4096];
-        let count = server.read(&mut asked).unwrap();
-        assert!(asked[..count].starts_with(b"GET /fhir/metadata HTTP/1.1\r\n"));
+        let mut request_bytes = [0; 4096];
+        let count = server.read(&mut request_bytes).unwrap();
+        assert!(request_bytes[..count].starts_with(b"GET /fhir/metadata HTTP/1.1\r\n"));
         server.write_all(ANSWER).unwrap();
         server.conn.send_close_notify();
         server.flush().unwrap();
         let mut answer = String::new();
-        let mut said = device.0.stdout.take().unwrap();
-        said.read_to_string(&mut answer).unwrap();
+        let mut output = device.0.stdout.take().unwrap();
+        output.read_to_string(&mut answer).unwrap();
         assert_eq!(answer, "{}");
         assert!(device.0.wait().unwrap().success());
     }
@@ -187,13 +187,13 @@ fn sslscan_finds_nothing_weak_at_the_edge() {
         .arg(pair.edge.to_string())
         .output();
     let report = String::from_utf8(scan.unwrap().stdout).unwrap();
-    let told = report.lines().map(|line| line.split_whitespace().collect());
-    let told: Vec<Vec<&str>> = told.collect();
+    let rows = report.lines().map(|line| line.split_whitespace().collect());
+    let rows: Vec<Vec<&str>> = rows.collect();
     for old in ["SSLv2", "SSLv3", "TLSv1.0", "TLSv1.1"] {
-        assert!(told.contains(&vec![old, "disabled"]), "{old}: {report}");
+        assert!(rows.contains(&vec![old, "disabled"]), "{old}: {report}");
     }
     let is_suite = |line: &&Vec<&str>| matches!(line[..], ["Preferred" | "Accepted", ..]);
-    let suites = told.iter().filter(is_suite).map(|line| (line[1], line[4]));
+    let suites = rows.iter().filter(is_suite).map(|line| (line[1], line[4]));
     let mut suites: Vec<_> = suites.collect();
     suites.sort_unstable();
     assert_eq!(suites, SUITES, "{report}");

@@ -92,7 +92,7 @@ impl Hospital {
         }
     }
 
-    /// The core believes this authority about a server of this name.
+    /// The core trusts this authority for a server of this name.
     pub(super) fn trust(&self, name: &str) -> ServerTls {
         ServerTls {
             trust: TrustAnchor::Authorities(self.ca()),
@@ -141,13 +141,13 @@ impl Hospital {
         tcp: TcpStream,
         own: &CertificateFiles,
         versions: &[&'static SupportedProtocolVersion],
-        asks: bool,
+        verifies_clients: bool,
     ) -> Server {
         let provider = common::crypto_provider::provider();
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .unwrap();
-        let builder = match asks {
+        let builder = match verifies_clients {
             false => builder.with_no_client_auth(),
             true => {
                 let roots = Arc::new(self.roots());

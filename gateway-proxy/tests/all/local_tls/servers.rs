@@ -62,11 +62,11 @@ fn is_served(pair: &Pair, hospital: &Hospital, own: &CertificateFiles) -> bool {
 /// Mutation: a name, a date or an authority that is not checked.
 #[test]
 fn only_the_right_server_is_accepted() {
-    let (hospital, stranger) = (Hospital::new(), Hospital::new());
+    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
     let pair = before_server(hospital.trust("pacs.hospital"));
     let expired = now() - Duration::from_secs(60);
     for wrong in [
-        stranger.issue("pacs.hospital"),
+        untrusted.issue("pacs.hospital"),
         hospital.issue("other.hospital"),
         hospital.issue_until("pacs.hospital", expired),
     ] {
@@ -81,15 +81,15 @@ fn only_the_right_server_is_accepted() {
 
 #[test]
 fn a_pinned_certificate_is_the_only_one() {
-    let (hospital, stranger) = (Hospital::new(), Hospital::new());
-    let own = stranger.issue_until("whatever", now() - Duration::from_secs(60));
+    let (hospital, untrusted) = (Hospital::new(), Hospital::new());
+    let own = untrusted.issue_until("whatever", now() - Duration::from_secs(60));
     let tls = ServerTls {
         trust: TrustAnchor::Certificate(own.chain.clone()),
         ..hospital.trust("pacs.hospital")
     };
     let pair = before_server(tls);
     assert!(is_served(&pair, &hospital, &own));
-    for wrong in [hospital.issue("pacs.hospital"), stranger.issue("another")] {
+    for wrong in [hospital.issue("pacs.hospital"), untrusted.issue("another")] {
         assert!(!is_served(&pair, &hospital, &wrong), "{wrong:?}");
     }
 }

@@ -49,25 +49,25 @@ impl TapFactory for SeenProtocols {
 #[test]
 fn old_tls_reaches_the_server_unchanged_and_is_archived_as_opaque() {
     let hospital = Hospital::new();
-    let told = Arc::new(SeenProtocols::default());
+    let protocols = Arc::new(SeenProtocols::default());
     let setup = Setup {
         protocol: "dicom",
         segment: Some(hospital.segment(&["edge.hospital"])),
         server_tls: Some(hospital.trust("pacs.hospital")),
-        capture: Arc::clone(&told) as Arc<dyn TapFactory>,
+        capture: Arc::clone(&protocols) as Arc<dyn TapFactory>,
         ..Setup::default()
     };
     let pair = setup.start();
     let mut device = pair.device();
     device.write_all(&OLD_HELLO).unwrap();
     let mut server = accept(&pair.server);
-    let mut heard = [0; 52];
-    server.read_exact(&mut heard).unwrap();
-    assert_eq!(heard, OLD_HELLO);
+    let mut received = [0; 52];
+    server.read_exact(&mut received).unwrap();
+    assert_eq!(received, OLD_HELLO);
     pass(&mut server, &mut device, b"a server's hello");
     until("the archive was told", || {
-        let told = told.0.lock().unwrap();
-        (*told == [Protocol::Tls]).then_some(())
+        let protocols = protocols.0.lock().unwrap();
+        (*protocols == [Protocol::Tls]).then_some(())
     });
     // A newer device of the same kind ends here, and its server's TLS is the core's.
     let mut device = hospital.device(pair.device(), "edge.hospital", &VERSIONS, None);
@@ -76,7 +76,7 @@ fn old_tls_reaches_the_server_unchanged_and_is_archived_as_opaque() {
     let mut server = hospital.server(accept(&pair.server), &own, &VERSIONS, false);
     server.flush().unwrap();
     pass(&mut device, &mut server, b"question");
-    assert_eq!(*told.0.lock().unwrap(), [Protocol::Tls, Protocol::Dicom]);
+    assert_eq!(*protocols.0.lock().unwrap(), [Protocol::Tls, Protocol::Dicom]);
 }
 
 /// TLS 1.2 with recommended suites for certificates of RSA alone, and an old suite next to them:
@@ -108,7 +108,7 @@ fn hello_for_others() -> Vec<u8> {
     [&[22, 3, 1, 0, message.len() as u8][..], &message].concat()
 }
 
-/// Mutation: a hello that is taken for modern by its suites, whatever certificate they are for.
+/// Mutation: a hello that is classified as modern by its suites, whatever certificate they are for.
 #[test]
 fn a_device_that_wants_another_kind_of_certificate_reaches_its_server() {
     let hospital = Hospital::new();
@@ -122,9 +122,9 @@ fn a_device_that_wants_another_kind_of_certificate_reaches_its_server() {
     let hello = hello_for_others();
     device.write_all(&hello).unwrap();
     let mut server = accept(&pair.server);
-    let mut heard = vec![0; hello.len()];
-    server.read_exact(&mut heard).unwrap();
-    assert_eq!(heard, hello);
+    let mut received = vec![0; hello.len()];
+    server.read_exact(&mut received).unwrap();
+    assert_eq!(received, hello);
     pass(&mut server, &mut device, b"a server's hello");
 }
 
@@ -141,9 +141,9 @@ fn a_profile_may_refuse_old_tls_and_one_that_requires_certificates_does() {
     let hospital = Hospital::new();
     let mut refusing = hospital.segment(&["edge.hospital"]);
     refusing.weak = LegacyTls::Refuse;
-    let mut asking = hospital.segment(&["edge.hospital"]);
-    asking.client_ca = Some(hospital.ca());
-    for segment in [refusing, asking] {
+    let mut mutual_tls = hospital.segment(&["edge.hospital"]);
+    mutual_tls.client_ca = Some(hospital.ca());
+    for segment in [refusing, mutual_tls] {
         let setup = Setup {
             segment: Some(segment),
             server_tls: Some(hospital.trust("pacs.hospital")),

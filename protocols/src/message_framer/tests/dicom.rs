@@ -250,10 +250,10 @@ fn a_message_beyond_the_limit_is_several_objects_and_is_followed() {
         &pdu(4, &pdv(1, 3, &command(0x0001, STORE, true))),
         &[usize::MAX],
     );
-    let room = 1 << 20;
-    let more = pdu(4, &pdv(1, 0, &vec![9; room]));
+    let fragment_bytes = 1 << 20;
+    let more = pdu(4, &pdv(1, 0, &vec![9; fragment_bytes]));
     let mut parts = Vec::new();
-    for _ in 0..=MESSAGE_BYTES_MAX as usize / room {
+    for _ in 0..=MESSAGE_BYTES_MAX as usize / fragment_bytes {
         let mut rest = &more[..];
         while !rest.is_empty() {
             let cut = observer.cut(rest);
@@ -301,7 +301,7 @@ fn damaged() -> impl Strategy<Value = Vec<u8>> {
         Just(associate(1, 3)),
         Just(associate(2, 1)),
         Just(pdu(4, &pdv(3, 3, &command(0x0030, ECHO, false)))),
-        (0_usize..300, 1_usize..90).prop_map(|(length, room)| store(&vec![7; length.max(1)], room)),
+        (0_usize..300, 1_usize..90).prop_map(|(length, size)| store(&vec![7; length.max(1)], size)),
         Just(pdu(7, &[0; 4])),
         proptest::collection::vec(any::<u8>(), 0..8),
     ];

@@ -50,7 +50,7 @@ fn pipelined_requests_are_matched_with_their_responses() {
 
 #[test]
 fn responses_without_a_body_are_recognised_whatever_their_length_field() {
-    let go_on: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
+    let interim: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
     let same: &[u8] = b"HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\n\r\n";
     let empty: &[u8] = b"HTTP/1.1 204 No Content\r\n\r\n";
     check(
@@ -59,7 +59,7 @@ fn responses_without_a_body_are_recognised_whatever_their_length_field() {
             (0, POST),
             (0, GET),
             (0, GET),
-            (1, go_on),
+            (1, interim),
             (1, CREATED),
             (1, same),
             (1, empty),
@@ -67,7 +67,7 @@ fn responses_without_a_body_are_recognised_whatever_their_length_field() {
         [
             &[(POST, "whole POST"), (GET, "whole GET"), (GET, "whole GET")],
             &[
-                (go_on, "whole POST 100"),
+                (interim, "whole POST 100"),
                 (CREATED, "whole POST 201"),
                 (same, "whole GET 304"),
                 (empty, "whole GET 204"),
@@ -236,8 +236,8 @@ fn an_empty_line_between_messages_is_no_object() {
 
 #[test]
 fn a_head_is_read_up_to_its_limit() {
-    let room = HEAD_BYTES_MAX - b"GET / HTTP/1.1\r\nA: \r\n\r\n".len();
-    for (length, degraded) in [(room, 0), (room + 1, 1)] {
+    let capacity = HEAD_BYTES_MAX - b"GET / HTTP/1.1\r\nA: \r\n\r\n".len();
+    for (length, degraded) in [(capacity, 0), (capacity + 1, 1)] {
         let head = format!("GET / HTTP/1.1\r\nA: {}\r\n\r\n", "x".repeat(length));
         let mut observer = observer(Protocol::Http);
         cut_all(&mut observer, head.as_bytes(), &[1_000]);

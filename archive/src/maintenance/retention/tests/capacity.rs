@@ -68,7 +68,7 @@ fn a_flow_beyond_the_queue_is_blocked_where_nothing_may_be_missing() {
         let first = rig.open_of(device, Protocol::Hl7);
         // An id that is in use is refused as any flow is while there are too many.
         let mut taps = rig.running().sink().flow_opened(&first.info);
-        let mut may_go_on = || {
+        let mut may_continue = || {
             let to_service = taps.to_service.poll_ready(&mut context).is_ready();
             assert_eq!(
                 to_service,
@@ -76,10 +76,10 @@ fn a_flow_beyond_the_queue_is_blocked_where_nothing_may_be_missing() {
             );
             to_service
         };
-        assert_eq!(may_go_on(), device == "mon-1");
+        assert_eq!(may_continue(), device == "mon-1");
         let info = first.info.clone();
         rig.close(first);
-        assert!(may_go_on(), "once there is room");
+        assert!(may_continue(), "once there is room");
         taps.to_service.record(&message(1));
         rig.close(TestFlow { info, taps });
         rig.flush();

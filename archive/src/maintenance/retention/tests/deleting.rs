@@ -114,7 +114,7 @@ fn an_export_across_a_deleted_segment_is_as_sound_as_the_archive() {
     assert!(found.is_sound(), "{found:?}");
 }
 
-// Mutation: a hole is taken for a deletion wherever anything was deleted.
+// Mutation: a hole is mistaken for a deletion wherever anything was deleted.
 #[test]
 fn a_lost_segment_does_not_count_as_deleted() {
     let rig = archived(

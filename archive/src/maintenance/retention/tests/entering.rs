@@ -16,8 +16,8 @@ fn entered(rig: &TestArchive) -> Vec<u64> {
 fn an_unreadable_segment_does_not_keep_others_out_of_the_ledger() {
     let rig = archived(RetentionRules::default(), &["mon-1", "ct-1", "mon-1"]);
     let taken = [segment_name(1), index_name(1)].map(|name| rig.path().join(name));
-    let aside = rig.path().with_extension("aside");
-    std::fs::rename(&taken[0], &aside).unwrap();
+    let renamed = rig.path().with_extension("aside");
+    std::fs::rename(&taken[0], &renamed).unwrap();
     for path in &taken {
         // To read a folder is an error, as it is to read a broken block.
         std::fs::create_dir(path).unwrap();
@@ -31,7 +31,7 @@ fn an_unreadable_segment_does_not_keep_others_out_of_the_ledger() {
     for path in &taken {
         std::fs::remove_dir(path).unwrap();
     }
-    std::fs::rename(&aside, &taken[0]).unwrap();
+    std::fs::rename(&renamed, &taken[0]).unwrap();
     work.next_ledger_entry = None;
     run_until_done(&mut work, 0);
     assert_eq!(entered(&rig), [2, 3, 1]);

@@ -115,7 +115,7 @@ fn closed_segments_are_signed_once_the_kms_permits_it() {
     assert_eq!(other.wrong, [1, 2], "another key than is expected");
 }
 
-// Mutation: a segment without an index is taken for a damaged one, and is never signed.
+// Mutation: a segment without an index is mistaken for a damaged one, and is never signed.
 #[test]
 fn a_segment_without_an_index_is_signed_too() {
     let rig = archived(RetentionRules::default(), &["mon-1", "ct-1", "x-1"]);

@@ -185,7 +185,7 @@ fn archived() -> (TestArchive, TestFlow, Vec<u8>) {
     (rig, flow, sent)
 }
 
-/// What lies in one side-car.
+/// Counts the data keys in one side-car.
 fn counted(rig: &TestArchive, sequence: u64) -> Counts {
     let mut counts = Counts::new();
     let path = rig.path().join(side_car_name(sequence));

@@ -11,7 +11,7 @@ use crate::writer::tests::fixture::{block_on, until};
 #[test]
 fn all_data_keys_are_moved_also_those_of_the_open_segment() {
     let (rig, mut flow, mut sent) = archived();
-    // Version 3 is the newest by now; what is open lies under 2.
+    // Version 3 is the newest by now; what is open is wrapped under 2.
     let kms = kms(&rig);
     kms.script().jobs = vec![job(3, 1_000)];
     let mut work = work(rig.running().segments(), &kms);

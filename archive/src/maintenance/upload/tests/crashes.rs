@@ -50,7 +50,7 @@ fn a_kill_at_any_point_loses_nothing() {
     }
 }
 
-// Mutation: an answer that was lost is taken for another archive's claim.
+// Mutation: an answer that was lost is mistaken for another archive's claim.
 #[test]
 fn uploads_are_tried_again_after_any_failed_request() {
     for answer in [Answer::Refused, Answer::Lost] {

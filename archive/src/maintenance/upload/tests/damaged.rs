@@ -47,7 +47,7 @@ fn altered(mut bytes: Vec<u8>, at: usize) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-// Mutation: a difference is taken for an error of the store.
+// Mutation: a difference is mistaken for an error of the store.
 #[test]
 fn a_damaged_segment_or_index_replaces_no_intact_copy() {
     check(&segment_name(1), "a byte of the segment", |_, bytes| {

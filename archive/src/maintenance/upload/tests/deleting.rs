@@ -53,7 +53,7 @@ fn segments_of_a_held_device_stay_in_the_store() {
     run_retention(&rig, 41);
     run_pass(&mut work, 41);
     assert_eq!(devices(&rig, &stored(&store)), ["mon-1", "ct-1", "ct-1"]);
-    // Deleted here while the store is away, then held: what is left stays.
+    // Deleted here while the store is unreachable, then held: what is left stays.
     hold(&rig, "mon-1", false);
     run_retention(&rig, 41);
     hold(&rig, "mon-1", true);

@@ -185,8 +185,8 @@ impl fmt::Debug for Memory {
 }
 
 /// The upload job of an archive, with local copies for so many days.
-fn worker(rig: &TestArchive, store: &Arc<Memory>, keep_local_days: Option<u64>) -> UploadWorker {
-    worker_with_clock(rig, store, keep_local_days, true)
+fn worker(rig: &TestArchive, store: &Arc<Memory>, local_days: Option<u64>) -> UploadWorker {
+    worker_with_clock(rig, store, local_days, true)
 }
 
 fn worker_with_clock(

@@ -70,11 +70,11 @@ fn evicted_segments_free_capacity() {
     let rig = archived(rules, &["mon-1", "ct-1"]);
     let store = Memory::new();
     run_retention(&rig, 0);
-    let room = |device: &str| !rig.running().segments().backpressure().is_full(device);
-    assert!(!room("mon-1") && !room("ct-1"));
+    let has_capacity = |device: &str| !rig.running().segments().backpressure().is_full(device);
+    assert!(!has_capacity("mon-1") && !has_capacity("ct-1"));
     run_pass(&mut worker(&rig, &store, Some(30)), 31);
     run_retention(&rig, 31);
-    assert!(room("mon-1") && !room("ct-1"), "the newest one stays");
+    assert!(has_capacity("mon-1") && !has_capacity("ct-1"), "the newest one stays");
 }
 
 #[test]

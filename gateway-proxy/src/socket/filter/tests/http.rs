@@ -95,14 +95,14 @@ fn what_two_servers_read_in_two_ways_does_not_pass() {
 fn a_request_cannot_hide_in_a_body_that_is_not_expected() {
     const ANY: &str = r#"http = ["GET /*", "HEAD /*", "DELETE /*", "OPTIONS /*", "TRACE /*"]"#;
     for method in ["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"] {
-        let asked = |rest| request(&format!("{method} /"), rest);
-        let empty = asked("Content-Length: 0\r\n\r\n");
+        let request_with = |rest| request(&format!("{method} /"), rest);
+        let empty = request_with("Content-Length: 0\r\n\r\n");
         passes(Protocol::Http, ANY, &empty);
         for body in [
             "Content-Length: 18\r\n\r\nPUT / HTTP/1.1\r\n\r\n",
             "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
         ] {
-            super::refuses(Protocol::Http, ANY, [&empty, &asked(body)], "malformed");
+            super::refuses(Protocol::Http, ANY, [&empty, &request_with(body)], "malformed");
         }
     }
 }
@@ -111,16 +111,16 @@ fn a_request_cannot_hide_in_a_body_that_is_not_expected() {
 // Mutation: a refusal is sent at once.
 #[test]
 fn a_refusal_is_sent_after_all_pending_responses() {
-    let refused = |told: &[&[u8]]| {
+    let refused = |responses: &[&[u8]]| {
         let mut enforcer = enforcer(Protocol::Http, ALLOW);
         let stream = [
             request("GET /fhir/a", "\r\n"),
             request("GET /admin", "\r\n"),
         ];
         show(&mut enforcer, &stream.concat(), 1000);
-        told.iter().for_each(|told| enforcer.observe_response(told));
-        let words = enforcer.rejection_message()?;
-        Some(String::from_utf8(words).unwrap())
+        responses.iter().for_each(|it| enforcer.observe_response(it));
+        let rejection = enforcer.rejection_message()?;
+        Some(String::from_utf8(rejection).unwrap())
     };
     assert_eq!(refused(&[]), None);
     let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
@@ -128,10 +128,10 @@ fn a_refusal_is_sent_after_all_pending_responses() {
         refused(&[&answer[..10], &answer[10..answer.len() - 1]]),
         None
     );
-    let words = refused(&[&answer[..10], &answer[10..]]).unwrap();
+    let rejection = refused(&[&answer[..10], &answer[10..]]).unwrap();
     assert!(
-        words.starts_with("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n"),
-        "{words}"
+        rejection.starts_with("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n"),
+        "{rejection}"
     );
     assert_eq!(
         refused(&[answer, b"HTTP/1.1 408 Request Timeout\r\n\r\n"]),

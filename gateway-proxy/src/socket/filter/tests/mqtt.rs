@@ -128,14 +128,14 @@ fn packets_that_a_client_does_not_send_do_not_pass() {
 // Mutations: version 5 gets a refusal without its reason; it gets one before the broker's CONNACK.
 #[test]
 fn each_version_gets_its_own_refusal() {
-    let words = |version, said: Vec<u8>| {
+    let rejection = |version, sent: Vec<u8>| {
         let mut enforcer = enforcer(Protocol::Mqtt, ALLOW);
-        let connected = match said[0] {
+        let connected = match sent[0] {
             0x10 => Vec::new(),
             _ => connect(version, None),
         };
         let is_connected = !connected.is_empty();
-        show(&mut enforcer, &[connected, said].concat(), 1000);
+        show(&mut enforcer, &[connected, sent].concat(), 1000);
         assert!(enforcer.refused().is_some());
         if is_connected {
             // Before that the server says nothing else (MQTT-3.2.0-1).
@@ -150,27 +150,27 @@ fn each_version_gets_its_own_refusal() {
         (1, &[0x40, 3, 1, 2, 0x87]),
         (2, &[0x50, 3, 1, 2, 0x87]),
     ] {
-        let told = words(5, publish(5, quality, "a")).unwrap();
-        assert_eq!(told, [refused, &ended].concat());
-        assert_eq!(words(4, publish(4, quality, "a")), None);
+        let reply = rejection(5, publish(5, quality, "a")).unwrap();
+        assert_eq!(reply, [refused, &ended].concat());
+        assert_eq!(rejection(4, publish(4, quality, "a")), None);
     }
-    assert_eq!(words(5, subscribe(5, &["#"])).unwrap(), ended);
+    assert_eq!(rejection(5, subscribe(5, &["#"])).unwrap(), ended);
     assert_eq!(
-        words(5, connect(5, Some("a"))).unwrap(),
+        rejection(5, connect(5, Some("a"))).unwrap(),
         [0x20, 3, 0, 0x87, 0]
     );
-    assert_eq!(words(4, connect(4, Some("a"))).unwrap(), [0x20, 2, 0, 5]);
+    assert_eq!(rejection(4, connect(4, Some("a"))).unwrap(), [0x20, 2, 0, 5]);
 }
 
 #[test]
 fn a_refusal_is_not_sent_within_a_packet_of_the_server() {
     let mut enforcer = enforcer(Protocol::Mqtt, ALLOW);
-    let said = [connect(5, None), publish(5, 0, "a")].concat();
-    show(&mut enforcer, &said, 1000);
+    let sent = [connect(5, None), publish(5, 0, "a")].concat();
+    show(&mut enforcer, &sent, 1000);
     enforcer.observe_response(&CONNACK);
-    let told = publish(5, 0, "ward-3/a/set");
-    enforcer.observe_response(&told[..200]);
+    let to_client = publish(5, 0, "ward-3/a/set");
+    enforcer.observe_response(&to_client[..200]);
     assert_eq!(enforcer.rejection_message(), None);
-    enforcer.observe_response(&told[200..]);
+    enforcer.observe_response(&to_client[200..]);
     assert!(enforcer.rejection_message().is_some());
 }
