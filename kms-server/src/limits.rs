@@ -79,7 +79,7 @@ pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = 2_048;
 pub(crate) const STATUS_REQUESTS_IN_FLIGHT_MAX: usize = 256;
 /// Requests a second that one identity may make, averaged.
 pub(crate) const IDENTITY_REQUESTS_PER_SECOND: u32 = 20_000;
-/// Joins a second that the whole listener takes up.
+/// Joins per second that the whole listener accepts.
 pub(crate) const JOINS_PER_SECOND: u32 = 50;
 /// Identities whose rate is counted.
 pub(crate) const RATED_IDENTITIES_MAX: usize = 16_384;

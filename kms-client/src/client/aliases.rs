@@ -25,7 +25,7 @@ impl Client {
     }
 
     /// Moves an alias to another key, if it has this revision. From the answer on it names that key
-    /// on every node, and data keys leased by way of the alias are withdrawn. An operator verb.
+    /// on every node, and data keys leased through the alias are withdrawn. An operator verb.
     ///
     /// # Errors
     ///

@@ -38,7 +38,7 @@ impl Client {
         Ok((status, gateways))
     }
 
-    /// Removes a node from the cluster for good and answers the voters that remain. An operator
+    /// Removes a node from the cluster permanently and returns the voters that remain. An operator
     /// verb; a leader that is to be removed transfers its leadership first.
     ///
     /// # Errors

@@ -143,8 +143,8 @@ impl Client {
         report_from_wire(device_from_wire(response.device)?, response.progress)
     }
 
-    /// Revokes a device for good: its flows are cut, its identity and certificates are refused, no
-    /// data key is made for it. Its archive stays readable. Answers as
+    /// Revokes a device permanently: its flows are cut, its identity and certificates are refused,
+    /// no data key is made for it. Its archive stays readable. Returns the same as
     /// [`contain_device`](Self::contain_device). An operator verb.
     ///
     /// # Errors

@@ -129,7 +129,7 @@ impl KeyStream {
         }
     }
 
-    /// The stream of this connection, unless it is over: then another.
+    /// The stream of this connection, or a new one if it has ended.
     fn slot(&self, connection: u64) -> Slot {
         let mut present = self.present.lock().unwrap_or_else(PoisonError::into_inner);
         let usable = present.as_ref().filter(|slot| {

@@ -131,7 +131,8 @@ impl Client {
     }
 
     /// The incarnations of gateways and devices whose certificates are refused, as the watches of
-    /// this client tell gateways: each before the event that it came with is answered.
+    /// this client report them to gateways. Each is recorded before the event that it came with is
+    /// returned.
     #[must_use]
     pub fn former_incarnations(&self) -> &FormerIncarnations {
         &self.inner.former

@@ -103,11 +103,11 @@ impl Nodes {
     /// Lists the nodes to try, the most likely one first.
     pub(super) fn targets(&self, route: Route) -> Vec<Target> {
         let state = self.lock();
-        let wanted = |endpoint: &&Endpoint| self.only.is_none_or(|only| only == endpoint.node_id);
+        let selected = |endpoint: &&Endpoint| self.only.is_none_or(|only| only == endpoint.node_id);
         let mut targets: Vec<Target> = state
             .endpoints
             .iter()
-            .filter(wanted)
+            .filter(selected)
             .map(Target::of)
             .collect();
         let first = match route {
@@ -207,8 +207,8 @@ impl Nodes {
         if state.endpoints == endpoints {
             return false;
         }
-        let kept: Vec<Target> = endpoints.iter().map(Target::of).collect();
-        state.channels.retain(|target, _| kept.contains(target));
+        let current_targets: Vec<Target> = endpoints.iter().map(Target::of).collect();
+        state.channels.retain(|target, _| current_targets.contains(target));
         state.endpoints = endpoints;
         true
     }

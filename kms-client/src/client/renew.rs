@@ -30,7 +30,7 @@ impl Client {
         self.inner.renew_unless_replaced(&used, end).await
     }
 
-    /// Whether the certificate should be renewed: well before half of its lifetime is over.
+    /// Whether the certificate should be renewed: well before half of its lifetime has passed.
     #[must_use]
     pub fn is_renewal_due(&self) -> bool {
         self.inner
@@ -40,8 +40,8 @@ impl Client {
             .is_due_for_renewal(sys::clock::wall_ms())
     }
 
-    /// Renews the certificate before half of its lifetime is over, again and again. Never ends: run
-    /// it as a task of a long-running process.
+    /// Renews each certificate before half of its lifetime has passed. Never returns: run it as a
+    /// task of a long-running process.
     pub async fn renewal_loop(&self) -> Infallible {
         let mut pause = RENEWAL_CHECK;
         loop {

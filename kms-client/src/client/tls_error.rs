@@ -1,5 +1,5 @@
-//! The TLS error of a failed connection. gRPC reports only "broken"; with TLS 1.3 a refused
-//! client certificate even shows after the connection seemed to stand.
+//! The TLS error of a failed connection. gRPC reports only "broken"; with TLS 1.3 a refused client
+//! certificate even shows after the connection seemed to be established.
 
 use std::io;
 use std::pin::Pin;

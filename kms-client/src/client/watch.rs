@@ -69,7 +69,7 @@ impl Client {
 }
 
 impl Watch {
-    /// Waits for the next event, however long the cluster is away. May be dropped and called
+    /// Waits for the next event, however long the cluster is unreachable. May be dropped and called
     /// again without losing an event.
     pub async fn next(&mut self) -> WatchEvent {
         loop {

@@ -18,7 +18,7 @@ const WIDE: CacheLimits = CacheLimits {
     max_bytes: 1 << 40,
 };
 
-/// Hands out keys of the version it is told, or refuses.
+/// Returns keys of the configured version, or an error.
 struct Script {
     key_id: KeyId,
     limits: CacheLimits,
@@ -205,21 +205,21 @@ async fn a_fetch_is_repeated_after_a_rotation() {
     rotated_while_fetched(what(), |_| {}).await;
 }
 
-/// Who may not list keys is told of a change without the key's name, when the cache does not know
-/// yet which key the name is of.
+/// A caller that may not list keys receives a change without the key's name, while the cache does
+/// not yet know which key has that name.
 #[tokio::test]
 async fn a_fetch_is_repeated_after_a_rotation_without_the_key_s_name() {
     rotated_while_fetched(what(), |change| change.name.clear()).await;
 }
 
-/// An alias that is moved meanwhile is told of as a change of the key that loses it.
+/// An alias that is moved meanwhile is reported as a change of the key that loses it.
 #[tokio::test]
 async fn a_fetch_by_alias_is_repeated_after_the_alias_has_moved() {
     let by_alias = LeaseKey::new(&"alias/x".into(), &EncryptionContext::new());
     rotated_while_fetched(by_alias, |_| {}).await;
 }
 
-async fn rotated_while_fetched(what: LeaseKey, told_as: fn(&mut KeyChange)) {
+async fn rotated_while_fetched(what: LeaseKey, edit_change: fn(&mut KeyChange)) {
     let mut gated = script(WIDE);
     gated.gate = Some((Notify::new(), Notify::new()));
     let (script, cache) = cache(gated);
@@ -229,7 +229,7 @@ async fn rotated_while_fetched(what: LeaseKey, told_as: fn(&mut KeyChange)) {
         script.version.store(2, Ordering::SeqCst);
         let mut rotated = changed(&script, KeyState::Enabled);
         if let WatchEventKind::KeyChanged(change) = &mut rotated.kind {
-            told_as(change);
+            edit_change(change);
         }
         cache.apply(&rotated);
         go.notify_one();

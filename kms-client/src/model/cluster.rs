@@ -21,7 +21,7 @@ pub enum NodeRole {
     Follower,
     /// Catches up; no vote.
     Learner,
-    /// Stands for election.
+    /// Campaigns in an election.
     Candidate,
     /// Did not answer the serving node.
     Unreachable,

@@ -54,7 +54,7 @@ pub struct NewDevice {
 pub enum DeviceState {
     /// It may.
     Active,
-    /// It may not, for good.
+    /// It is permanently forbidden to communicate.
     Revoked,
 }
 

@@ -43,7 +43,7 @@ pub struct GatewayFault {
 }
 
 impl GatewayHealth {
-    /// For how long the gateway has had no lease, if its last one is over.
+    /// For how long the gateway has had no lease, if its last one has expired.
     #[must_use]
     pub fn without_lease(&self) -> Option<Duration> {
         self.last_contact

@@ -45,9 +45,9 @@ impl fmt::Display for QuotaClass {
 impl FromStr for QuotaClass {
     type Err = &'static str;
 
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut all = Self::ALL.into_iter();
-        all.find(|class| class.as_str() == word)
+        all.find(|class| class.as_str() == text)
             .ok_or("opens, makes or uses can be counted")
     }
 }

@@ -14,12 +14,12 @@ use super::{PIECE_BYTES, cannot_read, cannot_write};
 use crate::Client;
 
 /// Opens a stream that [`seal_stream`](super::seal_stream) made and writes its plaintext to
-/// `writer`, in constant memory. Answers how many bytes it were.
+/// `writer`, in constant memory. Returns the number of bytes.
 ///
-/// `context` must be what the stream was sealed under: all of it and no more. What the stream says
-/// of its context is not believed, except for Ward's own pairs, which unwrapping proves.
-/// Nothing is written that is not authentic, but a stream can prove its completeness only at its
-/// end: what was written before an error is a true beginning, not the whole.
+/// `context` must be what the stream was sealed under: all of it and no more. The context stored in
+/// the stream is not trusted, except for Ward's own pairs, which unwrapping authenticates. Nothing
+/// is written that is not authentic, but a stream can prove its completeness only at its end: what
+/// was written before an error is an authentic prefix, not the whole.
 ///
 /// # Errors
 ///
@@ -105,9 +105,9 @@ async fn read_front(
         if read.len() >= FRONT_BYTES_MAX {
             return Err(OpenFailed.into());
         }
-        let room = (FRONT_BYTES_MAX - read.len()) as u64;
+        let remaining = (FRONT_BYTES_MAX - read.len()) as u64;
         let bytes = reader
-            .take(room)
+            .take(remaining)
             .read_buf(&mut read)
             .await
             .map_err(cannot_read)?;
@@ -141,8 +141,8 @@ fn parse_front(read: &[u8]) -> Result<Option<(StreamPreamble, usize)>, OpenFaile
     Ok(Some((front, used)))
 }
 
-/// A changed key id in the header reads like a key that does not exist; neither can be told from
-/// any other change.
+/// A changed key id in the header reads like a key that does not exist; neither can be
+/// distinguished from any other change.
 fn hide_unknown_key(error: Error) -> Error {
     let hidden = [Reason::KeyNotFound, Reason::InvalidArgument];
     if hidden.contains(&error.reason()) {

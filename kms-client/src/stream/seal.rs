@@ -13,9 +13,9 @@ use crate::Client;
 use crate::model::{DataKey, DataKeyKind, KeySelector};
 
 /// Seals everything that `reader` gives under a new data key, wrapped by `key`, and writes it to
-/// `writer`, in constant memory. Answers how many bytes of plaintext it were.
+/// `writer`, in constant memory. Returns the number of plaintext bytes.
 ///
-/// A stream without its end does not open, so a writer that fails cannot be taken for whole.
+/// A truncated stream does not open, so the output of a failed writer cannot appear complete.
 ///
 /// ```no_run
 /// # async fn example(client: kms_client::Client) -> kms_client::Result<()> {

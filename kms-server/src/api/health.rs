@@ -1,4 +1,4 @@
-//! `grpc.health.v1`: tells load balancers and probes what the node can do now.
+//! `grpc.health.v1`: reports to load balancers and probes what the node can do now.
 //!
 //! A verb that only reads the cluster's status is always served. All others need the root key and a
 //! leader that reaches a quorum. Changes are served by that leader alone, so a load balancer that

@@ -8,7 +8,7 @@ use serde::Deserialize;
 pub struct Digest([u8; 32]);
 
 impl Digest {
-    /// What stands before the first line.
+    /// The hash that precedes the first line.
     pub const ZERO: Self = Self([0; 32]);
 
     /// Digests a line without its newline.
@@ -62,9 +62,9 @@ pub enum ChainProblem {
     /// Lines are missing, or doubled.
     #[error("has sequence {found}, {expected} was expected")]
     Sequence {
-        /// What would follow.
+        /// The next sequence number of the chain.
         expected: u64,
-        /// What stands there.
+        /// The sequence number of the line.
         found: u64,
     },
     /// A former line was changed.

@@ -60,9 +60,9 @@ impl DiskFile for FaultyFile {
     fn write_at(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let fault = *self.faults.fault.lock().unwrap();
         match fault {
-            Fault::FullAfter(room) => {
+            Fault::FullAfter(free_bytes) => {
                 self.file
-                    .write_at(offset, &bytes[..room.min(bytes.len())])?;
+                    .write_at(offset, &bytes[..free_bytes.min(bytes.len())])?;
                 Err(io::ErrorKind::StorageFull.into())
             }
             Fault::None | Fault::Sync => self.file.write_at(offset, bytes),

@@ -138,10 +138,10 @@ pub(super) fn quarantine(path: &Path) -> io::Result<()> {
         return std::fs::remove_file(path);
     }
     for number in 1.. {
-        let aside = path.with_extension(format!("jsonl.torn-{number}"));
-        if !aside.try_exists()? {
-            tracing::warn!(?aside, "an audit file without any record was renamed");
-            return std::fs::rename(path, aside);
+        let renamed = path.with_extension(format!("jsonl.torn-{number}"));
+        if !renamed.try_exists()? {
+            tracing::warn!(aside = ?renamed, "an audit file without any record was renamed");
+            return std::fs::rename(path, renamed);
         }
     }
     unreachable!("a directory holds fewer files than there are numbers")

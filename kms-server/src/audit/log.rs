@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!            commit ok                        commit ok
-//!   Clean ───────────────▶ Clean     Unsure ──────────────▶ (cut back, go on) Clean
+//!   Clean ───────────────▶ Clean     Unsure ──────────────▶ (cut back, resume) Clean
 //!     │ write failed ─────▶ Unsure   Unsynced ─────────────▶ (cut back, next file) Clean
 //!     │ sync failed ──────▶ Unsynced Lost ─────────────────▶ (next file) Clean
 //!     └ deleted or moved ─▶ Lost

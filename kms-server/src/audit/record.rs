@@ -62,14 +62,14 @@ impl TextPart {
     #[must_use]
     pub fn all(text: &str) -> Vec<Self> {
         let mut texts = vec![String::new()];
-        let mut room = TEXT_BYTES_MAX;
+        let mut remaining = TEXT_BYTES_MAX;
         for letter in text.chars() {
             let bytes = escaped_bytes(letter);
-            if bytes > room {
+            if bytes > remaining {
                 texts.push(String::new());
-                room = TEXT_BYTES_MAX;
+                remaining = TEXT_BYTES_MAX;
             }
-            room -= bytes;
+            remaining -= bytes;
             if let Some(last) = texts.last_mut() {
                 last.push(letter);
             }

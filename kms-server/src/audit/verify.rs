@@ -86,7 +86,7 @@ pub enum Problem {
     /// A checkpoint by a key that is not known to be the node's.
     #[error("the checkpoint is signed with a key that is not bound to this node")]
     Key,
-    /// Another record stands where one was anchored.
+    /// The record at an anchored position differs from the one that was anchored.
     #[error("the record is not the one that was anchored as {0}")]
     Anchor(u64),
     /// The log ends before what was anchored.

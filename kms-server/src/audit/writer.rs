@@ -244,8 +244,8 @@ impl Writer {
         let result = self.log.commit(&batch.records, sign);
         crash::at(Point::AuditSynced);
         self.note(batch.records.len(), &result);
-        for (place, answer) in batch.answers.drain(..).enumerate() {
-            let result = result.clone().map(|first| first + place as u64);
+        for (position, answer) in batch.answers.drain(..).enumerate() {
+            let result = result.clone().map(|first| first + position as u64);
             // A caller whose deadline passed has given up; its record remains.
             answer.send(result).unwrap_or(());
         }

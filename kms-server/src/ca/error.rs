@@ -15,7 +15,7 @@ pub enum CaError {
     /// Another cluster's identity.
     #[error("the identity belongs to another trust domain than this authority")]
     TrustDomain,
-    /// The trust domain cannot stand in a URI.
+    /// The trust domain is not valid in a URI.
     #[error("the trust domain is no SPIFFE trust domain; use 1 to 255 of a-z 0-9 - . _")]
     TrustDomainName,
     /// The stored key or certificate is not what it should be: the state is at fault.

@@ -64,7 +64,7 @@ impl ServerNames {
         !(self.dns.iter().all(has_dns) && self.addresses.iter().all(has_address))
     }
 
-    /// As they stand in a certificate. A name that cannot stand there is left out.
+    /// The names in their certificate form. A name that is not valid there is left out.
     pub(super) fn alternative_names(&self) -> impl Iterator<Item = SanType> {
         let dns = self.dns.iter().filter_map(|name| {
             let name = name.as_str().try_into().ok()?;

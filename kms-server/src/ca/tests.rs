@@ -142,15 +142,15 @@ fn a_request_without_possession_or_of_another_kind_is_refused() {
         .unwrap()
         .public_key_der()
         .to_vec();
-    for place in 0..good.len() {
+    for position in 0..good.len() {
         let mut changed = good.clone();
-        changed[place] ^= 1;
+        changed[position] ^= 1;
         if let Ok(request) = CertificateRequest::verify(&changed) {
-            assert_eq!(request.public_key_der(), public_key, "byte {place}");
+            assert_eq!(request.public_key_der(), public_key, "byte {position}");
             assert_eq!(
-                (changed[place - 2], changed[place]),
+                (changed[position - 2], changed[position]),
                 (0x30, 0x07),
-                "byte {place}"
+                "byte {position}"
             );
         }
     }

@@ -14,7 +14,7 @@ impl Config {
     #[must_use]
     pub fn problems(file: &ConfigFile) -> Vec<ConfigError> {
         let mut problems = Vec::new();
-        let mut keep = |parsed: Result<Option<HostPort>, ConfigError>| match parsed {
+        let mut or_report = |parsed: Result<Option<HostPort>, ConfigError>| match parsed {
             Ok(parsed) => parsed,
             Err(problem) => {
                 problems.push(problem);
@@ -22,29 +22,29 @@ impl Config {
             }
         };
         let written = file.advertise.clone().unwrap_or_default();
-        let api = keep(address("listen.api", &file.listen.api).map(Some));
-        let peer = keep(address("listen.peer", &file.listen.peer).map(Some));
-        let join = keep(address("listen.join", &file.listen.join).map(Some));
-        keep(address("listen.ops", &file.listen.ops).map(Some));
+        let api = or_report(address("listen.api", &file.listen.api).map(Some));
+        let peer = or_report(address("listen.peer", &file.listen.peer).map(Some));
+        let join = or_report(address("listen.join", &file.listen.join).map(Some));
+        or_report(address("listen.ops", &file.listen.ops).map(Some));
         let announced = [
             (
                 "api",
-                keep(optional("advertise.api", written.api.as_deref())),
+                or_report(optional("advertise.api", written.api.as_deref())),
                 api,
             ),
             (
                 "peer",
-                keep(optional("advertise.peer", written.peer.as_deref())),
+                or_report(optional("advertise.peer", written.peer.as_deref())),
                 peer,
             ),
             (
                 "join",
-                keep(optional("advertise.join", written.join.as_deref())),
+                or_report(optional("advertise.join", written.join.as_deref())),
                 join,
             ),
         ];
         for hint in &file.peers {
-            keep(address("peers.address", &hint.address).map(Some));
+            or_report(address("peers.address", &hint.address).map(Some));
         }
         for (listener, advertised, bound) in announced {
             let Some(announced) = advertised.or(bound) else {
@@ -114,7 +114,7 @@ path = "/etc/ward/seal/root"
             ),
         ]);
         assert_eq!(found.len(), 6, "{found:?}");
-        let words = [
+        let expected = [
             "listen.api",
             "listen.ops",
             "port is 0",
@@ -122,8 +122,8 @@ path = "/etc/ward/seal/root"
             "steady_s is 3601",
             "snapshot_entries is 49",
         ];
-        for (at, word) in words.iter().enumerate() {
-            assert!(found[at].contains(word), "{word}: {found:?}");
+        for (at, fragment) in expected.iter().enumerate() {
+            assert!(found[at].contains(fragment), "{fragment}: {found:?}");
         }
     }
 }

@@ -33,8 +33,8 @@ impl Leases {
         now: Instant,
     ) {
         let mut all = self.all();
-        let said = all.get(gateway_id).filter(|it| it.condition.is_some());
-        if condition.is_none() && said.is_some_and(|said| now < said.at + said.runs) {
+        let last = all.get(gateway_id).filter(|it| it.condition.is_some());
+        if condition.is_none() && last.is_some_and(|last| now < last.at + last.runs) {
             return;
         }
         if all.len() >= GATEWAYS_MAX && !all.contains_key(gateway_id) {
@@ -54,7 +54,7 @@ impl Leases {
     /// Every gateway that was granted a lease, with its health at that time.
     pub(crate) fn gateway_health(&self, now: Instant) -> Vec<HeardGateway> {
         let all = self.all();
-        let heard = all.iter().map(|(id, granted)| HeardGateway {
+        let gateways = all.iter().map(|(id, granted)| HeardGateway {
             gateway_id: id.clone(),
             health: Some(GatewayHealth {
                 heard_ms: milliseconds(now.saturating_duration_since(granted.at)),
@@ -62,14 +62,14 @@ impl Leases {
                 condition: granted.condition.clone(),
             }),
         });
-        heard.collect()
+        gateways.collect()
     }
 
     /// Whether one report about a gateway replaces another: the newer one does, but a report
     /// without a condition only if no lease of one with a condition still runs.
     pub(crate) fn supersedes(one: &GatewayHealth, other: &GatewayHealth) -> bool {
-        let says = |it: &GatewayHealth| it.condition.is_some() && it.heard_ms < it.lease_ms;
-        match (says(one), says(other)) {
+        let is_valid = |it: &GatewayHealth| it.condition.is_some() && it.heard_ms < it.lease_ms;
+        match (is_valid(one), is_valid(other)) {
             (true, false) => true,
             (false, true) => false,
             (_, _) => one.heard_ms < other.heard_ms,
@@ -83,7 +83,7 @@ impl Leases {
 
 /// Limits a condition to what a gateway of this version reports, with single words as texts.
 fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
-    let is_word = |text: &str| {
+    let is_identifier = |text: &str| {
         (1..=FAULT_TEXT_BYTES_MAX).contains(&text.len())
             && text
                 .bytes()
@@ -91,7 +91,7 @@ fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
     };
     condition
         .faults
-        .retain(|fault| is_word(&fault.reason) && is_word(&fault.effect));
+        .retain(|fault| is_identifier(&fault.reason) && is_identifier(&fault.effect));
     condition.faults.truncate(FAULTS_MAX);
     condition
 }
@@ -116,7 +116,7 @@ mod tests {
     #[test]
     fn the_last_lease_of_each_gateway_is_reported_with_its_condition() {
         let (leases, began) = (Leases::default(), sys::clock::monotonic());
-        let said = |reasons: &[&str]| GatewayCondition {
+        let with_faults = |reasons: &[&str]| GatewayCondition {
             ready: false,
             devices: 2,
             faults: reasons
@@ -131,49 +131,49 @@ mod tests {
         let runs = Duration::from_secs(10);
         leases.granted("edge", runs, None, began);
         let later = began + Duration::from_secs(3);
-        // Texts that are no words are dropped.
-        let words = said(&["CORE_UNREACHABLE", "\x1b[2J", ""]);
-        leases.granted("edge", runs, Some(words), later);
-        let heard = leases.gateway_health(later + Duration::from_secs(2));
+        // Texts that are not identifiers are dropped.
+        let unfiltered = with_faults(&["CORE_UNREACHABLE", "\x1b[2J", ""]);
+        leases.granted("edge", runs, Some(unfiltered), later);
+        let gateways = leases.gateway_health(later + Duration::from_secs(2));
         let health = GatewayHealth {
             heard_ms: 2_000,
             lease_ms: 10_000,
-            condition: Some(said(&["CORE_UNREACHABLE"])),
+            condition: Some(with_faults(&["CORE_UNREACHABLE"])),
         };
         let edge = HeardGateway {
             gateway_id: "edge".to_owned(),
             health: Some(health),
         };
-        assert!(heard == [edge]);
+        assert!(gateways == [edge]);
     }
 
-    // Mutation: the last word counts, whoever says it.
+    // Mutation: the latest report wins, whichever process sent it.
     #[test]
     fn a_report_without_a_condition_does_not_replace_one_with_a_lease() {
         let (leases, began) = (Leases::default(), sys::clock::monotonic());
         let at = |seconds| began + Duration::from_secs(seconds);
         let runs = Duration::from_secs(10);
-        let heard = |seconds| {
-            let heard = leases.gateway_health(at(seconds)).remove(0).health.unwrap();
-            (heard.heard_ms, heard.condition.is_some())
+        let health_at = |seconds| {
+            let reported = leases.gateway_health(at(seconds)).remove(0).health.unwrap();
+            (reported.heard_ms, reported.condition.is_some())
         };
         let condition = GatewayCondition::default();
         leases.granted("edge", runs, Some(condition.clone()), began);
         leases.granted("edge", runs, None, at(9));
-        assert_eq!(heard(9), (9_000, true));
+        assert_eq!(health_at(9), (9_000, true));
         // An older program that replaced it never reports a condition.
         leases.granted("edge", runs, None, at(11));
-        assert_eq!(heard(12), (1_000, false));
+        assert_eq!(health_at(12), (1_000, false));
 
-        let health = |heard_ms, condition: Option<&GatewayCondition>| GatewayHealth {
-            heard_ms,
+        let health = |age_ms, condition: Option<&GatewayCondition>| GatewayHealth {
+            heard_ms: age_ms,
             lease_ms: 10_000,
             condition: condition.cloned(),
         };
-        let says = |heard_ms| health(heard_ms, Some(&condition));
-        assert!(Leases::supersedes(&says(9_000), &health(1, None)));
-        assert!(!Leases::supersedes(&health(1, None), &says(9_000)));
-        assert!(Leases::supersedes(&health(1, None), &says(10_000)));
-        assert!(Leases::supersedes(&says(1), &says(2)));
+        let with_condition = |age_ms| health(age_ms, Some(&condition));
+        assert!(Leases::supersedes(&with_condition(9_000), &health(1, None)));
+        assert!(!Leases::supersedes(&health(1, None), &with_condition(9_000)));
+        assert!(Leases::supersedes(&health(1, None), &with_condition(10_000)));
+        assert!(Leases::supersedes(&with_condition(1), &with_condition(2)));
     }
 }

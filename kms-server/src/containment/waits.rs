@@ -73,8 +73,8 @@ impl PendingContainments {
         let left = |since: Instant| (since + longest).saturating_duration_since(now);
         let mut pending = Vec::new();
         for gateway in index.identities(Role::Gateway) {
-            let heard = index.acknowledged(device_id, &gateway.id) >= order.epoch;
-            if gateway.state == IdentityState::Active && !heard {
+            let has_acknowledged = index.acknowledged(device_id, &gateway.id) >= order.epoch;
+            if gateway.state == IdentityState::Active && !has_acknowledged {
                 pending.push(Pending {
                     gateway_id: gateway.id.clone(),
                     remaining: left(since),
@@ -106,12 +106,12 @@ impl PendingContainments {
             .retain(|id, _| known.iter().any(|former| former.gateway_id == *id));
         let held = index.containments().map(|order| order.allowance_held_s);
         let longest = longest(self.lease, held.fold(ALLOWANCE_DEFAULT_S, u32::max));
-        let mut gone = known;
-        gone.retain(|former| {
+        let mut removed = known;
+        removed.retain(|former| {
             let lost = Since::of(&mut begun.former, &former.gateway_id, former.epoch, now);
             now.saturating_duration_since(lost) >= longest
         });
-        gone
+        removed
     }
 
     fn begun(&self, term: u64) -> MutexGuard<'_, TermWaits> {
@@ -142,8 +142,8 @@ impl Since {
 /// The longest time that a gateway forwards without contact: its lease, the allowance, and the
 /// difference of two clocks in that time.
 fn longest(lease: Duration, allowance_s: u32) -> Duration {
-    let told = lease + Duration::from_secs(allowance_s.into());
-    told + told / CLOCKS_DIVISOR + CLOCKS_SPARE
+    let nominal = lease + Duration::from_secs(allowance_s.into());
+    nominal + nominal / CLOCKS_DIVISOR + CLOCKS_SPARE
 }
 
 /// Two clocks differ by one part in so many at most.
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_never_heard_of_is_waited_for_until_lease_and_allowance_are_over_for_sure() {
+    fn a_gateway_that_never_responds_is_awaited_until_lease_and_allowance_have_surely_expired() {
         let waits = PendingContainments::new(LEASE);
         let began = sys::clock::monotonic();
         let index = index(&["edge"], order(1, 60));

@@ -59,11 +59,11 @@ impl CryptoEngine {
         let info = import::info(&ring.cluster(), &import.import_id, sealed_as, name);
         let opened = hpke::open(&private, &info, wrapped)?;
         let material = parse(key_type, opened).map_err(CryptoError::Format)?;
-        let place = RecordPath::key_version(key_type, key_id, KeyVersion(1), name);
+        let path = RecordPath::key_version(key_type, key_id, KeyVersion(1), name);
         Ok(ImportedVersion {
             fingerprints: ring.fingerprints(key_type, material.plaintext()),
             version: NewVersion {
-                sealed: self.seal_record(&place, 1, created_ms, material.plaintext())?,
+                sealed: self.seal_record(&path, 1, created_ms, material.plaintext())?,
                 public_key: material.public_key().map_err(CryptoError::Format)?,
             },
         })

@@ -121,11 +121,11 @@ impl CryptoEngine {
         name: &str,
         created_ms: u64,
     ) -> Result<NewVersion, CryptoError> {
-        let place = RecordPath::key_version(key_type, key_id, version, name);
+        let path = RecordPath::key_version(key_type, key_id, version, name);
         let material = KeyMaterial::generate(key_type);
         // A version's record is written once; its revision counts rewraps.
         Ok(NewVersion {
-            sealed: self.seal_record(&place, 1, created_ms, material.plaintext())?,
+            sealed: self.seal_record(&path, 1, created_ms, material.plaintext())?,
             public_key: material.public_key()?,
         })
     }
@@ -144,8 +144,8 @@ impl CryptoEngine {
             return Ok(material);
         }
         let failed = |source| CryptoError::material(key.key_id, key.version, source);
-        let place = RecordPath::key_version(key.key_type, key.key_id, key.version, key.name);
-        let plaintext = ring.open(&place, key.sealed).map_err(failed)?;
+        let path = RecordPath::key_version(key.key_type, key.key_id, key.version, key.name);
+        let plaintext = ring.open(&path, key.sealed).map_err(failed)?;
         let material = KeyMaterial::parse(key.key_type, plaintext)
             .map_err(|error| failed(RecordError::Format(error)))?;
         let material = Arc::new(material);

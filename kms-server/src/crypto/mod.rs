@@ -89,26 +89,26 @@ impl CryptoEngine {
     /// [`CryptoError::Sealed`], or beyond the limits of a record.
     pub fn seal_record(
         &self,
-        place: &RecordPath,
+        path: &RecordPath,
         revision: u64,
         created_ms: u64,
         plaintext: &[u8],
     ) -> Result<Vec<u8>, CryptoError> {
-        let record = self.ring()?.seal(place, revision, created_ms, plaintext);
+        let record = self.ring()?.seal(path, revision, created_ms, plaintext);
         record.map_err(CryptoError::Record)
     }
 
-    /// Opens a record that was sealed for `place` at the revision that the state says.
+    /// Opens a record that was sealed for `path` at the revision recorded in the state.
     ///
     /// # Errors
     /// [`CryptoError::Sealed`], or the record does not belong there.
     pub fn open_record(
         &self,
-        place: &RecordPath,
+        path: &RecordPath,
         sealed: &Sealed,
     ) -> Result<SecretBytes, CryptoError> {
         self.ring()?
-            .open(place, sealed)
+            .open(path, sealed)
             .map_err(CryptoError::Record)
     }
 

@@ -42,7 +42,7 @@ pub(super) async fn serve_peers(
         .await
 }
 
-/// Tells which member a request comes from.
+/// Determines which member a request comes from.
 ///
 /// # Errors
 /// UNAUTHENTICATED for a caller that is no member, NODE_REMOVED for a former one.

@@ -34,9 +34,9 @@ use crate::node::{
 /// When it cannot start; see [`NodeError`].
 pub async fn run(config: Config, supervised: bool) -> Result<(), NodeError> {
     // Before anything slow, so that a signal during the start is not lost.
-    let told_to_stop = sys::shutdown::requested(supervised);
+    let stop_requested = sys::shutdown::requested(supervised);
     run_until(config, async move {
-        told_to_stop.await.map_err(NodeError::Shutdown)
+        stop_requested.await.map_err(NodeError::Shutdown)
     })
     .await
 }

@@ -112,7 +112,7 @@ actions! {
     ListDevices, Other;
     /// Issues a certificate to the caller itself.
     RenewCertificate, Other;
-    /// Issues a certificate for a device that the caller speaks for.
+    /// Issues a certificate for a device on whose behalf the caller acts.
     IssueDeviceCertificate, Other;
     /// Invites a new identity.
     CreateJoinToken, Change;
@@ -128,15 +128,15 @@ actions! {
     Watch, Other;
     /// Orders how far a device is contained.
     ContainDevice, Other;
-    /// Ends the order that stands for a device.
+    /// Ends the order in force for a device.
     ReleaseDevice, Change;
-    /// Revokes a device for good.
+    /// Revokes a device permanently.
     RevokeDevice, Other;
     /// Sets how long gateways without the KMS continue to forward for a device.
     SetOfflineAllowance, Change;
     /// Reports how far an order is executed.
     DescribeContainment, Other;
-    /// Revokes a gateway for good.
+    /// Revokes a gateway permanently.
     RevokeGateway, Other;
     /// Grants a gateway a lease to forward.
     RenewLease, Other;

@@ -29,19 +29,19 @@ pub(super) fn check(text: &str) -> Result<(), TooComplex> {
     let mut line = 1;
     let (mut depth, mut operators) = (0_usize, 0_usize);
     let mut rest = text.bytes().peekable();
-    let mut word = Vec::new();
+    let mut token = Vec::new();
     while let Some(byte) = rest.next() {
         if byte.is_ascii_alphanumeric() || byte == b'_' {
-            word.push(byte);
+            token.push(byte);
             continue;
         }
         if matches!(
-            &word[..],
+            &token[..],
             b"if" | b"has" | b"like" | b"in" | b"is" | b"when" | b"unless"
         ) {
             operators += 1;
         }
-        word.clear();
+        token.clear();
         match byte {
             b'\n' => line += 1,
             b'"' => line += skip_string(&mut rest),

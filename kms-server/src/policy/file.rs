@@ -153,6 +153,6 @@ fn located(error: &dyn Diagnostic, text: &str) -> String {
     });
     let help = error.help();
     let help = help.map_or(String::new(), |help| format!(" ({help})"));
-    let words = format!("{line}{error}{help}");
-    words.split_whitespace().collect::<Vec<_>>().join(" ")
+    let message = format!("{line}{error}{help}");
+    message.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -28,8 +28,8 @@ impl RelevantAttributes {
             encryption: false,
         };
         for policy in policies {
-            let words = policy.to_json().map(|json| json.to_string());
-            let has = |word: &str| words.as_ref().map_or(true, |words| words.contains(word));
+            let encoded = policy.to_json().map(|json| json.to_string());
+            let has = |term: &str| encoded.as_ref().map_or(true, |encoded| encoded.contains(term));
             let literals = policy.entity_literals();
             let mut types = literals.iter().map(|it| it.type_name().to_string());
             relevance.clock |= has("\"now\"");

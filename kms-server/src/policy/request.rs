@@ -129,7 +129,7 @@ impl<'a> Resource<'a> {
 pub struct DeviceRef<'a> {
     /// Its id.
     pub id: &'a str,
-    /// The edge gateway that speaks for it; `None` means any.
+    /// The edge gateway that acts on its behalf; `None` means any.
     pub gateway: Option<&'a str>,
 }
 

@@ -120,13 +120,13 @@ impl<'a> Code<'a> {
 
     /// The brackets after a word with their content; all of the text if they do not close. `None`
     /// without the word.
-    fn head_of(&self, word: &str) -> Option<&'a str> {
-        let at = memchr::memmem::find(&self.bare, word.as_bytes())? + word.len();
+    fn head_of(&self, keyword: &str) -> Option<&'a str> {
+        let at = memchr::memmem::find(&self.bare, keyword.as_bytes())? + keyword.len();
         let mut depth = 0_usize;
-        for (place, byte) in self.bare.iter().enumerate().skip(at) {
+        for (position, byte) in self.bare.iter().enumerate().skip(at) {
             match byte {
                 b'(' => depth += 1,
-                b')' if depth == 1 => return self.text.get(at..=place),
+                b')' if depth == 1 => return self.text.get(at..=position),
                 b')' => depth = depth.saturating_sub(1),
                 _ => {}
             }

@@ -54,8 +54,8 @@ impl Window {
             }
             counted -= u64::from(self.counts[slot(part)]);
             if counted <= most {
-                let gone_ns = self.part_ns.saturating_mul(part + PARTS + 1);
-                return Duration::from_nanos(gone_ns).saturating_sub(now);
+                let expires_ns = self.part_ns.saturating_mul(part + PARTS + 1);
+                return Duration::from_nanos(expires_ns).saturating_sub(now);
             }
         }
         Duration::ZERO

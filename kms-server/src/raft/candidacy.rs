@@ -1,4 +1,4 @@
-//! Whether this node may campaign in elections. Only this file tells Raft.
+//! Whether this node may campaign in elections. Only this file sets that in Raft.
 //!
 //! Three things prevent it: a log that lost its end (`vote_restriction`), a node that is about to
 //! stop, and a sealed node. A sealed node votes, but leads only if it must: after three election

@@ -32,15 +32,15 @@ impl CatchUpTracker {
     pub(super) fn update(&mut self, now: Instant, last: u64, members: &[ReplicationProgress]) {
         let behind_us = self.end_of_old(now);
         self.note_end(now, last);
-        let keeps_up = |member: &&ReplicationProgress| {
+        let is_caught_up = |member: &&ReplicationProgress| {
             // Under load a follower always lacks the newest entries. It keeps up if it lacks none
             // older than `LAG_TIME_MAX`.
             let enough = last.saturating_sub(LAG_ENTRIES_MAX);
             let enough = behind_us.map_or(enough, |old| old.min(enough));
             member.answers && member.matched.is_some_and(|matched| matched >= enough)
         };
-        let keep_up = members.iter().filter(keeps_up);
-        self.since = keep_up
+        let caught_up = members.iter().filter(is_caught_up);
+        self.since = caught_up
             .map(|member| {
                 let since = self.since.get(&member.node).copied().unwrap_or(now);
                 (member.node, since)

@@ -100,7 +100,7 @@ mod tests {
 
     // Mutation: for a moment after each change of leader, one full disk refuses all writes.
     #[tokio::test]
-    async fn a_write_waits_for_voters_that_a_new_leader_has_not_heard() {
+    async fn a_write_waits_for_voters_that_have_not_yet_responded_to_a_new_leader() {
         let answers_after = async |unanswered: u32| {
             let checks = Cell::new(0);
             let check = || {

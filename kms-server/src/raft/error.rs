@@ -108,11 +108,11 @@ pub enum ProposeError {
     /// This node lacks the root key, and leads only until another voter can; nothing was written.
     #[error("the leader is sealed and hands over; try again, or put its seal back")]
     Sealed,
-    /// The disk is almost full; the write did not happen, reads go on.
+    /// The disk is almost full; the write did not happen, reads continue.
     #[error("the disk is almost full; free some space")]
     StorageFull,
     /// The disks of so many voters are almost full that the others are no quorum; the write did not
-    /// happen, reads go on.
+    /// happen, reads continue.
     #[error(
         "the disks of most nodes are almost full; free some space on those that \
          `ward cluster status` names"

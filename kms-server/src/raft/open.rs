@@ -162,8 +162,8 @@ fn open_state(
         Store::open(&state, snapshot, index).and_then(|store| fitting(store, snapshot, log));
     let store = match opened {
         Ok(store) => store,
-        Err(doubt) => {
-            delete(&state, &doubt.to_string()).map_err(failed)?;
+        Err(cause) => {
+            delete(&state, &cause.to_string()).map_err(failed)?;
             // Some of the untrusted changes may be in it.
             *index = folder.load_newest().map_err(failed)?;
             Store::open(&state, snapshot, index).map_err(failed)?

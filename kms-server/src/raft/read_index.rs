@@ -168,13 +168,13 @@ impl LeaderConfirmation {
     /// Another node leads: it runs a round of its own, started after this one.
     async fn at(&self, leader: NodeId) -> Result<u64, BarrierError> {
         let mut client = self.peers.client(leader, ChannelKind::Control);
-        let asking = client.read_index(request_for(leader, ReadIndexRequest {}));
+        let call = client.read_index(request_for(leader, ReadIndexRequest {}));
         // Shorter than the round, so that there is time to ask the next leader if this one does not
         // answer.
-        let asking = tokio::time::timeout(BARRIER_ATTEMPT_TIMEOUT, asking);
+        let call = tokio::time::timeout(BARRIER_ATTEMPT_TIMEOUT, call);
         tokio::select! {
             () = self.leader_is_not(leader) => Err(BarrierError::NoLeader),
-            answered = asking => match answered {
+            answered = call => match answered {
                 Ok(Ok(answer)) => Ok(answer.get_ref().index),
                 Ok(Err(_)) | Err(_) => Err(BarrierError::NoQuorum),
             },
@@ -216,14 +216,14 @@ mod tests {
             Ok(confirmed.recv().await.unwrap())
         };
         let running = sys::task::spawn("rounds", run(async || {}, round, waiting));
-        let ask = || {
+        let start_read = || {
             let rounds = rounds.clone();
             sys::task::spawn("asking", async move { rounds.read_index().await })
         };
-        let first = ask();
+        let first = start_read();
         rounds_begun.recv().await.unwrap();
         // Arrived once it is queued: the first round began before.
-        let late = ask();
+        let late = start_read();
         while rounds.queue.capacity() == BARRIER_QUEUE_MAX {
             tokio::task::yield_now().await;
         }

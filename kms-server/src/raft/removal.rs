@@ -83,7 +83,7 @@ impl Replica {
     /// When that takes too long; the removal continues anyway.
     pub async fn wait_removed(&self, node: NodeId) -> Result<(), RemovalError> {
         let mut metrics = self.inner.raft.metrics();
-        let gone = async {
+        let until_removed = async {
             loop {
                 let committed = metrics.borrow_watched().committed_membership_config.clone();
                 let committed = committed.membership();
@@ -95,7 +95,7 @@ impl Replica {
                 }
             }
         };
-        match tokio::time::timeout(MEMBERSHIP_TIMEOUT, gone).await {
+        match tokio::time::timeout(MEMBERSHIP_TIMEOUT, until_removed).await {
             Ok(true) => Ok(()),
             Ok(false) | Err(_) => Err(RemovalError::Unfinished { node }),
         }
@@ -140,8 +140,8 @@ impl Replica {
 
     async fn reports_removed(&self, peer: NodeId) -> bool {
         let mut client = self.inner.peers.client(peer, ChannelKind::Control);
-        let asking = client.get_node_status(request_for(peer, GetNodeStatusRequest {}));
-        let Ok(Err(status)) = tokio::time::timeout(REMOVAL_TIMEOUT, asking).await else {
+        let call = client.get_node_status(request_for(peer, GetNodeStatusRequest {}));
+        let Ok(Err(status)) = tokio::time::timeout(REMOVAL_TIMEOUT, call).await else {
             return false;
         };
         let reason = status.metadata().get(REASON_METADATA);
@@ -236,7 +236,7 @@ mod tests {
         let result = enough(&left, NodeId(node), |voter| there.contains(&voter.0));
         match (result, expected) {
             (Ok(()), Ok(())) => {}
-            (Err(error), Err(words)) => assert!(error.to_string().contains(words), "{error}"),
+            (Err(error), Err(fragment)) => assert!(error.to_string().contains(fragment), "{error}"),
             (result, _) => panic!("{voters:?} without {node}: {result:?}"),
         }
     }

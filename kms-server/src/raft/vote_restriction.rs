@@ -162,11 +162,11 @@ impl RestrictionEnd {
             .filter(|voter| *voter != self.own_id)
             .filter_map(|voter| Some((voter, membership.get_node(&voter)?.clone())))
             .collect();
-        let asking = others.iter().map(|(voter, member)| {
+        let queries = others.iter().map(|(voter, member)| {
             self.peers.note(*voter, member);
             last_log_of(&self.peers, *voter, now.vote, own)
         });
-        let logs = futures::future::join_all(asking).await;
+        let logs = futures::future::join_all(queries).await;
         if wait_for_all && logs.iter().any(Option::is_none) {
             return None;
         }

@@ -195,9 +195,9 @@ mod tests {
         };
         refused(other.unwrap(&wrap, cluster(1)));
         refused(seal.unwrap(&wrap, cluster(2)));
-        for place in [0, 60, wrap.record.len() - 1] {
+        for position in [0, 60, wrap.record.len() - 1] {
             let mut changed = wrap.clone();
-            changed.record[place] ^= 1;
+            changed.record[position] ^= 1;
             refused(seal.unwrap(&changed, cluster(1)));
         }
     }

@@ -41,13 +41,13 @@ impl KeyRing {
             .map_or(FIRST_TERM, |(term, _)| *term)
     }
 
-    /// Seals `plaintext` for `place`. The caller sets `revision` to the former one plus 1.
+    /// Seals `plaintext` for `path`. The caller sets `revision` to the former one plus 1.
     ///
     /// # Errors
     /// The plaintext or the record's name exceeds the limits of the format.
     pub fn seal(
         &self,
-        place: &RecordPath,
+        path: &RecordPath,
         revision: u64,
         created_ms: u64,
         plaintext: &[u8],
@@ -56,21 +56,21 @@ impl KeyRing {
             .terms
             .last_key_value()
             .ok_or(RecordError::Term { term: 0 })?;
-        let header = header(place, self.cluster, *term, revision, created_ms);
+        let header = header(path, self.cluster, *term, revision, created_ms);
         record::seal(key, &header, plaintext).map_err(RecordError::Format)
     }
 
-    /// Opens a record that was sealed for `place` at the revision that the state says.
+    /// Opens a record that was sealed for `path` at the revision recorded in the state.
     ///
     /// # Errors
     /// The record belongs elsewhere, is older or newer than the state says, is of a term that this
     /// ring lacks, or was changed.
-    pub fn open(&self, place: &RecordPath, sealed: &Sealed) -> Result<SecretBytes, RecordError> {
+    pub fn open(&self, path: &RecordPath, sealed: &Sealed) -> Result<SecretBytes, RecordError> {
         let term = RecordHeader::parse(&sealed.record)
             .map_err(RecordError::Format)?
             .term;
         let key = self.terms.get(&term).ok_or(RecordError::Term { term })?;
-        open(key, self.cluster, place, sealed)
+        open(key, self.cluster, path, sealed)
     }
 
     /// The fingerprints of material of this type, one for each term, that of the newest first.
@@ -125,12 +125,12 @@ impl KeyRing {
 fn open(
     key: &SecretKey,
     cluster: ClusterId,
-    place: &RecordPath,
+    path: &RecordPath,
     sealed: &Sealed,
 ) -> Result<SecretBytes, RecordError> {
     let opened = record::open(key, &sealed.record);
     let (header, plaintext) = opened.map_err(|_| RecordError::Changed)?;
-    if header.cluster_id != cluster || !place.purpose(&header) {
+    if header.cluster_id != cluster || !path.purpose(&header) {
         return Err(RecordError::Misplaced);
     }
     if header.revision != sealed.revision {
@@ -143,25 +143,25 @@ fn open(
 }
 
 fn header(
-    place: &RecordPath,
+    path: &RecordPath,
     cluster_id: ClusterId,
     term: u32,
     revision: u64,
     created_ms: u64,
 ) -> RecordHeader {
     RecordHeader {
-        purpose: place.purpose,
-        key_type: place.key_type,
+        purpose: path.purpose,
+        key_type: path.key_type,
         cluster_id,
-        key_id: place.key_id,
-        key_version: place.key_version,
+        key_id: path.key_id,
+        key_version: path.key_version,
         term,
         erase_epoch: 0,
         revision,
         created_ms,
-        tree: place.tree.to_owned(),
-        record_id: place.record_id.clone(),
-        attributes: place.attributes.clone(),
+        tree: path.tree.to_owned(),
+        record_id: path.record_id.clone(),
+        attributes: path.attributes.clone(),
     }
 }
 
@@ -211,8 +211,8 @@ mod tests {
         KeyRing::generate(ClusterId::from_bytes([cluster; 16]))
     }
 
-    fn seal(ring: &KeyRing, place: &RecordPath, revision: u64, plaintext: &[u8]) -> Sealed {
-        let record = ring.seal(place, revision, 11, plaintext).unwrap();
+    fn seal(ring: &KeyRing, path: &RecordPath, revision: u64, plaintext: &[u8]) -> Sealed {
+        let record = ring.seal(path, revision, 11, plaintext).unwrap();
         Sealed { revision, record }
     }
 
@@ -220,7 +220,7 @@ mod tests {
     fn a_record_is_only_opened_for_the_place_it_was_sealed_for() {
         let ring = ring(1);
         let key = KeyId::from_bytes([3; 16]);
-        let places = [
+        let paths = [
             RecordPath::key_version(KeyType::Aes256Gcm, key, KeyVersion(1), "k"),
             RecordPath::key_version(KeyType::HmacSha256, key, KeyVersion(1), "k"),
             RecordPath::key_version(KeyType::Ed25519, key, KeyVersion(1), "k"),
@@ -241,9 +241,9 @@ mod tests {
             RecordPath::device("1", key),
             RecordPath::device("1", KeyId::from_bytes([4; 16])),
         ];
-        for sealed_for in &places {
+        for sealed_for in &paths {
             let record = seal(&ring, sealed_for, 7, b"secret");
-            for opened_for in &places {
+            for opened_for in &paths {
                 let result = ring.open(opened_for, &record);
                 if opened_for == sealed_for {
                     assert_eq!(result.unwrap().expose(), b"secret");
@@ -256,14 +256,14 @@ mod tests {
 
     #[test]
     fn a_record_opens_at_its_own_revision_alone() {
-        let (ring, place) = (ring(1), RecordPath::policy("p"));
-        let mut record = seal(&ring, &place, 7, b"text");
-        assert_eq!(ring.open(&place, &record).unwrap().expose(), b"text");
+        let (ring, path) = (ring(1), RecordPath::policy("p"));
+        let mut record = seal(&ring, &path, 7, b"text");
+        assert_eq!(ring.open(&path, &record).unwrap().expose(), b"text");
         for expected in [0, 6, 8, u64::MAX] {
             record.revision = expected;
             let found = 7;
             let refused = Some(RecordError::Revision { found, expected });
-            assert_eq!(ring.open(&place, &record).err(), refused);
+            assert_eq!(ring.open(&path, &record).err(), refused);
         }
         let root = RootKey::generate();
         let record = ring.wrap(&root, 1, 0);
@@ -279,24 +279,24 @@ mod tests {
     #[test]
     fn another_ring_a_missing_term_and_any_changed_byte_are_refused() {
         let one = ring(1);
-        let place = RecordPath::device("mon-1", KeyId::from_bytes([3; 16]));
-        let record = seal(&one, &place, 1, b"inventory");
+        let path = RecordPath::device("mon-1", KeyId::from_bytes([3; 16]));
+        let record = seal(&one, &path, 1, b"inventory");
         assert_eq!(
-            ring(1).open(&place, &record).err(),
+            ring(1).open(&path, &record).err(),
             Some(RecordError::Changed)
         );
         for byte in 0..record.record.len() {
             let mut changed = record.clone();
             changed.record[byte] ^= 0x40;
             assert!(
-                one.open(&place, &changed).is_err(),
+                one.open(&path, &changed).is_err(),
                 "byte {byte} was changed unnoticed"
             );
         }
         let mut later = ring(1);
         later.terms = BTreeMap::from([(2, SecretKey::generate())]);
         assert_eq!(
-            later.open(&place, &record).err(),
+            later.open(&path, &record).err(),
             Some(RecordError::Term { term: 1 })
         );
     }
@@ -304,12 +304,12 @@ mod tests {
     #[test]
     fn records_of_former_terms_still_open_and_new_ones_use_the_newest() {
         let mut ring = ring(1);
-        let place = RecordPath::policy("p");
-        let old = seal(&ring, &place, 1, b"old");
+        let path = RecordPath::policy("p");
+        let old = seal(&ring, &path, 1, b"old");
         ring.terms.insert(2, SecretKey::generate());
-        let new = seal(&ring, &place, 2, b"new");
+        let new = seal(&ring, &path, 2, b"new");
         assert_eq!(RecordHeader::parse(&new.record).unwrap().term, 2);
-        assert_eq!(ring.open(&place, &old).unwrap().expose(), b"old");
+        assert_eq!(ring.open(&path, &old).unwrap().expose(), b"old");
 
         let root = RootKey::generate();
         let wrapped = Sealed {
@@ -318,8 +318,8 @@ mod tests {
         };
         let reopened = KeyRing::unwrap(&root, ring.cluster(), &wrapped).unwrap();
         assert_eq!(reopened.newest_term(), 2);
-        assert_eq!(reopened.open(&place, &old).unwrap().expose(), b"old");
-        assert_eq!(reopened.open(&place, &new).unwrap().expose(), b"new");
+        assert_eq!(reopened.open(&path, &old).unwrap().expose(), b"old");
+        assert_eq!(reopened.open(&path, &new).unwrap().expose(), b"new");
     }
 
     #[test]

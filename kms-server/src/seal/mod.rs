@@ -43,7 +43,7 @@ pub trait Seal: Send + Sync {
     fn unwrap(&self, wrap: &SealWrap, cluster: ClusterId) -> Result<RootKey, SealError>;
 }
 
-/// The name of a seal: its kind and what tells it from others of that kind. Not secret.
+/// The name of a seal: its kind and what distinguishes it from others of that kind. Not secret.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
 )]

@@ -116,13 +116,13 @@ mod tests {
         let one = FileSeal::create(&dir.path().join("a")).unwrap();
         let two = FileSeal::create(&dir.path().join("b")).unwrap();
         let new = create(&[&one, &two], cluster, 9).unwrap();
-        let place = RecordPath::ca_key();
-        let (sealed, wrapped) = (new.ring.seal(&place, 1, 9, b"ca"), first(new.record));
+        let record_path = RecordPath::ca_key();
+        let (sealed, wrapped) = (new.ring.seal(&record_path, 1, 9, b"ca"), first(new.record));
         let sealed = first(sealed.unwrap());
 
         for seals in [vec![&one as &dyn Seal], vec![&two], vec![&one, &two]] {
             let ring = unseal(&seals, cluster, &new.wraps, &wrapped).unwrap();
-            assert_eq!(ring.open(&place, &sealed).unwrap().expose(), b"ca");
+            assert_eq!(ring.open(&record_path, &sealed).unwrap().expose(), b"ca");
         }
 
         std::fs::remove_file(dir.path().join("a")).unwrap();

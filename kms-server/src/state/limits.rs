@@ -11,7 +11,7 @@ pub(crate) const ADDRESS_BYTES_MAX: usize = 262;
 pub(crate) const PUBLIC_KEY_BYTES_MAX: usize = 512;
 
 /// How many public keys an identity may have certificates for at once: its own renewals, and one
-/// for each edge gateway that speaks for a device.
+/// for each edge gateway that acts on behalf of a device.
 pub(crate) const IDENTITY_KEYS_MAX: usize = 8;
 
 /// How many expired answers one entry sweeps out: bounded work for each apply, and more than one

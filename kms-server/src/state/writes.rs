@@ -2,7 +2,7 @@
 
 use crate::state::{Record, RecordId};
 
-/// One change: the record that shall stand there, or none.
+/// One change: the record to store under an id, or `None` to delete it.
 pub(crate) type Write = (RecordId, Option<Record>);
 
 /// Changes, each id at most once; a later one replaces an earlier one.

@@ -11,7 +11,7 @@ use crate::state::{Addresses, GatewayRole, NodeId};
 
 #[test]
 fn handed_writes_keep_their_bytes() {
-    let wanted = IssueRequest {
+    let issue_request = IssueRequest {
         csr_der: b"request".to_vec(),
         device_id: text("mon-1"),
     };
@@ -42,7 +42,7 @@ fn handed_writes_keep_their_bytes() {
         entries: b"entries".to_vec(),
     });
     let handed = [
-        ForwardedWrite::IssueCertificate(caller(), wanted),
+        ForwardedWrite::IssueCertificate(caller(), issue_request),
         ForwardedWrite::AnnounceGateway(caller(), announcement),
         ForwardedWrite::Join(joiner),
         ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement),

@@ -1,11 +1,12 @@
 //! Holds every later version to the bytes of the released ones: of what is stored, and of what
 //! nodes of different versions send to each other.
 //!
-//! postcard writes positions, neither names nor types. So a variant or field that changes its place
-//! compiles, passes all other tests, and reads what is stored as something else. `stored.hex` has
-//! one value of every variant, a line each, as the version that brought it wrote it. **Its lines
-//! are never changed or removed**: what differs is mended in the code. A new variant needs a value
-//! in the list of its type here, and the line for `stored.hex` that the test then prints.
+//! postcard writes positions, neither names nor types. So a variant or field that changes its
+//! position compiles, passes all other tests, and reads what is stored as something else.
+//! `stored.hex` has one value of every variant, a line each, as the version that brought it wrote
+//! it. **Its lines are never changed or removed**: what differs is fixed in the code. A new variant
+//! needs a value in the list of its type here, and the line for `stored.hex` that the test then
+//! prints.
 
 mod answers;
 mod commands;

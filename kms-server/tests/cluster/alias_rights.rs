@@ -104,13 +104,13 @@ async fn a_move_leaves_a_record_for_each_key_and_a_deletion_one() {
     operator.move_alias("alias/x", two.id, 2).await.unwrap();
     operator.delete_alias("alias/x", 3).await.unwrap();
     let (one, two) = (hex(one.id.as_bytes()), hex(two.id.as_bytes()));
-    let told: Vec<_> = ["PutAlias", "DeleteAlias"]
+    let audited: Vec<_> = ["PutAlias", "DeleteAlias"]
         .iter()
         .flat_map(|action| records(&cluster, action))
         .map(|record| {
             assert!(!record["policies"].as_array().unwrap().is_empty());
-            let word = |name: &str| record[name].as_str().unwrap().to_owned();
-            (word("order"), word("resource"), word("key_id"))
+            let field = |name: &str| record[name].as_str().unwrap().to_owned();
+            (field("order"), field("resource"), field("key_id"))
         })
         .collect();
     let expected = [
@@ -121,11 +121,11 @@ async fn a_move_leaves_a_record_for_each_key_and_a_deletion_one() {
         ("loses=alias/x", "two", &two),
     ];
     let expected = expected.map(|(order, name, id)| (order.into(), name.into(), id.clone()));
-    assert_eq!(told, expected);
+    assert_eq!(audited, expected);
     cluster.stop().await;
 }
 
-// Mutation: answered from the present state, a repetition tells of the other's key, or of no alias.
+// Mutation: answered from the present state, a repetition returns the other's key, or no alias.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repeated_put_returns_the_first_result() {
     let cluster = Cluster::of_one().await;

@@ -36,8 +36,8 @@ async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
     let archive = ArchiveId::random();
     let begins = LedgerChain::begin(archive);
     assert_eq!(first.anchor_archive(archive, None).await.unwrap(), begins);
-    let told = part(begins, &[1, 2]);
-    let reached = first.anchor_archive(archive, Some(&told)).await.unwrap();
+    let first_part = part(begins, &[1, 2]);
+    let reached = first.anchor_archive(archive, Some(&first_part)).await.unwrap();
     let mut expected = begins;
     for fill in [1, 2] {
         expected.push(&[fill; LEDGER_ENTRY_BYTES]);
@@ -45,7 +45,7 @@ async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
     assert_eq!(reached, expected, "the heads are the cluster's own");
 
     let refused = |answer: common::error::Result<LedgerChain>| answer.unwrap_err().reason();
-    let again = first.anchor_archive(archive, Some(&told)).await;
+    let again = first.anchor_archive(archive, Some(&first_part)).await;
     assert_eq!(refused(again), Reason::Conflict, "it never goes back");
     let foreign = second
         .anchor_archive(archive, Some(&part(reached, &[3])))

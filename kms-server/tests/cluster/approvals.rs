@@ -106,8 +106,8 @@ async fn a_change_waits_for_another_operator_and_is_done_once() {
     assert_eq!(refused.reason(), Reason::ApprovalRequired);
     let waiting = only(admin).await;
     let id = hex::encode(waiting.approval.id);
-    let told = format!("ward approve {id}");
-    assert!(refused.message().contains(&told), "{refused}");
+    let hint = format!("ward approve {id}");
+    assert!(refused.message().contains(&hint), "{refused}");
     assert_eq!(waiting.approval.proposer, "bob");
     assert_eq!(waiting.approval.message, "PutPolicyRequest");
     assert_eq!(waiting.approval.resource, "lab");
@@ -145,10 +145,10 @@ async fn one_operator_can_end_plain_text() {
     admin.put_policy("deletions", deletions).await.unwrap();
     let order = r#"@id("order") permit (principal == Ward::Device::"pump-7",
         action == Ward::Action::"ConnectPlain", resource);"#;
-    let ask = || bob.put_ending_policy("plain-pump-7", order, Duration::from_secs(3_600));
-    assert_eq!(reason(ask().await), Some(Reason::ApprovalRequired));
+    let try_put = || bob.put_ending_policy("plain-pump-7", order, Duration::from_secs(3_600));
+    assert_eq!(reason(try_put().await), Some(Reason::ApprovalRequired));
     approve_only(&admin).await;
-    ask().await.unwrap();
+    try_put().await.unwrap();
     let others = bob.delete_policy("deletions").await;
     assert_eq!(reason(others), Some(Reason::ApprovalRequired));
     // Mutation: a full disk keeps devices in plain text.
@@ -165,8 +165,8 @@ async fn nobody_can_approve_their_own_request_or_that_of_their_inviter() {
     let Operators {
         admin, bob, carol, ..
     } = &operators;
-    let asked = admin.put_policy("lab", HARMLESS).await;
-    assert_eq!(reason(asked), Some(Reason::ApprovalRequired));
+    let requested = admin.put_policy("lab", HARMLESS).await;
+    assert_eq!(reason(requested), Some(Reason::ApprovalRequired));
     let shown = only(bob).await;
     // Admin invited bob, and approved carol's invitation.
     for (name, client) in [("admin", admin), ("bob", bob), ("carol", carol)] {
@@ -176,8 +176,8 @@ async fn nobody_can_approve_their_own_request_or_that_of_their_inviter() {
     operators.dora.approve_request(&shown).await.unwrap();
     bob.reject_request(&shown.approval.id).await.unwrap();
     assert!(admin.list_approvals().await.unwrap().is_empty());
-    let gone = admin.describe_approval(&shown.approval.id).await;
-    assert_eq!(reason(gone), Some(Reason::ApprovalNotFound));
+    let missing = admin.describe_approval(&shown.approval.id).await;
+    assert_eq!(reason(missing), Some(Reason::ApprovalNotFound));
     operators.cluster.stop().await;
 }
 
@@ -187,29 +187,29 @@ async fn an_approval_is_void_if_its_target_was_changed_since_the_request() {
     let Operators {
         admin, bob, carol, ..
     } = &operators;
-    let ask = |client: &Client, text: &str| {
+    let try_put = |client: &Client, text: &str| {
         let (client, text) = (client.clone(), text.to_owned());
         async move { client.put_policy("lab", &text).await }
     };
-    assert!(ask(bob, HARMLESS).await.is_err());
+    assert!(try_put(bob, HARMLESS).await.is_err());
     approve_only(admin).await;
     // Another revision comes between: carol's, whom bob's approver may approve as well.
-    assert!(ask(carol, "").await.is_err());
+    assert!(try_put(carol, "").await.is_err());
     let waiting = admin.list_approvals().await.unwrap();
     let hers = waiting.iter().find(|it| it.proposer == "carol").unwrap();
     let shown = admin.describe_approval(&hers.id).await.unwrap();
     admin.approve_request(&shown).await.unwrap();
-    assert_eq!(ask(carol, "").await.unwrap(), 1);
-    // Bob's approval was for a policy that was not there: it is asked for anew.
+    assert_eq!(try_put(carol, "").await.unwrap(), 1);
+    // Bob's approval was for a policy that did not exist: a new approval is required.
     assert_eq!(
-        reason(ask(bob, HARMLESS).await),
+        reason(try_put(bob, HARMLESS).await),
         Some(Reason::ApprovalRequired)
     );
     let shown = only(admin).await;
     assert_eq!(shown.approval.approver, None);
     assert_eq!(shown.approval.target_revision, 1);
     admin.approve_request(&shown).await.unwrap();
-    assert_eq!(ask(bob, HARMLESS).await.unwrap(), 2);
+    assert_eq!(try_put(bob, HARMLESS).await.unwrap(), 2);
     operators.cluster.stop().await;
 }
 
@@ -314,25 +314,25 @@ async fn what_cannot_be_done_nobody_is_asked_for_and_containment_waits_for_nobod
 async fn a_grant_that_is_repeated_later_is_the_same_request() {
     let operators = Operators::new().await;
     let Operators { bob, admin, .. } = &operators;
-    let life = Duration::from_secs(8 * 60 * 60);
-    let grant = || bob.put_ending_policy("lab", HARMLESS, life);
+    let lifetime = Duration::from_secs(8 * 60 * 60);
+    let grant = || bob.put_ending_policy("lab", HARMLESS, lifetime);
     assert_eq!(reason(grant().await), Some(Reason::ApprovalRequired));
-    let asked_ms = sys::clock::wall_ms();
+    let requested_ms = sys::clock::wall_ms();
     eventually("another moment", || async {
-        sys::clock::wall_ms() > asked_ms
+        sys::clock::wall_ms() > requested_ms
     })
     .await;
     approve_only(admin).await;
     let ends_ms = grant().await.unwrap().ends_ms.unwrap();
     assert!(
-        ends_ms > asked_ms + 8 * 60 * 60 * 1_000,
+        ends_ms > requested_ms + 8 * 60 * 60 * 1_000,
         "it lives from when it is put"
     );
     operators.cluster.stop().await;
 }
 
-// Mutation: without the look at ReleaseDevice in ContainDevice, an order below the one that stands
-// is a release that needs nobody.
+// Mutation: without the check of ReleaseDevice in ContainDevice, an order below the one in force is
+// a release that needs no approval.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_order_that_gives_back_is_a_release() {
     let operators = Operators::new().await;

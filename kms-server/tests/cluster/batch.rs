@@ -102,14 +102,14 @@ async fn a_batch_of_nothing_or_of_too_much_is_refused() {
     for count in [1_000, 1] {
         keys.generate_data_keys("open", &none, DataKeyKind::Object, count);
     }
-    for (batch, told) in [
+    for (batch, expected) in [
         (Batch::new(), "1 to 256 items"),
         (many, "1 to 256 items"),
         (keys, "1 000 data keys"),
     ] {
         let refused = client.batch(batch).await.err().unwrap();
         assert_eq!(refused.reason(), Reason::InvalidArgument);
-        assert!(refused.message().contains(told), "{refused}");
+        assert!(refused.message().contains(expected), "{refused}");
     }
     let mut most = Batch::new();
     for _ in 0..256 {

@@ -77,18 +77,18 @@ async fn an_order_is_pending_until_every_gateway_acknowledged_it_and_no_older_on
     // 10 s of lease and 60 s of allowance, and what clocks may differ.
     let remaining = report.pending[0].remaining;
     assert!(remaining > Duration::from_secs(60) && remaining < Duration::from_millis(70_900));
-    let told = change(&mut watch).await;
+    let received = change(&mut watch).await;
     assert_eq!(
-        (told.containment.epoch, told.containment.settled),
+        (received.containment.epoch, received.containment.settled),
         (1, false)
     );
     contain(&operator, ContainLevel::Isolate).await;
-    let told = change(&mut watch).await;
-    assert_eq!(told.containment.level, ContainLevel::Isolate);
-    assert_eq!(told.containment.by, operator.id().to_string());
-    assert_eq!(told.offline_allowance, Duration::from_secs(60));
+    let received = change(&mut watch).await;
+    assert_eq!(received.containment.level, ContainLevel::Isolate);
+    assert_eq!(received.containment.by, operator.id().to_string());
+    assert_eq!(received.offline_allowance, Duration::from_secs(60));
     assert_eq!(
-        (told.device_id.as_str(), told.containment.epoch),
+        (received.device_id.as_str(), received.containment.epoch),
         ("mon-1", 2)
     );
 
@@ -138,9 +138,9 @@ async fn repeating_an_order_changes_nothing_and_invalid_orders_are_refused() {
     order.case_id = Some("INC-7".into());
     for _ in 0..2 {
         let report = operator.contain_device("mon-1", &order).await.unwrap();
-        let stands = report.device.containment;
-        assert_eq!((stands.epoch, stands.case_id.as_str()), (1, "INC-7"));
-        assert_eq!(stands.services, ["hl7", "pacs"]);
+        let in_force = report.device.containment;
+        assert_eq!((in_force.epoch, in_force.case_id.as_str()), (1, "INC-7"));
+        assert_eq!(in_force.services, ["hl7", "pacs"]);
     }
     let mut refused = vec![ContainOrder::of(ContainLevel::None)];
     refused.push(ContainOrder::of(ContainLevel::Restrict));
@@ -160,9 +160,9 @@ async fn repeating_an_order_changes_nothing_and_invalid_orders_are_refused() {
     // No name of a case refuses an order.
     isolate.case_id = Some("Ticket 4711:\nStörung\u{1b}[2J ".repeat(100));
     let report = operator.contain_device("mon-1", &isolate).await.unwrap();
-    let stands = report.device.containment;
-    assert_eq!(stands.level, ContainLevel::Isolate);
-    assert!(stands.case_id.starts_with("Ticket_4711:_St%C3%B6rung"));
+    let in_force = report.device.containment;
+    assert_eq!(in_force.level, ContainLevel::Isolate);
+    assert!(in_force.case_id.starts_with("Ticket_4711:_St%C3%B6rung"));
     cluster.stop().await;
 }
 
@@ -175,30 +175,30 @@ async fn operators_alone_contain_and_gateways_alone_hold_leases() {
     let app = cluster.enlist(Role::App, "reader").await;
     enroll(&cluster, 3_600).await;
     let isolate = ContainOrder::of(ContainLevel::Isolate);
-    for stranger in [&edge, &app] {
+    for unauthorized in [&edge, &app] {
         let refusals = [
-            reason(stranger.contain_device("mon-1", &isolate).await),
-            reason(stranger.revoke_device("mon-1", None).await),
-            reason(stranger.release_device("mon-1").await),
+            reason(unauthorized.contain_device("mon-1", &isolate).await),
+            reason(unauthorized.revoke_device("mon-1", None).await),
+            reason(unauthorized.release_device("mon-1").await),
             reason(
-                stranger
+                unauthorized
                     .set_offline_allowance("mon-1", Duration::ZERO)
                     .await,
             ),
-            reason(stranger.describe_containment("mon-1", Duration::ZERO).await),
-            reason(stranger.revoke_gateway("edge").await),
+            reason(unauthorized.describe_containment("mon-1", Duration::ZERO).await),
+            reason(unauthorized.revoke_gateway("edge").await),
         ];
         assert_eq!(refusals, [Reason::Denied; 6]);
     }
-    for stranger in [&operator, &app] {
-        assert_eq!(reason(stranger.renew_lease().await), Reason::Denied);
-        let acknowledged = stranger.acknowledge_containment("mon-1", 1).await;
+    for unauthorized in [&operator, &app] {
+        assert_eq!(reason(unauthorized.renew_lease().await), Reason::Denied);
+        let acknowledged = unauthorized.acknowledge_containment("mon-1", 1).await;
         assert_eq!(reason(acknowledged), Reason::Denied);
     }
     let device = operator.describe_device("mon-1").await.unwrap();
     assert_eq!(device.containment.epoch, 0, "nothing was ordered");
 
-    // What an application may not list, its watch does not tell it.
+    // An application's watch does not report what the application may not list.
     let mut watch = app.watch();
     assert_eq!(next(&mut watch).await.kind, WatchEventKind::Resync);
     contain(&operator, ContainLevel::Isolate).await;
@@ -230,7 +230,7 @@ async fn a_lease_names_an_index_that_the_watch_reaches_only_after_the_orders_bef
         assert_eq!(next(&mut watch).await.kind, WatchEventKind::Resync);
         watches.push((client, watch));
     }
-    let mut told = [0_u64; 3];
+    let mut seen_epochs = [0_u64; 3];
     for round in 1..=20 {
         let level = if round % 2 == 0 {
             ContainLevel::Observe
@@ -242,11 +242,11 @@ async fn a_lease_names_an_index_that_the_watch_reaches_only_after_the_orders_bef
         let lease = edge.renew_lease().await.unwrap();
         assert!(lease.sent_at >= before && lease.duration == Duration::from_secs(10));
         let epoch = report.device.containment.epoch;
-        for ((client, watch), told) in watches.iter_mut().zip(&mut told) {
+        for ((client, watch), seen_epoch) in watches.iter_mut().zip(&mut seen_epochs) {
             loop {
                 let event = next(watch).await;
                 match event.kind {
-                    WatchEventKind::DeviceChanged(change) => *told = change.containment.epoch,
+                    WatchEventKind::DeviceChanged(change) => *seen_epoch = change.containment.epoch,
                     WatchEventKind::Heartbeat { through_index } => {
                         if through_index >= lease.index {
                             break;
@@ -257,11 +257,11 @@ async fn a_lease_names_an_index_that_the_watch_reaches_only_after_the_orders_bef
                     WatchEventKind::Resync => {
                         client.observe_index(event.applied_index);
                         let device = client.describe_device("mon-1").await.unwrap();
-                        *told = device.containment.epoch;
+                        *seen_epoch = device.containment.epoch;
                     }
                 }
             }
-            assert!(*told >= epoch, "round {round}: {told} of {epoch}");
+            assert!(*seen_epoch >= epoch, "round {round}: {seen_epoch} of {epoch}");
         }
     }
     cluster.stop().await;

@@ -70,7 +70,7 @@ async fn a_new_leader_restarts_the_wait_and_a_settled_order_remains_settled() {
     contain(&operator, ContainLevel::Isolate).await;
     let former = end_of_wait(&operator).await;
     restart(&mut cluster, first, lease).await;
-    until_a_part_is_over(former, lease).await;
+    until_partly_elapsed(former, lease).await;
     let second = stop_leader(&mut cluster).await;
     let later = end_of_wait(&operator).await - former;
     assert!(later > SPENT / 2, "the wait ends {later:?} later");
@@ -85,23 +85,23 @@ async fn a_new_leader_restarts_the_wait_and_a_settled_order_remains_settled() {
     }
 }
 
-/// When the wait for the one gateway ends at the latest: it comes no nearer, unless the wait begins
-/// anew.
+/// The latest time at which the wait for the one gateway ends. It stays the same unless the wait
+/// restarts.
 async fn end_of_wait(operator: &Client) -> Instant {
     let report = operator.describe_containment("mon-1", Duration::ZERO);
     let remaining = report.await.unwrap().pending[0].remaining;
     sys::clock::monotonic() + remaining
 }
 
-/// Waits until a part of a wait is over that ends then.
-async fn until_a_part_is_over(end: Instant, lease: Duration) {
+/// Waits until a part of the wait that ends at `end` has elapsed.
+async fn until_partly_elapsed(end: Instant, lease: Duration) {
     eventually("a part of the time is over", || async {
         end.saturating_duration_since(sys::clock::monotonic()) < lease - SPENT
     })
     .await;
 }
 
-/// Stops whoever leads, and tells which one that was.
+/// Stops the leader, and returns which node that was.
 async fn stop_leader(cluster: &mut Cluster) -> usize {
     let status = cluster.operator().cluster_status().await.unwrap();
     let at = usize::try_from(status.leader.unwrap().0).unwrap() - 1;
@@ -144,13 +144,13 @@ async fn a_node_that_is_cut_off_grants_no_lease() {
         .open()
         .unwrap();
     let refused = client.renew_lease().await.err().unwrap().reason();
-    // The last attempt may be cut short by the client's own patience.
+    // The last attempt may be cut short by the client's own deadline.
     let expected = [Reason::NoLeader, Reason::NoQuorum, Reason::Deadline];
     assert!(expected.contains(&refused), "{refused}");
     cluster.nodes[2].stop().await;
 }
 
-// Mutation: a wait that goes on where it was.
+// Mutation: a wait that resumes where it was.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_order_survives_a_restart_and_waits_again() {
     let lease = Duration::from_secs(60);
@@ -160,7 +160,7 @@ async fn an_order_survives_a_restart_and_waits_again() {
     enroll(&cluster, 0).await;
     contain(&operator, ContainLevel::Isolate).await;
     let former = end_of_wait(&operator).await;
-    until_a_part_is_over(former, lease).await;
+    until_partly_elapsed(former, lease).await;
     let file = cluster.nodes[0].file.clone();
     cluster.nodes[0].stop().await;
     cluster.nodes[0] = RunningNode::start_leasing(file, Some(lease)).await;
@@ -175,7 +175,7 @@ async fn an_order_survives_a_restart_and_waits_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lowered_allowance_counts_once_it_was_heard_or_is_over() {
+async fn a_lowered_allowance_counts_once_it_was_received_or_the_former_has_expired() {
     let cluster = Cluster::leasing(Some(LEASE)).await;
     let operator = cluster.operator();
     let edge = cluster.enlist(Role::Gateway, "edge").await;
@@ -186,7 +186,7 @@ async fn a_lowered_allowance_counts_once_it_was_heard_or_is_over() {
         (device.offline_allowance, device.containment.epoch),
         (Duration::ZERO, 1)
     );
-    // The gateway has not heard of it: it may go on for ten minutes.
+    // The gateway has not received the change: it may keep forwarding for ten minutes.
     let report = contain(&operator, ContainLevel::Isolate).await;
     assert!(report.pending[0].remaining > Duration::from_secs(590));
     let refused = operator.set_offline_allowance("mon-1", Duration::from_secs(5));

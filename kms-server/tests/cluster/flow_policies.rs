@@ -25,7 +25,7 @@ async fn next_flow_policies(watch: &mut kms_client::Watch) -> Option<Arc<[String
     }
 }
 
-// Mutation: without them in a resync, gateways go on with those of before.
+// Mutation: without them in a resync, gateways continue with the previous ones.
 #[tokio::test(flavor = "multi_thread")]
 async fn gateways_get_flow_policies_at_once_and_other_callers_get_none() {
     let cluster = Cluster::of_one().await;
@@ -94,11 +94,11 @@ async fn a_flow_s_decision_is_explained() {
         ),
         (Role::App, "http", draft, DecisionOutcome::Impossible, None),
     ] {
-        let asked = question(role, protocol, None);
-        let decision = operator.explain_decision(&asked, draft).await.unwrap();
-        assert_eq!(decision.ruling, ruling, "{asked:?}");
+        let query = question(role, protocol, None);
+        let decision = operator.explain_decision(&query, draft).await.unwrap();
+        assert_eq!(decision.ruling, ruling, "{query:?}");
         let by: Vec<_> = by.into_iter().collect();
-        assert_eq!(decision.policies, by, "{asked:?}");
+        assert_eq!(decision.policies, by, "{query:?}");
     }
     for mistaken in [
         question(Role::Device, "", None),
@@ -131,17 +131,17 @@ async fn plain_text_takes_an_end_within_a_day_and_two_operators() {
     let reason = |put: Result<_, common::error::Error>| put.unwrap_err().reason();
     let endless = operator.put_policy(ID, order).await.map(drop);
     assert_eq!(reason(endless), Reason::InvalidArgument);
-    for (life, refusal) in [
+    for (lifetime, refusal) in [
         (25 * hour, Reason::InvalidArgument),
         (24 * hour, Reason::ApprovalRequired),
     ] {
-        let put = operator.put_ending_policy(ID, order, life).await;
-        assert_eq!(reason(put.map(drop)), refusal, "{life:?}");
+        let put = operator.put_ending_policy(ID, order, lifetime).await;
+        assert_eq!(reason(put.map(drop)), refusal, "{lifetime:?}");
     }
     let forbids = order.replace("permit", "forbid");
     // Mutation: an order is taken under any id, where nobody who lists or ends orders finds it.
-    let beside = format!("{order}\n{}", forbids.replace("\"a\"", "\"b\""));
-    for (id, text) in [("a", order), (ID, &beside), (ID, &forbids)] {
+    let combined = format!("{order}\n{}", forbids.replace("\"a\"", "\"b\""));
+    for (id, text) in [("a", order), (ID, &combined), (ID, &forbids)] {
         let put = operator.put_ending_policy(id, text, hour).await;
         assert_eq!(reason(put.map(drop)), Reason::InvalidArgument, "{text}");
     }

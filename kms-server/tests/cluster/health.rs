@@ -82,7 +82,7 @@ async fn a_sealed_node_serves_its_status_and_says_that_the_rest_is_not_served() 
     cluster.stop().await;
 }
 
-// Mutation: a node that only looks who led last says SERVING while it is cut off.
+// Mutation: a node that only checks who led last reports SERVING while it is cut off.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_leader_alone_serves_changes_and_without_a_quorum_nobody_serves() {
     let mut cluster = Cluster::of_three().await;
@@ -98,8 +98,8 @@ async fn the_leader_alone_serves_changes_and_without_a_quorum_nobody_serves() {
     }
     let unknown = client(&cluster, 1).await.watch(request("no.Service")).await;
     let mut unknown = unknown.unwrap().into_inner();
-    let told = unknown.message().await.unwrap().unwrap();
-    assert_eq!(told.status(), ServingStatus::ServiceUnknown);
+    let response = unknown.message().await.unwrap().unwrap();
+    assert_eq!(response.status(), ServingStatus::ServiceUnknown);
     drop(unknown);
 
     cluster.nodes[1].stop().await;

@@ -76,7 +76,7 @@ async fn a_revoked_gateway_s_id_can_be_used_again_but_its_old_keys_cannot() {
     let early = early.await.unwrap().token;
 
     operator.revoke_gateway("edge").await.unwrap();
-    // Mutation: other gateways go on by new leases before they have heard whom to refuse.
+    // Mutation: other gateways continue under new leases before they know whom to refuse.
     let lease = core.renew_lease().await.unwrap();
     assert!(lease.index >= operator.seen_index());
     let device = Client::open(monitor.path()).unwrap();
@@ -128,7 +128,7 @@ async fn a_revoked_gateway_s_id_can_be_used_again_but_its_old_keys_cannot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_device_moves_to_another_edge_and_gateways_hear_of_it() {
+async fn a_device_moves_to_another_edge_and_gateways_are_notified() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     enrol(&cluster, "mon-1").await;
@@ -141,7 +141,7 @@ async fn a_device_moves_to_another_edge_and_gateways_hear_of_it() {
     assert_eq!(refused.err().unwrap().reason(), Reason::GatewayNotFound);
     let moved = operator.move_device("mon-1", Some("east")).await.unwrap();
     assert_eq!(moved.gateway.as_deref(), Some("east"));
-    // Whoever has heard the next heartbeat refuses the former certificate.
+    // A gateway that has received the next heartbeat refuses the former certificate.
     while !matches!(watch.next().await.kind, WatchEventKind::Heartbeat { through_index }
         if through_index >= operator.seen_index())
     {}

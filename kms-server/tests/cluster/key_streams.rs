@@ -33,16 +33,16 @@ async fn each_use_is_answered_by_itself() {
         let sealed = operator.encrypt("lab", &number, &none).await;
         blobs.push(sealed.unwrap().blob);
     }
-    let gone = operator.encrypt("gone", b"x", &none).await.unwrap().blob;
+    let unusable = operator.encrypt("gone", b"x", &none).await.unwrap().blob;
     operator.disable_key("gone").await.unwrap();
 
     let stream = operator.key_stream();
     let halves = [0..150_usize, 150..300].map(|range| {
-        let (stream, blobs, gone) = (stream.clone(), &blobs, &gone);
+        let (stream, blobs, unusable) = (stream.clone(), &blobs, &unusable);
         async move {
-            let mut asked: Vec<&[u8]> = blobs[range.clone()].iter().map(|it| &**it).collect();
-            asked.insert(7, gone);
-            let mut answers = opened(&stream, &asked).await;
+            let mut inputs: Vec<&[u8]> = blobs[range.clone()].iter().map(|it| &**it).collect();
+            inputs.insert(7, unusable);
+            let mut answers = opened(&stream, &inputs).await;
             assert_eq!(reason(&answers.remove(7)), Some(Reason::KeyDisabled));
             for (number, answer) in range.zip(answers) {
                 let Ok(BatchResult::Decrypted(opened)) = answer else {
@@ -94,7 +94,7 @@ async fn a_revoked_permission_applies_to_the_next_use_on_an_open_stream() {
     cluster.stop().await;
 }
 
-// Mutation: without another stream where the former one is over.
+// Mutation: no new stream is opened when the former one has ended.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stream_whose_node_stops_continues_at_another() {
     let mut cluster = Cluster::of_three().await;
@@ -103,23 +103,23 @@ async fn a_stream_whose_node_stops_continues_at_another() {
     let none = EncryptionContext::new();
     let sealed = operator.encrypt("lab", b"x", &none).await.unwrap().blob;
     let stream = operator.key_stream();
-    // Whichever node has the stream, it is stopped while uses go on.
+    // Whichever node has the stream, it is stopped while uses continue.
     for node in 0..3 {
-        let (done, asking) = {
+        let (done, load_task) = {
             let (done, is_done) = tokio::sync::watch::channel(false);
             let (stream, sealed) = (stream.clone(), sealed.clone());
-            let asking = sys::task::spawn("uses", async move {
+            let load_task = sys::task::spawn("uses", async move {
                 while !*is_done.borrow() {
                     assert!(opened(&stream, &[&sealed]).await[0].is_ok());
                 }
             });
-            (done, asking)
+            (done, load_task)
         };
         assert!(opened(&stream, &[&sealed]).await[0].is_ok());
         cluster.nodes[node].stop().await;
         assert!(opened(&stream, &[&sealed]).await[0].is_ok());
         done.send(true).unwrap();
-        asking.await.unwrap();
+        load_task.await.unwrap();
         let file = cluster.nodes[node].file.clone();
         cluster.nodes[node] = RunningNode::start(file).await;
     }

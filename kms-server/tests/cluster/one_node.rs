@@ -6,9 +6,9 @@ use kms_client::model::KeyState;
 
 use crate::harness::{Cluster, RunningNode, eventually, get, seal};
 
-fn context(patient: &str) -> EncryptionContext {
+fn context(mrn: &str) -> EncryptionContext {
     let mut context = EncryptionContext::new();
-    context.insert("patient", patient).unwrap();
+    context.insert("patient", mrn).unwrap();
     context
 }
 
@@ -131,7 +131,7 @@ async fn a_node_without_its_seal_only_reports_its_status_until_the_seal_is_back(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_pages_tell_health_and_count_requests_without_names() {
+async fn the_pages_report_health_and_count_requests_without_names() {
     let cluster = Cluster::of_one().await;
     cluster.operator().create_key("billing").await.unwrap();
     let ops = cluster.nodes[0].file.listen.ops.clone();

@@ -64,7 +64,7 @@ async fn a_stolen_identity_opens_so_much_a_day_and_no_more() {
         refused.message().contains("5 opens in 86400 s"),
         "{refused}"
     );
-    // What is not opened goes on, and so do others.
+    // Operations that decrypt nothing still succeed, and so do other callers.
     portal.encrypt("app/portal/own", b"x", &none).await.unwrap();
     operator.decrypt(&blob, &none).await.unwrap();
     // More is allowed at once; what was used counts.
@@ -86,8 +86,8 @@ async fn a_stolen_identity_opens_so_much_a_day_and_no_more() {
     let page = get(&cluster.nodes[0].file.listen.ops, "/metrics")
         .await
         .unwrap();
-    let told = "ward_quota_refused_total{role=\"app\",class=\"opens\"}";
-    assert!(page.contains(told), "{page}");
+    let metric = "ward_quota_refused_total{role=\"app\",class=\"opens\"}";
+    assert!(page.contains(metric), "{page}");
     cluster.stop().await;
 }
 

@@ -178,7 +178,7 @@ async fn nobody_renews_another_identity() {
     let api = &cluster.nodes[0].file.listen.api;
     let channel = crate::unauthenticated::channel(api, config).await;
     let mut client = CertificateServiceClient::new(channel);
-    let mut ask = async |device_id: &str| {
+    let mut generate = async |device_id: &str| {
         let request = IssueCertificateRequest {
             csr_der: folder("writer").create_csr().unwrap().into(),
             device_id: device_id.to_owned(),
@@ -187,11 +187,11 @@ async fn nobody_renews_another_identity() {
         client.issue_certificate(request).await
     };
     // Whatever a request brings, a certificate names who asks for it.
-    let made = ask("").await.unwrap().into_inner();
+    let made = generate("").await.unwrap().into_inner();
     let facts = common::tls::peer_facts(Some(&[made.certificate_der.to_vec().into()]));
     let named = facts.unwrap().id.to_string();
     assert_eq!(named, "spiffe://ward.test/app/reader");
-    let refused = ask("mon-1").await.err().unwrap();
+    let refused = generate("mon-1").await.err().unwrap();
     assert_eq!(crate::unauthenticated::reason(&refused), Some("DENIED"));
     cluster.stop().await;
 }

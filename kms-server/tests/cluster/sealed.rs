@@ -64,8 +64,8 @@ async fn a_node_without_its_seal_votes_and_reports_its_status_until_the_seal_is_
     cluster.stop().await;
 }
 
-// Mutation: a sealed node that never stands leaves this cluster without a leader for ever, and one
-// that does not hand over leaves it sealed.
+// Mutation: a sealed node that never campaigns leaves this cluster without a leader for ever, and
+// one that does not transfer leadership leaves it sealed.
 #[tokio::test(flavor = "multi_thread")]
 async fn when_only_sealed_nodes_hold_the_newest_log_one_leads_and_hands_over() {
     let mut cluster = Cluster::of_three().await;

@@ -46,7 +46,7 @@ async fn each_node_is_found_by_its_name_and_its_address() {
     cluster.stop().await;
 }
 
-// Mutation: a node renews its certificate only when half of a year is over.
+// Mutation: a node renews its certificate only when half a year has passed.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_certificate_of_an_older_version_is_renewed_at_once() {
     let mut cluster = Cluster::of_one().await;

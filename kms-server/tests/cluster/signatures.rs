@@ -94,8 +94,8 @@ async fn a_signature_is_verified_by_the_version_that_made_it_alone() {
         client.rotate_key(name, None).await.unwrap();
         let new = client.sign(name, b"message", None).await.unwrap();
         assert_eq!(new.key_version.0, 2);
-        let asked = client.sign(name, b"message", Some(KeyVersion(1))).await;
-        assert_eq!(asked.unwrap().key_version.0, 1);
+        let with_version = client.sign(name, b"message", Some(KeyVersion(1))).await;
+        assert_eq!(with_version.unwrap().key_version.0, 1);
 
         for made in [&old, &new] {
             let (version, bytes) = (made.key_version, &made.bytes);
@@ -170,7 +170,7 @@ async fn codes_name_their_version_and_applications_use_their_own_keys() {
                 .verify_mac("app/other/mac", version, b"x", &mac.bytes)
                 .await,
         ),
-        // Whether there is a key is not told either.
+        // Whether the key exists is not revealed either.
         reason(portal.sign("app/other/none", b"x", None).await),
         reason(portal.public_key("app/other/none", None).await),
     ];

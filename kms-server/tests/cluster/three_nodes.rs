@@ -39,8 +39,8 @@ async fn a_key_disabled_through_one_node_is_refused_by_every_other_at_once() {
     cluster.stop().await;
 }
 
-// Mutation: a caller whom this node knows counts however old that is, so one that was revoked
-// elsewhere since is still told of keys and devices.
+// Mutation: this node accepts a known caller however stale its state is, so one that has since been
+// revoked elsewhere can still read keys and devices.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_a_quorum_only_reports_the_cluster_s_status() {
     let mut cluster = Cluster::of_three().await;
@@ -122,12 +122,12 @@ async fn the_leader_may_stop_and_everything_acknowledged_stays() {
     client.create_key("after").await.unwrap();
     let status = client.cluster_status().await.unwrap();
     assert_ne!(status.leader.unwrap().0, leader);
-    let gone = status
+    let stopped_node = status
         .nodes
         .iter()
         .find(|node| node.id.0 == leader)
         .unwrap();
-    assert_eq!(gone.role, NodeRole::Unreachable);
+    assert_eq!(stopped_node.role, NodeRole::Unreachable);
 
     cluster.nodes[at] = RunningNode::start(file).await;
     let back = cluster.operator_at(leader);

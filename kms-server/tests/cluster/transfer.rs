@@ -85,12 +85,12 @@ async fn leadership_moves_back_and_forth_under_writes_that_never_fail() {
     for round in 0..6 {
         let former = leader(&client).await;
         let to = NodeId(former.0 % 3 + 1);
-        let asked = (round % 2 == 0).then_some(to);
-        let moved = client.transfer_leadership(asked).await.unwrap();
+        let requested = (round % 2 == 0).then_some(to);
+        let moved = client.transfer_leadership(requested).await.unwrap();
         let leads = moved.leader;
         assert_eq!(moved.former, Some(former), "round {round}");
         assert!(moved.moved(), "round {round}");
-        assert!(asked.is_none_or(|asked| asked == leads), "round {round}");
+        assert!(requested.is_none_or(|requested| requested == leads), "round {round}");
         eventually("all see it", || async {
             client
                 .cluster_status()
@@ -129,8 +129,8 @@ async fn a_repeated_request_moves_leadership_once() {
     cluster.stop().await;
 }
 
-// Mutation: a node that led when it let a request in, and not when its barrier was passed, knows of
-// no heir and says that nobody can lead.
+// Mutation: a node that led when it admitted a request, and not when its barrier was passed, knows
+// of no transfer target and reports that nobody can lead.
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_that_meet_a_transfer_under_way_are_sent_to_the_new_leader() {
     let cluster = Cluster::of_three().await;
@@ -144,31 +144,31 @@ async fn requests_that_meet_a_transfer_under_way_are_sent_to_the_new_leader() {
             node_id: 0,
             from_node_id: former.0,
         };
-        let ask = || {
+        let send_request = || {
             let mut admin = admin.clone();
             async move { admin.transfer_leadership(request).await }
         };
         // One after the other without waiting, until the first is answered.
-        let (mut under_way, mut answers) = (FuturesUnordered::new(), Vec::new());
+        let (mut in_flight, mut answers) = (FuturesUnordered::new(), Vec::new());
         while answers.is_empty() {
-            under_way.push(ask());
+            in_flight.push(send_request());
             let moment = Duration::from_millis(2);
-            if let Ok(answer) = tokio::time::timeout(moment, under_way.next()).await {
+            if let Ok(answer) = tokio::time::timeout(moment, in_flight.next()).await {
                 answers.extend(answer);
             }
         }
-        answers.extend(under_way.collect::<Vec<_>>().await);
+        answers.extend(in_flight.collect::<Vec<_>>().await);
         let mut moved = Vec::new();
         for answer in answers {
             match answer {
                 Ok(answer) => moved.push(NodeId(answer.get_ref().leader)),
                 Err(refused) => {
-                    let told = reason(&refused).map(str::to_owned);
-                    let told = told.unwrap_or_else(|| panic!("round {round}: {refused}"));
+                    let actual = reason(&refused).map(str::to_owned);
+                    let actual = actual.unwrap_or_else(|| panic!("round {round}: {refused}"));
                     let passes = [Reason::NotLeader, Reason::NoLeader];
                     assert!(
-                        passes.iter().any(|it| it.as_str() == told),
-                        "round {round}: {told}: {refused}"
+                        passes.iter().any(|it| it.as_str() == actual),
+                        "round {round}: {actual}: {refused}"
                     );
                 }
             }
@@ -187,16 +187,16 @@ async fn requests_that_meet_a_transfer_under_way_are_sent_to_the_new_leader() {
     cluster.stop().await;
 }
 
-// Mutation: without a look at the heir Raft is told, and another leads or nobody.
+// Mutation: without a check of the target Raft starts the transfer, and another node or none leads.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_cannot_lead_is_refused_and_the_leader_stays() {
     let mut cluster = Cluster::of_three().await;
     let client = cluster.operator();
     client.create_key("billing").await.unwrap();
     let leads = leader(&client).await;
-    let refused = |error: common::error::Error, words: &str| {
+    let refused = |error: common::error::Error, fragment: &str| {
         assert_eq!(error.reason(), Reason::CannotLead, "{error}");
-        assert!(error.to_string().contains(words), "{error}");
+        assert!(error.to_string().contains(fragment), "{error}");
     };
 
     let unknown = client.transfer_leadership(Some(NodeId(9))).await;
@@ -243,7 +243,7 @@ async fn a_leader_that_stops_transfers_leadership_first_and_answers_accepted_req
     cluster.enlist(Role::Gateway, "edge").await;
     enroll(&cluster, 0).await;
     let leads = leader(&client).await;
-    // An order that waits for its gateway: under way when the node is told to stop.
+    // An order that waits for its gateway: in flight when the node's shutdown begins.
     let address = cluster.nodes[at(leads)].file.listen.api.clone();
     let channel = channel(&address, as_operator(&cluster)).await;
     let accepted = sys::task::spawn("accepted", async move {

@@ -196,15 +196,15 @@ async fn a_watcher_who_may_not_list_keys_only_gets_their_ids() {
     use kms_client::Watch;
     use kms_client::model::{KeyChange, WatchEventKind};
     async fn change(watch: &mut Watch) -> KeyChange {
-        let told = async {
+        let received = async {
             loop {
                 if let WatchEventKind::KeyChanged(change) = watch.next().await.kind {
                     return change;
                 }
             }
         };
-        let told = tokio::time::timeout(crate::harness::TIMEOUT, told).await;
-        told.unwrap()
+        let received = tokio::time::timeout(crate::harness::TIMEOUT, received).await;
+        received.unwrap()
     }
     let cluster = Cluster::of_one().await;
     let reader = cluster.enlist(Role::App, "reader").await;
@@ -222,7 +222,7 @@ async fn a_watcher_who_may_not_list_keys_only_gets_their_ids() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn watchers_of_every_node_hear_of_a_disabled_key() {
+async fn watchers_of_every_node_are_notified_of_a_disabled_key() {
     use kms_client::model::WatchEventKind;
     let cluster = Cluster::of_three().await;
     let key = cluster.operator().create_key("billing").await.unwrap();
@@ -232,15 +232,15 @@ async fn watchers_of_every_node_hear_of_a_disabled_key() {
     }
     cluster.operator().disable_key("billing").await.unwrap();
     for watch in &mut watches {
-        let told = async {
+        let received = async {
             loop {
                 if let WatchEventKind::KeyChanged(change) = watch.next().await.kind {
                     return change.key_id;
                 }
             }
         };
-        let told = tokio::time::timeout(crate::harness::TIMEOUT, told).await;
-        assert_eq!(told.unwrap(), key.id);
+        let received = tokio::time::timeout(crate::harness::TIMEOUT, received).await;
+        assert_eq!(received.unwrap(), key.id);
     }
     eventually("the audit log names the call and no secret", || async {
         let dir = cluster.nodes[0].file.data_dir.join("audit");

@@ -176,8 +176,9 @@ async fn data_keys_of_a_refused_version_do_not_open_and_applications_change_no_v
     cluster.stop().await;
 }
 
-// Mutation: looked for before the permission, a missing version tells who may not use the key which
-// ones there are, and by an alias its owner is denied what only is not there.
+// Mutation: if the version is looked up before authorization, a missing one reveals which versions
+// exist to callers that may not use the key, and through an alias its owner is denied a version
+// that merely does not exist.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_versions_of_a_key_are_only_shown_to_its_users() {
     let cluster = Cluster::of_one().await;

@@ -1,4 +1,4 @@
-//! What a user hears when certificates do not fit, and renewal.
+//! The errors that a user gets for unsuitable certificates, and renewal.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -39,14 +39,14 @@ async fn refusal(cluster: &Cluster, identity: Identity) -> Error {
 #[tokio::test]
 async fn a_foreign_certificate_is_named() {
     let cluster = Cluster::start().await;
-    let stranger = Authority::new("ward.test");
+    let foreign_ca = Authority::new("ward.test");
     // A folder with the right authority but a certificate of another cluster.
     let key = rcgen::KeyPair::generate().unwrap();
     let csr = rcgen::CertificateParams::default()
         .serialize_request(&key)
         .unwrap();
-    let id = stranger.identity(Role::Operator, "first").id().clone();
-    let certificate = stranger.issue_for_csr(csr.der(), &id);
+    let id = foreign_ca.identity(Role::Operator, "first").id().clone();
+    let certificate = foreign_ca.issue_for_csr(csr.der(), &id);
     let key = rustls_pki_types::PrivateKeyDer::try_from(key.serialize_der()).unwrap();
     let ca = vec![cluster.authority.certificate()];
     let foreign = Identity::new(key, certificate, ca).unwrap();
@@ -119,7 +119,7 @@ async fn an_expired_node_is_named_and_another_serves() {
         authority,
         nodes: vec![stale],
     };
-    // It may renew by itself, so it is asked until the time is over.
+    // It may renew by itself, so the call is retried until the deadline.
     let impatient = cluster.builder().deadline(Duration::from_millis(500));
     let refused = impatient.open().unwrap().describe_key("billing").await;
     let refused = refused.unwrap_err();
@@ -217,7 +217,7 @@ async fn a_client_with_an_expired_certificate_renews_it_and_repeats_the_call() {
     assert_eq!(cluster.calls(1), seen.len() + 2);
 }
 
-/// One node refuses the certificate; the others, which are asked later, are away.
+/// One node refuses the certificate; the others, which are tried later, are unreachable.
 #[tokio::test]
 async fn a_client_that_only_watches_renews_its_expired_certificate() {
     let cluster = Cluster::start().await;
@@ -227,8 +227,8 @@ async fn a_client_that_only_watches_renews_its_expired_certificate() {
     let expired = Behaviour::RefuseTimes(1, Reason::CertificateExpired);
     cluster.others(1, &Behaviour::Refuse(Reason::Unavailable));
     cluster.node(1).behave(expired);
-    let told = timeout(Duration::from_secs(20), client.watch().next()).await;
-    assert_eq!(told.unwrap().kind, WatchEventKind::Resync);
+    let event = timeout(Duration::from_secs(20), client.watch().next()).await;
+    assert_eq!(event.unwrap().kind, WatchEventKind::Resync);
     let seen = cluster.node(1).seen();
     let verbs: Vec<_> = seen.iter().map(|call| call.verb).collect();
     assert_eq!(verbs, ["watch", "issue_certificate", "watch"]);

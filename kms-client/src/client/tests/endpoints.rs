@@ -89,7 +89,7 @@ async fn a_status_is_read_and_its_addresses_are_written_back() {
     let client = Client::open(temporary.path()).unwrap();
     let status = client.cluster_status().await.unwrap();
     assert_eq!(status.leader, Some(NodeId(2)));
-    // What a newer node finds wrong is not taken for health.
+    // An unknown problem that a newer node reports does not count as healthy.
     assert_eq!(
         status.nodes[0].ailments,
         [NodeProblem::Sealed, NodeProblem::Other]

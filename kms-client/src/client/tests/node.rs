@@ -64,7 +64,7 @@ pub(super) struct Shared {
     /// What the node says of the cluster.
     pub(super) status: Mutex<v1::GetClusterStatusResponse>,
     pub(super) status_calls: Mutex<usize>,
-    /// What a watch tells after its Resync; each change is told to open watches.
+    /// The event that a watch sends after its Resync; each change is sent to open watches.
     pub(super) events: watch::Sender<Option<v1::WatchEvent>>,
     /// Moves to end every open watch.
     pub(super) end_watches: watch::Sender<u64>,
@@ -200,16 +200,16 @@ impl Node {
 }
 
 async fn serve(listener: TcpListener, config: ServerConfig, shared: Arc<Shared>) {
-    let (give, streams) = mpsc::channel(16);
+    let (sender, streams) = mpsc::channel(16);
     let acceptor = TlsAcceptor::from(Arc::new(config));
     let accept = async move {
         let mut handshakes = tokio::task::JoinSet::new();
         loop {
             let (tcp, _) = listener.accept().await.unwrap();
-            let (acceptor, give) = (acceptor.clone(), give.clone());
+            let (acceptor, sender) = (acceptor.clone(), sender.clone());
             handshakes.spawn(async move {
                 if let Ok(tls) = acceptor.accept(tcp).await {
-                    give.send(Ok::<_, io::Error>(Accepted(tls))).await.unwrap();
+                    sender.send(Ok::<_, io::Error>(Accepted(tls))).await.unwrap();
                 }
             });
         }

@@ -161,7 +161,7 @@ async fn a_node_that_hangs_does_not_use_up_the_others_time() {
     assert_eq!((cluster.calls(1), cluster.calls(2)), (1, 2));
 }
 
-// Mutation: without pings a node that stands still keeps a call for as long as a slow one may.
+// Mutation: without pings a hung node blocks a call for as long as a slow one may.
 #[tokio::test]
 async fn a_node_that_hangs_is_left_before_a_slow_one() {
     let cluster = Cluster::start().await;

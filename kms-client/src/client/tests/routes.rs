@@ -128,7 +128,7 @@ async fn with_one_node_chosen_no_other_is_asked() {
 }
 
 #[tokio::test]
-async fn with_one_node_chosen_only_operator_verbs_go_on_to_the_leader() {
+async fn with_one_node_chosen_only_operator_verbs_are_redirected_to_the_leader() {
     let cluster = Cluster::start().await;
     cluster
         .node(2)

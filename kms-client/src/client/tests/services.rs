@@ -1,4 +1,4 @@
-//! What the nodes of the tests answer: always the same key, and what they are told to.
+//! The responses of the mock nodes: always the same key, and what the test has configured.
 
 use std::pin::Pin;
 
@@ -287,10 +287,10 @@ impl WatchService for Shared {
             applied_index: 1,
             event: Some(event),
         };
-        let told = WatchStream::from_changes(self.events.subscribe()).filter_map(async |it| it);
+        let changes = WatchStream::from_changes(self.events.subscribe()).filter_map(async |it| it);
         let mut end = self.end_watches.subscribe();
         let end = async move { end.changed().await };
-        let events = futures::stream::iter([resync]).chain(told).map(Ok);
+        let events = futures::stream::iter([resync]).chain(changes).map(Ok);
         Ok(Response::new(Box::pin(events.take_until(Box::pin(end)))))
     }
 }

@@ -69,7 +69,7 @@ async fn a_leader_that_is_elected_meanwhile_is_the_one_to_move_from_however_ofte
     cluster.others(3, &Behaviour::PointTo(leader));
     let refusal = Behaviour::RefuseTimes(2, Reason::NoLeader);
     cluster.node(3).behave(refusal);
-    // Node 1 leads no longer, as it says; not all have heard.
+    // Node 1 reports that it no longer leads; not all nodes know that yet.
     set_status(&cluster, &status(&cluster, v1::NodeRole::Follower));
     let client = cluster.client();
     let moving = client.transfer_leadership(None);

@@ -79,14 +79,14 @@ async fn a_cancelled_wait_does_not_restart_the_stream() {
     let cluster = Cluster::start().await;
     cluster.node(1).behave(Behaviour::Refuse(Reason::Sealed));
     let mut watch = cluster.client().watch();
-    let mut told = None;
+    let mut received = None;
     for _ in 0..2000 {
         if let Ok(event) = timeout(Duration::from_millis(1), watch.next()).await {
-            told = Some(event.kind);
+            received = Some(event.kind);
             break;
         }
     }
-    assert_eq!(told, Some(WatchEventKind::Resync));
+    assert_eq!(received, Some(WatchEventKind::Resync));
     assert_eq!(cluster.calls(2), 1);
 }
 

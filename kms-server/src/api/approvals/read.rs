@@ -47,7 +47,7 @@ pub(crate) async fn describe(
     })
 }
 
-/// A request that waits or is approved, unless its time is over.
+/// A pending or approved request, unless it has expired.
 ///
 /// # Errors
 /// APPROVAL_NOT_FOUND.

@@ -62,7 +62,7 @@ fn tolerance(nodes: &[NodeStatus], view: &LeaderView) -> u32 {
 }
 
 fn has_any(node: &NodeStatus, ailments: &[Ailment]) -> bool {
-    node.ailments().any(|ailment| ailments.contains(&ailment))
+    node.ailments().any(|problem| ailments.contains(&problem))
 }
 
 /// A voter with one of these may not store writes or vote.
@@ -122,8 +122,8 @@ mod tests {
             }
         }
 
-        fn with_problem(mut self, node: u64, ailment: Ailment) -> Self {
-            self.nodes[at(node)].push_ailments(ailment);
+        fn with_problem(mut self, node: u64, problem: Ailment) -> Self {
+            self.nodes[at(node)].push_ailments(problem);
             self
         }
 

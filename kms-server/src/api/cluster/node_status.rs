@@ -33,7 +33,7 @@ fn ailments(node: &NodeContext) -> Vec<Ailment> {
         (node.replica.is_stopping(), Ailment::Stopping),
     ];
     let found = checks.into_iter().filter(|(is_so, _)| *is_so);
-    found.map(|(_, ailment)| ailment).collect()
+    found.map(|(_, problem)| problem).collect()
 }
 
 fn role(role: ReplicaRole) -> NodeRole {

@@ -1,8 +1,8 @@
-//! RemoveNode: removes a member for ever.
+//! RemoveNode: removes a member permanently.
 //!
 //! Only the leader does it, and never to itself: a leader that is to be removed first transfers its
 //! leadership, and names the next leader. Raft would let a leader commit its own removal, but then
-//! no node could tell the caller the result.
+//! no node could return the result to the caller.
 
 use std::sync::Arc;
 

@@ -353,9 +353,9 @@ fn device(call: &RequestContext, device_id: &str) -> Result<Device, ApiError> {
     Ok(reads::unopened(call, known.record()?))
 }
 
-/// Waits until all gateways have enforced the present order, or `wait_ms` is over. The device and
-/// its progress come from the same read of the state: orders may follow each other closely, and one
-/// must not be reported complete because another is.
+/// Waits until all gateways have enforced the present order, or `wait_ms` has elapsed. The device
+/// and its progress come from the same read of the state: orders may follow each other closely, and
+/// one must not be reported complete because another is.
 ///
 /// # Errors
 /// DEVICE_NOT_FOUND.

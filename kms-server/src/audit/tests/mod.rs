@@ -41,13 +41,13 @@ fn check(dir: &Path, anchors: &[ChainHead]) -> LogReport {
         time_ms: 1,
         fork: false,
     });
-    let told = LogAnchors {
+    let log_anchors = LogAnchors {
         node: 1,
         removed: false,
         keys: Vec::new(),
         anchors: anchors.collect(),
     };
-    verifier.expect(&told).unwrap();
+    verifier.expect(&log_anchors).unwrap();
     for path in files(dir).unwrap() {
         verifier.begin_file(path.file_name().unwrap().to_str().unwrap());
         // In small pieces, as they may come over a network.
@@ -147,8 +147,8 @@ async fn many_callers_share_syncs_and_get_their_own_numbers() {
 
     let lines: Vec<_> = text(&only_file(&dir)).lines().map(str::to_owned).collect();
     for (number, sequence) in numbers {
-        let place = usize::try_from(sequence).unwrap() - 1;
-        assert!(lines[place].contains(&format!("\"key-{number}\"")));
+        let position = usize::try_from(sequence).unwrap() - 1;
+        assert!(lines[position].contains(&format!("\"key-{number}\"")));
     }
     let syncs = faults.syncs() - before;
     assert!(syncs < 200, "{syncs} syncs for 2 000 records");
@@ -201,10 +201,10 @@ async fn every_changed_byte_and_every_lost_line_breaks_the_chain() {
         let unnoticed = verified.findings.is_empty() && verified.head == head;
         assert!(!unnoticed, "{what}");
     };
-    for place in 0..good.len() {
+    for position in 0..good.len() {
         let mut changed = good.clone();
-        changed[place] ^= 1;
-        check(&changed, &format!("byte {place} was changed unnoticed"));
+        changed[position] ^= 1;
+        check(&changed, &format!("byte {position} was changed unnoticed"));
     }
     let lines: Vec<_> = good.split_inclusive(|byte| *byte == b'\n').collect();
     for lost in 0..lines.len() {
@@ -231,15 +231,15 @@ async fn a_half_written_line_is_cut_off_and_the_chain_continues() {
     assert_eq!(problems(&verify(dir.path())), [], "a crash is no tampering");
 
     let audit = Audit::open(&config(&dir)).unwrap();
-    // The first line, the record, the checkpoint, and the line that tells of the crash.
+    // The first line, the record, the checkpoint, and the line that records the crash.
     assert_eq!(audit.record(record(2)).await.unwrap().sequence(), 5);
     let verified = verify(dir.path());
     assert_eq!(problems(&verified), []);
     assert_eq!((verified.head.sequence, verified.torn_bytes), (5, 0));
-    let told = text(&path).lines().nth(3).unwrap().to_owned();
+    let torn_line = text(&path).lines().nth(3).unwrap().to_owned();
     assert!(
-        told.contains("\"kind\":\"torn-tail\",\"bytes\":17"),
-        "{told}"
+        torn_line.contains("\"kind\":\"torn-tail\",\"bytes\":17"),
+        "{torn_line}"
     );
 }
 
@@ -273,12 +273,12 @@ async fn a_file_without_a_first_line_is_ignored() {
     let audit = Audit::open(&config(&dir)).unwrap();
     assert_eq!(audit.record(record(2)).await.unwrap().sequence(), 4);
     assert_eq!(verify(dir.path()).files, 1);
-    let aside = dir.path().join("audit-0000000000000004.jsonl.torn-1");
-    assert_eq!(text(&aside), "{\"se", "nothing is thrown away");
+    let renamed = dir.path().join("audit-0000000000000004.jsonl.torn-1");
+    assert_eq!(text(&renamed), "{\"se", "nothing is thrown away");
 }
 
-/// Records that were answered stand behind the zeros: a start takes none of them for a write that
-/// a power cut cut short, wherever the zeros are.
+/// Acknowledged records follow the zeros: startup treats none of them as a write torn by a power
+/// cut, wherever the zeros are.
 #[tokio::test]
 async fn zeros_before_records_do_not_hide_them() {
     for block in [0..40, 700..800, 300..1_500] {

@@ -86,7 +86,7 @@ async fn a_checkpoint_is_made_once_and_only_when_there_is_something_to_sign() {
     audit.record(record(1)).await.unwrap();
     audit.checkpoint().await.unwrap();
     assert_eq!(audit.newest_checkpoint().unwrap().sequence, 4);
-    // A restart goes on with the key that is there, and signs nothing twice.
+    // A restart continues with the existing key, and signs nothing twice.
     audit.close().await;
     let again = Audit::open(&config(&dir)).unwrap();
     assert_eq!(again.public_key(), audit.public_key());
@@ -130,10 +130,10 @@ async fn a_changed_record_is_found_at_its_position() {
     assert_eq!(found.len(), 1, "{found:?}");
     assert_eq!((found[0].file.as_str(), found[0].line), (name_of(&path), 3));
     assert_eq!(found[0].problem, Problem::Changed(found[0].sequence));
-    let told = found[0].to_string();
+    let message = found[0].to_string();
     assert!(
-        told.contains(name_of(&path)) && told.contains("line 3"),
-        "{told}"
+        message.contains(name_of(&path)) && message.contains("line 3"),
+        "{message}"
     );
 }
 
@@ -160,8 +160,8 @@ async fn a_removed_file_is_missed_wherever_it_was() {
         std::fs::remove_file(file(&dir, number)).unwrap();
         let found = check(dir.path(), &anchors).findings;
         assert!(!found.is_empty(), "file {number}");
-        let told = found[0].to_string();
-        assert!(told.contains(expected), "file {number}: {told}");
+        let message = found[0].to_string();
+        assert!(message.contains(expected), "file {number}: {message}");
     }
 }
 

@@ -24,9 +24,9 @@ async fn data_is_only_decrypted_with_the_same_version_and_context() {
     open_failed(decrypt(&key, &context(&[("bed", "13")]), &blob));
     open_failed(decrypt(&key, &context(&[]), &blob));
     open_failed(decrypt(&key, &context(&[("bed", "12"), ("x", "y")]), &blob));
-    for place in 0..blob.len() {
+    for position in 0..blob.len() {
         let mut changed = blob.clone();
-        changed[place] ^= 1;
+        changed[position] ^= 1;
         open_failed(decrypt(&key, &bed, &changed));
     }
     open_failed(decrypt(&key, &bed, b""));

@@ -41,8 +41,8 @@ fn the_records_of_an_import_do_not_reveal_its_secrets() {
         record: imported.version.sealed.clone(),
     };
     // Positive control: it is in there, for who may open it.
-    let place = RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(1), "lab");
-    let opened = fixture.crypto.open_record(&place, &sealed).unwrap();
+    let path = RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(1), "lab");
+    let opened = fixture.crypto.open_record(&path, &sealed).unwrap();
     assert_eq!(opened.expose(), CANARY);
     let short = wrap(&record, envelope::record::KeyType::Aes256Gcm, &CANARY[..31]);
     let typed = wrap(&record, envelope::record::KeyType::HmacSha256, CANARY);

@@ -33,9 +33,9 @@ fn a_new_epoch_makes_unwrapped_material_unreachable_at_once() {
     let may = fixture.may(Action::Decrypt, 0);
     let none = context(&[]);
     // With the material cached, the record is not read; with another epoch it must be.
-    let gone = of_revision(1, b"gone");
+    let invalid = of_revision(1, b"gone");
     let unreadable = |epoch| KeyHandle {
-        sealed: &gone,
+        sealed: &invalid,
         epoch,
         ..fixture.key(0, 1)
     };

@@ -27,8 +27,8 @@ async fn a_moved_blob_has_the_same_data_key_and_no_other() {
     let there = wrapped(&fixture, 2, &moved);
     let same = crypto.check_same_data_key(&may, &from, &there, &one.context);
     same.unwrap();
-    let kept = crypto.rewrap(&may, &there, &to, &one.context).unwrap();
-    assert_eq!(kept, moved, "one that is there stays as it is");
+    let unchanged = crypto.rewrap(&may, &there, &to, &one.context).unwrap();
+    assert_eq!(unchanged, moved, "one that is there stays as it is");
 
     // Another data key under the same context does not pass for it.
     let opened = crypto.unwrap_data_key(

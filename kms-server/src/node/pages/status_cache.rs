@@ -23,10 +23,10 @@ impl StatusCache {
         }
     }
 
-    /// The cached status, or else the result of `asking`.
+    /// The cached status, or else the result of `query`.
     pub(super) async fn get_or_request(
         &self,
-        asking: impl Future<Output = GetClusterStatusResponse>,
+        query: impl Future<Output = GetClusterStatusResponse>,
     ) -> Arc<GetClusterStatusResponse> {
         let mut last = self.last.lock().await;
         if let Some((since, answer)) = last.as_ref()
@@ -34,7 +34,7 @@ impl StatusCache {
         {
             return Arc::clone(answer);
         }
-        let answer = Arc::new(asking.await);
+        let answer = Arc::new(query.await);
         *last = Some((sys::clock::monotonic(), Arc::clone(&answer)));
         answer
     }

@@ -133,7 +133,7 @@ fn the_built_in_policies_have_names_that_no_added_one_can_have() {
         let id: &str = policy.id().as_ref();
         assert!(id.starts_with("ward:"), "{id}");
     }
-    // What stands in the state is never refused for its name alone.
+    // A stored policy is never refused for its name alone.
     let stored = [PolicyText {
         name: "x.cedar",
         text: r#"@id("ward:anything") permit (principal, action, resource);"#,
@@ -232,8 +232,8 @@ fn a_policy_with_a_warning_is_refused_when_it_is_put_and_used_when_it_is_stored(
     let error = PolicySet::with(&never, 1).map(drop).unwrap_err();
     assert!(matches!(error, PolicyError::Schema { .. }), "{error}");
     let engine = Engine::new(PolicySet::built_in(0).unwrap().then(&never, 1).unwrap());
-    let asked = authorize(&engine, &operator(), Action::Decrypt, device_key());
-    assert!(asked.is_ok());
+    let decision = authorize(&engine, &operator(), Action::Decrypt, device_key());
+    assert!(decision.is_ok());
 }
 
 #[test]
@@ -243,14 +243,14 @@ fn policies_that_are_warned_of_can_be_replaced_one_by_one() {
     };
     let put = |text: &str| {
         let name = "stands";
-        let stands = forbid(name, "false");
-        let stands = [PolicyText {
+        let existing = forbid(name, "false");
+        let existing = [PolicyText {
             name,
-            text: &stands,
+            text: &existing,
         }];
         let new = PolicyText { name: "new", text };
         let before = PolicySet::built_in(0).unwrap();
-        before.then_put(new, &stands, 1).map(drop)
+        before.then_put(new, &existing, 1).map(drop)
     };
     put(&forbid("new", "principal is Ward::App")).unwrap();
     let warned_of = put(&forbid("new", "false")).unwrap_err();
@@ -269,10 +269,10 @@ fn file(text: &str) -> PolicyText<'_> {
 #[test]
 fn only_new_and_changed_files_are_parsed() {
     let text = |id: &str| format!("@id(\"{id}\") forbid (principal, action, resource);");
-    let (stands, changed) = (text("stands"), text("changed"));
-    let first = PolicySet::with(&[file(&stands)], 1).unwrap();
+    let (existing, changed) = (text("stands"), text("changed"));
+    let first = PolicySet::with(&[file(&existing)], 1).unwrap();
     let then = |text: &str| first.then(&[file(text)], 2).unwrap();
-    assert!(Arc::ptr_eq(&first.files[0], &then(&stands).files[0]));
+    assert!(Arc::ptr_eq(&first.files[0], &then(&existing).files[0]));
     let policies = &then(&changed).files[0].policies;
     assert!(
         policies

@@ -65,7 +65,7 @@ fn a_time_that_cannot_be_written_denies_rather_than_permits() {
 #[test]
 fn a_change_may_need_an_approval() {
     let engine = with(SECOND);
-    let asked = |approved| Request {
+    let request_with = |approved| Request {
         principal: &OPERATOR,
         action: Action::PutPolicy,
         resource: Resource::Cluster,
@@ -73,16 +73,16 @@ fn a_change_may_need_an_approval() {
         circumstances: at(0, approved),
     };
     static OPERATOR: std::sync::LazyLock<Principal> = std::sync::LazyLock::new(operator);
-    let denied = engine.authorize(&asked(false)).unwrap_err();
+    let denied = engine.authorize(&request_with(false)).unwrap_err();
     assert_eq!(denied.because, DenialReason::Forbidden);
     assert_eq!(*denied.policies, ["second"]);
-    assert!(engine.would_permit_approved(&asked(false)));
-    assert!(engine.authorize(&asked(true)).is_ok());
+    assert!(engine.would_permit_approved(&request_with(false)));
+    assert!(engine.authorize(&request_with(true)).is_ok());
     // Approved or not, nobody is permitted what no policy permits.
-    let stranger = app("viewer");
+    let viewer = app("viewer");
     let request = Request {
-        principal: &stranger,
-        ..asked(false)
+        principal: &viewer,
+        ..request_with(false)
     };
     assert!(!engine.would_permit_approved(&request));
 }

@@ -46,7 +46,7 @@ fn a_policy_about_devices_that_would_decide_nothing_is_refused() {
     ] {
         let refused = put(text).map(drop).unwrap_err();
         assert!(matches!(refused, PolicyError::Aimless { .. }), "{refused}");
-        // One that stands since before is no reason to refuse others.
+        // One that is already stored is no reason to refuse others.
         let stored = PolicyText { name: "old", text };
         let set = PolicySet::built_in(0).unwrap();
         assert!(set.then(&[stored], 1).is_ok());

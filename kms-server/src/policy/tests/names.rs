@@ -10,7 +10,7 @@ fn put(text: &str) -> Result<PolicySet, PolicyError> {
 fn a_policy_that_can_never_apply_is_refused_with_a_suggestion() {
     let app =
         r#"permit (principal == Ward::App::"portal", action == Ward::Action::"Decrypt", resource)"#;
-    for (text, told) in [
+    for (text, expected) in [
         (
             app.replace("\"portal\"", "\"Portal\""),
             "Ward::App::\"portal\"",
@@ -47,8 +47,8 @@ fn a_policy_that_can_never_apply_is_refused_with_a_suggestion() {
             matches!(refused, PolicyError::Impossible { .. }),
             "{refused}"
         );
-        assert!(refused.to_string().contains(told), "{refused}");
-        // One that stands since before is no reason to refuse others.
+        assert!(refused.to_string().contains(expected), "{refused}");
+        // One that is already stored is no reason to refuse others.
         let stored = PolicyText {
             name: "old",
             text: &text,
@@ -64,7 +64,7 @@ fn the_names_in_policies_are_found() {
         principal == Ward::App::"portal", action == Ward::Action::"Decrypt", resource
     ) when { resource.name == "lab" || resource.name like "lab-*" || resource == Ward::Key::"x" };"#;
     let named = put(text).unwrap().named();
-    let told = named.iter().map(|named| (&*named.kind, &*named.id));
-    let told: Vec<_> = told.filter(|(kind, _)| *kind != "Action").collect();
-    assert_eq!(told, [("App", "portal"), ("Key", "lab"), ("Key", "x")]);
+    let entities = named.iter().map(|named| (&*named.kind, &*named.id));
+    let entities: Vec<_> = entities.filter(|(kind, _)| *kind != "Action").collect();
+    assert_eq!(entities, [("App", "portal"), ("Key", "lab"), ("Key", "x")]);
 }

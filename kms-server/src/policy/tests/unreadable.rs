@@ -1,5 +1,5 @@
-//! A stored policy that this version cannot read: the others go on, what it may have forbidden
-//! stays forbidden, and operators can replace it.
+//! A stored policy that this version cannot read: the others still apply, what it may have
+//! forbidden stays forbidden, and operators can replace it.
 
 use super::*;
 
@@ -75,6 +75,6 @@ fn without_a_principal_in_the_head_operators_can_repair_and_gateways_forward() {
 fn gateways_receive_what_may_be_about_flows() {
     let text = r#"@id("a") forbid (principal, action == Ward::Action::"Connect", resource)
         when { new syntax };"#;
-    let told = stored(text).flow_policies();
-    assert!(told.iter().any(|it| it == text), "{told:?}");
+    let published = stored(text).flow_policies();
+    assert!(published.iter().any(|it| it == text), "{published:?}");
 }

@@ -217,7 +217,7 @@ impl LogEngine {
         range: Range<u64>,
         bytes_max: Option<usize>,
     ) -> io::Result<Vec<EntryOf<TypeConfig>>> {
-        // The first entry of all may stand above the purge mark.
+        // The very first entry may be above the purge mark.
         let first = self.engine.first_index(GROUP).unwrap_or(range.end);
         let (start, end) = (range.start.max(first), range.end);
         let mut messages = Vec::new();

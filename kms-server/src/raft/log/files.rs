@@ -277,7 +277,7 @@ mod tests {
     }
 
     // Compaction syncs what it wrote and removes the files that it wrote again. Mutation: a log
-    // that goes on loses the entries of the removed files with the power.
+    // that continues loses the entries of the removed files in a power failure.
     #[test]
     fn after_a_failed_sync_no_file_is_removed() {
         let dir = tempfile::tempdir().unwrap();

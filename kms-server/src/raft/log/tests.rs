@@ -132,7 +132,7 @@ async fn a_purge_survives_a_reopen_even_past_the_end() {
         let mut opened = reopen(dir.path()).await;
         assert_eq!(opened.purged, Some(log_id(1, 4)));
         assert_eq!(indexes(&mut opened.store).await.first(), Some(&(1, 5)));
-        // As after the installation of a snapshot: the log goes on behind a hole.
+        // As after the installation of a snapshot: the log continues after a gap.
         opened.store.purge(log_id(2, 100)).await.unwrap();
         append(&mut opened.store, [entry(2, 101)]).await;
     }
@@ -189,8 +189,8 @@ async fn reserved_zeros_at_the_end_are_nothing_and_anything_else_is_an_event() {
     assert!(!reopen(dir.path()).await.tail_dropped);
 }
 
-// So a full disk leaves the log when the node is killed after it has found room again. Mutation:
-// the end of the file before is taken for damage, and the node never starts again.
+// A full disk leaves the log like this if the node is killed after space became free again.
+// Mutation: the end of the previous file is treated as damage, and the node never starts again.
 #[tokio::test]
 async fn a_file_that_was_never_begun_leaves_the_one_before_the_newest() {
     use std::io::Write;

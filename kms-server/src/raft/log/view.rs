@@ -152,14 +152,14 @@ impl LogView {
     }
 
     fn pop_front(&mut self) {
-        if let Some(gone) = self.recent.pop_front() {
-            self.recent_bytes -= gone.bytes;
+        if let Some(removed) = self.recent.pop_front() {
+            self.recent_bytes -= removed.bytes;
         }
     }
 
     fn pop_back(&mut self) {
-        if let Some(gone) = self.recent.pop_back() {
-            self.recent_bytes -= gone.bytes;
+        if let Some(removed) = self.recent.pop_back() {
+            self.recent_bytes -= removed.bytes;
         }
     }
 }

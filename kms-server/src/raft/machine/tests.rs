@@ -54,8 +54,8 @@ fn first_generation(dir: &Path) -> sled::Tree {
         .unwrap()
 }
 
-/// Whether the store is believed, without a snapshot.
-fn is_believed(dir: &Path) -> bool {
+/// Whether the store is trusted, without a snapshot.
+fn is_trusted(dir: &Path) -> bool {
     let (nothing, mut index) = (AppliedPosition::default(), Index::default());
     Store::open(&dir.join("state"), &nothing, &mut index).is_ok()
 }
@@ -295,7 +295,7 @@ async fn a_damaged_store_is_not_used() {
     let (key, value) = tree.iter().nth(3).unwrap().unwrap();
     tree.insert(&key, &value[..value.len() - 1]).unwrap();
     drop(tree);
-    assert!(!is_believed(dir.path()));
+    assert!(!is_trusted(dir.path()));
 }
 
 #[tokio::test]
@@ -308,7 +308,7 @@ async fn a_store_that_lost_a_record_is_not_used() {
     let (key, _) = tree.iter().nth(3).unwrap().unwrap();
     tree.remove(&key).unwrap();
     drop(tree);
-    assert!(!is_believed(dir.path()));
+    assert!(!is_trusted(dir.path()));
 }
 
 /// What a tampered disk can hold: well-formed, checksums and all. The revision is authentic, so a
@@ -317,12 +317,12 @@ async fn a_store_that_lost_a_record_is_not_used() {
 async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     let dir = tempfile::tempdir().unwrap();
     let mut machine = StateMachine::new(open(dir.path()));
-    let place = RecordPath::policy("p");
+    let record_path = RecordPath::policy("p");
     let put = |expected_revision: u64| {
         Command::PutPolicy(PutPolicy {
             policy_id: "p".to_owned(),
             expected_revision,
-            sealed: record(&place, expected_revision + 1),
+            sealed: record(&record_path, expected_revision + 1),
         })
     };
     let history = [entry(1, begin()), entry(2, put(0)), entry(3, put(1))];
@@ -332,11 +332,11 @@ async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     let (mut store, index, _) = reopen(dir.path());
     let newest = index.policy("p").unwrap().clone();
     assert_eq!(
-        RING.open(&place, &newest.sealed).unwrap().expose(),
+        RING.open(&record_path, &newest.sealed).unwrap().expose(),
         b"revision 2"
     );
     let mut rolled_back = newest;
-    rolled_back.sealed.record = record(&place, 1);
+    rolled_back.sealed.record = record(&record_path, 1);
     let write = (
         RecordId::Policy("p".to_owned()),
         Some(Record::Policy(rolled_back)),
@@ -361,7 +361,7 @@ async fn a_record_rolled_back_in_the_store_or_a_snapshot_does_not_open() {
     let (_, installed) = read_snapshot(snapshot.as_slice()).unwrap();
     let (found, expected) = (1, 2);
     for index in [index, installed] {
-        let opened = RING.open(&place, &index.policy("p").unwrap().sealed);
+        let opened = RING.open(&record_path, &index.policy("p").unwrap().sealed);
         assert_eq!(
             opened.err(),
             Some(RecordError::Revision { found, expected })
@@ -377,13 +377,13 @@ fn histories() -> impl Strategy<Value = Vec<Command>> {
         // Sealed for either name: half of them do not fit.
         (key.clone(), 0..2, 1_u64..4, 2_u32..4).prop_map(|(id, name, revision, version)| {
             let (key_id, name) = (key_id(id), format!("k{name}"));
-            let place =
+            let record_path =
                 RecordPath::key_version(KeyType::Aes256Gcm, key_id, KeyVersion(version), &name);
             Command::RotateKey(RotateKey {
                 key_id,
                 expected_revision: revision,
                 version,
-                sealed: record(&place, 1),
+                sealed: record(&record_path, 1),
             })
         }),
         (key, any::<bool>()).prop_map(|(id, enabled)| {

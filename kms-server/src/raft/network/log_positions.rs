@@ -22,8 +22,8 @@ pub(crate) async fn last_log_of(
 ) -> Option<Option<LogIdOf<TypeConfig>>> {
     let question = pack_vote_request(&VoteRequest::new(vote, own)).ok()?;
     let mut client = peers.client(node, ChannelKind::Control);
-    let asking = client.pre_vote(request_for(node, question));
-    let answer = tokio::time::timeout(VOTE_RESTRICTION_INTERVAL, asking)
+    let call = client.pre_vote(request_for(node, question));
+    let answer = tokio::time::timeout(VOTE_RESTRICTION_INTERVAL, call)
         .await
         .ok()?
         .ok()?;

@@ -259,8 +259,8 @@ impl PeerService for PeerApi {
         request: Request<GetAuditHeadRequest>,
     ) -> Result<Response<GetAuditHeadResponse>, Status> {
         self.check_stays(&request)?;
-        let asked = request.into_inner();
-        Ok(Response::new(self.handler.audit_head(asked).await))
+        let message = request.into_inner();
+        Ok(Response::new(self.handler.audit_head(message).await))
     }
 }
 

@@ -167,7 +167,7 @@ impl Newest {
         let (meta, index) = file
             .load()
             .map_err(|error| match UnsupportedSnapshot::of(&error) {
-                // Unchanged, so that the caller can tell it from damage.
+                // Unchanged, so that the caller can distinguish it from damage.
                 Some(_) => error,
                 None => io::Error::new(error.kind(), format!("{}: {error}", path.display())),
             })?;

@@ -156,9 +156,10 @@ async fn the_boot_is_not_written_again_while_it_is_the_same() {
     assert_eq!(inode(&cluster), before);
 }
 
-// Mutation: while something urgent is written at least every ten seconds, it is not taken again.
+// Mutation: while something urgent is written at least every ten seconds, the reserve is not
+// allocated again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn room_that_was_used_is_taken_again_while_urgent_writes_go_on() {
+async fn a_used_reserve_is_allocated_again_while_urgent_writes_continue() {
     let cluster = Cluster::of(1).await;
     let reserve = cluster.dir(1).join("log/reserve");
     until("room is kept", || reserve.exists()).await;
@@ -189,16 +190,16 @@ async fn the_node_is_notified_when_raft_ends_because_of_its_storage() {
     replica.shutdown().await;
 }
 
-// The floor would refuse this log; without it only the torn end tells. Mutations: a vote
-// restriction that is over from the start fails the first check; without `allow_log_reversion` the
-// leader panics.
+// The floor would refuse this log; without it only the torn end shows the loss. Mutations: a vote
+// restriction that ends immediately fails the first check; without `allow_log_reversion` the leader
+// panics.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_log_lost_its_end_does_not_vote_until_it_has_caught_up() {
     let mut cluster = Cluster::of(3).await;
     cluster.write(create_key("k", 1)).await;
     let leader = cluster.leader().await;
     let torn = (1..=3).find(|n| *n != leader).unwrap();
-    // While the leader goes on.
+    // While the leader keeps running.
     lose_the_end(&mut cluster, torn).await;
     cluster.start(torn).await.unwrap();
     cluster.write(create_key("l", 2)).await;

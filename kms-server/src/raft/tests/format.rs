@@ -19,7 +19,8 @@ fn format_on(cluster: &Cluster, node: u64) -> u32 {
     replica.read(|index| index.cluster().map_or(0, |cluster| cluster.format_version))
 }
 
-// Mutation: a leader that counts who does not tell as knowing raises with the second node away.
+// Mutation: a leader that assumes that unresponsive members support the format raises it while the
+// second node is down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_format_rises_when_the_last_member_knows_it_and_an_older_program_stops_there() {
     let mut cluster = Cluster::of(3).await;
@@ -50,7 +51,7 @@ async fn the_format_rises_when_the_last_member_knows_it_and_an_older_program_sto
     assert_eq!(stopped.unwrap(), expected);
 }
 
-// Mutation: refused by apply alone, the command stands in the log of members that cannot read it.
+// Mutation: refused by apply alone, the command is in the log of members that cannot read it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_of_a_newer_format_never_reaches_the_log() {
     let cluster = Cluster::begin_in(FORMAT_FIRST).await;
@@ -117,7 +118,7 @@ async fn an_older_program_that_cannot_read_entries_stops_with_a_reason() {
         send_unreadable(&cluster, FORMAT_VERSION).await,
         Code::InvalidArgument
     );
-    // Damage on the way, not a format: it goes on.
+    // Corruption in transit, not a newer format: the node keeps running.
     cluster.write(create_key("with-both", 1)).await;
     assert_ne!(older.status().role, ReplicaRole::Stopped);
 

@@ -137,8 +137,8 @@ async fn leadership_is_handed_over() {
     let leader = cluster.leader().await;
     let begun = sys::clock::monotonic();
     let replica = &cluster.nodes[&leader].replica;
-    let heir = replica.transfer_targets()[0];
-    assert_eq!(replica.transfer_to(heir).await, Some(heir));
+    let target = replica.transfer_targets()[0];
+    assert_eq!(replica.transfer_to(target).await, Some(target));
     println!("handed over in {:?}", begun.elapsed());
     until("another leader", || {
         cluster.nodes.iter().any(|(number, node)| {

@@ -54,12 +54,12 @@ async fn writes_and_barriers_of_64_clients() {
             for number in 0..EACH {
                 let id = client * EACH + number;
                 let command = create_key(&format!("k{id}"), id);
-                let asked = sys::clock::monotonic();
+                let sent_at = sys::clock::monotonic();
                 replica
                     .propose(Proposal::internal(1, command))
                     .await
                     .unwrap();
-                times.push(asked.elapsed());
+                times.push(sent_at.elapsed());
             }
             times
         }

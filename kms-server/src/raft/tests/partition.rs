@@ -51,7 +51,7 @@ async fn another_serves_writes(cluster: &Cluster, former: u64) -> u64 {
 }
 
 // Mutation: without `quorum_loss_probe_interval` the former leader's heartbeats keep the hub, the
-// only node that reaches a quorum, from standing for election, and nobody ever serves a write.
+// only node that reaches a quorum, from campaigning, and nobody ever serves a write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_without_a_quorum_lets_the_one_follower_that_it_reaches_lead() {
     let (cluster, leader, hub) = cut_to_one_link(false).await;

@@ -44,27 +44,27 @@ async fn leadership_is_only_transferred_to_voters() {
     assert_eq!(leader.transfer_targets(), []);
 }
 
-/// Another than this heir leads in the end.
-async fn is_not_taken_by(cluster: &Cluster, leader: &Replica, heir: NodeId) {
-    let leads = leader.transfer_to(heir).await;
-    assert_ne!(leads, Some(heir));
-    assert_ne!(cluster.leader().await, heir.0);
+/// Checks that a node other than `target` leads after the transfer.
+async fn is_not_taken_by(cluster: &Cluster, leader: &Replica, target: NodeId) {
+    let leads = leader.transfer_to(target).await;
+    assert_ne!(leads, Some(target));
+    assert_ne!(cluster.leader().await, target.0);
 }
 
-// Mutation: Raft alone lets it lead, for an order to take over is no election that it stands for.
+// Mutation: Raft alone lets it lead, because disabling elections does not prevent a transfer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_about_to_stop_takes_no_leadership_over() {
-    let (cluster, leader, [heir, _]) = three().await;
+    let (cluster, leader, [target, _]) = three().await;
     // Since the leader asked.
-    cluster.nodes[&heir.0].replica.retire();
-    is_not_taken_by(&cluster, &leader, heir).await;
+    cluster.nodes[&target.0].replica.retire();
+    is_not_taken_by(&cluster, &leader, target).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_sealed_takes_no_leadership_over() {
-    let (cluster, leader, [heir, _]) = three().await;
-    cluster.nodes[&heir.0].replica.set_sealed(true);
-    is_not_taken_by(&cluster, &leader, heir).await;
+    let (cluster, leader, [target, _]) = three().await;
+    cluster.nodes[&target.0].replica.set_sealed(true);
+    is_not_taken_by(&cluster, &leader, target).await;
 }
 
 // Mutation: two targets at once compete, and either leads.

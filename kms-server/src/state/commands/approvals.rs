@@ -149,7 +149,7 @@ impl RequestApproval {
         if alive.is_none() {
             check_capacity(context.index, context.now_ms, &proposer)?;
         }
-        let place = RecordPath::approval(&id);
+        let path = RecordPath::approval(&id);
         let former_sealed = former.map(|former| &former.sealed);
         let expires_ms = context.now_ms.saturating_add(APPROVAL_TTL_MS);
         let record = ApprovalRecord {
@@ -158,7 +158,7 @@ impl RequestApproval {
             message: self.message.clone(),
             resource: self.resource.clone(),
             request_sha256: self.request_sha256,
-            sealed: sealed::check_sealed(context.cluster_id, &place, former_sealed, &self.sealed)?,
+            sealed: sealed::check_sealed(context.cluster_id, &path, former_sealed, &self.sealed)?,
             target_revision: self.target_revision,
             expires_ms,
             approver: None,

@@ -18,7 +18,7 @@ pub struct AnchorArchive {
     pub gateway_id: String,
     /// Which of its archives.
     pub archive_id: [u8; 16],
-    /// How many entries stand before these.
+    /// How many entries precede these.
     pub after: u64,
     /// The head that the gateway has there.
     pub head: [u8; 32],
@@ -212,8 +212,8 @@ impl ReportArchive {
                     .all(|it| it.first <= it.last && it.count > 0)
         };
         let worded = |report: &ReportedRewrap| {
-            let is_word = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';
-            report.reason.len() <= REASON_BYTES_MAX && report.reason.bytes().all(is_word)
+            let is_reason_byte = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';
+            report.reason.len() <= REASON_BYTES_MAX && report.reason.bytes().all(is_reason_byte)
         };
         match fits && self.keys.iter().all(ordered) && self.rewraps.iter().all(worded) {
             true => Ok(()),

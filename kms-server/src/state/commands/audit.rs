@@ -182,12 +182,12 @@ mod tests {
         anchor(&mut index, 3, 3, false);
         anchor(&mut index, 6, 4, true);
         let trail = index.audit_trail(NodeId(1)).unwrap();
-        let told: Vec<_> = trail
+        let summary: Vec<_> = trail
             .anchors
             .iter()
             .map(|it| (it.sequence, it.hash[0], it.fork))
             .collect();
-        assert_eq!(told, [(5, 1, false), (3, 3, true), (6, 4, false)]);
+        assert_eq!(summary, [(5, 1, false), (3, 3, true), (6, 4, false)]);
         assert_eq!(index.audit_trails().count(), 1, "unknown nodes have no log");
     }
 }

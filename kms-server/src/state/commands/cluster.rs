@@ -185,7 +185,7 @@ mod tests {
     }
 }
 
-/// A node that is removed for good.
+/// A node that is removed permanently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemoveNode {
     /// Which node.

@@ -17,7 +17,7 @@ use crate::state::{
 pub struct EnrollDevice {
     /// Its id.
     pub device_id: String,
-    /// The edge gateway that speaks for it; empty means any.
+    /// The edge gateway that acts on its behalf; empty means any.
     pub gateway: String,
     /// The inventory, a sealed record of revision 1.
     #[serde(with = "serde_bytes")]
@@ -41,9 +41,9 @@ impl EnrollDevice {
         if self.offline_allowance_s > ALLOWANCE_MAX_S {
             return Err(Refusal::TooLarge);
         }
-        let place = RecordPath::device(&self.device_id, self.key.key_id);
+        let path = RecordPath::device(&self.device_id, self.key.key_id);
         let sealed =
-            sealed::check_sealed(context.cluster_id, &place, None, &self.sealed_inventory)?;
+            sealed::check_sealed(context.cluster_id, &path, None, &self.sealed_inventory)?;
         self.key.create(context, KeyType::default())?;
         if self.offline_allowance_s != ALLOWANCE_DEFAULT_S {
             let initial = ContainmentRecord::initial(&self.device_id, self.offline_allowance_s);
@@ -75,7 +75,7 @@ impl EnrollDevice {
 pub struct ReenrollDevice {
     /// The id of both.
     pub device_id: String,
-    /// The edge gateway that speaks for it; empty means any.
+    /// The edge gateway that acts on its behalf; empty means any.
     pub gateway: String,
     /// The inventory, a sealed record of the next revision.
     #[serde(with = "serde_bytes")]
@@ -104,9 +104,9 @@ impl ReenrollDevice {
         if self.offline_allowance_s > ALLOWANCE_MAX_S {
             return Err(Refusal::TooLarge);
         }
-        let place = RecordPath::device(&self.device_id, former.key_id);
+        let path = RecordPath::device(&self.device_id, former.key_id);
         let (cluster_id, record) = (context.cluster_id, &self.sealed_inventory);
-        let sealed = sealed::check_sealed(cluster_id, &place, Some(&former.sealed), record)?;
+        let sealed = sealed::check_sealed(cluster_id, &path, Some(&former.sealed), record)?;
         let device = DeviceRecord {
             state: DeviceState::Active,
             gateway: self.gateway.clone(),
@@ -145,7 +145,7 @@ impl ReenrollDevice {
     }
 }
 
-/// A device and who speaks for it from now on.
+/// A device and the gateway that acts on its behalf from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveDevice {
     /// Which device.

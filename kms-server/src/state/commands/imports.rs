@@ -53,7 +53,7 @@ impl CreateImport {
         if context.index.is_full_of_imports(context.now_ms) {
             return Err(Refusal::ImportsFull);
         }
-        let place = RecordPath::import(&self.import_id);
+        let path = RecordPath::import(&self.import_id);
         let record = ImportRecord {
             import_id: self.import_id,
             name: self.name.clone(),
@@ -61,7 +61,7 @@ impl CreateImport {
             role: self.role,
             id: self.id.clone(),
             public_key: self.public_key,
-            sealed: sealed::check_sealed(context.cluster_id, &place, None, &self.sealed)?,
+            sealed: sealed::check_sealed(context.cluster_id, &path, None, &self.sealed)?,
             expires_ms: self.expires_ms,
         };
         let (import_id, expires_ms) = (self.import_id, self.expires_ms);

@@ -55,8 +55,8 @@ impl CreateKey {
         if context.index.key_by_name(&self.name).is_some() {
             return Err(Refusal::NameTaken);
         }
-        let place = RecordPath::key_version(key_type, self.key_id, KeyVersion(1), &self.name);
-        let sealed = sealed::check_sealed(context.cluster_id, &place, None, &self.sealed)?;
+        let path = RecordPath::key_version(key_type, self.key_id, KeyVersion(1), &self.name);
+        let sealed = sealed::check_sealed(context.cluster_id, &path, None, &self.sealed)?;
         let created_ms = context.now_ms;
         context.writes.put(
             RecordId::Key(self.key_id),
@@ -183,8 +183,8 @@ impl RotateKey {
             return Err(Refusal::Conflict);
         }
         let version = KeyVersion(self.version);
-        let place = RecordPath::key_version(key_type, self.key_id, version, &key.name);
-        let sealed = sealed::check_sealed(context.cluster_id, &place, None, &self.sealed)?;
+        let path = RecordPath::key_version(key_type, self.key_id, version, &key.name);
+        let sealed = sealed::check_sealed(context.cluster_id, &path, None, &self.sealed)?;
         let mut key = key.clone();
         key.primary = self.version;
         key.revision += 1;
@@ -260,7 +260,7 @@ impl SetKeyMinimum {
         // What may not be opened may not be sealed.
         traits.minimum_encrypt = match self.encrypt {
             0 => traits.minimum_encrypt.max(traits.minimum_decrypt),
-            asked => asked,
+            requested => requested,
         };
         let ordered = traits.minimum_decrypt <= traits.minimum_encrypt;
         if !ordered || traits.minimum_encrypt > key.primary {

@@ -104,7 +104,7 @@ commands! {
     15 forget_gateway: ForgetGateway(ForgetGateway), 5, urgent, none;
     /// Records the heads of audit logs.
     16 anchor_audit: AnchorAudit(AnchorAudit), 5, waits, none;
-    /// Removes a node from the cluster for good.
+    /// Removes a node from the cluster permanently.
     17 remove_node: RemoveNode(RemoveNode), 5, urgent, none;
     /// Raises the version of everything stored.
     18 raise_format: RaiseFormat(RaiseFormat), 5, waits, none;

@@ -47,13 +47,13 @@ impl PutPolicy {
         if revision != self.expected_revision {
             return Err(Refusal::Conflict);
         }
-        let place = RecordPath::policy(&self.policy_id);
+        let path = RecordPath::policy(&self.policy_id);
         let former = (revision != 0).then(|| Sealed {
             revision,
             record: Vec::new(),
         });
         let sealed =
-            sealed::check_sealed(context.cluster_id, &place, former.as_ref(), &self.sealed)?;
+            sealed::check_sealed(context.cluster_id, &path, former.as_ref(), &self.sealed)?;
         context.counters.policy_epoch += 1;
         forget_end(context.index, &mut context.writes, &self.policy_id);
         let id = &self.policy_id;

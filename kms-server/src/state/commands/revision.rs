@@ -24,7 +24,7 @@ pub(super) fn device(index: &Index, id: &str) -> u64 {
     index.device(id).map_or(0, |device| device.revision)
 }
 
-/// The epoch of the order that stands for a device.
+/// The epoch of the order in force for a device.
 pub(super) fn order(index: &Index, device_id: &str) -> u64 {
     index.containment(device_id).epoch
 }

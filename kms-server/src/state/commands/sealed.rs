@@ -10,7 +10,7 @@ use envelope::record::RecordHeader;
 use crate::state::limits::SEALED_BYTES_MAX;
 use crate::state::{RecordPath, Refusal, Sealed};
 
-/// Accepts `record` as the successor of `former` at `place`.
+/// Accepts `record` as the successor of `former` at `path`.
 ///
 /// # Errors
 /// [`Refusal::Conflict`] when its revision is not the next: it was sealed for a state that is no
@@ -18,7 +18,7 @@ use crate::state::{RecordPath, Refusal, Sealed};
 /// another cluster's, key's or kind's: that only an error of a leader's program brings about.
 pub(super) fn check_sealed(
     cluster_id: ClusterId,
-    place: &RecordPath,
+    path: &RecordPath,
     former: Option<&Sealed>,
     record: &[u8],
 ) -> Result<Sealed, Refusal> {
@@ -26,7 +26,7 @@ pub(super) fn check_sealed(
         return Err(Refusal::TooLarge);
     }
     let header = RecordHeader::parse(record).map_err(|_| Refusal::RecordUnfit)?;
-    if header.cluster_id != cluster_id || !place.purpose(&header) {
+    if header.cluster_id != cluster_id || !path.purpose(&header) {
         return Err(Refusal::RecordUnfit);
     }
     let next = former.map_or(Some(1), |former| former.revision.checked_add(1));

@@ -21,9 +21,9 @@ pub(crate) fn key_id(number: u64) -> KeyId {
 pub(crate) static RING: LazyLock<KeyRing> = LazyLock::new(|| KeyRing::generate(CLUSTER));
 
 /// A sealed record of that cluster.
-pub(crate) fn record(place: &RecordPath, revision: u64) -> Vec<u8> {
+pub(crate) fn record(path: &RecordPath, revision: u64) -> Vec<u8> {
     let plaintext = format!("revision {revision}");
-    RING.seal(place, revision, 1, plaintext.as_bytes()).unwrap()
+    RING.seal(path, revision, 1, plaintext.as_bytes()).unwrap()
 }
 
 /// Begins a cluster whose first node is 1.
@@ -57,22 +57,22 @@ pub(crate) fn genesis() -> Genesis {
 
 /// Makes a key whose id comes from `number`.
 pub(crate) fn create_key(name: &str, number: u64) -> Command {
-    let place = RecordPath::key_version(KeyType::Aes256Gcm, key_id(number), KeyVersion(1), name);
+    let path = RecordPath::key_version(KeyType::Aes256Gcm, key_id(number), KeyVersion(1), name);
     Command::CreateKey(CreateKey {
         key_id: key_id(number),
         name: name.to_owned(),
-        sealed: record(&place, 1),
+        sealed: record(&path, 1),
     })
 }
 
 /// Makes a key of a type of its own, with a public key where it has one.
 pub(crate) fn create_typed_key(name: &str, number: u64, key_type: KeyType) -> CreateTypedKey {
-    let place = RecordPath::key_version(key_type, key_id(number), KeyVersion(1), name);
+    let path = RecordPath::key_version(key_type, key_id(number), KeyVersion(1), name);
     CreateTypedKey {
         key: CreateKey {
             key_id: key_id(number),
             name: name.to_owned(),
-            sealed: record(&place, 1),
+            sealed: record(&path, 1),
         },
         key_type,
         public_key: public_key(key_type, 1),
@@ -80,7 +80,7 @@ pub(crate) fn create_typed_key(name: &str, number: u64, key_type: KeyType) -> Cr
     }
 }
 
-/// What stands for the public key of a version; empty for types that have none.
+/// A placeholder for the public key of a version; empty for types that have none.
 pub(crate) fn public_key(key_type: KeyType, version: u32) -> Vec<u8> {
     match key_type.algorithm() {
         Some(_) => format!("public key {version}").into_bytes(),

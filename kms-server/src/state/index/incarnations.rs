@@ -4,7 +4,7 @@ use crate::state::records::incarnations::{HeldKey, IncarnationRecord};
 use crate::state::{IdentityState, Index, Record, RecordId, Role, SpkiHash};
 
 impl Index {
-    /// In which incarnation an identity is, and which ones are over.
+    /// In which incarnation an identity is, and which ones have ended.
     pub fn incarnation(&self, role: Role, id: &str) -> IncarnationRecord {
         match self.get(&RecordId::Incarnation(role, id.to_owned())) {
             Some(Record::Incarnation(found)) => found.clone(),
@@ -64,7 +64,7 @@ impl Index {
     pub fn is_revoked(&self, role: Role, id: &str, spki_sha256: &SpkiHash) -> bool {
         let holder = (role == Role::Device).then(|| self.holder(id, spki_sha256));
         let is_held_by_former = holder.flatten().is_some_and(|held| self.has_ended(held));
-        // Which incarnation had a key is not stored. It is taken for the last one before this one.
+        // Which incarnation had a key is not stored. It is assumed to be the previous one.
         let ended = self.ended_incarnation(role, id);
         let former = self.incarnation(role, id).current.saturating_sub(1);
         is_held_by_former || (ended > 0 && ended >= former)

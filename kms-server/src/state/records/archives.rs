@@ -30,7 +30,7 @@ pub struct AnchoredArchive {
 /// Archives that a gateway can have in its life: it begins one when its disk is lost.
 pub const ARCHIVES_MAX: usize = 16;
 
-/// So many wrapped data keys lie under these versions of a key. If a key has very many versions,
+/// How many data keys are wrapped under these versions of a key. If a key has very many versions,
 /// the newest are reported together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CensusRange {

@@ -14,7 +14,7 @@ pub enum ContainLevel {
     Restrict,
     /// No flow continues, until it is released.
     Isolate,
-    /// No flow continues, for good.
+    /// All flows are stopped permanently.
     Revoke,
 }
 

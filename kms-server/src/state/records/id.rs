@@ -64,7 +64,7 @@ impl fmt::Display for Role {
     }
 }
 
-/// On which side of the tunnel a gateway stands.
+/// On which side of the tunnel a gateway is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum GatewayRole {
     /// Beside the devices.

@@ -14,7 +14,7 @@ pub type SpkiHash = [u8; 32];
 pub enum IdentityState {
     /// It is.
     Active,
-    /// It is not, for good.
+    /// It is permanently refused.
     Revoked,
 }
 
@@ -93,7 +93,7 @@ pub struct Consumption {
 pub enum DeviceState {
     /// It may.
     Active,
-    /// It may not, for good.
+    /// It is permanently forbidden to communicate.
     Revoked,
 }
 

@@ -14,7 +14,7 @@ pub(crate) const IMPORTS_MAX: usize = 64;
 /// The longest that one is under way.
 pub const IMPORT_TTL_MAX_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// A key pair that was made for one import. Gone once it is used or its time is over.
+/// A key pair that was made for one import. Deleted once it is used or has expired.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportRecord {
     /// Random.

@@ -1,6 +1,6 @@
 //! How often an id was enrolled again, and which gateways have the keys of a device's certificates.
 //!
-//! An id of a gateway or device goes on after a revocation, and a device at another gateway, as
+//! An id of a gateway or device continues after a revocation, and a device at another gateway, as
 //! another incarnation (ADR 0044). Certificates name it; those of the former ones are refused by
 //! nodes, and by gateways that receive [`Index::ended_incarnation`].
 

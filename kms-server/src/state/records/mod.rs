@@ -83,7 +83,7 @@ pub enum RecordId {
     RotationDue(u64, #[serde(with = "super::wire::id16")] KeyId),
     /// An import under way.
     Import(ImportId),
-    /// When such an import is over.
+    /// When such an import expires.
     ImportExpiry(u64, ImportId),
     /// That a key was imported.
     KeyOrigin(#[serde(with = "super::wire::id16")] KeyId),
@@ -93,7 +93,7 @@ pub enum RecordId {
     Quota(Role, String),
     /// A request that waits for a second operator, or was approved.
     Approval(ApprovalId),
-    /// When such a request is over.
+    /// When such a request expires.
     ApprovalExpiry(u64, ApprovalId),
     /// Who made a join token for an operator, by the token's id.
     TokenMakers([u8; 16]),

@@ -51,18 +51,18 @@ pub enum Outcome {
     },
     /// The certificate may be handed out.
     CertificateRecorded,
-    /// The announcement stands.
+    /// The announcement is stored.
     GatewayAnnounced,
-    /// The policy stands.
+    /// The policy is stored.
     PolicyPut {
         /// The policy epoch from now on.
         policy_epoch: u64,
     },
-    /// The order stands.
+    /// The order is stored.
     ContainmentOrdered,
-    /// The allowance stands.
+    /// The allowance is stored.
     OfflineAllowanceSet,
-    /// The acknowledgement stands.
+    /// The acknowledgement is stored.
     ContainmentAcknowledged,
     /// Nobody waits for the order any more.
     ContainmentSettled,
@@ -138,10 +138,10 @@ pub enum Outcome {
         #[serde(with = "crate::state::wire::id16")]
         key_id: KeyId,
     },
-    /// The report stands.
+    /// The report is stored.
     ArchiveReported,
     /// The ledger is followed so far.
     ArchiveAnchored,
-    /// The gateway speaks for the device.
+    /// The device is assigned to the gateway.
     DeviceMoved,
 }

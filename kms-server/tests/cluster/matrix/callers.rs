@@ -78,7 +78,7 @@ impl Who {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Credential {
     Good,
-    /// Of an identity that was revoked, removed, or joined anew with another key.
+    /// Of an identity that was revoked, removed, or joined again with another key.
     Revoked,
     Expired,
     /// Of another authority.
@@ -175,8 +175,8 @@ pub(super) async fn all(cluster: &Cluster) -> Vec<Holder> {
         let theirs = format!("foreign-{}", who.name());
         let theirs = IdentityDir::new(cluster.dir.path().join(theirs));
         let issued = foreign.issue_for_csr(&theirs.create_csr().unwrap(), &id);
-        let stranger = theirs.identity_with(&issued, genuine.ca()).unwrap();
-        shown.push(((who, Credential::Foreign), Some(stranger), csr.clone()));
+        let foreign_identity = theirs.identity_with(&issued, genuine.ca()).unwrap();
+        shown.push(((who, Credential::Foreign), Some(foreign_identity), csr.clone()));
         let former = revoked(cluster, &edge, who).await;
         shown.push(((who, Credential::Revoked), Some(former), csr));
     }
@@ -208,7 +208,7 @@ async fn enlist(cluster: &Cluster, role: Role, id: &str) -> Client {
     cluster.enlist(role, id).await
 }
 
-/// The folder of whoever is in good standing.
+/// The folder of a valid identity.
 async fn good(cluster: &Cluster, edge: &Client, who: Who) -> IdentityDir {
     let folder = |name: &str| IdentityDir::new(cluster.dir.path().join(name));
     match who {

@@ -172,13 +172,13 @@ impl Made {
 
     /// Data of a key that this cluster never had.
     async fn use_foreign_material(&mut self, operator: &Client) {
-        let stranger = format!("stranger-{}", self.name.replace('/', "-"));
+        let other_name = format!("stranger-{}", self.name.replace('/', "-"));
         let new = NewKey {
             key_type: self.key_type,
-            ..NewKey::from(&stranger)
+            ..NewKey::from(&other_name)
         };
         let id = operator.create_key(new).await.unwrap().id;
-        self.use_first(operator, &stranger).await;
+        self.use_first(operator, &other_name).await;
         for bytes in [&mut self.made, &mut self.wrapped] {
             let at = bytes.windows(16).position(|window| window == id.as_bytes());
             if let Some(at) = at {

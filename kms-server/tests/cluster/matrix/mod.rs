@@ -40,13 +40,13 @@ fn every_rpc_and_every_action_has_a_row() {
         missing.is_empty(),
         "give them a row in expected.txt: {missing:?}"
     );
-    let gone: Vec<_> = cases.difference(&contract).collect();
-    assert!(gone.is_empty(), "no RPC of the contract: {gone:?}");
-    let is_asked = |action: &Action| rows.iter().any(|row| row.actions.contains(action));
+    let obsolete: Vec<_> = cases.difference(&contract).collect();
+    assert!(obsolete.is_empty(), "no RPC of the contract: {obsolete:?}");
+    let is_covered = |action: &Action| rows.iter().any(|row| row.actions.contains(action));
     let never: Vec<_> = Action::ALL
         .iter()
         .copied()
-        .filter(|action| !is_asked(action))
+        .filter(|action| !is_covered(action))
         .collect();
     assert!(never.is_empty(), "no row asks for these actions: {never:?}");
 }

@@ -179,8 +179,8 @@ fn batch(item: Use) -> Vec<u8> {
     v1::BatchRequest { items }.encode_to_vec()
 }
 
-fn one_use(asked: Use) -> Vec<u8> {
-    let item = Some(v1::BatchItem { r#use: Some(asked) });
+fn one_use(key_use: Use) -> Vec<u8> {
+    let item = Some(v1::BatchItem { r#use: Some(key_use) });
     v1::UseKeysRequest { number: 7, item }.encode_to_vec()
 }
 

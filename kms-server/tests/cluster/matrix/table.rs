@@ -55,7 +55,7 @@ impl Row {
         let peers = self.path.starts_with("/ward.peer.");
         match (peers, holder.credential) {
             (_, Credential::Nobodys | Credential::Foreign) => return "HUNG_UP",
-            // A node that was removed is told so, that it stops.
+            // A removed node gets a reason of its own, so that it stops.
             (true, Credential::Revoked) if holder.who == Who::Node => return "NODE_REMOVED",
             (true, Credential::Revoked) => return "HUNG_UP",
             // Between nodes a member's key counts, and no date.
@@ -92,7 +92,7 @@ impl Row {
         self.names(who.name()) || (there && self.names(&scoped))
     }
 
-    fn names(&self, word: &str) -> bool {
-        self.who.contains(&word)
+    fn names(&self, term: &str) -> bool {
+        self.who.contains(&term)
     }
 }

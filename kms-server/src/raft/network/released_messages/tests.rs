@@ -1,5 +1,5 @@
 //! What is not openraft's own form is read as the first release reads and writes it. The bytes of
-//! all messages stand in `stored`.
+//! all messages are in `stored`.
 
 use openraft::alias::LeaderIdOf;
 use openraft::raft::ConflictHint;
@@ -22,7 +22,7 @@ fn leads(term: u64, node: u64) -> Vote {
 #[test]
 fn a_request_for_a_vote_is_read_and_written_as_the_first_release_does() {
     let followed = leads(2, 1);
-    let asks = |from: Option<Vote>, sent: &str, released: &str, read: Option<Vote>| {
+    let check_request = |from: Option<Vote>, sent: &str, released: &str, read: Option<Vote>| {
         let request = VoteRequest::<TypeConfig> {
             vote: Vote::new(3, NodeId(2)),
             last_log_id: Some(log_id(2, 1, 300)),
@@ -47,10 +47,10 @@ fn a_request_for_a_vote_is_read_and_written_as_the_first_release_does() {
         }
     };
     let plain = "030200010201ac0200";
-    asks(None, plain, plain, None);
+    check_request(None, plain, plain, None);
     let hands_over = "030200010201ac0201";
     let named = format!("{hands_over}010501");
-    asks(Some(leads(1, 5)), &named, hands_over, Some(followed));
+    check_request(Some(leads(1, 5)), &named, hands_over, Some(followed));
 }
 
 #[test]

@@ -26,7 +26,7 @@ fn chain(archive: u8, entries: &[u8]) -> LedgerChain {
     chain
 }
 
-/// What `gateway` tells: entries that follow others.
+/// What `gateway` reports: entries that follow others.
 fn anchor(gateway: &str, archive: u8, before: &[u8], entries: &[u8]) -> Command {
     let after = chain(archive, before);
     let entries = entries.iter().flat_map(|it| [*it; LEDGER_ENTRY_BYTES]);

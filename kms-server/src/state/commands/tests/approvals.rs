@@ -161,8 +161,8 @@ fn nobody_can_approve_requests_of_their_own_or_their_inviter() {
     }
     assert_eq!(approve(&mut state, "bob"), Ok(Outcome::RequestApproved));
     // What carol asks for alice may approve: it is the other way round.
-    let asked_by_carol = request_command(&state, [8; 16]);
-    by(&mut state, "carol", asked_by_carol).unwrap();
+    let requested_by_carol = request_command(&state, [8; 16]);
+    by(&mut state, "carol", requested_by_carol).unwrap();
 }
 
 #[test]

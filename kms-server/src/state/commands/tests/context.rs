@@ -24,8 +24,8 @@ fn a_decision_under_former_policies_is_refused() {
     let former = decided(&state, "k", 1, 1);
     state.run(policy("p", 0)).unwrap();
     assert_eq!(state.propose(former).0, Err(Refusal::StaleGuard));
-    let anew = decided(&state, "k", 1, 1);
-    assert!(state.propose(anew).0.is_ok());
+    let reevaluated = decided(&state, "k", 1, 1);
+    assert!(state.propose(reevaluated).0.is_ok());
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn request(caller: &str, request: u8, time_ms: u64, command: Command) -> Proposa
 fn a_repetition_gets_the_first_answer() {
     let mut state = State::begun();
     let first = state.propose(request("alice", 1, START, create_key("k", 1)));
-    // Sealed anew, as a leader would: another key id, the same intent.
+    // Sealed again, as a leader would: another key id, the same intent.
     let again = state.propose(request("alice", 1, START + 9, create_key("k", 2)));
     assert_eq!(again, first);
     assert!(state.index.key(&key_id(2)).is_none());

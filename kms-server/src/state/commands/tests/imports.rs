@@ -1,4 +1,4 @@
-//! CreateImport, ImportKey, and imports whose time is over.
+//! CreateImport, ImportKey, and expired imports.
 
 use super::*;
 use crate::state::commands::testing::create_typed_key;
@@ -41,8 +41,8 @@ fn an_import_makes_one_key_and_is_deleted() {
     let import_id = [1; 16];
     let begun = state.run(create(begin_import(1, "k")));
     assert_eq!(begun, Ok(Outcome::ImportCreated { import_id }));
-    let kept = state.index.import(&import_id).unwrap();
-    assert_eq!((&*kept.name, &*kept.id), ("k", "alice"));
+    let stored = state.index.import(&import_id).unwrap();
+    assert_eq!((&*stored.name, &*stored.id), ("k", "alice"));
     let made = state.run(finish(finish_import(1, "k", 1, 9)));
     assert_eq!(made, Ok(Outcome::KeyCreated { key_id: key_id(1) }));
     let key = state.index.key_by_name("k").unwrap();
@@ -144,7 +144,7 @@ fn imports_are_few_short_and_of_names_that_keys_may_have() {
     }
     state.refuse(create(begin_import(64, "k")), Refusal::IdExists);
     state.refuse(create(begin_import(65, "k")), Refusal::ImportsFull);
-    // One that is over makes room, swept away or not.
+    // An expired import does not count against the limit, even before it is deleted.
     state.now_ms = START + HOUR_MS;
     let next = CreateImport {
         expires_ms: START + 2 * HOUR_MS,

@@ -81,7 +81,8 @@ fn only_a_token_made_after_the_revocation_brings_a_gateway_back() {
     assert_eq!((now.current, now.ended, now.readmission), (2, 1, None));
     // Mutation: a token of before the revocation takes the id from whoever has it now.
     state.refuse(consume(2, 2, Role::Gateway), Refusal::TokenInvalid);
-    // Whoever joins anew without a revocation takes nothing from certificates that others look at.
+    // Joining again without a revocation does not end the incarnations that others check
+    // certificates against.
     join(&mut state, "edge", 4).unwrap();
     let now = state.index.incarnation(Role::Gateway, "edge");
     assert_eq!((now.current, now.ended), (3, 1));
@@ -156,7 +157,7 @@ fn a_device_s_certificate_of_an_older_format_does_not_renew_itself() {
     let refused = run_as(&mut state, (Role::Device, "mon-1", 11), renewal.clone());
     assert_eq!(refused, Err(Refusal::KeyHeldByFormer));
 
-    // A gateway that is accepted goes on with the same key, and is known to have it from then on.
+    // A gateway that is accepted continues with the same key, and is known to have it from then on.
     join(&mut state, "east", 2).unwrap();
     certify(&mut state, ("east", 2), "mon-1", 11).unwrap();
     run_as(&mut state, (Role::Device, "mon-1", 11), renewal).unwrap();
@@ -201,7 +202,7 @@ fn a_revoked_device_comes_back_with_the_next_version_of_its_key() {
     join(&mut state, "edge", 1).unwrap();
     state.run(enroll("mon-1", "device/mon-1", 1)).unwrap();
     certify(&mut state, ("edge", 1), "mon-1", 11).unwrap();
-    let anew = |state: &State, inventory: u64| {
+    let reenroll = |state: &State, inventory: u64| {
         let key = state.index.key(&key_id(1)).unwrap();
         Command::ReenrollDevice(Box::new(ReenrollDevice {
             device_id: "mon-1".to_owned(),
@@ -217,7 +218,7 @@ fn a_revoked_device_comes_back_with_the_next_version_of_its_key() {
             by: "spiffe://ward.test/operator/me".to_owned(),
         }))
     };
-    state.refuse(anew(&state, 2), Refusal::DeviceExists);
+    state.refuse(reenroll(&state, 2), Refusal::DeviceExists);
     let order = OrderContainment {
         device_id: "mon-1".to_owned(),
         level: ContainLevel::Revoke,
@@ -228,9 +229,9 @@ fn a_revoked_device_comes_back_with_the_next_version_of_its_key() {
     state.run(Command::OrderContainment(order)).unwrap();
     state.refuse(move_to("mon-1", ""), Refusal::DeviceRevoked);
     state.refuse(enroll("mon-1", "device/mon-1", 2), Refusal::DeviceExists);
-    state.refuse(anew(&state, 1), Refusal::Conflict);
+    state.refuse(reenroll(&state, 1), Refusal::Conflict);
     let revoked = state.index.containment("mon-1");
-    state.run(anew(&state, 2)).unwrap();
+    state.run(reenroll(&state, 2)).unwrap();
 
     let device = state.index.device("mon-1").unwrap();
     assert_eq!(device.state, DeviceState::Active);

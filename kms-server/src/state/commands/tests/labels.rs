@@ -35,15 +35,15 @@ fn labels_are_set_and_removed_and_the_others_stay() {
         (&[("a", "1"), ("b", "2")], &[], &[("a", "1"), ("b", "2")], 2),
         (&[("a", "1")], &[], &[("a", "1"), ("b", "2")], 2),
         (&[("a", "3")], &["b"], &[("a", "3")], 3),
-        // What is both removed and set stands.
+        // A label that is both removed and set ends up set.
         (&[("a", "4")], &["a"], &[("a", "4")], 4),
         (&[], &["none"], &[("a", "4")], 4),
         (&[], &["a"], &[], 5),
     ];
     for (set, remove, expected, revision) in steps {
         state.run(change(set, remove)).unwrap();
-        let kept = state.index.key_labels(&key_id(1));
-        assert_eq!(kept.cloned().unwrap_or_default(), labels(expected));
+        let stored = state.index.key_labels(&key_id(1));
+        assert_eq!(stored.cloned().unwrap_or_default(), labels(expected));
         let key = state.index.key(&key_id(1)).unwrap();
         // A policy may decide by them: what it permitted before it may refuse now.
         assert_eq!((key.revision, key.epoch), (revision, revision - 1));

@@ -66,7 +66,7 @@ fn a_replaced_policy_has_the_new_expiry() {
     state.run(policy("a", 2)).unwrap();
     pass(&mut state, 1_000_000);
     assert!(state.index.policy("a").is_some());
-    // Put anew by the very entry at which it ends.
+    // Put again by the very entry at which it expires.
     state.run(ending("b", 0, state.now_ms + 10)).unwrap();
     state.now_ms += 10;
     state.run(policy("b", 1)).unwrap();

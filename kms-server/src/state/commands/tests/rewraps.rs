@@ -39,7 +39,7 @@ fn range(first: u32, last: u32, count: u64) -> CensusRange {
     CensusRange { first, last, count }
 }
 
-/// What `gateway` tells in one session: ranges of key 1, and how far it is with a job.
+/// What `gateway` reports in one session: ranges of key 1, and its progress in a job.
 fn report(gateway: &str, session: u8, ranges: &[CensusRange]) -> ReportArchive {
     ReportArchive {
         gateway_id: gateway.to_owned(),
@@ -88,7 +88,7 @@ impl State {
     }
 }
 
-// Mutation: complete when the gateway that tells is done, whatever the others have told.
+// Mutation: complete when the reporting gateway is done, whatever the others have reported.
 #[test]
 fn a_job_is_complete_when_no_gateway_has_anything_left_and_not_before() {
     let mut state = with_cores(&["core-a", "core-b"]);
@@ -106,8 +106,8 @@ fn a_job_is_complete_when_no_gateway_has_anything_left_and_not_before() {
         state.run(progress(gateway, 1, left, leased)).unwrap();
         assert_eq!(state.job().state, RewrapState::Running, "{gateway} {left}");
     }
-    let told = state.index.rewrap_progress(&key_id, "core-a").unwrap();
-    assert_eq!((told.total, told.left), (3, 0), "what was left is done");
+    let reported = state.index.rewrap_progress(&key_id, "core-a").unwrap();
+    assert_eq!((reported.total, reported.left), (3, 0), "what was left is done");
     state.run(progress("core-b", 1, 0, false)).unwrap();
     assert_eq!(state.job().state, RewrapState::Complete);
     assert_eq!(state.job().ended_ms, START);
@@ -132,7 +132,7 @@ fn a_job_is_followed_raised_and_begun_again() {
     state.run(progress("core", 1, 4, false)).unwrap();
     state.run(start(3, 0)).unwrap();
     assert_eq!((state.job().number, state.job().target), (2, 3));
-    // What is told of the former job says nothing about this one.
+    // A report on the former job does not apply to this one.
     state.run(progress("core", 1, 0, false)).unwrap();
     assert_eq!(state.job().state, RewrapState::Running);
     state.run(progress("core", 2, 0, false)).unwrap();
@@ -227,7 +227,7 @@ fn what_a_complete_session_has_not_reported_is_deleted() {
     state.take_report(report("core", 1, &[range(1, 1, 5), range(2, 9, 3)]));
     let all = [("core".to_owned(), vec![range(1, 1, 5), range(2, 9, 3)])];
     assert_eq!(state.census(), all);
-    // The gateway has started again and told nothing of this key yet.
+    // The gateway has restarted and reported nothing about this key yet.
     let begun = ReportArchive {
         keys: Vec::new(),
         whole: false,
@@ -256,8 +256,8 @@ fn a_report_that_is_no_report_is_refused() {
     let refuse = |state: &mut State, report: ReportArchive, refusal| {
         state.refuse(Command::ReportArchive(Box::new(report)), refusal);
     };
-    let stranger = report("stranger", 1, &[]);
-    refuse(&mut state, stranger, Refusal::IdentityNotFound);
+    let from_unknown = report("stranger", 1, &[]);
+    refuse(&mut state, from_unknown, Refusal::IdentityNotFound);
     for ranges in [
         vec![range(2, 1, 1)],
         vec![range(1, 1, 0)],

@@ -102,18 +102,18 @@ fn every_rotation_restarts_the_period() {
 }
 
 #[test]
-fn a_signing_key_begins_anew_too() {
+fn rotating_a_signing_key_also_restarts_its_period() {
     let mut state = State::begun();
     let key = create_typed_key("k", 1, KeyType::Ed25519);
     state.run(Command::CreateTypedKey(key)).unwrap();
     state.run(every(1, HOUR_S, 0)).unwrap();
     state.now_ms += HOUR_MS;
-    let place = RecordPath::key_version(KeyType::Ed25519, key_id(1), KeyVersion(2), "k");
+    let path = RecordPath::key_version(KeyType::Ed25519, key_id(1), KeyVersion(2), "k");
     let rotation = RotateKey {
         key_id: key_id(1),
         expected_revision: 2,
         version: 2,
-        sealed: record(&place, 1),
+        sealed: record(&path, 1),
     };
     let public_key = public_key(KeyType::Ed25519, 2);
     let command = RotateSigningKey {

@@ -49,28 +49,28 @@ fn a_record_of_another_place_or_cluster_is_refused() {
 
     let elsewhere = record(&RecordPath::policy("q"), 1);
     state.refuse(policy_with(0, elsewhere), Refusal::RecordUnfit);
-    let mut stranger = enroll("mon-1", "device/mon-1", 7);
-    if let Command::EnrollDevice(command) = &mut stranger {
+    let mut mismatched = enroll("mon-1", "device/mon-1", 7);
+    if let Command::EnrollDevice(command) = &mut mismatched {
         command.sealed_inventory = record(&RecordPath::device("mon-1", key_id(8)), 1);
     }
-    state.refuse(stranger, Refusal::RecordUnfit);
+    state.refuse(mismatched, Refusal::RecordUnfit);
 }
 
 #[test]
 fn a_record_that_was_sealed_for_a_former_state_is_a_conflict() {
     let mut state = State::begun();
-    let place = RecordPath::policy("p");
+    let path = RecordPath::policy("p");
     for revision in [0, 2, u64::MAX] {
-        let stale = policy_with(0, record(&place, revision));
+        let stale = policy_with(0, record(&path, revision));
         state.refuse(stale, Refusal::Conflict);
     }
-    state.run(policy_with(0, record(&place, 1))).unwrap();
-    // Right about what it replaces, but the record is the one that stands there already.
-    state.refuse(policy_with(1, record(&place, 1)), Refusal::Conflict);
-    state.run(policy_with(1, record(&place, 2))).unwrap();
-    let kept = &state.index.policy("p").unwrap().sealed;
-    assert_eq!(kept.revision, 2);
-    assert_eq!(RING.open(&place, kept).unwrap().expose(), b"revision 2");
+    state.run(policy_with(0, record(&path, 1))).unwrap();
+    // The expected revision is right, but the record is the one that is already stored.
+    state.refuse(policy_with(1, record(&path, 1)), Refusal::Conflict);
+    state.run(policy_with(1, record(&path, 2))).unwrap();
+    let stored = &state.index.policy("p").unwrap().sealed;
+    assert_eq!(stored.revision, 2);
+    assert_eq!(RING.open(&path, stored).unwrap().expose(), b"revision 2");
     let later = create_with(record(&version_of("k", 1, 1), 2));
     state.refuse(later, Refusal::Conflict);
 }

@@ -17,12 +17,12 @@ fn create(key_type: KeyType) -> CreateTypedKey {
 
 /// The next version of the key `k`, sealed as one of this type.
 fn rotation(key_type: KeyType, expected_revision: u64, version: u32) -> RotateKey {
-    let place = RecordPath::key_version(key_type, key_id(1), KeyVersion(version), "k");
+    let path = RecordPath::key_version(key_type, key_id(1), KeyVersion(version), "k");
     RotateKey {
         key_id: key_id(1),
         expected_revision,
         version,
-        sealed: record(&place, 1),
+        sealed: record(&path, 1),
     }
 }
 
@@ -41,8 +41,8 @@ fn a_key_keeps_its_type_and_its_public_key() {
         assert_eq!(made, Ok(Outcome::KeyCreated { key_id: key_id(1) }));
         assert_eq!(state.index.key_traits(&key_id(1)).key_type, key_type);
         let expected = public_key(key_type, 1);
-        let kept = state.index.public_key(&key_id(1), KeyVersion(1));
-        assert_eq!(kept.unwrap_or_default(), expected);
+        let stored = state.index.public_key(&key_id(1), KeyVersion(1));
+        assert_eq!(stored.unwrap_or_default(), expected);
         state.refuse(Command::CreateTypedKey(create(key_type)), Refusal::IdExists);
     }
 }
@@ -95,8 +95,8 @@ fn a_version_that_signs_has_a_public_key_and_no_other_has() {
         let key_id = key_id(1);
         assert_eq!(rotated, Ok(Outcome::KeyRotated { key_id, version: 2 }));
         for version in [1, 2] {
-            let kept = state.index.public_key(&key_id, KeyVersion(version));
-            assert_eq!(kept.unwrap_or_default(), public_key(key_type, version));
+            let stored = state.index.public_key(&key_id, KeyVersion(version));
+            assert_eq!(stored.unwrap_or_default(), public_key(key_type, version));
         }
     }
 }
