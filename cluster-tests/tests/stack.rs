@@ -160,7 +160,7 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
         let searched = report
             .searched
             .iter()
-            .any(|(place, _, bytes)| *place == kind && *bytes > 0);
+            .any(|(searched_kind, _, bytes)| *searched_kind == kind && *bytes > 0);
         assert!(searched, "{kind}: {:?}", report.searched);
     }
     assert_eq!(report.leaks, [], "where none may be");

@@ -88,8 +88,8 @@ fn send(stack: &Stack, device: SocketAddr, bytes: usize, all: usize) {
 fn use_store(plan: &Plan, server: &S3Server) {
     let path = plan.dir.join("core/gateway.toml");
     let settings = fs::read_to_string(&path).expect("the core's settings");
-    let place = toml::to_string(&server.settings(PREFIX)).expect("settings");
-    let settings = format!("{settings}\n[archive.store]\n{place}");
+    let store_settings = toml::to_string(&server.settings(PREFIX)).expect("settings");
+    let settings = format!("{settings}\n[archive.store]\n{store_settings}");
     fs::write(path, settings).expect("the core's settings");
 }
 
@@ -119,12 +119,12 @@ struct Reader {
 
 impl Reader {
     fn new(stack: &Stack, server: &S3Server) -> Self {
-        let place = server.settings(PREFIX);
+        let store_settings = server.settings(PREFIX);
         Self {
             data_dir: stack.dir().to_owned(),
-            url: place.url,
-            endpoint: place.endpoint.expect("the server's own"),
-            credentials: place.credentials.expect("the server's user"),
+            url: store_settings.url,
+            endpoint: store_settings.endpoint.expect("the server's own"),
+            credentials: store_settings.credentials.expect("the server's user"),
         }
     }
 
@@ -189,11 +189,11 @@ impl Reader {
     fn detects_damage(&self, store: &S3Store) {
         let name = segment_name(1);
         let mut bytes = store.read(&name, 0..1 << 40).expect("the segment").bytes;
-        for sound in [false, true] {
+        for intact in [false, true] {
             bytes[LARGE / 2] ^= 1;
             store.put(&name, bytes.clone()).expect("a store that works");
             let verified = self.ward(&["archive", "verify"]);
-            assert_eq!(verified.status.success(), sound);
+            assert_eq!(verified.status.success(), intact);
         }
     }
 }

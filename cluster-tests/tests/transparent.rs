@@ -362,7 +362,7 @@ fn undo(script: &str) -> String {
     lines.map(|line| format!("{line}\n")).collect()
 }
 
-/// Devices reach the server's own address as ever, and the server sees theirs.
+/// Devices still connect to the server's own address, and the server sees theirs.
 fn nobody_notices(family: Family) {
     let Some(mut lab) = Lab::new(family) else {
         return;
@@ -384,7 +384,7 @@ fn nobody_notices(family: Family) {
     }
     long_answers_pass_a_narrow_network(&lab);
     nothing_is_served_in_clear(&lab, &edge);
-    // mon-2 is not taken for mon-1, and has no route to that server.
+    // mon-2 is not mistaken for mon-1, and has no route to that server.
     lab.refusal("mon-2");
     lab.sh("edge", &lab.rules("edge", &["--closed"]));
     let refused = lab.refusal("mon-2");

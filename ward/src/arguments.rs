@@ -30,7 +30,7 @@ pub(crate) struct GlobalOptions {
     /// Call this node only (the N of node-N); it serves or forwards.
     #[arg(long, global = true, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) node: Option<u64>,
-    /// How data is written [default: text; `archive list` and `archive gaps`: json].
+    /// The output format [default: text; `archive list` and `archive gaps`: json].
     #[arg(long, global = true, value_name = "FORMAT", value_enum)]
     pub(crate) output: Option<Format>,
 }
@@ -44,12 +44,12 @@ impl GlobalOptions {
         self.data_dir_typed.then(|| self.data_dir.clone())
     }
 
-    /// The format for verbs whose answer is first for people.
+    /// The format for commands whose output is mainly for people.
     pub(crate) fn format(&self) -> Format {
         self.output.unwrap_or(Format::Text)
     }
 
-    /// The format for verbs whose answer is first for programs.
+    /// The format for commands whose output is mainly for programs.
     pub(crate) fn format_of_lists(&self) -> Format {
         self.output.unwrap_or(Format::Json)
     }

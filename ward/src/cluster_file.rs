@@ -17,7 +17,7 @@ pub(crate) struct ClusterFile {
     /// The trust domain of every SPIFFE id.
     pub(crate) trust_domain: String,
     /// Whether the cluster's genesis and its operator are stored: from then on, nothing in the
-    /// directory is ever made anew.
+    /// directory is ever recreated.
     pub(crate) founded: bool,
     /// The edge gateway's ports.
     pub(crate) edge: EdgePorts,
@@ -152,12 +152,12 @@ impl ClusterFile {
     }
 }
 
-/// Where in the list `node-{number}` stands.
+/// The index of `node-{number}` in the list.
 fn index(number: u64) -> Option<usize> {
     usize::try_from(number.checked_sub(1)?).ok()
 }
 
-/// Only what tells whether the rest can be understood.
+/// Only the version, which decides whether the rest can be parsed.
 #[derive(Deserialize)]
 struct Version {
     format_version: u32,

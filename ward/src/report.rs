@@ -1,6 +1,6 @@
 //! The result of `--check` and of `ward doctor`: a list of findings.
 //!
-//! All checks run before anything is printed, so that a user can mend everything at once. A failed
+//! All checks run before anything is printed, so that a user can fix everything at once. A failed
 //! check makes the command exit with 1, a warning does not.
 
 use serde::Serialize;
@@ -71,8 +71,8 @@ impl Report {
         subject: impl Into<String>,
         error: &(dyn std::error::Error + 'static),
     ) {
-        let words = sys::talk::chain(error);
-        let finding = words.split_whitespace().collect::<Vec<_>>().join(" ");
+        let message = sys::talk::chain(error);
+        let finding = message.split_whitespace().collect::<Vec<_>>().join(" ");
         self.push(Level::Fail, subject.into(), finding, None);
     }
 

@@ -11,7 +11,7 @@ pub(crate) struct Terminal<W> {
     out: W,
     /// Whether the last letter was a CR: with an LF behind it, it is one end of a line.
     after_cr: bool,
-    /// Whether something stands in the last line.
+    /// Whether the last line contains anything.
     in_line: bool,
     /// The beginning of a letter whose other bytes have not come yet.
     begun: Vec<u8>,

@@ -3,7 +3,7 @@
 use comfy_table::presets::NOTHING;
 use sys::talk::visible_value;
 
-/// A table with a heading; columns stand as wide as they need to.
+/// A table with a heading; columns are as wide as their content.
 pub(crate) struct Table(comfy_table::Table);
 
 impl Table {

@@ -25,19 +25,19 @@ impl FromStr for Versioned {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wanted = "write it as it was shown: v, the version, a colon, base64";
+        let usage = "write it as it was shown: v, the version, a colon, base64";
         let (version, bytes) = text
             .trim()
             .strip_prefix('v')
             .and_then(|rest| rest.split_once(':'))
-            .ok_or(wanted)?;
-        let version = version.parse().map_err(|_| wanted)?;
+            .ok_or(usage)?;
+        let version = version.parse().map_err(|_| usage)?;
         match STANDARD.decode(bytes) {
             Ok(bytes) if version > 0 => Ok(Self {
                 version: KeyVersion(version),
                 bytes,
             }),
-            Ok(_) | Err(_) => Err(wanted),
+            Ok(_) | Err(_) => Err(usage),
         }
     }
 }

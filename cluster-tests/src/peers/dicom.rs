@@ -176,15 +176,15 @@ fn quiet(command: &mut Command) -> &mut Command {
 
 /// A request for an association, and a data set under a presentation context that was not accepted.
 /// No server answers it, so that it tests what a device sends unprompted.
-pub fn unanswered(patient: &str) -> Vec<u8> {
+pub fn unanswered(person_name: &str) -> Vec<u8> {
     let titles = format!("\0\x01\0\0{:<16}{:<16}{}", "STORE", "CT1", "\0".repeat(32));
     let application = b"1.2.840.10008.3.1.1.1";
     let mut items = vec![0x10, 0, 0, application.len() as u8];
     items.extend_from_slice(application);
     let request = pdu(1, &[titles.as_bytes(), &items].concat());
     let mut element = vec![0x10, 0, 0x10, 0];
-    element.extend(length(patient.as_bytes()).to_le_bytes());
-    element.extend_from_slice(patient.as_bytes());
+    element.extend(length(person_name.as_bytes()).to_le_bytes());
+    element.extend_from_slice(person_name.as_bytes());
     let value = [&[1, 2], &element[..]].concat();
     let value = [&length(&value).to_be_bytes()[..], &value].concat();
     [request, pdu(4, &value)].concat()

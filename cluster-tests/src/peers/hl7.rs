@@ -95,10 +95,10 @@ pub fn read_frame(stream: &mut TcpStream) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// A result message with a control id and a patient's name, framed.
-pub fn message(control_id: &str, patient: &str) -> Vec<u8> {
+pub fn message(control_id: &str, person_name: &str) -> Vec<u8> {
     let text = format!(
         "MSH|^~\\&|MON|ICU|EHR|HOSP|20261124120000||ORU^R01|{control_id}|P|2.5\r\
-         PID|1||4711||{patient}\r\
+         PID|1||4711||{person_name}\r\
          OBX|1|NM|8867-4^HR||72|/min\r"
     );
     framed(text.as_bytes())

@@ -105,12 +105,12 @@ fn copy(
     let mut buffer = vec![0; 64 * 1024];
     while let Ok(count @ 1..) = from.read(&mut buffer) {
         let bytes = &buffer[..count];
-        let mut said = all.lock().expect("no thread panicked");
+        let mut transcripts = all.lock().expect("no thread panicked");
         match there {
-            true => said[number].from_client.extend_from_slice(bytes),
-            false => said[number].from_server.extend_from_slice(bytes),
+            true => transcripts[number].from_client.extend_from_slice(bytes),
+            false => transcripts[number].from_server.extend_from_slice(bytes),
         }
-        drop(said);
+        drop(transcripts);
         if to.write_all(bytes).is_err() {
             return;
         }
@@ -125,13 +125,13 @@ fn copy(
 ///
 /// # Panics
 /// When they differ, or an object does not open.
-pub fn assert_archived(stack: &Stack, said: &[Transcript]) -> BTreeMap<String, usize> {
+pub fn assert_archived(stack: &Stack, transcripts: &[Transcript]) -> BTreeMap<String, usize> {
     // Ward refuses nothing here, so that an empty connection is the test's own probe.
-    let said = said.iter().filter(|said| **said != Transcript::default());
-    let mut said: Vec<Transcript> = said.cloned().collect();
-    let bytes = said
+    let transcripts = transcripts.iter().filter(|it| **it != Transcript::default());
+    let mut transcripts: Vec<Transcript> = transcripts.cloned().collect();
+    let bytes = transcripts
         .iter()
-        .map(|said| said.from_client.len() + said.from_server.len());
+        .map(|it| it.from_client.len() + it.from_server.len());
     let bytes: usize = bytes.sum();
     let objects = wait::within(wait::DEADLINE, || {
         let objects = stack.objects();
@@ -159,16 +159,16 @@ pub fn assert_archived(stack: &Stack, said: &[Transcript]) -> BTreeMap<String, u
     }
     let mut archived: Vec<Transcript> = flows.into_values().collect();
     archived.sort();
-    said.sort();
+    transcripts.sort();
     assert_eq!(
         archived.len(),
-        said.len(),
+        transcripts.len(),
         "flows in the archive and on the wire"
     );
-    for (archived, said) in archived.iter().zip(&said) {
-        let sizes = [archived, said].map(|it| (it.from_client.len(), it.from_server.len()));
+    for (archived, recorded) in archived.iter().zip(&transcripts) {
+        let sizes = [archived, recorded].map(|it| (it.from_client.len(), it.from_server.len()));
         assert!(
-            archived == said,
+            archived == recorded,
             "the archive differs from the connection: {sizes:?}"
         );
     }
@@ -179,14 +179,14 @@ pub fn assert_archived(stack: &Stack, said: &[Transcript]) -> BTreeMap<String, u
 ///
 /// # Panics
 /// When one is, or was not transferred.
-pub fn assert_encrypted(dir: &Path, said: &[Transcript], texts: &[&str]) {
+pub fn assert_encrypted(dir: &Path, transcripts: &[Transcript], texts: &[&str]) {
     for text in texts {
-        let contains_text = |said: &Transcript| {
-            let both = [&said.from_client, &said.from_server];
+        let contains_text = |transcript: &Transcript| {
+            let both = [&transcript.from_client, &transcript.from_server];
             both.iter().any(|bytes| contains(bytes, text.as_bytes()))
         };
         assert!(
-            said.iter().any(contains_text),
+            transcripts.iter().any(contains_text),
             "no connection transferred {text}"
         );
     }

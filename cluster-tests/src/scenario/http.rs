@@ -66,13 +66,13 @@ pub fn run(ward: &Path, dir: &Path, body: usize) -> Option<Report> {
 /// response ends with the connection.
 fn curl(url: &str, file: &Path) -> String {
     let file = file.display().to_string();
-    let patient = format!("{url}/{QUERY}");
+    let query_url = format!("{url}/{QUERY}");
     let chunked = "Transfer-Encoding: chunked";
     let continues = "Expect: 100-continue";
     let requests: [&[&str]; 6] = [
-        &["--head", &patient],
-        &["--user", "anna:secret", &patient],
-        &["--upload-file", &file, "--header", continues, &patient],
+        &["--head", &query_url],
+        &["--user", "anna:secret", &query_url],
+        &["--upload-file", &file, "--header", continues, &query_url],
         &[
             "--upload-file",
             &file,
@@ -80,9 +80,9 @@ fn curl(url: &str, file: &Path) -> String {
             continues,
             "--header",
             chunked,
-            &patient,
+            &query_url,
         ],
-        &[&patient],
+        &[&query_url],
         &[&format!("{url}/old")],
     ];
     let mut curl = Command::new("curl");

@@ -125,7 +125,7 @@ fn a_vote_outlives_a_power_cut() {
     cluster.kill(leader);
     wait::until("the vote", || cluster.has_ended(voter).then_some(()));
     cluster.cut_power(&[voter]);
-    // No other node can tell it the term of its lost vote.
+    // No other node can send it the term of its lost vote.
     cluster.partition(&[voter], &[leader, other], true);
     cluster.restart(voter);
     let after = wait::until("the term after the power cut", || {

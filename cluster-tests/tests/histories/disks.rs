@@ -135,7 +135,7 @@ fn a_device_is_contained_while_every_disk_is_full() {
     cluster.stop();
 }
 
-// Mutation: a leader that checks only its own disk goes on appending, and its followers have to
+// Mutation: a leader that checks only its own disk continues to append, and its followers must
 // write all that before the order, into the space that is reserved for orders.
 #[test]
 fn a_device_is_contained_while_two_of_three_disks_are_full() {

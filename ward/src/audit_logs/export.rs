@@ -116,9 +116,9 @@ impl<W: Write> LogVisitor for Exporter<W> {
     }
 
     fn missing(&mut self, node: u64, why: Failure) -> Result<(), Failure> {
-        let told = why.to_string();
+        let message = why.to_string();
         self.missing.get_or_insert((node, why));
-        self.section(&Section::Missing { node, why: told })
+        self.section(&Section::Missing { node, why: message })
     }
 
     fn end(&mut self) -> Result<(), Failure> {

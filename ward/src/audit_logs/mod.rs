@@ -17,7 +17,7 @@ use crate::layout::LOCK_FILE;
 
 /// What takes the evidence, in this order: all documents, then node after node with its files.
 pub(crate) trait LogVisitor {
-    /// An anchors document, as a node told it.
+    /// An anchors document, as a node returned it.
     fn document(&mut self, json: &[u8]) -> Result<(), Failure>;
     /// The files of this node follow.
     fn node(&mut self, node: u64) -> Result<(), Failure>;

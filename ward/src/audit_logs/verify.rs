@@ -13,7 +13,7 @@ use crate::error::Failure;
 /// What is trusted before the evidence is looked at.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trust {
-    /// SHA-256 of the authority's public keys; empty trusts what the first document tells.
+    /// SHA-256 of the authority's public keys; if empty, those of the first document are trusted.
     pub(crate) ca_sha256: Vec<[u8; 32]>,
 }
 
@@ -100,12 +100,12 @@ impl Checker {
         };
         let malformed = |InvalidDocument| broken("an anchors document is malformed");
         let cluster_id = first.cluster_id().map_err(malformed)?;
-        let told = first.ca_der().map_err(malformed)?;
+        let listed = first.ca_der().map_err(malformed)?;
         let is_trusted = |der: &Vec<u8>| {
             self.trust.ca_sha256.is_empty()
                 || authority_sha256(der).is_some_and(|hash| self.trust.ca_sha256.contains(&hash))
         };
-        let ca: Vec<_> = told.into_iter().filter(is_trusted).collect();
+        let ca: Vec<_> = listed.into_iter().filter(is_trusted).collect();
         if ca.is_empty() {
             let sentence = "the anchors name another authority than the one that is trusted here: \
                             this is another cluster's evidence, or it was made up";
@@ -201,8 +201,8 @@ impl LogVisitor for Checker {
         };
         let mut log = LogVerifier::new(name, self.keys(&ground, &name));
         for document in &self.documents {
-            for told in document.logs.iter().filter(|log| log.node == node) {
-                if log.expect(told).is_err() {
+            for listed in document.logs.iter().filter(|log| log.node == node) {
+                if log.expect(listed).is_err() {
                     let problem =
                         format!("an anchor that node {} tells is malformed", document.node);
                     self.verdict.problems.push(problem);

@@ -14,7 +14,7 @@ use crate::error::{Failure, Reason};
 use crate::output::{Output, print, prompt};
 use crate::text::{Table, time};
 
-/// Which request, and whether to ask back.
+/// Which request, and whether to ask for confirmation.
 #[derive(Args, Debug)]
 pub(crate) struct ApproveArguments {
     #[command(flatten)]
@@ -27,11 +27,11 @@ pub(crate) struct ApproveArguments {
 /// What to do with approvals.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ApprovalVerb {
-    /// List what waits for a second operator, and what is approved and not done yet.
+    /// List requests that wait for a second operator, or are approved and not yet executed.
     List,
-    /// Show one, with the whole request.
+    /// Show one request in full.
     Show(ApprovalArguments),
-    /// End one, whether or not it was approved.
+    /// Reject a request, whether or not it was approved.
     Reject(ApprovalArguments),
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: ApprovalVerb) -> Result<()
     }
 }
 
-/// Shows the request, asks back, signs.
+/// Shows the request, asks for confirmation, signs.
 pub(super) async fn approve(
     global: &GlobalOptions,
     arguments: ApproveArguments,
@@ -91,7 +91,7 @@ pub(super) async fn approve(
     print(global.format(), &Approved(approved))
 }
 
-/// The one request whose id begins so.
+/// The one request whose id has this prefix.
 async fn find(client: &Client, prefix: &ApprovalPrefix) -> Result<ApprovalRequest, Failure> {
     let waiting = client.list_approvals().await?;
     let ids = waiting.iter().map(|approval| approval.id);
@@ -112,7 +112,7 @@ async fn find(client: &Client, prefix: &ApprovalPrefix) -> Result<ApprovalReques
 }
 
 /// # Errors
-/// Anything but a yes, and a standard input that nobody types at.
+/// Anything but a yes, and a standard input that is not a terminal.
 fn confirm(request: &RequestView) -> Result<(), Failure> {
     let refused = |sentence: &str| Failure::new(Reason::INVALID_ARGUMENT, sentence);
     if !std::io::stdin().is_terminal() {
@@ -152,7 +152,7 @@ struct RejectedView {
 
 impl RequestView {
     /// # Errors
-    /// When what the node shows does not belong together, or this version does not know it.
+    /// When the node's response is inconsistent, or this version does not know the request.
     fn of(shown: ApprovalRequest) -> Result<Self, Failure> {
         shown.statement()?;
         Ok(Self {

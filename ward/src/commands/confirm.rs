@@ -1,4 +1,4 @@
-//! Confirmation before something is revoked for good: lists what stops, and asks for the id again.
+//! Confirmation before a permanent revocation: lists what stops, and asks for the id again.
 //! Scripts have no terminal and are not asked.
 
 use std::io::IsTerminal;

@@ -81,8 +81,8 @@ pub(crate) async fn encrypt(
     Ok(())
 }
 
-/// Decrypts such a stream. Only authenticated chunks are written; exit code 0 alone means that they
-/// are all.
+/// Decrypts such a stream. Only authenticated chunks are written; only exit code 0 means that the
+/// output is complete.
 pub(crate) async fn decrypt(
     global: &GlobalOptions,
     arguments: DecryptArguments,

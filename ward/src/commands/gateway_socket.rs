@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 
 use crate::error::{Failure, Reason};
 
-/// What the gateway carries.
+/// The gateway's flows.
 pub(crate) fn flows_of(config: &Path) -> Result<Vec<FlowState>, Failure> {
     Running::of(config)?.request(&Request::Flows)
 }
@@ -22,7 +22,7 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    /// Reads no more of the file than where that is: the gateway says itself what is wrong with it.
+    /// Reads only `state_dir` from the file: the gateway itself reports other errors in it.
     pub(crate) fn of(config: &Path) -> Result<Self, Failure> {
         let written = ConfigFile::load(config);
         let written = written.map_err(|error| Failure::with_reason("INVALID_ARGUMENT", &error))?;
@@ -31,8 +31,8 @@ impl Running {
     }
 
     pub(crate) fn settings(&self) -> Result<toml::Table, Failure> {
-        let said: String = self.request(&Request::Settings)?;
-        said.parse().map_err(|error| {
+        let response: String = self.request(&Request::Settings)?;
+        response.parse().map_err(|error| {
             let sentence = format!("the gateway's settings cannot be read: {error}");
             Failure::new(Reason::INTERNAL, sentence)
         })
@@ -85,5 +85,5 @@ impl Running {
     }
 }
 
-/// How often it is looked whether the new process answers.
+/// How often the new process is polled.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(50);

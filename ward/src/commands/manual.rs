@@ -20,7 +20,7 @@ pub(crate) struct CompletionsArguments {
 /// Where to.
 #[derive(Args, Debug)]
 pub(crate) struct ManArguments {
-    /// The folder of the pages, made where it is missing, such as /usr/local/share/man/man1.
+    /// The folder for the pages, created if it is missing, such as /usr/local/share/man/man1.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
 }

@@ -156,10 +156,10 @@ pub(crate) enum Verb {
 
 impl Cli {
     /// Parses a command line, and refuses combinations that clap cannot check.
-    pub(crate) fn read(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
-        let words: Vec<OsString> = words.into_iter().collect();
-        let matches = Self::command().try_get_matches_from(&words);
-        let refused = |error| redact::redact(hints::with_hint(error, &words), &words);
+    pub(crate) fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        let args: Vec<OsString> = args.into_iter().collect();
+        let matches = Self::command().try_get_matches_from(&args);
+        let refused = |error| redact::redact(hints::with_hint(error, &args), &args);
         let matches = matches.map_err(refused)?;
         let mut cli = Self::from_arg_matches(&matches)?;
         let source = matches.value_source("data_dir");
@@ -172,7 +172,7 @@ impl Cli {
             }
             cli.global.data_dir = crate::arguments::DATA_DIR.into();
         }
-        match cli.conflict().or_else(|| cli.detached_wait_value(&words)) {
+        match cli.conflict().or_else(|| cli.detached_wait_value(&args)) {
             Some(problem) => Err(verb_of(&matches).error(ErrorKind::ArgumentConflict, problem)),
             None => Ok(cli),
         }
@@ -180,9 +180,9 @@ impl Cli {
 
     /// The problem of a `--wait 10`, whose value would be one more device. With a single device it
     /// is its id.
-    fn detached_wait_value(&self, words: &[OsString]) -> Option<String> {
+    fn detached_wait_value(&self, args: &[OsString]) -> Option<String> {
         matches!(&self.verb, Verb::Device(verb) if verb.names_several())
-            .then(|| hints::wait_apart(words))
+            .then(|| hints::wait_apart(args))
             .flatten()
     }
 

@@ -16,7 +16,7 @@ use crate::runtime;
 /// What to do with the cluster's members.
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeVerb {
-    /// Remove a node from the cluster for good: its vote, its identity, its member id.
+    /// Remove a node from the cluster permanently: its vote, its identity, its member id.
     Remove(RemoveArguments),
 }
 

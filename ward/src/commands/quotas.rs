@@ -39,7 +39,7 @@ pub(crate) struct PutQuotaArguments {
     #[command(flatten)]
     pub(crate) whose: QuotaArguments,
     /// CLASS=AMOUNT/TIME, repeatable: `opens` (decrypted, unwrapped), `makes` (data keys) or `uses`
-    /// (all uses of keys), at most so many in any s, 10s, 5m, 2h or 1d, by the whole cluster.
+    /// (all uses of keys), at most AMOUNT in any s, 10s, 5m, 2h or 1d, across the cluster.
     #[arg(long, value_name = "LIMIT", required = true)]
     pub(crate) limit: Vec<Limit>,
 }
@@ -86,12 +86,12 @@ impl FromStr for Limit {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wanted = || "write it as CLASS=AMOUNT/TIME, such as opens=100/s".to_owned();
-        let (class, rest) = text.split_once('=').ok_or_else(wanted)?;
-        let (amount, time) = rest.split_once('/').ok_or_else(wanted)?;
+        let usage = || "write it as CLASS=AMOUNT/TIME, such as opens=100/s".to_owned();
+        let (class, rest) = text.split_once('=').ok_or_else(usage)?;
+        let (amount, time) = rest.split_once('/').ok_or_else(usage)?;
         Ok(Self(QuotaLimit {
             class: class.parse()?,
-            amount: amount.parse().map_err(|_| wanted())?,
+            amount: amount.parse().map_err(|_| usage())?,
             window: window(time)?,
         }))
     }
@@ -236,8 +236,8 @@ mod tests {
             "ward quota put app --limit opens",
             "ward quota delete",
         ] {
-            let words = line.split_whitespace().map(std::ffi::OsString::from);
-            let refused = crate::commands::Cli::read(words).unwrap_err();
+            let args = line.split_whitespace().map(std::ffi::OsString::from);
+            let refused = crate::commands::Cli::read(args).unwrap_err();
             assert_eq!(refused.exit_code(), 2, "{line}");
         }
     }

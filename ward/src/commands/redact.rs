@@ -1,5 +1,5 @@
-//! What a refusal does not say: a secret that was typed in a wrong place would go on to terminals
-//! and to the logs of whatever called the tool.
+//! Redacts usage errors: a secret that was typed in the wrong position would reach terminals and
+//! the logs of whatever called the tool.
 
 use std::ffi::OsString;
 
@@ -9,28 +9,28 @@ use envelope::token::PREFIX;
 
 use super::Cli;
 
-/// Takes out of a refusal the words that hold a join token, and those beside `encrypt` and others
-/// whose data comes on standard input and may have been written there instead.
-pub(super) fn redact(mut refusal: clap::Error, words: &[OsString]) -> clap::Error {
-    let words: Vec<String> = words.iter().map(|it| it.display().to_string()).collect();
-    let reads = |word: &str| READERS.contains(&word);
-    let data = match verb(&words).filter(|word| Cli::command().find_subcommand(word).is_some()) {
+/// Removes from an error the arguments that contain a join token, and those of `encrypt` and other
+/// commands whose data belongs on standard input and may have been passed as an argument instead.
+pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error {
+    let args: Vec<String> = args.iter().map(|it| it.display().to_string()).collect();
+    let reads = |arg: &str| READERS.contains(&arg);
+    let data = match verb(&args).filter(|arg| Cli::command().find_subcommand(arg).is_some()) {
         // Of a key, only what may be its material.
-        Some("key") => words.iter().any(|word| word == "import"),
+        Some("key") => args.iter().any(|arg| arg == "import"),
         Some(verb) => reads(verb),
-        // Data may stand where the verb should, before one that reads it.
-        None => words.iter().any(|word| reads(word)),
+        // Data may be in the verb's position, before a verb that reads it.
+        None => args.iter().any(|arg| reads(arg)),
     };
-    let is_data = |text: &str| data && !text.starts_with('-') && words.iter().any(|it| it == text);
-    let told: Vec<(ContextKind, String)> = refusal
+    let is_data = |text: &str| data && !text.starts_with('-') && args.iter().any(|it| it == text);
+    let quoted: Vec<(ContextKind, String)> = refusal
         .context()
         .filter(|(kind, _)| QUOTED.contains(kind))
         .map(|(kind, value)| (kind, value.to_string()))
         .collect();
-    for (kind, text) in told {
+    for (kind, text) in quoted {
         if text.contains(PREFIX) || is_data(&text) {
             refusal.insert(kind, ContextValue::String("…".to_owned()));
-            // It would show how to write the same word so that it is taken.
+            // The suggestion would repeat the argument.
             refusal.remove(ContextKind::Suggested);
         }
     }
@@ -42,27 +42,27 @@ pub(super) fn redact(mut refusal: clap::Error, words: &[OsString]) -> clap::Erro
 
 /// The word in the verb's place: the first that is neither an option of the whole tool nor the
 /// value of one.
-fn verb(words: &[String]) -> Option<&str> {
+fn verb(args: &[String]) -> Option<&str> {
     let command = Cli::command();
-    let takes_next = |word: &str| {
+    let takes_next = |arg: &str| {
         let known = |option: &&Arg| {
             let long = option
                 .get_long()
-                .is_some_and(|name| word == format!("--{name}"));
+                .is_some_and(|name| arg == format!("--{name}"));
             let short = option
                 .get_short()
-                .is_some_and(|name| word == format!("-{name}"));
+                .is_some_and(|name| arg == format!("-{name}"));
             long || short
         };
         let option = command.get_arguments().find(known);
         option.is_some_and(|option| option.get_action().takes_values())
     };
-    let mut words = words.iter().skip(1);
-    while let Some(word) = words.next() {
-        if takes_next(word) {
-            words.next();
-        } else if !word.starts_with('-') {
-            return Some(word);
+    let mut args = args.iter().skip(1);
+    while let Some(arg) = args.next() {
+        if takes_next(arg) {
+            args.next();
+        } else if !arg.starts_with('-') {
+            return Some(arg);
         }
     }
     None
@@ -83,8 +83,8 @@ mod tests {
     use super::*;
 
     fn refusal(line: &str) -> String {
-        let words = line.split_whitespace().map(OsString::from);
-        Cli::read(words).unwrap_err().to_string()
+        let args = line.split_whitespace().map(OsString::from);
+        Cli::read(args).unwrap_err().to_string()
     }
 
     #[test]
@@ -109,9 +109,9 @@ mod tests {
             "ward SECRET encrypt --key k",
             "ward key import lab SECRET --from file",
         ] {
-            let told = refusal(line);
-            assert!(!told.contains("SECRET"), "{line}: {told}");
-            assert!(told.starts_with("error: "), "{line}: {told}");
+            let quoted = refusal(line);
+            assert!(!quoted.contains("SECRET"), "{line}: {quoted}");
+            assert!(quoted.starts_with("error: "), "{line}: {quoted}");
         }
     }
 

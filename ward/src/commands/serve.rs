@@ -47,7 +47,7 @@ pub(crate) struct ServeGatewayArguments {
     #[command(flatten)]
     pub(crate) serve: ServeArguments,
     /// Take over from the gateway that runs with these settings, without refusing a connection;
-    /// `ward gateway upgrade` does it all.
+    /// `ward gateway upgrade` performs the whole procedure.
     #[arg(long, conflicts_with_all = ["check", "supervised"])]
     pub(crate) take_over: bool,
 }

@@ -164,7 +164,7 @@ fn an_order_may_wait_for_its_completion() {
 fn a_usage_error_shows_the_remedy_and_the_usage() {
     let hash = "ab".repeat(32);
     let no_port = format!("ward enroll --endpoint kms-1 --ca-sha256 {hash} --token t --out d");
-    for (line, told) in [
+    for (line, expected) in [
         (
             "ward device contain mon-1 --level isolate --wait 5",
             "--wait=5",
@@ -181,7 +181,7 @@ fn a_usage_error_shows_the_remedy_and_the_usage() {
     ] {
         let refusal = parse(line).unwrap_err();
         assert_eq!(refusal.exit_code(), 2, "{line}");
-        assert!(refusal.to_string().contains(told), "{line}: {refusal}");
+        assert!(refusal.to_string().contains(expected), "{line}: {refusal}");
     }
 }
 

@@ -122,7 +122,7 @@ impl Monitor {
         })
     }
 
-    /// Waits until the connection is over, and says how: an end is one that comes too early.
+    /// Waits until the connection ends, and returns how: an orderly end counts as unexpected EOF.
     pub(super) async fn closed(&mut self) -> io::ErrorKind {
         loop {
             if let Err(error) = self.stream.read_u8().await {

@@ -43,7 +43,7 @@ impl Narration {
         self.line(format_args!("   {what:<10} {line}"));
     }
 
-    /// Waits for `work`; a terminal shows that something goes on.
+    /// Waits for `work`; a terminal shows a progress indicator.
     pub(super) async fn during<T>(&self, what: &str, work: impl Future<Output = T>) -> T {
         // Draws on standard error, and only where that is a terminal.
         let spinner = ProgressBar::new_spinner().with_message(what.to_owned());

@@ -31,13 +31,13 @@ impl Pacs {
     pub(super) fn start() -> std::io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let address = listener.local_addr()?;
-        let (tell, stored) = channel();
+        let (sender, stored) = channel();
         std::thread::Builder::new()
             .name("pacs".into())
             .spawn(move || {
                 let taken = listener.accept().map_err(Into::into);
                 // Nobody waits for it when the demo has ended meanwhile.
-                drop(tell.send(taken.and_then(|(stream, _)| take(stream))));
+                drop(sender.send(taken.and_then(|(stream, _)| take(stream))));
             })?;
         Ok(Self { address, stored })
     }

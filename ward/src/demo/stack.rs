@@ -19,8 +19,8 @@ pub(super) struct Home {
 
 impl Home {
     /// Makes the folder: the one that was asked for, which must be new, or one that goes away.
-    pub(super) fn make(asked: Option<PathBuf>) -> Result<Self, Failure> {
-        let Some(dir) = asked else {
+    pub(super) fn make(requested: Option<PathBuf>) -> Result<Self, Failure> {
+        let Some(dir) = requested else {
             let name = format!("ward-demo-{}", envelope::id::ObjectId::random());
             let dir = std::env::temp_dir().join(name);
             return Self::create(dir, false);

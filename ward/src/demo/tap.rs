@@ -50,7 +50,7 @@ impl Tap {
         })
     }
 
-    /// Takes what was heard since the last time.
+    /// Takes what was captured since the last call.
     pub(super) fn take(&self) -> CapturedTraffic {
         std::mem::take(&mut *locked(&self.captured))
     }
@@ -89,11 +89,11 @@ async fn relay(edge: TcpStream, cluster: PathBuf, captured: Arc<Mutex<CapturedTr
         drop(stream.set_nodelay(true));
     }
     let ((from_edge, to_edge), (from_core, to_core)) = (edge.into_split(), core.into_split());
-    let ways = tokio::try_join!(
+    let copied = tokio::try_join!(
         pass(from_edge, to_core, &captured),
         pass(from_core, to_edge, &captured),
     );
-    drop(ways);
+    drop(copied);
 }
 
 async fn pass(
@@ -114,8 +114,8 @@ async fn pass(
         {
             let mut captured = locked(captured);
             captured.count += count as u64;
-            let room = CAPTURED_MAX - captured.bytes.len();
-            captured.bytes.extend_from_slice(&buffer[..count.min(room)]);
+            let space = CAPTURED_MAX - captured.bytes.len();
+            captured.bytes.extend_from_slice(&buffer[..count.min(space)]);
         }
         if let Err(error) = to.write_all(&buffer[..count]).await {
             from.as_ref().set_zero_linger()?;

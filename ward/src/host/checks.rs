@@ -99,7 +99,7 @@ pub(crate) fn port(
         }
         Err(error) => error,
     };
-    // What is no HOST:PORT at all is told with the settings.
+    // The check of the settings reports what is not HOST:PORT.
     let kind = error.kind();
     if kind == io::ErrorKind::InvalidInput {
         return;

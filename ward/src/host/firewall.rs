@@ -134,7 +134,7 @@ fn answers(core: &CoreConfig, family: Family) -> Option<String> {
     let networks = keeping.flat_map(|service| service.from.iter());
     let devices: BTreeSet<_> = networks.filter(|from| family.has(from.addr())).collect();
     let mut devices: Vec<_> = devices.into_iter().collect();
-    // Services may name a network and a part of it, which nft refuses; the part stands behind.
+    // Services may name a network and a subnet of it, which nft refuses; the subnet sorts later.
     devices.dedup_by(|part, whole| whole.contains(&part.addr()));
     let devices: Vec<_> = devices.iter().map(ToString::to_string).collect();
     (!devices.is_empty()).then(|| {
@@ -294,13 +294,13 @@ devices = ["mon-1"]
     #[test]
     fn who_asks_nothing_any_more_takes_back_what_was_asked() {
         let route = route("mon-1", "10.3.0.7:2575", "10.1.0.2", true);
-        let asking = printed(&format!("{EDGE}{route}"), false);
+        let output = printed(&format!("{EDGE}{route}"), false);
         let silent = printed(EDGE, false);
         for line in [
             "table inet ward_edge_1\n",
             "delete table inet ward_edge_1\n",
         ] {
-            assert!(asking.contains(line), "{asking}");
+            assert!(output.contains(line), "{output}");
             assert!(silent.contains(line), "{silent}");
         }
         assert!(!silent.contains("0x57"), "{silent}");

@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn bad_routes_are_refused_with_what_to_write() {
-        for (text, said) in [
+        for (text, expected) in [
             ("", "DEVICE:PROTOCOL@LISTEN=UPSTREAM"),
             ("mon-1", "DEVICE:PROTOCOL@LISTEN=UPSTREAM"),
             ("mon-1:hl7", "DEVICE:PROTOCOL@LISTEN=UPSTREAM"),
@@ -181,7 +181,7 @@ mod tests {
             ("m:tcp@127.0.0.1:1=127.0.0.1:2=127.0.0.1:3", "UPSTREAM"),
         ] {
             let refused = text.parse::<Route>().unwrap_err();
-            assert!(refused.contains(said), "{text:?}: {refused}");
+            assert!(refused.contains(expected), "{text:?}: {refused}");
         }
     }
 }

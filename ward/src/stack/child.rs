@@ -122,8 +122,8 @@ impl Child {
                     ready_for: self.ready_since.map_or(Duration::ZERO, |since| since.elapsed()),
                 })))
             }
-            heard = self.readiness.next() => {
-                match heard.map_err(|error| Failure::io("the readiness socket", &error))? {
+            received = self.readiness.next() => {
+                match received.map_err(|error| Failure::io("the readiness socket", &error))? {
                     Notification::Status(line) => Ok(Some(Event::Status(line))),
                     Notification::Ready if waiting => {
                         self.ready_since = Some(sys::clock::monotonic());
@@ -280,7 +280,7 @@ mod tests {
         );
         mark.limit(0);
         writeln!(file, "error[SEALED]: why").unwrap();
-        let words = mark.last_error().unwrap();
-        assert_eq!(words.to_string(), "error[SEALED]: why");
+        let failure = mark.last_error().unwrap();
+        assert_eq!(failure.to_string(), "error[SEALED]: why");
     }
 }

@@ -102,7 +102,7 @@ pub(crate) async fn gateway(
         forget_token(layout, name)?;
     }
     settings::write_endpoints(layout, &plan.cluster())?;
-    // It renews itself while it runs; after days of standing still it would come too late.
+    // A running process renews its certificate; after days of downtime that would be too late.
     let own = Client::open(identity.path())?;
     let accepted = async {
         renew_if_due(&own).await?;
@@ -133,7 +133,7 @@ fn revoked(name: ProcessName, identity: &IdentityDir) -> Failure {
     Failure::new(Reason::DENIED, sentence)
 }
 
-/// Renews a certificate of which most of the life is over.
+/// Renews a certificate when most of its lifetime has passed.
 pub(crate) async fn renew_if_due(client: &Client) -> Result<(), Failure> {
     if client.is_renewal_due() {
         client.renew_certificate().await?;
@@ -222,5 +222,5 @@ fn join_address(plan: &Plan, status: &StartupStatus) -> Result<String, Failure> 
     Ok(local(node.join).to_string())
 }
 
-/// A killed start may be taken up again within this time.
+/// A start that was killed can be resumed within this time.
 const TOKEN_TTL: std::time::Duration = std::time::Duration::from_secs(24 * 60 * 60);

@@ -31,7 +31,8 @@ pub(crate) struct UpOptions {
 /// What to run.
 #[derive(Args, Debug)]
 pub(crate) struct UpArguments {
-    /// How many KMS nodes; fixed when the data directory is made [default: 3, or what is there].
+    /// The number of KMS nodes; fixed when the data directory is created [default: 3, or the
+    /// existing number].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=NODES_MAX))]
     pub(crate) nodes: Option<u64>,
     // The gateway has the one list of protocols.
@@ -43,8 +44,8 @@ pub(crate) struct UpArguments {
     /// the edge connects to DEVICE_ADDRESS. May be repeated.
     #[arg(long, value_name = "ROUTE")]
     pub(crate) reverse_route: Vec<Route>,
-    /// Let LISTEN be every address of this machine (0.0.0.0, [::]); refused otherwise, since
-    /// networks that come later would reach it too.
+    /// Allow LISTEN to be every address of this machine (0.0.0.0, [::]); refused otherwise, since
+    /// networks that are attached later would reach it too.
     #[arg(long)]
     pub(crate) any_address: bool,
     /// Whether the core archives an encrypted copy of what it forwards.
@@ -53,7 +54,7 @@ pub(crate) struct UpArguments {
     /// Written when every edge listener is bound and its policy loaded.
     #[arg(long, value_name = "FILE")]
     pub(crate) ready_file: Option<PathBuf>,
-    /// Where the edge reaches the core, when something stands between them, such as a relay
+    /// The address at which the edge reaches the core, when a relay or the like is between them
     /// [default: the core's own port].
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) core_address: Option<SocketAddr>,

@@ -113,12 +113,12 @@ impl Plan {
                 ProcessName::Node(_) => None,
             };
         }
-        // If a node cannot write its audit log at the start, only the user can mend the disk.
+        // If a node cannot write its audit log at the start, only the user can fix the disk.
         let passes = why.may_pass() && *why.reason() != Reason::AUDIT_UNAVAILABLE;
         (!passes).then(|| why.clone())
     }
 
-    /// The failure that the user must mend before the gateway can listen, if there is one.
+    /// The failure that the user must fix before the gateway can listen, if there is one.
     fn check_listeners(&self, direction: RouteDirection) -> Option<Failure> {
         let listeners = self
             .listeners()

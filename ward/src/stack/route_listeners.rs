@@ -193,10 +193,10 @@ mod tests {
             let listeners = ["127.0.0.1:2575", listen].map(|listen| listener(listen).unwrap());
             let failure = refuse_any_address(&listeners).unwrap_err();
             assert_eq!(failure.reason(), &Reason::INVALID_ARGUMENT);
-            let said = failure.to_string();
+            let message = failure.to_string();
             assert!(
-                said.contains(listen) && said.contains("--any-address"),
-                "{said}"
+                message.contains(listen) && message.contains("--any-address"),
+                "{message}"
             );
             refuse_any_address(&listeners[..1]).unwrap();
         }

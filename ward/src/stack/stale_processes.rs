@@ -15,12 +15,12 @@ use crate::output::print_note;
 /// Waits for what an earlier run left behind, and kills what does not go by itself.
 pub(crate) async fn clear(layout: &Layout, names: &[ProcessName]) -> Result<(), Failure> {
     let deadline = sys::clock::monotonic() + stop_timeout::LONGEST;
-    let mut told = false;
+    let mut reported = false;
     for &name in names {
         while let Some(pid) = running(layout, name) {
-            if !told {
+            if !reported {
                 print_note("Waiting for processes of an earlier run to end …");
-                told = true;
+                reported = true;
             }
             if sys::clock::monotonic() >= deadline {
                 kill(pid, layout, name)?;
@@ -42,7 +42,7 @@ fn running(layout: &Layout, name: ProcessName) -> Option<Pid> {
 /// Whether a command line, as the kernel shows it, names the settings file.
 fn runs_with(command: &[u8], config: &Path) -> bool {
     let config = config.as_os_str().as_encoded_bytes();
-    command.split(|&byte| byte == 0).any(|word| word == config)
+    command.split(|&byte| byte == 0).any(|arg| arg == config)
 }
 
 fn kill(pid: Pid, layout: &Layout, name: ProcessName) -> Result<(), Failure> {

@@ -96,7 +96,7 @@ impl StartupStatus {
 }
 
 fn fatal_failure(phases: &BTreeMap<ProcessName, Phase>, nodes: usize) -> Option<Failure> {
-    let mut hopeless_nodes = Vec::new();
+    let mut node_failures = Vec::new();
     for (&name, phase) in phases {
         let Phase::Fatal(why) = phase else {
             continue;
@@ -105,28 +105,28 @@ fn fatal_failure(phases: &BTreeMap<ProcessName, Phase>, nodes: usize) -> Option<
         match name {
             ProcessName::Edge | ProcessName::Core => return Some(why),
             ProcessName::Node(_) if *why.reason() == Reason::VERSION_NEWER => return Some(why),
-            ProcessName::Node(_) => hopeless_nodes.push(why),
+            ProcessName::Node(_) => node_failures.push(why),
         }
     }
-    let gone = phases.values().filter(|it| matches!(it, Phase::Removed));
-    let nodes = nodes - gone.count().min(nodes);
+    let removed = phases.values().filter(|it| matches!(it, Phase::Removed));
+    let nodes = nodes - removed.count().min(nodes);
     let majority = nodes / 2 + 1;
-    if nodes - hopeless_nodes.len().min(nodes) >= majority {
+    if nodes - node_failures.len().min(nodes) >= majority {
         return None;
     }
-    hopeless_nodes.into_iter().next()
+    node_failures.into_iter().next()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn check(nodes: usize, hopeless: &[(ProcessName, Reason)], expected: Option<&str>) {
-        let phases = hopeless
+    fn check(nodes: usize, fatal: &[(ProcessName, Reason)], expected: Option<&str>) {
+        let phases = fatal
             .iter()
             .map(|(name, reason)| (*name, Phase::Fatal(Failure::new(reason.clone(), "why"))));
-        let said = fatal_failure(&phases.collect(), nodes).map(|failure| failure.to_string());
-        assert_eq!(said.as_deref(), expected);
+        let message = fatal_failure(&phases.collect(), nodes).map(|failure| failure.to_string());
+        assert_eq!(message.as_deref(), expected);
     }
 
     #[test]
@@ -171,8 +171,8 @@ mod tests {
         status.put(ProcessName::Node(2), Phase::Ready);
         let names = [ProcessName::Node(1), ProcessName::Node(2)];
         status.any_ready(&names).await;
-        let said = status.last_error().unwrap().to_string();
-        assert_eq!(said, "error[PORT_IN_USE]: node-1: why");
+        let message = status.last_error().unwrap().to_string();
+        assert_eq!(message, "error[PORT_IN_USE]: node-1: why");
     }
 
     #[tokio::test]

@@ -1,5 +1,5 @@
-//! What an auditor is told of an archive whose gateway somebody has taken over: the cluster
-//! remembers how long it was, and what was in it.
+//! What an auditor sees of an archive whose gateway is compromised: the cluster records its length
+//! and content.
 
 use std::path::{Path, PathBuf};
 
@@ -31,31 +31,31 @@ fn archived(segments: usize) -> (Stack, Server) {
     (stack, hl7)
 }
 
-/// Waits until the cluster has followed so many entries, and nothing is left.
+/// Waits until the cluster has anchored this many entries, and none is unanchored.
 fn anchored(stack: &Stack, entries: u64) {
     wait_for("the anchor", || {
         let verified = stack.json(&["archive", "verify"]);
         let anchor = &verified["ledger"]["anchor"];
-        let told = (&anchor["entries"], &anchor["unanchored"]);
-        (told == (&json!(entries), &json!(0))).then_some(())
+        let reported = (&anchor["entries"], &anchor["unanchored"]);
+        (reported == (&json!(entries), &json!(0))).then_some(())
     });
 }
 
-/// What is said of the ledger of the archive in `dir`, and why it is refused.
+/// The report on the ledger of the archive in `dir`, and the error if verification fails.
 fn verified(stack: &Stack, dir: &Path, more: &[&str]) -> (Value, Option<String>) {
     let dir = ["--archive-dir", dir.to_str().unwrap()];
     let verify = ["--output", "json", "archive", "verify"];
     let output = stack.ward(&[&dir[..], &verify, more].concat());
-    let told: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let reported: Value = serde_json::from_slice(&output.stdout).unwrap();
     let talk = String::from_utf8_lossy(&output.stderr).into_owned();
     if output.status.success() {
-        return (told["ledger"].clone(), None);
+        return (reported["ledger"].clone(), None);
     }
     assert_eq!(refused(&output), "CHECK_FAILED", "{talk}");
-    (told["ledger"].clone(), Some(talk))
+    (reported["ledger"].clone(), Some(talk))
 }
 
-/// A copy of the archive, for somebody who may write in it.
+/// A copy of the archive to tamper with.
 fn copy(stack: &Stack, name: &str) -> PathBuf {
     let (from, to) = (stack.dir().join("core/archive"), stack.dir().join(name));
     std::fs::create_dir(&to).unwrap();
@@ -66,7 +66,7 @@ fn copy(stack: &Stack, name: &str) -> PathBuf {
     to
 }
 
-/// Leaves the messages out of a segment, with every checksum right.
+/// Removes the messages from a segment, leaving every checksum valid.
 fn shorten(dir: &Path, sequence: u64) {
     let path = dir.join(segment_name(sequence));
     let mut reader = SegmentReader::open(&path).unwrap();
@@ -80,8 +80,8 @@ fn shorten(dir: &Path, sequence: u64) {
     std::fs::write(path, bytes).unwrap();
 }
 
-/// Lets a ledger begin anew with what is there, as the gateway does it where there is none, but
-/// under the id that it had.
+/// Rebuilds a ledger from the existing files, as the gateway does where there is none, but under
+/// its former id.
 fn forge_ledger(dir: &Path, sequences: &[u64]) {
     use envelope::segment::{LedgerChain, LedgerEntry, LedgerEvent, ledger_header};
     let archive = archive::reader::Ledger::open(dir).unwrap().unwrap();
@@ -184,7 +184,7 @@ fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
     assert!(why.is_some());
 }
 
-// Mutation: an archive that was begun anew takes the place of the former one in the cluster.
+// Mutation: a recreated archive replaces the former one in the cluster.
 #[test]
 fn an_archive_that_was_removed_as_a_whole_is_missed() {
     let (mut stack, _server) = archived(1);

@@ -1,4 +1,4 @@
-//! What takes two operators, and what ends by itself, with the tool.
+//! Two-operator approvals and expiring grants, through the tool.
 
 use std::path::Path;
 use std::process::Output;
@@ -37,7 +37,7 @@ fn a_policy_is_put_by_one_operator_and_approved_by_another() {
         file.to_str().unwrap().to_owned()
     };
     let (second, lab) = (file("second.cedar", SECOND), file("lab.cedar", LAB));
-    // Whoever began the cluster invited bob: bob could approve nothing of theirs.
+    // The first operator invited bob, so bob could approve none of that operator's requests.
     assert_eq!(
         stack.reason(&["policy", "put", &second]),
         "INVALID_ARGUMENT"
@@ -47,11 +47,11 @@ fn a_policy_is_put_by_one_operator_and_approved_by_another() {
 
     let put = ["policy", "put", &*lab];
     let output = ward_as(&stack, &bob, &put);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(refused(&output), "APPROVAL_REQUIRED");
     let listed = stack.json(&["approval", "list"]);
     let id = listed[0]["id"].as_str().unwrap().to_owned();
-    assert!(told.contains(&format!("ward approve {id}")), "{told}");
+    assert!(stderr.contains(&format!("ward approve {id}")), "{stderr}");
     assert_eq!(listed[0]["proposer"], "bob");
     assert_eq!(listed[0]["request"], "PutPolicy");
 
@@ -66,7 +66,7 @@ fn a_policy_is_put_by_one_operator_and_approved_by_another() {
         assert!(shown.contains(line), "{line} is not in {shown}");
     }
 
-    // Nobody is asked where nobody types, and nobody approves their own.
+    // There is no prompt without a terminal, and nobody approves their own request.
     let blind = ["approve", &*id];
     let output = stack.ward(&blind);
     assert_eq!(refused(&output), "INVALID_ARGUMENT");
@@ -85,7 +85,7 @@ fn a_policy_is_put_by_one_operator_and_approved_by_another() {
     check_displayed_fields(&stack, &id);
 }
 
-/// What an operator is told beforehand, and an auditor afterwards.
+/// What an operator sees beforehand, and an auditor afterwards.
 fn check_displayed_fields(stack: &Stack, id: &str) {
     let why = ["policy", "why", "operator:bob", "PutPolicy"];
     let decided = stack.json(&why);
@@ -112,7 +112,7 @@ fn check_displayed_fields(stack: &Stack, id: &str) {
     );
 }
 
-/// Decisions that are written down, with an approval and at a time.
+/// Expected decisions in a file, with an approval and at a given time.
 fn check_cases(stack: &Stack) {
     let case = |more: &str, allowed: bool| {
         format!(
@@ -172,7 +172,7 @@ fn a_grant_ends_by_itself() {
     let listed = text(&stack.ward(&["policy", "list"]));
     assert!(listed.contains(&id) && listed.contains('Z'), "{listed}");
 
-    // The same grant, for a second: it is over by itself, and its name is free.
+    // The same grant, for a second: it expires, and its name is free.
     let short = [&grant[..], &["--for", "1s"]].concat();
     assert_eq!(stack.json(&short)["id"], *id, "the same grant, begun anew");
     wait_for("the grant's end", || {

@@ -1,4 +1,4 @@
-//! A device's way through the pair, and what the archive has of it afterwards.
+//! A device's traffic through the gateway pair, and what is archived of it.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -94,7 +94,7 @@ fn both_directions_of_two_routes_are_archived() {
     holds_no_canary(&stack);
 }
 
-/// Sends `bytes` and the end; both must come back.
+/// Sends `bytes` and EOF; both must come back.
 pub(crate) fn echo_whole(address: SocketAddr, bytes: &[u8]) {
     let mut device = TcpStream::connect(address).unwrap();
     let mut writer = device.try_clone().unwrap();
@@ -140,9 +140,9 @@ fn verify_without_kms(stack: &Stack) {
     // The ports of nodes that are gone may be another cluster's by now.
     let is_foreign = known == Reason::CertificateForeign;
     assert!(known.may_pass() || is_foreign, "{reason}");
-    let told: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(
-        (&told["finished"], &told["failed"]),
+        (&report["finished"], &report["failed"]),
         (&json!(false), &json!(0))
     );
     let talk = String::from_utf8(output.stderr).unwrap();
@@ -208,7 +208,7 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
         "archive", "release", "mon-1", "--reason", "closed", "--by", "alice",
     ]);
     assert_eq!(stack.json(&["archive", "stats"])["holds"], json!([]));
-    // How somebody writes a name keeps nothing from being held.
+    // The formatting of a name never prevents a hold.
     let spaced = [
         "archive",
         "hold",

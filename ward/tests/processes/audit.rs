@@ -10,8 +10,8 @@ use crate::harness::{Stack, reason_of, refused, succeeded, wait_for};
 
 const VERIFY: [&str; 2] = ["audit", "verify"];
 
-/// Waits until every node's log is checked, found sound, and anchored to its end but for what
-/// checking itself records.
+/// Waits until every node's log is verified as intact and anchored to its end, except for the
+/// records of the verification itself.
 fn verified_logs(stack: &Stack) -> Value {
     wait_for("sound and anchored logs", || {
         let output = stack.ward(&["--output", "json", "audit", "verify"]);
@@ -33,7 +33,7 @@ fn files(stack: &Stack, node: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Puts `from` in the place of `to`, whole.
+/// Replaces `to` with a full copy of `from`.
 fn copy_folder(from: &Path, to: &Path) {
     drop(std::fs::remove_dir_all(to));
     std::fs::create_dir_all(to).unwrap();
@@ -70,7 +70,7 @@ fn three_logs_are_shown_checked_exported_and_every_change_is_found() {
     stack.stop();
     verified_logs(&stack);
     finds_changes(&stack);
-    // What was put back is whole again, and the cluster goes on with it.
+    // The restored log is intact, and the cluster continues with it.
     verified_logs(&stack);
     stack.start();
     verified_logs(&stack);
@@ -137,9 +137,9 @@ fn exports(stack: &Stack, ca_sha256: &str) {
     succeeded(&VERIFY, verify(&out, ca_sha256));
     assert_eq!(refused(&verify(&out, &"0".repeat(64))), "AUDIT_BROKEN");
     if let Some(output) = verify_by_python(&[out.to_str().unwrap(), ca_sha256]) {
-        let told = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success(), "{told}{}", stderr(&output));
-        assert!(told.contains("node 3: "), "{told}");
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert!(output.status.success(), "{printed}{}", stderr(&output));
+        assert!(printed.contains("node 3: "), "{printed}");
     }
     if let Some(output) = verify_by_python(&[out.to_str().unwrap(), &"0".repeat(64)]) {
         assert_eq!(
@@ -184,7 +184,7 @@ fn exports(stack: &Stack, ca_sha256: &str) {
     }
 }
 
-/// The log of one node is whole evidence only for who asks for no more.
+/// The log of one node is complete evidence only if no other log is required.
 fn exports_one(stack: &Stack, ca_sha256: &str) {
     let out = stack.dir().join("node-2.ward");
     let out = out.to_str().unwrap();
@@ -204,30 +204,30 @@ fn replace_once(bytes: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
     [&bytes[..at], to, &bytes[at + from.len()..]].concat()
 }
 
-/// Does harm to the files of a stopped cluster, one kind after the other.
+/// Tampers with the files of a stopped cluster, one kind of change at a time.
 fn finds_changes(stack: &Stack) {
     let (one, two) = (
         stack.dir().join("node-1/audit"),
         stack.dir().join("node-2/audit"),
     );
-    let kept = stack.dir().join("kept");
-    copy_folder(&two, &kept);
+    let backup = stack.dir().join("kept");
+    copy_folder(&two, &backup);
     let path = files(stack, "node-2").remove(0);
     let name = path.file_name().unwrap().to_str().unwrap().to_owned();
     let text = std::fs::read_to_string(&path).unwrap();
     let lines: Vec<_> = text.split_inclusive('\n').collect();
     let write = |lines: &[&str]| std::fs::write(&path, lines.concat()).unwrap();
-    let found = |words: &[&str]| {
+    let found = |fragments: &[&str]| {
         let output = stack.ward(&VERIFY);
         assert_eq!(refused(&output), "AUDIT_BROKEN");
-        for word in words {
+        for fragment in fragments {
             assert!(
-                stderr(&output).contains(word),
-                "{word}: {}",
+                stderr(&output).contains(fragment),
+                "{fragment}: {}",
                 stderr(&output)
             );
         }
-        copy_folder(&kept, &two);
+        copy_folder(&backup, &two);
     };
 
     let call = lines
@@ -259,10 +259,10 @@ fn finds_changes(stack: &Stack) {
 
     let folder = stack.dir().join("node-1");
     let alone = ["audit", "verify", "--files", folder.to_str().unwrap()];
-    let told = String::from_utf8(succeeded(&alone, stack.ward(&alone))).unwrap();
+    let printed = String::from_utf8(succeeded(&alone, stack.ward(&alone))).unwrap();
     for other in [2, 3] {
         let sentence = format!("node {other} is not in this evidence");
-        assert!(told.contains(&sentence), "{told}");
+        assert!(printed.contains(&sentence), "{printed}");
     }
     let nothing = stack.dir().join("operator");
     let reason = stack.reason(&["audit", "verify", "--files", nothing.to_str().unwrap()]);
@@ -276,24 +276,24 @@ fn a_log_that_was_rolled_back_while_its_node_was_stopped_is_reported_for_good() 
     stack.json(&["key", "create", "before"]);
     verified_logs(&stack);
     stack.stop();
-    let kept = stack.dir().join("kept");
-    copy_folder(&audit, &kept);
+    let backup = stack.dir().join("kept");
+    copy_folder(&audit, &backup);
     stack.start();
     stack.json(&["key", "create", "to-be-forgotten"]);
     verified_logs(&stack);
     stack.stop();
 
-    copy_folder(&kept, &audit);
+    copy_folder(&backup, &audit);
     assert_eq!(stack.reason(&VERIFY), "AUDIT_BROKEN");
-    // The node goes on, with the signing key; what it signs now is on another branch.
+    // The node continues, with the signing key; what it signs now is on another branch.
     stack.start();
     stack.json(&["key", "create", "after"]);
-    let told = wait_for("the fork", || {
+    let printed = wait_for("the fork", || {
         let output = stack.ward(&VERIFY);
         let verdict = String::from_utf8_lossy(&output.stdout).into_owned();
         verdict
             .contains("no longer held")
             .then_some(stderr(&output))
     });
-    assert_eq!(reason_of(&told), "AUDIT_BROKEN");
+    assert_eq!(reason_of(&printed), "AUDIT_BROKEN");
 }

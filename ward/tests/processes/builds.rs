@@ -1,5 +1,5 @@
-//! Other builds of the tool, for tests in which versions meet: the released one, and one that knows
-//! a format more. Each is made once, below `target/`.
+//! Other builds of the tool, for mixed-version tests: the released one, and one that supports one
+//! more format. Each is built once, below `target/`.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -9,20 +9,20 @@ use std::sync::OnceLock;
 
 use crate::harness::{WARD, skip};
 
-/// The commit that every later version must get along with: what it stored, sent and took.
+/// The commit that later versions must be compatible with: what it stored, sent and accepted.
 const RELEASED: &str = "aa6f422";
 
-/// The released tool. None where it cannot be built, which is said.
+/// The released tool. None, with a message, where it cannot be built.
 pub(crate) fn released() -> Option<&'static Path> {
     static PROGRAM: OnceLock<Option<PathBuf>> = OnceLock::new();
     PROGRAM.get_or_init(build_released).as_deref()
 }
 
-/// The tool that knows a format more than the one under test. None where it cannot be built.
+/// The tool that supports one more format than the one under test. None where it cannot be built.
 pub(crate) fn newer() -> Option<PathBuf> {
     let target = target("an upgrade to a build that does not compile for releases")?;
-    // Asked for as the tests of the whole workspace are, cargo finds all that the two builds share
-    // built already.
+    // With the same package selection as the workspace's tests, cargo reuses everything that the
+    // two builds share.
     let tool = [
         "test",
         "--no-run",
@@ -32,8 +32,8 @@ pub(crate) fn newer() -> Option<PathBuf> {
         "--features",
         "ward/rehearse-upgrade",
     ];
-    let beside = target.join("rehearsal");
-    Some(build(&repository(), &beside, &target, &tool))
+    let target_dir = target.join("rehearsal");
+    Some(build(&repository(), &target_dir, &target, &tool))
 }
 
 #[expect(
@@ -50,11 +50,11 @@ fn build_released() -> Option<PathBuf> {
         skip("the released version beside this one (its commit is not in the git history here)");
         return None;
     }
-    // Apart from ours: cargo takes packages for the same that lie at the same place of two
-    // workspaces, and would mix up what it made of them.
-    let beside = target.join("released");
+    // A separate directory: cargo treats packages at the same relative path in two workspaces as
+    // identical, and would mix up their artifacts.
+    let target_dir = target.join("released");
     let tool = ["build", "--package", "ward"];
-    Some(build(&source, &beside, &beside, &tool))
+    Some(build(&source, &target_dir, &target_dir, &tool))
 }
 
 /// Puts the released files into a folder; not when the history does not have them, as in a tarball
@@ -83,8 +83,8 @@ fn check_out(source: &Path) -> bool {
     true
 }
 
-/// Builds the tool from `source`, with what comes between in `between`.
-fn build(source: &Path, beside: &Path, between: &Path, arguments: &[&str]) -> PathBuf {
+/// Builds the tool from `source`, with intermediate artifacts in `build_dir`.
+fn build(source: &Path, target_dir: &Path, build_dir: &Path, arguments: &[&str]) -> PathBuf {
     let mut cargo = Command::new(env!("CARGO"));
     for (variable, _) in std::env::vars_os() {
         if is_of_this_package(&variable) {
@@ -94,22 +94,22 @@ fn build(source: &Path, beside: &Path, between: &Path, arguments: &[&str]) -> Pa
     let built = cargo
         .args(arguments)
         .args(["--quiet", "--target-dir"])
-        .arg(beside)
-        .env("CARGO_BUILD_BUILD_DIR", between)
+        .arg(target_dir)
+        .env("CARGO_BUILD_BUILD_DIR", build_dir)
         .current_dir(source)
         .stdin(Stdio::null())
         .status();
     assert!(
         built.unwrap().success(),
         "the build in {}",
-        beside.display()
+        target_dir.display()
     );
-    beside.join("debug/ward")
+    target_dir.join("debug/ward")
 }
 
-/// Whether cargo tells a test with this variable what it is a test of. Handed on, it would tell the
-/// same of every package that the inner cargo builds: these would be built anew, and once more by
-/// the next `cargo test`.
+/// Whether cargo sets this variable to describe the package under test. If inherited, it would
+/// apply to every package that the inner cargo builds: these would be rebuilt, and once more by the
+/// next `cargo test`.
 fn is_of_this_package(variable: &OsStr) -> bool {
     let variable = variable.to_string_lossy();
     let of_package = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_EXE_"];

@@ -1,5 +1,5 @@
-//! Certificates and clocks: a stack that was off for a year, one whose clocks say 1970, renewal
-//! under a live flow, and who comes back after a certificate's time.
+//! Certificates and clocks: a stack that was off for a year, one whose clocks are at 1970, renewal
+//! under a live flow, and identities that return after their certificate has expired.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -58,7 +58,7 @@ impl Site {
         succeeded(&encrypt, self.stack.ward_with(&encrypt, b"kept"))
     }
 
-    /// What a site does all day works, and so does what was kept before.
+    /// Everyday operations work, also on data that was stored earlier.
     fn works(&self, sealed: &[u8], messages_before: usize) {
         send_messages(
             self.device,
@@ -157,7 +157,8 @@ fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
     let mut site = Site::new(clock, "1", "tcp", &server);
     site.stack.start();
     let mut live = Live::begin(site.device);
-    // Those of a day, then the node's of a year too; all others are long over by then.
+    // One-day certificates, then the node's one-year certificate too; all others have long expired
+    // by then.
     let last = 150 * DAY;
     for (ahead, due) in [(10 * HOUR, &FOLDERS[1..]), (last, &FOLDERS[..])] {
         let before: Vec<_> = due.iter().map(|folder| site.facts(folder)).collect();
@@ -274,13 +275,13 @@ fn a_leader_whose_clock_is_lost_steps_down() {
             (leader()? == 3).then_some(())
         });
     };
-    // Two lose their clocks; one of them leads while the third is away.
+    // Two lose their clocks; one of them leads while the third is down.
     restart(&["node-1", "node-2"], Offset::Since1970);
     for name in ["node-1", "node-2"] {
         wait_for("a life that began in 1970", || {
             let log = stack.dir().join(format!("log/{name}.log"));
-            let said = std::fs::read_to_string(log).unwrap();
-            said.contains("\n1970-01-01T").then_some(())
+            let text = std::fs::read_to_string(log).unwrap();
+            text.contains("\n1970-01-01T").then_some(())
         });
     }
     node_3_leads();
@@ -312,22 +313,22 @@ impl Live {
 /// Enrols the application `portal` into a folder.
 fn enroll(stack: &Stack, folder: &Path) {
     let token = stack.json(&["token", "create", "--role", "app", "--id", "portal"]);
-    let told = |name: &str| token[name].as_str().unwrap().to_owned();
+    let field = |name: &str| token[name].as_str().unwrap().to_owned();
     let enroll = [
         "enroll",
         "--endpoint",
-        &told("endpoint"),
+        &field("endpoint"),
         "--ca-sha256",
-        &told("ca_sha256"),
+        &field("ca_sha256"),
         "--token",
-        &told("token"),
+        &field("token"),
         "--out",
         folder.to_str().unwrap(),
     ];
     succeeded(&enroll, stack.ward(&enroll));
 }
 
-/// With a certificate that is over by the node's clock, and the library's own renewal left out.
+/// With a certificate that has expired by the node's clock, and without the library's own renewal.
 fn hears_a_renewal_alone(folder: &Path) {
     let dir = IdentityDir::new(folder);
     let client = Client::builder()
@@ -354,6 +355,6 @@ fn encrypt_as(stack: &Stack, folder: &Path) -> Result<(), String> {
     let folder = folder.to_str().unwrap();
     let key = "app/portal/notes";
     let output = stack.ward_with(&["--data-dir", folder, "encrypt", "--key", key], b"x");
-    let said = String::from_utf8(output.stderr).unwrap();
-    output.status.success().then_some(()).ok_or(said)
+    let text = String::from_utf8(output.stderr).unwrap();
+    output.status.success().then_some(()).ok_or(text)
 }

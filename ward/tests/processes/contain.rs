@@ -1,6 +1,6 @@
 //! Containment as an operator sees it: a device is cut off with its flows running, stays cut off
-//! whatever is restarted, and a gateway that cannot be asked is waited for no longer than it may
-//! go on by itself.
+//! whatever is restarted, and an unreachable gateway is waited for no longer than it may forward
+//! offline.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -62,7 +62,7 @@ impl Site {
         Some((device, server))
     }
 
-    /// A new flow is reset, and the server hears nothing of it.
+    /// A new flow is reset, and does not reach the server.
     pub(crate) fn refused(&self) {
         let device = TcpStream::connect(self.device).unwrap();
         assert!(is_reset(&device, WAIT_MAX), "a flow was let in");
@@ -77,7 +77,7 @@ impl Site {
 
     fn allow_nothing_without_the_kms(&self) {
         self.stack.json(&["device", "allowance", "pump-1", "0"]);
-        // Whoever has acknowledged this order has taken the allowance up as well.
+        // A gateway that has acknowledged this order has applied the allowance as well.
         assert_eq!(self.contain("observe")["complete"], true);
     }
 
@@ -99,16 +99,16 @@ impl Site {
 }
 
 /// Waits for a reset, without reading.
-pub(crate) fn is_reset(tcp: &TcpStream, patience: Duration) -> bool {
+pub(crate) fn is_reset(tcp: &TcpStream, timeout: Duration) -> bool {
     let mut fds = [PollFd::new(tcp, PollFlags::empty())];
-    let patience = Timespec {
-        tv_sec: patience.as_secs() as i64,
+    let timeout = Timespec {
+        tv_sec: timeout.as_secs() as i64,
         tv_nsec: 0,
     };
-    poll(&mut fds, Some(&patience)).unwrap() == 1 && fds[0].revents().contains(PollFlags::ERR)
+    poll(&mut fds, Some(&timeout)).unwrap() == 1 && fds[0].revents().contains(PollFlags::ERR)
 }
 
-/// Writes until nobody takes any more.
+/// Writes until the buffers are full.
 fn fill(tcp: &mut TcpStream) {
     tcp.set_write_timeout(Some(Duration::from_millis(300)))
         .unwrap();
@@ -145,7 +145,7 @@ fn a_contained_device_is_cut_refused_and_released() {
     site.refused();
     for line in [
         "ward_flows_cut_total{reason=\"DEVICE_CONTAINED\"}",
-        // Counted anew from time to time.
+        // Recounted periodically.
         "ward_devices{level=\"isolate\"} 1",
     ] {
         wait_for(line, || site.metrics("edge").contains(line).then_some(()));
@@ -166,9 +166,9 @@ fn checks_find_no_fault_in_what_runs(stack: &Stack) {
     ] {
         let config = stack.dir().join(name).join(file);
         let check = [verb, "--config", config.to_str().unwrap(), "--check"];
-        let said = String::from_utf8(succeeded(&check, stack.ward(&check))).unwrap();
-        assert!(said.contains("is in use, and this process runs"), "{said}");
-        assert!(!said.contains("has mode"), "{said}");
+        let stdout = String::from_utf8(succeeded(&check, stack.ward(&check))).unwrap();
+        assert!(stdout.contains("is in use, and this process runs"), "{stdout}");
+        assert!(!stdout.contains("has mode"), "{stdout}");
     }
 }
 
@@ -250,7 +250,7 @@ fn a_device_is_restricted_to_a_service_and_observed() {
 }
 
 #[test]
-fn a_paused_gateway_is_waited_for_as_long_as_it_may_go_on_and_then_does_not() {
+fn a_paused_gateway_is_waited_for_while_it_may_forward_and_then_forwards_nothing() {
     let site = Site::up();
     site.allow_nothing_without_the_kms();
     let (mut device, mut server) = site.flow();
@@ -261,7 +261,7 @@ fn a_paused_gateway_is_waited_for_as_long_as_it_may_go_on_and_then_does_not() {
         .json(&["device", "contain", "pump-1", "--level", "isolate"]);
     assert_eq!(report["complete"], false, "{report}");
     assert_eq!(report["pending"][0]["gateway"], "edge", "{report}");
-    // The order stands, and what was waited for did not come about.
+    // The order is in force, but the wait timed out.
     let wait = [
         "device", "contain", "pump-1", "--level", "isolate", "--wait=1",
     ];
@@ -272,15 +272,15 @@ fn a_paused_gateway_is_waited_for_as_long_as_it_may_go_on_and_then_does_not() {
         (report["complete"] == true).then_some(())
     });
     eprintln!("complete after {:?} without the edge", begun.elapsed());
-    // The core has reset its half; what the device says now stays in the edge.
+    // The core has reset its half; what the device sends now stays in the edge.
     device
         .write_all(b"after the order was complete")
         .unwrap_or_default();
     kill_process(edge, Signal::CONT).unwrap();
-    let mut heard = Vec::new();
-    let error = server.read_to_end(&mut heard).unwrap_err();
+    let mut received = Vec::new();
+    let error = server.read_to_end(&mut received).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
-    assert!(heard.is_empty(), "{} bytes were forwarded", heard.len());
+    assert!(received.is_empty(), "{} bytes were forwarded", received.len());
     assert!(is_reset(&device, WAIT_MAX));
     site.refused();
 }

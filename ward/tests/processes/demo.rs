@@ -1,4 +1,4 @@
-//! `ward demo`: the story comes to its end, and touches nothing that was there before.
+//! `ward demo` runs to its end, and changes no existing data.
 
 use std::process::Command;
 
@@ -11,13 +11,13 @@ fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
     let output = Command::new(WARD)
         .args(["demo", "--data-dir"])
         .arg(&home)
-        // Somebody's real cluster is not the demo's to use.
+        // The demo must not use a real cluster.
         .env("WARD_HOME", dir.path().join("real"))
         .output()
         .unwrap();
-    let told = String::from_utf8(output.stdout).unwrap();
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.success(), "{told}\n{said}");
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success(), "{stdout}\n{stderr}");
     for line in [
         "answered   20 of 20",
         "between the gateways; 0 times the name",
@@ -32,9 +32,9 @@ fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
         "found      0 lines",
         "one letter of an exported copy: found, in line",
     ] {
-        assert!(told.contains(line), "no line `{line}` in:\n{told}");
+        assert!(stdout.contains(line), "no line `{line}` in:\n{stdout}");
     }
-    assert!(!told.contains('\u{1b}'), "no colours where nobody looks");
+    assert!(!stdout.contains('\u{1b}'), "no colours where nobody looks");
     assert!(home.join("cluster.toml").exists(), "the data stays");
     assert!(!dir.path().join("real").exists());
 }
@@ -49,8 +49,8 @@ fn a_folder_with_anything_in_it_is_refused() {
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert!(said.starts_with("error[INVALID_ARGUMENT]: "), "{said}");
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert!(stderr.starts_with("error[INVALID_ARGUMENT]: "), "{stderr}");
     assert!(output.stdout.is_empty(), "nothing is told");
     let left = std::fs::read_dir(dir.path()).unwrap().count();
     assert_eq!(left, 1, "nothing was made");

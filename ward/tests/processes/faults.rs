@@ -35,7 +35,7 @@ fn a_process_is_started_again_after_the_program_was_replaced() {
 #[test]
 fn a_node_that_cannot_start_has_no_pid_and_leaves_no_pid_file() {
     let mut stack = Stack::up(&[]);
-    // One of two voters is a quorum of nothing: the third must have become one before.
+    // One of two voters is no quorum: the third node must have become a voter first.
     wait_for("three voters", || {
         let status = stack.json(&["cluster", "status"]);
         let nodes = status["nodes"].as_array().unwrap();
@@ -58,7 +58,7 @@ fn a_node_that_cannot_start_has_no_pid_and_leaves_no_pid_file() {
     });
     stack.stop();
     assert!(stack.pid("node-3").is_none(), "{}", stack.messages());
-    // And it keeps nobody from starting.
+    // And it does not prevent the stack from starting.
     stack.start();
     stack.json(&["key", "create", "lab"]);
 }
@@ -95,13 +95,13 @@ fn without_a_quorum_a_verb_is_refused_in_time() {
 #[test]
 fn a_ready_file_that_cannot_be_written_ends_in_order() {
     let folder = tempfile::tempdir().unwrap();
-    let gone = folder.path().join("gone");
-    std::fs::create_dir(&gone).unwrap();
+    let removed = folder.path().join("gone");
+    std::fs::create_dir(&removed).unwrap();
     let mut stack = Stack::new(&["--nodes", "1"]);
-    stack.ready_at(&gone.join("ready"));
+    stack.ready_at(&removed.join("ready"));
     let up = stack.spawn_quietly();
     wait_for("the node's process", || stack.pid("node-1"));
-    std::fs::remove_dir(&gone).unwrap();
+    std::fs::remove_dir(&removed).unwrap();
     let children = wait_for("the gateways' processes", || {
         Some([stack.pid("edge")?, stack.pid("core")?, stack.pid("node-1")?])
     });

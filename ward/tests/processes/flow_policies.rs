@@ -1,5 +1,5 @@
 //! Policies about the flows of devices, as an operator puts them: what they forbid is cut within a
-//! second, and stays so where the KMS cannot be asked.
+//! second, and stays blocked while the KMS is unreachable.
 
 use std::io::{Read, Write};
 use std::time::Duration;
@@ -39,7 +39,7 @@ fn why(site: &Site) -> Value {
 fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends_within_a_second() {
     let site = Site::up();
     let (device, server) = site.flow();
-    // Without an end that anybody could see: what is archived of it is whole only if it ended well.
+    // A stream without message boundaries: its archived copy is complete only if it ended cleanly.
     let (mut sender, mut reader) = site.flow();
     let stream = std::thread::spawn(move || while sender.write_all(&[3; 1 << 10]).is_ok() {});
     let sink = std::thread::spawn(move || while let Ok(1..) = reader.read(&mut [0; 1 << 14]) {});
@@ -56,7 +56,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends_within_a_second() {
     sink.join().unwrap();
     site.refused();
     assert_eq!(why(&site)["policies"], json!(["pump-1-stays-away"]));
-    // Each of the two decides by itself; the one that is first tells the other.
+    // Each gateway decides independently; the first notifies the other.
     let line = "ward_flows_cut_total{reason=\"DENIED\"}";
     wait_for(line, || {
         let mut gateways = ["edge", "core"].into_iter();
@@ -64,7 +64,7 @@ fn a_live_flow_that_a_policy_forbids_is_cut_at_both_ends_within_a_second() {
             .any(|it| site.metrics(it).contains(line))
             .then_some(())
     });
-    // What it was saying is archived, and marked as cut.
+    // What it was sending is archived, and marked as cut.
     wait_for("the object that was cut", || {
         let objects = listed(&site.stack).into_iter();
         let mut objects = objects.filter(|it| it["device"] == "pump-1");
@@ -90,26 +90,26 @@ fn a_device_that_gives_itself_another_name_is_reported_and_served() {
     stack.start();
     send_messages(monitor, &[message(1), message(2)]);
     let log = stack.dir().join("log/core.log");
-    let told = || std::fs::read_to_string(&log).unwrap();
+    let read_log = || std::fs::read_to_string(&log).unwrap();
     let event = "a device gives an unexpected name";
-    wait_for("the event", || told().contains(event).then_some(()));
+    wait_for("the event", || read_log().contains(event).then_some(()));
     wait_for("both messages", || {
         (listed(&stack).len() == 4).then_some(())
     });
-    assert_eq!(told().matches(event).count(), 1, "once a flow");
+    assert_eq!(read_log().matches(event).count(), 1, "once a flow");
 }
 
-// Mutation: policies that are not kept.
+// Mutation: policies are not stored.
 #[test]
-fn gateways_that_restart_without_the_kms_go_on_with_the_policies_that_they_had() {
+fn gateways_that_restart_without_the_kms_use_their_stored_policies() {
     let site = Site::up();
     forbid(&site);
-    let kept = |gateway: &str| {
+    let is_stored = |gateway: &str| {
         let file = site.stack.dir().join(gateway).join("containment.toml");
         std::fs::read_to_string(file).is_ok_and(|text| text.contains("pump-1-stays-away"))
     };
     wait_for("both to have kept it", || {
-        (kept("edge") && kept("core")).then_some(())
+        (is_stored("edge") && is_stored("core")).then_some(())
     });
     site.refused();
     let node = site.stack.pid("node-1").unwrap();

@@ -1,5 +1,5 @@
-//! Exports that somebody made up without any key, from one that is genuine. Both programs that
-//! check one must refuse it, Ward and docs/audit_verify.py.
+//! Exports forged from a genuine one, without any key. Both verifiers must refuse them: Ward and
+//! docs/audit_verify.py.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::harness::{Stack, python, refused, succeeded};
 
-/// An auditor reads the script before it is believed.
+/// An auditor reads the script before trusting it.
 const SCRIPT_LINES_MAX: usize = 60;
 
 /// Runs docs/audit_verify.py; none where it cannot run.
@@ -19,7 +19,7 @@ pub(crate) fn verify_by_python(arguments: &[&str]) -> Option<Output> {
     Some(python()?.arg(script).args(arguments).output().unwrap())
 }
 
-/// Makes up exports from this one, which holds the logs of nodes 1 to 3.
+/// Forges exports from this one, which holds the logs of nodes 1 to 3.
 pub(crate) fn are_found(stack: &Stack, genuine: &[u8], ca_sha256: &str) {
     let auditor = Auditor { stack, ca_sha256 };
     let genuine = Export::parse(genuine);
@@ -61,8 +61,8 @@ pub(crate) fn are_found(stack: &Stack, genuine: &[u8], ca_sha256: &str) {
     without.0.retain(|(section, _)| section["node"] != 3);
     auditor.refuses("without-node-3", &without, "not in this export|not here");
     without.logs(|log| log["removed"] = json!(log["node"] == 3));
-    let told = auditor.accepts("node-3-removed", &without, &[]);
-    assert!(told.contains("node 3 was removed"), "{told}");
+    let stdout = auditor.accepts("node-3-removed", &without, &[]);
+    assert!(stdout.contains("node 3 was removed"), "{stdout}");
     let never_removed = without;
 
     // The control, and why anchors from elsewhere matter: an export that ends early, its anchors
@@ -120,11 +120,11 @@ impl Auditor<'_> {
         let of_ward = self.by_ward(&path, &[]);
         assert_eq!(refused(&of_ward), "AUDIT_BROKEN", "{name}");
         let has_reason = |output: &Output| {
-            let said = [&output.stdout[..], &output.stderr].concat();
-            let said = String::from_utf8(said).unwrap();
+            let printed = [&output.stdout[..], &output.stderr].concat();
+            let printed = String::from_utf8(printed).unwrap();
             assert!(
-                reasons.split('|').any(|reason| said.contains(reason)),
-                "{name}: {said}"
+                reasons.split('|').any(|reason| printed.contains(reason)),
+                "{name}: {printed}"
             );
         };
         has_reason(&of_ward);
@@ -134,14 +134,14 @@ impl Auditor<'_> {
         }
     }
 
-    /// Both find it sound; what Ward tells.
+    /// Both accept it; returns Ward's output.
     fn accepts(&self, name: &str, export: &Export, anchors: &[&str]) -> String {
         let path = self.write(name, export);
         if let Some(output) = self.by_python(&path, anchors) {
             assert!(output.status.success(), "{name}: {output:?}");
         }
-        let told = succeeded(&[name], self.by_ward(&path, anchors));
-        String::from_utf8(told).unwrap()
+        let stdout = succeeded(&[name], self.by_ward(&path, anchors));
+        String::from_utf8(stdout).unwrap()
     }
 }
 
@@ -193,7 +193,7 @@ impl Export {
         }
     }
 
-    /// Changes what the documents tell of each log.
+    /// Changes each log's entry in the documents.
     fn logs(&mut self, mut change: impl FnMut(&mut Value)) {
         self.documents(|document| {
             let logs = document["logs"].as_array_mut().unwrap();
@@ -218,8 +218,8 @@ impl Export {
             .collect();
     }
 
-    /// Takes all checkpoints and most records out, computes the chains anew, and anchors their
-    /// last lines.
+    /// Removes all checkpoints and most records, recomputes the chains, and anchors their last
+    /// lines.
     fn rewrite_without_checkpoints(&mut self) {
         for node in 1..=3 {
             let mut head = (0, "0".repeat(64));
@@ -243,7 +243,7 @@ impl Export {
         }
     }
 
-    /// Ends a log with the line of its first anchor, byte for byte, and tells of no other.
+    /// Ends a log with the line of its first anchor, byte for byte, and lists no other anchor.
     fn end_at_first_anchor(&mut self, node: u64) {
         let mut last = None;
         self.logs(|log| {
@@ -257,12 +257,12 @@ impl Export {
         for (section, body) in &mut self.0 {
             if section["kind"] == "file" && section["node"] == node {
                 let lines = body.split_inclusive(|byte| *byte == b'\n');
-                let kept = lines.take(count).collect::<Vec<_>>().concat();
+                let retained = lines.take(count).collect::<Vec<_>>().concat();
                 assert!(
-                    kept.len() < body.len(),
+                    retained.len() < body.len(),
                     "the log goes on behind its first anchor"
                 );
-                *body = kept;
+                *body = retained;
             }
         }
     }

@@ -1,5 +1,5 @@
-//! A file system that is full for real: what cannot be kept is refused with its remedy, devices go
-//! on, and everything works again once there is room.
+//! A file system that is really full: what cannot be stored is refused with a remedy, devices are
+//! still served, and everything works again once there is space.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -16,7 +16,7 @@ use crate::servers::{Server, mllp};
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// None where it cannot be mounted, and that is skipped.
+    /// None where it cannot be mounted; the test is then skipped.
     fn mount(at: PathBuf) -> Option<Self> {
         std::fs::create_dir_all(&at).unwrap();
         let mut mount = Command::new("mount");
@@ -68,9 +68,9 @@ fn a_full_disk_stops_writes_and_no_device() {
     let filler = disk.fill();
 
     let refusal = stack.ward(&["key", "create", "meanwhile"]);
-    let said = String::from_utf8_lossy(&refusal.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&refusal.stderr).into_owned();
     assert_eq!(refused(&refusal), "STORAGE_FULL");
-    assert!(said.contains("free some space"), "{said}");
+    assert!(stderr.contains("free some space"), "{stderr}");
     // A last page of the audit log may still have room for records.
     let encrypt = ["encrypt", "--key", "before"];
     wait_for("an audit log that is full", || {
@@ -127,8 +127,8 @@ fn archived_bytes(stack: &Stack) -> u64 {
 /// Bytes to the service that are in recorded gaps.
 fn lost(stack: &Stack) -> u64 {
     let verb = ["--output", "json", "archive", "gaps"];
-    let told = String::from_utf8(succeeded(&verb, stack.ward(&verb))).unwrap();
-    let gaps = told.lines().map(|line| serde_json::from_str(line).unwrap());
+    let stdout = String::from_utf8(succeeded(&verb, stack.ward(&verb))).unwrap();
+    let gaps = stdout.lines().map(|line| serde_json::from_str(line).unwrap());
     let bytes = |gap: Value| {
         let range = &gap["to_service"];
         let ends = range["to"].as_u64().zip(range["from"].as_u64());

@@ -9,14 +9,14 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 
-/// A server that gives back what it is sent.
+/// An echo server.
 fn echo() -> std::net::SocketAddr {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();
     std::thread::spawn(move || {
-        for leg in server.incoming() {
-            let mut leg = leg.unwrap();
-            std::thread::spawn(move || std::io::copy(&mut leg.try_clone().unwrap(), &mut leg));
+        for tcp in server.incoming() {
+            let mut tcp = tcp.unwrap();
+            std::thread::spawn(move || std::io::copy(&mut tcp.try_clone().unwrap(), &mut tcp));
         }
     });
     address
@@ -54,15 +54,15 @@ fn an_operator_changes_the_routes_of_a_gateway_that_runs() {
     let good = std::fs::read_to_string(&edge).unwrap();
     let moved = good.replace(&listen.to_string(), &other.to_string());
     std::fs::write(&edge, &moved).unwrap();
-    let told = ward("diff");
-    assert!(told.starts_with("~ route mon-1 → "), "{told}");
+    let stdout = ward("diff");
+    assert!(stdout.starts_with("~ route mon-1 → "), "{stdout}");
     assert!(ward("status").contains("which has changed since"));
-    assert_eq!(ward("reload"), told);
+    assert_eq!(ward("reload"), stdout);
     pass(&mut device, b"after");
     TcpStream::connect(listen).unwrap_err();
     pass(&mut TcpStream::connect(other).unwrap(), b"new");
 
-    // What is wrong is said to whoever asked, and changes nothing.
+    // An error is reported to the caller, and changes nothing.
     for (file, reason) in [
         (
             moved.replace("protocol = ", "protocoll = "),
@@ -96,8 +96,7 @@ impl Drop for Gateway {
     }
 }
 
-/// Mutations: an upgrade that is told of before the new process serves; a `--timeout` that nobody
-/// keeps to.
+/// Mutations: an upgrade is reported before the new process serves; `--timeout` is ignored.
 #[test]
 fn an_upgrade_of_a_core_with_an_archive_prints_what_happens_to_flows() {
     let route = format!("mon-1:tcp@{}={}", free_address(), echo());
@@ -117,11 +116,11 @@ fn an_upgrade_of_a_core_with_an_archive_prints_what_happens_to_flows() {
     let within = stack.ward(&[&upgrade[..], &["--timeout", "4h"]].concat());
     assert!(String::from_utf8_lossy(&within.stderr).contains("`drain_seconds`"));
     assert_eq!(refused(&within), "INVALID_ARGUMENT");
-    let told = String::from_utf8(succeeded(&upgrade, stack.ward(&upgrade))).unwrap();
+    let stdout = String::from_utf8(succeeded(&upgrade, stack.ward(&upgrade))).unwrap();
     let process = stack.json(&status)["process"].as_i64().unwrap();
     let _successor = Gateway(Pid::from_raw(i32::try_from(process).unwrap()).unwrap());
     let begin = format!("process {process} has taken over; the former one has ended");
-    assert!(told.starts_with(&begin), "{told}");
+    assert!(stdout.starts_with(&begin), "{stdout}");
     assert!(former.wait().unwrap().success());
 }
 

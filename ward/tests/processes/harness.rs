@@ -57,22 +57,22 @@ impl Stack {
         program.clone_into(&mut self.program);
     }
 
-    /// Has another file than that run the verbs.
+    /// Runs the verbs with a different executable.
     pub(crate) fn operate_by(&mut self, program: &Path) {
         program.clone_into(&mut self.tool);
     }
 
-    /// Keeps another time, as do the verbs.
+    /// Uses another wall clock, as do the verbs.
     pub(crate) fn set_clock(&mut self, clock: WallClock) {
         self.clock = Some(clock);
     }
 
-    /// The time it keeps.
+    /// Its wall clock.
     pub(crate) fn clock(&self) -> &WallClock {
         self.clock.as_ref().unwrap()
     }
 
-    /// Has the ready file in another place.
+    /// Sets the path of the ready file.
     pub(crate) fn ready_at(&mut self, path: &Path) {
         path.clone_into(&mut self.ready_file);
     }
@@ -146,7 +146,7 @@ impl Stack {
         command
     }
 
-    /// What `ward up` said on standard error so far.
+    /// What `ward up` has written to standard error so far.
     pub(crate) fn messages(&self) -> String {
         std::fs::read_to_string(self.temporary.path().join("talk")).unwrap_or_default()
     }
@@ -171,7 +171,7 @@ impl Stack {
         wait_for("`ward up` to end", || up.try_wait().unwrap())
     }
 
-    /// Stops `ward up` as Ctrl-C does; it must end well.
+    /// Stops `ward up` as Ctrl-C does; it must exit successfully.
     pub(crate) fn stop(&mut self) {
         self.signal(Signal::TERM);
         let status = self.ended();
@@ -197,7 +197,7 @@ impl Stack {
             .unwrap();
         let mut stdin = child.stdin.take().unwrap();
         let input = input.to_vec();
-        // A verb that refuses early closes its input; what it says is what is looked at.
+        // A verb that refuses early closes its input; only its output is checked.
         let feed = thread::spawn(move || drop(stdin.write_all(&input)));
         let output = child.wait_with_output().unwrap();
         feed.join().unwrap();
@@ -209,14 +209,14 @@ impl Stack {
         self.ward_with(arguments, b"")
     }
 
-    /// Runs a verb that must work and answers its JSON.
+    /// Runs a verb that must succeed, and returns its JSON.
     pub(crate) fn json(&self, arguments: &[&str]) -> Value {
         let output = self.ward(&[&["--output", "json"], arguments].concat());
         let stdout = succeeded(arguments, output);
         serde_json::from_slice(&stdout).unwrap()
     }
 
-    /// Runs a verb that must be refused, and answers its reason.
+    /// Runs a verb that must be refused, and returns its reason.
     pub(crate) fn reason(&self, arguments: &[&str]) -> String {
         refused(&self.ward(arguments))
     }
@@ -249,7 +249,7 @@ pub(crate) fn refused(output: &Output) -> String {
     reason_of(&talk)
 }
 
-/// The reason in the last line of what was said.
+/// The reason in the last line of the output.
 pub(crate) fn reason_of(talk: &str) -> String {
     let line = talk.lines().last().unwrap_or_default();
     let messages = line
@@ -261,7 +261,7 @@ pub(crate) fn reason_of(talk: &str) -> String {
     reason.to_owned()
 }
 
-/// Waits until `condition` answers something.
+/// Waits until `condition` returns `Some`.
 pub(crate) fn wait_for<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
     let begun = sys::clock::monotonic();
     loop {
@@ -273,7 +273,7 @@ pub(crate) fn wait_for<T>(what: &str, mut condition: impl FnMut() -> Option<T>) 
     }
 }
 
-/// Whether a process is there, and not only waiting to be counted by its parent.
+/// Whether a process exists and is not a zombie.
 pub(crate) fn is_alive(pid: Pid) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero()));
     stat.is_ok_and(|stat| !stat.contains(") Z "))
@@ -291,7 +291,7 @@ pub(crate) fn python() -> Option<Command> {
     None
 }
 
-/// An address of the loopback interface that nobody else is given while this process lives.
+/// A loopback address that is reserved while this process runs.
 pub(crate) fn free_address() -> SocketAddr {
     ReservedPort::take_for_good().unwrap()
 }

@@ -1,5 +1,5 @@
-//! What `ward init`, `ward enroll`, `--check` and `ward doctor` say when something is wrong. The
-//! way that works is docs/install.md, which cluster-tests runs.
+//! What `ward init`, `ward enroll`, `--check` and `ward doctor` print when something is wrong. The
+//! successful case is docs/install.md, which cluster-tests runs.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -25,7 +25,7 @@ fn a_check_reports_all_problems_at_once() {
     std::fs::write(&config, settings).unwrap();
     let checked = ward(&["node", "--config", text(&config), "--check"]);
     assert_eq!(refused(&checked), "CHECK_FAILED");
-    let said = String::from_utf8(checked.stdout).unwrap();
+    let stdout = String::from_utf8(checked.stdout).unwrap();
     for found in [
         "data_dir: /nonexistent/node",
         "root seal: /nonexistent/seal is missing",
@@ -33,10 +33,10 @@ fn a_check_reports_all_problems_at_once() {
         "advertise.peer",
         "listen.join is not usable",
     ] {
-        assert!(said.contains(found), "{found} in:\n{said}");
+        assert!(stdout.contains(found), "{found} in:\n{stdout}");
     }
-    assert!(said.contains("ok    listen.ops"), "{said}");
-    // The doctor says the same, and more.
+    assert!(stdout.contains("ok    listen.ops"), "{stdout}");
+    // `ward doctor` reports the same, and more.
     let seen = ward(&["doctor", "--config", text(&config), "--output", "json"]);
     assert_eq!(refused(&seen), "CHECK_FAILED");
     let seen: Vec<serde_json::Value> = serde_json::from_slice(&seen.stdout).unwrap();
@@ -58,7 +58,7 @@ fn a_check_covers_the_routes_to_devices() {
                 core_id = \"core-1\"\nservice = \"images\"\n";
     let core = "[tunnel]\nlisten = \"127.0.0.1:0\"\n[[reverse_listener]]\ndevice = \"ct-1\"\n\
                 protocol = \"dicom\"\nlisten = \"192.0.2.1:104\"\nservice = \"images\"\n";
-    for (role, ways, findings) in [
+    for (role, routing, findings) in [
         (
             "edge",
             edge,
@@ -76,15 +76,15 @@ fn a_check_covers_the_routes_to_devices() {
             ],
         ),
     ] {
-        let settings = format!("id = \"{role}-1\"\nrole = \"{role}\"\n{common}{ways}");
+        let settings = format!("id = \"{role}-1\"\nrole = \"{role}\"\n{common}{routing}");
         std::fs::write(&config, settings).unwrap();
         let checked = ward(&["gateway", "--config", text(&config), "--check"]);
         assert_eq!(refused(&checked), "CHECK_FAILED");
-        let said = String::from_utf8(checked.stdout).unwrap();
+        let stdout = String::from_utf8(checked.stdout).unwrap();
         for found in findings {
-            assert!(said.contains(found), "{found} in:\n{said}");
+            assert!(stdout.contains(found), "{found} in:\n{stdout}");
         }
-        assert!(!said.contains("no device has a route"), "{said}");
+        assert!(!stdout.contains("no device has a route"), "{stdout}");
     }
 }
 
@@ -144,12 +144,12 @@ fn a_cluster_is_created_once_and_its_folders_are_printed() {
     let init = ["init", "--host", "127.0.0.1", "--out", text(&home)];
     let made = ward(&init);
     assert!(made.status.success(), "{made:?}");
-    let said = String::from_utf8(made.stdout).unwrap();
-    assert!(said.contains("Keep a copy of the root seal"), "{said}");
+    let stdout = String::from_utf8(made.stdout).unwrap();
+    assert!(stdout.contains("Keep a copy of the root seal"), "{stdout}");
     let seal = std::fs::read(home.join("seal/root")).unwrap();
     let endpoints = std::fs::read_to_string(home.join("operator/endpoints.toml")).unwrap();
     assert!(endpoints.contains("127.0.0.1:7100"), "{endpoints}");
-    // Again: the same cluster, nothing made anew.
+    // Again: the same cluster, nothing is recreated.
     let again = ward(&init);
     assert!(again.status.success(), "{again:?}");
     assert_eq!(std::fs::read(home.join("seal/root")).unwrap(), seal);

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::harness::{Stack, files_below, python, refused, succeeded};
 
-/// What the documentation tells: Python's package cryptography, from version 47.
+/// The documented method: Python's package cryptography, from version 47.
 const WRAP: &str = "
 import json, sys
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PublicKey
@@ -99,7 +99,7 @@ fn what_another_implementation_seals_is_imported() {
     let pkcs8 = "302e020100300506032b6570042204209d61b19deffd5a60ba844af492ec2cc44449c5697b326919\
                  703bac031cae7f60";
     std::fs::write(&material, hex::decode(pkcs8).unwrap()).unwrap();
-    let ask = [
+    let request = [
         "key",
         "import-parameters",
         "reports",
@@ -108,7 +108,7 @@ fn what_another_implementation_seals_is_imported() {
         "--ttl",
         "10m",
     ];
-    let told = stack.json(&ask);
+    let parameters = stack.json(&request);
     let mut wrapping = python
         .args(["-c", WRAP, &material, &wrapped])
         .stdin(Stdio::piped())
@@ -116,16 +116,16 @@ fn what_another_implementation_seals_is_imported() {
         .spawn()
         .unwrap();
     let mut stdin = wrapping.stdin.take().unwrap();
-    stdin.write_all(told.to_string().as_bytes()).unwrap();
+    stdin.write_all(parameters.to_string().as_bytes()).unwrap();
     drop(stdin);
     let output = wrapping.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    if said.contains("No module named 'cryptography.hazmat.primitives.hpke'") {
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    if stderr.contains("No module named 'cryptography.hazmat.primitives.hpke'") {
         return crate::harness::skip("HPKE in Python (install cryptography 47 or newer)");
     }
-    assert!(output.status.success(), "{said}");
+    assert!(output.status.success(), "{stderr}");
 
-    let id = told["import_id"].as_str().unwrap();
+    let id = parameters["import_id"].as_str().unwrap();
     let import = ["key", "import-wrapped", id, "--from", &wrapped];
     let key = stack.json(&import);
     assert_eq!(key["origin"], Value::from("imported"));

@@ -1,5 +1,5 @@
-//! A gateway that was revoked and comes back: what its former self had opens no tunnel, and
-//! everything else goes on as before.
+//! A gateway that was revoked and enrols again: its former credentials open no tunnel, and
+//! everything else works as before.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::harness::{Stack, free_address, python, reason_of, succeeded, wait_for};
 use crate::servers::Server;
 
-/// Shakes hands with a core as who has this folder, and waits whether the core hangs up.
+/// Does a handshake with a core as the identity in this folder, and checks if the core disconnects.
 const KNOCK: &str = r#"
 import socket, ssl, sys
 host, port, folder = sys.argv[1:]
@@ -35,7 +35,7 @@ struct Site {
 }
 
 impl Site {
-    /// What the core's tunnel listener says to who has this folder.
+    /// How the core's tunnel listener responds to the identity in this folder.
     fn knock(&self, folder: &Path) -> String {
         let settings = std::fs::read_to_string(self.stack.dir().join("core/gateway.toml")).unwrap();
         let (_, tunnel) = settings.split_once("[tunnel]\nlisten = \"").unwrap();
@@ -44,8 +44,8 @@ impl Site {
         let folder = folder.to_str().unwrap();
         let arguments = ["-c", KNOCK, &host, &port, folder];
         let output = Command::new("python3").args(arguments).output().unwrap();
-        let said = succeeded(&arguments, output);
-        String::from_utf8(said).unwrap().trim().to_owned()
+        let printed = succeeded(&arguments, output);
+        String::from_utf8(printed).unwrap().trim().to_owned()
     }
 
     /// The folder of the device's certificate at the edge.
@@ -75,7 +75,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-// Mutation: a core that looks at dates alone takes the former certificate for a day.
+// Mutation: a core that checks only dates accepts the former certificate for a day.
 #[test]
 fn an_edge_that_was_revoked_comes_back_and_its_former_certificates_do_not() {
     if python().is_none() {
@@ -101,11 +101,11 @@ fn an_edge_that_was_revoked_comes_back_and_its_former_certificates_do_not() {
     assert!(cut.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionReset));
 
     site.stack.stop();
-    let (status, said) = site.stack.refused();
+    let (status, printed) = site.stack.refused();
     assert!(!status.success());
-    assert_eq!(reason_of(&said), "DENIED");
+    assert_eq!(reason_of(&printed), "DENIED");
     let identity = site.stack.dir().join("edge/identity");
-    assert!(said.contains(identity.to_str().unwrap()), "{said}");
+    assert!(printed.contains(identity.to_str().unwrap()), "{printed}");
     std::fs::remove_dir_all(&identity).unwrap();
     site.stack.start();
     drop(site.served());

@@ -152,8 +152,8 @@ fn an_alias_is_another_name_that_moves() {
         "{text}"
     );
     stack.json(&["key", "alias", "delete", "alias/today"]);
-    let gone = ["key", "alias", "delete", "alias/today"];
-    assert_eq!(stack.reason(&gone), "ALIAS_NOT_FOUND");
+    let delete_again = ["key", "alias", "delete", "alias/today"];
+    assert_eq!(stack.reason(&delete_again), "ALIAS_NOT_FOUND");
     assert_eq!(
         stack.reason(&["encrypt", "--key", "alias/today"]),
         "KEY_NOT_FOUND"
@@ -173,7 +173,7 @@ fn a_device_is_enrolled_once_with_its_key() {
         "ICU 3",
     ];
     let mut made = stack.json(&enroll);
-    // Only who asks how a device stands is told of orders for plain text.
+    // Only queries of a device's status report orders for plain text.
     assert_eq!(made["plain_until"].take(), Value::Null);
     made["plain_until"] = json!("");
     assert_eq!(made["device_id"], "pump-7");

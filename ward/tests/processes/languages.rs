@@ -48,17 +48,17 @@ impl Reader {
         let reader = Self { stack, folder };
         let create = ["token", "create", "--role", "app", "--id", "portal"];
         let token = reader.stack.json(&create);
-        let word = |name: &str| token[name].as_str().unwrap().to_owned();
+        let field = |name: &str| token[name].as_str().unwrap().to_owned();
         let enroll = [
             "enroll",
             "--role",
             "app",
             "--endpoint",
-            &word("endpoint"),
+            &field("endpoint"),
             "--ca-sha256",
-            &word("ca_sha256"),
+            &field("ca_sha256"),
             "--token",
-            &word("token"),
+            &field("token"),
             "--out",
             &text(&reader.portal()),
         ];
@@ -96,10 +96,10 @@ impl Reader {
             .unwrap()
     }
 
-    /// What a program says that must end well.
+    /// The output of a program that must succeed.
     fn output_of(&self, program: &str, arguments: &[&str]) -> String {
-        let said = succeeded(arguments, self.run(program, arguments));
-        String::from_utf8(said).unwrap().trim_end().to_owned()
+        let printed = succeeded(arguments, self.run(program, arguments));
+        String::from_utf8(printed).unwrap().trim_end().to_owned()
     }
 }
 
@@ -144,8 +144,8 @@ fn a_python_program_uses_keys_finds_the_leader_and_checks_health() {
     let note = ["portal.py", &portal, "app/portal/notes"];
     assert_eq!(reader.output_of("python3", &note), "a note");
     let foreign = reader.run("python3", &["portal.py", &portal, "device/none"]);
-    let said = String::from_utf8(foreign.stderr).unwrap();
-    assert!(said.starts_with("DENIED: "), "{said}");
+    let printed = String::from_utf8(foreign.stderr).unwrap();
+    assert!(printed.starts_with("DENIED: "), "{printed}");
 
     let health = reader.output_of("python3", &["health.py", &portal]);
     let lines: Vec<&str> = health.lines().collect();
@@ -167,29 +167,29 @@ fn a_node_js_program_uses_keys() {
     let note = ["portal.js", PROTOS, &portal, "app/portal/notes"];
     assert_eq!(reader.output_of("node", &note), "a note");
     let foreign = reader.run("node", &["portal.js", PROTOS, &portal, "device/none"]);
-    let said = String::from_utf8(foreign.stderr).unwrap();
-    // Node.js itself may have something to say before.
-    assert!(said.contains("DENIED: "), "{said}");
+    let printed = String::from_utf8(foreign.stderr).unwrap();
+    // Node.js itself may print something first.
+    assert!(printed.contains("DENIED: "), "{printed}");
 }
 
 #[test]
 fn the_page_repeats_what_may_pass() {
-    let words = |text: &str| -> BTreeSet<String> {
-        let words = text.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
-        let reasons = words.filter(|word| word.parse::<Reason>().is_ok());
+    let reasons_in = |text: &str| -> BTreeSet<String> {
+        let parts = text.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
+        let reasons = parts.filter(|part| part.parse::<Reason>().is_ok());
         reasons.map(str::to_owned).collect()
     };
     let may_pass = Reason::ALL.iter().filter(|reason| reason.may_pass());
     let may_pass: BTreeSet<String> = may_pass.map(ToString::to_string).collect();
     let row = PAGE.lines().find(|line| line.starts_with("| `SEALED`"));
-    let mut told = words(row.unwrap());
+    let mut documented = reasons_in(row.unwrap());
     // It has a row of its own.
-    told.insert(Reason::NotLeader.to_string());
-    assert_eq!(told, may_pass);
+    documented.insert(Reason::NotLeader.to_string());
+    assert_eq!(documented, may_pass);
     let program = &programs()["cluster.py"];
     let (_, set) = program.split_once("MAY_PASS = {").unwrap();
-    let mut asked_again = words(set.split_once('}').unwrap().0);
-    // Not by itself: the program reads its certificate again.
-    assert!(asked_again.remove("CERTIFICATE_EXPIRED"));
-    assert_eq!(asked_again, may_pass);
+    let mut retried = reasons_in(set.split_once('}').unwrap().0);
+    // Not transient by itself: the program reloads its certificate.
+    assert!(retried.remove("CERTIFICATE_EXPIRED"));
+    assert_eq!(retried, may_pass);
 }

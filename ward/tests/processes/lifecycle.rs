@@ -1,4 +1,4 @@
-//! Starting, dying, stopping and coming back.
+//! Starting, crashing, stopping and restarting.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -43,10 +43,10 @@ fn the_same_directory_is_the_same_cluster() {
         "no pid file of a process that is gone"
     );
     for verb in [["key", "list"], ["audit", "tail"]] {
-        let asked = stack.ward(&verb);
-        assert_eq!(refused(&asked), "UNAVAILABLE");
-        let told = String::from_utf8(asked.stderr).unwrap();
-        assert!(told.contains("`ward up` does not run on"), "{told}");
+        let output = stack.ward(&verb);
+        assert_eq!(refused(&output), "UNAVAILABLE");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert!(stderr.contains("`ward up` does not run on"), "{stderr}");
     }
 
     stack.start();

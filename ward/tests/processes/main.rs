@@ -1,7 +1,7 @@
-//! The tool as its users meet it: real processes, real files, real signals.
+//! End-to-end tests of the tool: real processes, real files, real signals.
 //!
-//! One module a subject; `harness` starts `ward up` and runs verbs, `servers` are what stands
-//! behind the core.
+//! One module per subject; `harness` starts `ward up` and runs verbs, `servers` are the core's
+//! upstreams.
 
 #![expect(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! Members come and go: a lost disk leaves no dead voter behind, and a removed node stays away.
+//! Membership changes: a lost disk leaves no dead voter behind, and a removed node stays removed.
 
 use std::path::{Path, PathBuf};
 
@@ -43,8 +43,8 @@ fn audited(stack: &Stack) -> Option<Value> {
     serde_json::from_slice(&output.stdout).ok()
 }
 
-/// Waits until the cluster has anchored every log once: a node that leaves before is told of by
-/// the audit record of its removal alone.
+/// Waits until the cluster has anchored every log once: a node that leaves earlier appears only in
+/// the audit record of its removal.
 fn all_anchored(stack: &Stack) {
     wait_for("an anchor of each log", || {
         let verdict = audited(stack)?;
@@ -54,7 +54,7 @@ fn all_anchored(stack: &Stack) {
     });
 }
 
-/// A copy of what a node knows of all logs.
+/// A copy of a node's anchors of all logs.
 fn anchors_of_today(stack: &Stack) -> PathBuf {
     let copy = stack.dir().join("known-before.json");
     wait_for("a copy that names all three", || {
@@ -65,7 +65,7 @@ fn anchors_of_today(stack: &Stack) -> PathBuf {
     copy
 }
 
-/// Its log is not in the export, and the anchors of before do not know that it was removed.
+/// Its log is not in the export, and the earlier anchors do not record its removal.
 fn an_auditor_with_older_anchors_understands(stack: &Stack, known: &Path) {
     let (out, known) = (stack.dir().join("audit.ward"), known.to_str().unwrap());
     let out = out.to_str().unwrap();
@@ -91,7 +91,7 @@ fn create(stack: &Stack, name: &str) {
     });
 }
 
-// Mutation: without the chore that removes former selves the first wait is in vain.
+// Mutation: without the background job that removes superseded members, the first wait times out.
 #[test]
 fn a_lost_disk_leaves_no_dead_voter_behind_however_often() {
     let mut stack = Stack::up(&[]);
@@ -102,7 +102,7 @@ fn a_lost_disk_leaves_no_dead_voter_behind_however_often() {
         stack.start();
         assert_eq!(member_ids(&all_well(&stack, 3)), members);
     }
-    // Two incidents later one node may still be away.
+    // After two incidents the cluster still tolerates the failure of one node.
     kill_process(stack.pid("node-1").unwrap(), Signal::STOP).unwrap();
     create(&stack, "tolerant");
     kill_process(stack.pid("node-1").unwrap(), Signal::CONT).unwrap();
@@ -124,8 +124,8 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     assert_eq!(removed["voters"].as_array().unwrap().len(), 2);
     let name = format!("node-{leader}");
     wait_for("the node to end", || {
-        let said = stack.messages();
-        said.contains(&format!(
+        let printed = stack.messages();
+        printed.contains(&format!(
             "{name} ended and is not started again: error[NODE_REMOVED]"
         ))
         .then_some(())
@@ -140,7 +140,7 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     let again = ["node", "remove", "--member", &leader.to_string()];
     assert_eq!(stack.reason(&again), "NODE_NOT_FOUND");
 
-    // Of two, one; of one, none.
+    // One of two nodes can be removed; the last one cannot.
     let follower = number_of(&all_well(&stack, 2), "follower");
     stack.json(&["node", "remove", &follower.to_string()]);
     let last = number_of(&all_well(&stack, 1), "leader");
@@ -154,8 +154,8 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     let alone = stack.ward(&["node", "--config", settings.to_str().unwrap()]);
     assert_eq!(alone.status.code(), Some(10), "{alone:?}");
     stack.start();
-    let told = format!("{name} was removed from the cluster and is not started");
-    assert!(stack.messages().contains(&told), "{}", stack.messages());
+    let expected = format!("{name} was removed from the cluster and is not started");
+    assert!(stack.messages().contains(&expected), "{}", stack.messages());
     assert_eq!(all_well(&stack, 1).len(), 1);
     stack.stop();
     std::fs::remove_dir_all(stack.dir().join(&name)).unwrap();
@@ -188,11 +188,11 @@ fn a_removal_that_would_cost_the_quorum_is_refused_and_names_the_missing_nodes()
     });
     let output = stack.ward(&["node", "remove", &others[1].to_string()]);
     kill_process(away, Signal::CONT).unwrap();
-    let said = String::from_utf8(output.stderr).unwrap();
+    let printed = String::from_utf8(output.stderr).unwrap();
     let missing = format!("node_id {} does not answer", others[0]);
     assert!(
-        said.contains("error[QUORUM_AT_RISK]") && said.contains(&missing),
-        "{said}"
+        printed.contains("error[QUORUM_AT_RISK]") && printed.contains(&missing),
+        "{printed}"
     );
     assert_eq!(all_well(&stack, 3).len(), 3);
 }
@@ -213,9 +213,9 @@ fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let back = stack.json(&["cluster", "transfer", "--to", &named]);
     assert_eq!(back["leader"], leader);
     let again = stack.ward(&["cluster", "transfer", "--to", &named]);
-    let said = String::from_utf8(again.stdout).unwrap();
+    let printed = String::from_utf8(again.stdout).unwrap();
     assert_eq!(
-        said,
+        printed,
         format!("node-{leader} leads already; nothing has moved\n")
     );
     assert_eq!(stack.json(&["cluster", "status"])["leader"], leader);
@@ -225,15 +225,15 @@ fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let other = (1..=3).find(|number| *number != leader).unwrap();
     let away = stack.pid(&format!("node-{other}")).unwrap();
     kill_process(away, Signal::STOP).unwrap();
-    let said = wait_for("the silence to be noticed", || {
+    let printed = wait_for("the silence to be noticed", || {
         let output = stack.ward(&["cluster", "status"]);
-        let said = String::from_utf8(output.stdout).ok()?;
-        let noticed = said.contains("no voter may fail") && said.contains("not heard");
-        noticed.then_some(said)
+        let printed = String::from_utf8(output.stdout).ok()?;
+        let noticed = printed.contains("no voter may fail") && printed.contains("not heard");
+        noticed.then_some(printed)
     });
     assert!(
-        said.contains(&format!("node-{other} does not answer")),
-        "{said}"
+        printed.contains(&format!("node-{other} does not answer")),
+        "{printed}"
     );
     let refused = stack.reason(&["cluster", "transfer", "--to", &other.to_string()]);
     kill_process(away, Signal::CONT).unwrap();

@@ -1,4 +1,4 @@
-//! What is asked for somebody or something that there is not: it is refused, or said.
+//! Requests that name something that does not exist are refused, or cause a warning.
 
 use std::process::Output;
 
@@ -6,7 +6,7 @@ use crate::archive::{listed, message, send_messages};
 use crate::harness::{Stack, free_address, refused, wait_for};
 use crate::servers::Server;
 
-/// What was said to whoever watches; the command itself worked.
+/// The standard error of a command that succeeded.
 fn talk(output: &Output) -> String {
     let talk = String::from_utf8(output.stderr.clone()).unwrap();
     assert!(output.status.success(), "{talk}");
@@ -53,9 +53,9 @@ fn unknown_names_in_policies_have_warnings_with_suggestions() {
             "device/mon-1",
         ),
     ] {
-        let said = talk(&stack.ward(line));
+        let stderr = talk(&stack.ward(line));
         let meant = format!("did you mean {meant}?");
-        assert!(said.contains(&meant), "{line:?}: {said}");
+        assert!(stderr.contains(&meant), "{line:?}: {stderr}");
     }
     let known = ["archive", "hold", "mon-1", "--reason", "case 4711"];
     assert_eq!(talk(&stack.ward(&known)), "");
@@ -69,7 +69,7 @@ fn unknown_names_in_policies_have_warnings_with_suggestions() {
     decisions(&stack, &hl7.address.to_string());
 }
 
-/// A policy that names what there is not is taken with a warning; one that can never hold is not.
+/// A policy with unknown names is accepted with a warning; one that can never apply is refused.
 fn policies(stack: &Stack) {
     let put = |text: &str| {
         let file = stack.dir().join("t.cedar");
@@ -77,7 +77,7 @@ fn policies(stack: &Stack) {
         stack.ward(&["policy", "put", file.to_str().unwrap()])
     };
     let connect = r#"action == Ward::Action::"Connect""#;
-    for (text, said) in [
+    for (text, expected) in [
         (
             format!(r#"forbid (principal == Ward::Device::"mon1", {connect}, resource);"#),
             "mon-1?",
@@ -89,11 +89,11 @@ fn policies(stack: &Stack) {
     ] {
         let talk = talk(&put(&text));
         assert!(
-            talk.starts_with("warning: ") && talk.contains(said),
+            talk.starts_with("warning: ") && talk.contains(expected),
             "{talk}"
         );
     }
-    for (text, said) in [
+    for (text, expected) in [
         (
             r#"permit (principal == Ward::App::"app:portal", action, resource);"#,
             r#"App::"portal""#,
@@ -108,7 +108,7 @@ fn policies(stack: &Stack) {
         assert_eq!(refused(&output), "INVALID_ARGUMENT");
         let talk = String::from_utf8(output.stderr).unwrap();
         assert!(
-            talk.contains("never holds") && talk.contains(said),
+            talk.contains("never holds") && talk.contains(expected),
             "{talk}"
         );
     }
@@ -125,8 +125,8 @@ fn decisions(stack: &Stack, upstream: &str) {
     let why = |device: &str| {
         let service = format!("hl7@{upstream}");
         let flow = ["--service", &service, "--protocol", "hl7"];
-        let asked = [&["policy", "why", device, "Connect"][..], &flow].concat();
-        stack.json(&asked)["settings"].as_str().unwrap().to_owned()
+        let arguments = [&["policy", "why", device, "Connect"][..], &flow].concat();
+        stack.json(&arguments)["settings"].as_str().unwrap().to_owned()
     };
     assert!(why("device:mon-1").contains("too"));
     assert!(why("device:mon-2").contains("denies it all the same"));

@@ -35,12 +35,12 @@ struct Node {
 }
 
 impl Nodes {
-    /// Makes a cluster of as many voters.
+    /// Creates a cluster with this many voters.
     pub(crate) fn of(count: u64) -> Self {
         Self::by(Path::new(WARD), count)
     }
 
-    /// Makes it by this build.
+    /// Creates it with this build.
     pub(crate) fn by(program: &Path, count: u64) -> Self {
         let mut nodes = Self {
             dir: tempfile::tempdir().unwrap(),
@@ -55,14 +55,14 @@ impl Nodes {
         nodes
     }
 
-    /// Founds the cluster or lets one more node join, and runs it; answers its number.
+    /// Creates the cluster or joins one more node, and runs it; returns its number.
     pub(crate) fn add(&mut self) -> u64 {
         let number = self.enroll();
         self.start(number, &self.program.clone());
         number
     }
 
-    /// Founds the cluster or lets one more node join; answers its number.
+    /// Creates the cluster or joins one more node; returns its number.
     pub(crate) fn enroll(&mut self) -> u64 {
         let number = self.nodes.keys().next_back().map_or(1, |last| last + 1);
         let [api, peer, join, ops] = std::array::from_fn(|_| free_address());
@@ -80,8 +80,8 @@ impl Nodes {
             tool(&self.program, &init);
         } else {
             let token = self.json(&["token", "create", "--role", "node"]);
-            let word = |name: &str| token[name].as_str().unwrap().to_owned();
-            let (endpoint, ca, token) = (word("endpoint"), word("ca_sha256"), word("token"));
+            let field = |name: &str| token[name].as_str().unwrap().to_owned();
+            let (endpoint, ca, token) = (field("endpoint"), field("ca_sha256"), field("token"));
             let through = [
                 "--endpoint",
                 &endpoint,
@@ -101,7 +101,7 @@ impl Nodes {
         number
     }
 
-    /// Runs a node by this build and waits until it is ready.
+    /// Runs a node with this build and waits until it is ready.
     pub(crate) fn start(&mut self, number: u64, program: &Path) {
         let mut process = self.spawn(number, program);
         let ops = self.nodes[&number].ops;
@@ -115,7 +115,7 @@ impl Nodes {
         self.node(number).process = Some(process);
     }
 
-    /// Runs a node by this build to its end, which must come by itself; answers what it said.
+    /// Runs a node with this build until it exits by itself; returns its output.
     pub(crate) fn refused(&self, number: u64, program: &Path) -> String {
         let mut process = self.spawn(number, program);
         let status = wait_for("the node to end", || process.try_wait().unwrap());
@@ -123,13 +123,13 @@ impl Nodes {
         self.log(number)
     }
 
-    /// Stops a node as systemd does; it must end well.
+    /// Stops a node as systemd does; it must exit successfully.
     pub(crate) fn stop(&mut self, number: u64) {
         let status = self.end(number, Signal::TERM);
         assert!(status.success(), "{status}:\n{}", self.log(number));
     }
 
-    /// Ends a node without a word.
+    /// Kills a node.
     pub(crate) fn kill(&mut self, number: u64) {
         self.end(number, Signal::KILL);
     }
@@ -140,13 +140,13 @@ impl Nodes {
         wait_for("the node to end", || process.try_wait().unwrap())
     }
 
-    /// The status, as any node that answers tells it.
+    /// The status, from any node that answers.
     pub(crate) fn status(&self) -> Option<Value> {
         let output = self.ward(&["--output", "json", "cluster", "status"]);
         serde_json::from_slice(&output.stdout).ok()
     }
 
-    /// Waits until as many nodes vote, nothing is wrong with any, and so many may fail.
+    /// Waits for this many voters, all healthy, and this failure tolerance.
     pub(crate) fn until_healthy(&self, voters: u64, tolerance: u64) {
         wait_for("a healthy cluster", || {
             let status = self.status()?;
@@ -157,12 +157,12 @@ impl Nodes {
         });
     }
 
-    /// What a node's metrics say of one name.
+    /// The value of one metric of a node.
     pub(crate) fn metric(&self, number: u64, name: &str) -> Option<String> {
         let page = page(self.nodes[&number].ops, "/metrics")?;
         let mut lines = page.lines().filter_map(|line| line.split_once(' '));
         lines
-            .find(|(told, _)| *told == name)
+            .find(|(metric_name, _)| *metric_name == name)
             .map(|(_, value)| value.to_owned())
     }
 
@@ -178,18 +178,18 @@ impl Nodes {
         command.stdin(Stdio::null()).output().unwrap()
     }
 
-    /// Runs a verb that must work and answers its JSON.
+    /// Runs a verb that must succeed, and returns its JSON.
     pub(crate) fn json(&self, arguments: &[&str]) -> Value {
         let output = self.ward(&[&["--output", "json"], arguments].concat());
         serde_json::from_slice(&succeeded(arguments, output)).unwrap()
     }
 
-    /// Lets an application join through this node, by this build of the tool; answers its folder.
+    /// Enrols an application through this node, with this build of the tool; returns its folder.
     pub(crate) fn enroll_app(&self, id: &str, through: u64, program: &Path) -> PathBuf {
         let token = self.json(&["token", "create", "--role", "app", "--id", id]);
         let (endpoint, out) = (self.nodes[&through].join.to_string(), self.text(id));
-        let word = |name: &str| token[name].as_str().unwrap();
-        let (ca, token) = (word("ca_sha256"), word("token"));
+        let field = |name: &str| token[name].as_str().unwrap();
+        let (ca, token) = (field("ca_sha256"), field("token"));
         let through = ["--endpoint", &endpoint, "--ca-sha256", ca, "--token", token];
         tool(
             program,
@@ -260,7 +260,7 @@ pub(crate) struct Writer {
     thread: JoinHandle<Written>,
 }
 
-/// What became of the writes.
+/// The outcomes of the writes.
 pub(crate) struct Written {
     /// The keys whose creation was answered.
     pub(crate) keys: Vec<String>,
@@ -271,7 +271,7 @@ pub(crate) struct Written {
 }
 
 impl Writer {
-    /// Writes from now on, with names that begin so.
+    /// Starts writing, with names that have this prefix.
     pub(crate) fn start(nodes: &Nodes, prefix: &'static str) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let (operator, stopped) = (nodes.operator(), stop.clone());
@@ -322,13 +322,13 @@ async fn write(operator: &Path, prefix: &str, stop: &AtomicBool) -> Written {
     written
 }
 
-/// Runs a verb that must work, without an identity; again where the cluster has no leader just now.
+/// Runs a verb that must succeed, without an identity; retries while the cluster has no leader.
 pub(crate) fn tool(program: &Path, arguments: &[&str]) {
     wait_for("the tool to find a leader", || {
         let output = Command::new(program).args(arguments).output().unwrap();
         let passes = ["NO_LEADER", "NOT_LEADER", "UNAVAILABLE", "NO_QUORUM"];
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        if !output.status.success() && passes.iter().any(|it| said.contains(&format!("[{it}]"))) {
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        if !output.status.success() && passes.iter().any(|it| stderr.contains(&format!("[{it}]"))) {
             return None;
         }
         succeeded(arguments, output);
@@ -336,7 +336,7 @@ pub(crate) fn tool(program: &Path, arguments: &[&str]) {
     });
 }
 
-/// One page of a node, with its head; none when nobody answers.
+/// One HTTP page of a node, with its headers; none without a response.
 fn page(ops: SocketAddr, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect(ops).ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nhost: ops\r\nconnection: close\r\n\r\n");

@@ -1,4 +1,4 @@
-//! An application may do what a policy permits, from the answer on: the example of
+//! An application may do what a policy permits, as soon as it is put: the example of
 //! docs/policies.md, put by an operator.
 
 use std::path::{Path, PathBuf};
@@ -19,19 +19,19 @@ fn example() -> String {
     example.to_owned()
 }
 
-/// An application of this id that has entered the cluster.
+/// An enrolled application with this id.
 pub(crate) fn application(stack: &Stack, id: &str) -> PathBuf {
     entered(stack, "app", id)
 }
 
-/// The folder of an identity that the stack's operator invited, and that has entered the cluster.
+/// The folder of an enrolled identity that the stack's operator invited.
 pub(crate) fn entered(stack: &Stack, role: &str, id: &str) -> PathBuf {
     let token = stack.json(&["token", "create", "--role", role, "--id", id]);
-    let word = |name: &str| token[name].as_str().unwrap().to_owned();
+    let field = |name: &str| token[name].as_str().unwrap().to_owned();
     let out = stack.dir().join(id);
     let entered = Command::new(WARD)
-        .args(["enroll", "--endpoint", &word("endpoint")])
-        .args(["--ca-sha256", &word("ca_sha256"), "--token", &word("token")])
+        .args(["enroll", "--endpoint", &field("endpoint")])
+        .args(["--ca-sha256", &field("ca_sha256"), "--token", &field("token")])
         .arg("--out")
         .arg(&out)
         .output()
@@ -83,14 +83,14 @@ fn an_application_may_do_what_a_policy_permits() {
     let opened = succeeded(&["decrypt"], as_portal(&["decrypt"], &sealed));
     assert_eq!(opened, b"note");
     succeeded(&get, as_portal(&get, b""));
-    // Mutation: an archive is sound that was not compared with what the cluster knows of it, which
-    // only auditors are told.
+    // Mutation: an archive counts as intact without a comparison with its anchors in the cluster,
+    // which only auditors may read.
     let verified = as_portal(&["--output", "json", "archive", "verify"], b"");
     assert_eq!(refused(&verified), "DENIED");
     let verified: Value = serde_json::from_slice(&verified.stdout).unwrap();
-    let told = ["sound", "finished", "withheld", "failed"].map(|name| &verified[name]);
-    assert_eq!(told, [&json!(false), &json!(false), &json!(0), &json!(0)]);
-    // Policies are the operators'.
+    let reported = ["sound", "finished", "withheld", "failed"].map(|name| &verified[name]);
+    assert_eq!(reported, [&json!(false), &json!(false), &json!(0), &json!(0)]);
+    // Only operators manage policies.
     assert_eq!(refused(&as_portal(&["policy", "list"], b"")), "DENIED");
 
     let shown = ["policy", "show", "portal"];
@@ -100,7 +100,7 @@ fn an_application_may_do_what_a_policy_permits() {
     let recorded = String::from_utf8(succeeded(&["audit"], recorded)).unwrap();
     assert!(recorded.contains("PutPolicy"), "{recorded}");
 
-    // A text without policies takes it back.
+    // A text without policies withdraws the permission.
     succeeded(&["policy", "put"], put(&stack, "portal.cedar", "// none\n"));
     assert_eq!(refused(&as_portal(&encrypt, b"note")), "DENIED");
     assert_eq!(stack.json(&["policy", "list"])[0]["revision"], 2);
@@ -114,13 +114,13 @@ fn a_policy_that_cannot_be_meant_is_refused_with_its_line() {
     let too_wide = "@id(\"x\")\nforbid (principal, action, resource);\n";
     let holiday = "@id(\"x\")\nforbid (principal, action, resource)\n\
                    unless { action == Ward::Action::\"PutPolicy\" };\n";
-    // Levels that the parser's stack would not hold.
+    // Nesting that would overflow the parser's stack.
     let deep = format!(
         "@id(\"x\")\npermit (principal, action, resource) when {{ {}true{} }};\n",
         "(".repeat(10_000),
         ")".repeat(10_000)
     );
-    for (text, told) in [
+    for (text, expected) in [
         (holiday, "you could not renew your certificate"),
         (&deep, "line 2: brackets are nested more than 20 deep"),
         (unknown, "line 4"),
@@ -131,7 +131,7 @@ fn a_policy_that_cannot_be_meant_is_refused_with_its_line() {
         let output = put(&stack, "x.cedar", text);
         assert_eq!(refused(&output), "INVALID_ARGUMENT", "{text}");
         let talk = String::from_utf8(output.stderr).unwrap();
-        assert!(talk.contains(told), "{told} in {talk}");
+        assert!(talk.contains(expected), "{expected} in {talk}");
     }
     assert_eq!(stack.json(&["policy", "list"]), serde_json::json!([]));
     assert_eq!(stack.reason(&["policy", "show", "x"]), "INVALID_ARGUMENT");
@@ -171,7 +171,7 @@ fn decisions_are_explained_with_and_without_a_draft() {
     let stored = stack.json(&["policy", "list"]);
     assert_eq!(stored, serde_json::json!([]), "a draft stays one");
 
-    // What forbids wins, and is named.
+    // A `forbid` wins, and is named.
     let opens = ["policy", "why", "gateway:core-1", "UnwrapDataKey"];
     let opens = [&opens[..], &["--key", "device/mon-1"]].concat();
     let forbidden = stack.json(&opens);
@@ -212,7 +212,7 @@ fn decisions_that_are_written_down_are_tried() {
 fn an_impossible_request_is_not_explained() {
     let stack = Stack::up(&["--nodes", "1"]);
     let why = ["policy", "why", "app:portal"];
-    for (mistake, told) in [
+    for (mistake, expected) in [
         (
             &["policy", "why", "app:Portal", "Encrypt"][..],
             "lower-case",
@@ -226,7 +226,7 @@ fn an_impossible_request_is_not_explained() {
         let output = stack.ward(mistake);
         assert_eq!(refused(&output), "INVALID_ARGUMENT", "{mistake:?}");
         let talk = String::from_utf8(output.stderr).unwrap();
-        assert!(talk.contains(told), "{told} in {talk}");
+        assert!(talk.contains(expected), "{expected} in {talk}");
     }
     let unknown = file(&stack, "unknown.toml", "[[case]]\nwho = \"app:portal\"\n");
     let test = ["policy", "test", &unknown];

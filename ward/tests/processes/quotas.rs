@@ -1,4 +1,4 @@
-//! What an operator allows an application, with the tool.
+//! Quotas that an operator sets for an application, through the tool.
 
 use crate::harness::{Stack, refused, succeeded};
 use crate::policies::application;
@@ -27,16 +27,16 @@ fn an_application_without_quota_gets_the_time_of_the_next_try() {
     let shown = String::from_utf8(shown).unwrap();
     assert!(shown.contains("opens=100/1s opens=2/1d"), "{shown}");
 
-    // Each stream takes a data key of its own, which is opened again for it.
+    // Each stream has its own data key, which is unwrapped to decrypt it.
     for _ in 0..2 {
         let opened = succeeded(&["decrypt"], as_portal(&["decrypt"], &sealed));
         assert_eq!(opened, b"note");
     }
     let output = as_portal(&["decrypt"], &sealed);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(refused(&output), "QUOTA");
-    assert!(told.contains("try again in"), "{told}");
-    // What opens nothing goes on.
+    assert!(stderr.contains("try again in"), "{stderr}");
+    // Operations that decrypt nothing still work.
     succeeded(&encrypt, as_portal(&encrypt, b"note"));
     assert_eq!(refused(&as_portal(&["quota", "list"], b"")), "DENIED");
 

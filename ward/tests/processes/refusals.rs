@@ -1,4 +1,4 @@
-//! What is refused before anything runs: wrong usage, and directories that are not for us.
+//! What is refused before anything runs: wrong usage, and unsuitable directories.
 
 use std::fs::Permissions;
 use std::net::TcpListener;

@@ -49,7 +49,7 @@ fn three_released_nodes_are_upgraded_one_by_one_and_no_write_fails() {
     assert!(written.keys.len() > 10, "{}", written.keys.len());
 }
 
-/// Has this node lead.
+/// Makes this node the leader.
 fn lead(nodes: &Nodes, number: u64) {
     let node = number.to_string();
     wait_for("the node to lead", || {
@@ -146,7 +146,7 @@ fn hand_over(released: &Path, archive: &str, order: [&str; 2]) {
     }
 }
 
-/// A flow that carries something.
+/// A flow that forwards data.
 fn connect(device: std::net::SocketAddr) -> Option<TcpStream> {
     let mut flow = TcpStream::connect(device).ok()?;
     flow.write_all(b"flow").ok()?;
@@ -196,7 +196,7 @@ impl Process {
         symlink(program, &self.program).unwrap();
     }
 
-    /// Lets its program take over; both versions of the tool can ask it how it is.
+    /// Upgrades to its installed program; both versions of the tool can query its status.
     fn upgrade(&self, stack: &Stack) -> Successor {
         let config = self.config.to_str().unwrap();
         let status = || stack.json(&["gateway", "status", "--config", config]);
@@ -217,7 +217,7 @@ impl Drop for Process {
     }
 }
 
-/// The process that took over, which nobody here has started.
+/// The process that took over, which is not a child of the test.
 struct Successor(Pid);
 
 impl Successor {

@@ -12,7 +12,7 @@ use crate::servers::Server;
 
 const KEY: &str = "device/mon-1";
 
-/// How many archived data keys lie under a version, once the census says so.
+/// How many archived data keys are wrapped under a version, once the census reports it.
 fn under(stack: &Stack, version: usize) -> Option<u64> {
     let census = stack.ward(&["--output", "json", "key", "census", KEY]);
     let census: Value = serde_json::from_slice(&census.stdout).ok()?;
@@ -57,7 +57,7 @@ fn archive(stack: &Stack, monitor: std::net::SocketAddr, sent: &mut Vec<Vec<u8>>
 }
 
 // Mutation: a step that moves nothing, a side-car that keeps the old key, or a census that is never
-// told again.
+// reported again.
 #[test]
 fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
     let (server, monitor) = (Server::hl7(), free_address());
@@ -97,8 +97,8 @@ fn what_was_archived_still_opens_after_the_old_version_is_disabled() {
         kill_process(stack.pid(&name).unwrap(), Signal::KILL).unwrap();
     }
     let watched = watching.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&watched.stderr);
-    assert!(watched.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&watched.stderr);
+    assert!(watched.status.success(), "{stderr}");
     let job: Value = serde_json::from_slice(&watched.stdout).unwrap();
     assert_eq!(
         (&job["state"], &job["target_version"]),

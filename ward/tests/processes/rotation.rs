@@ -29,14 +29,14 @@ fn wait_for_version(stack: &Stack, key: &str, version: u64) {
     });
 }
 
-/// A key that is due once it is enabled: what the leader rotates after that, it has looked for.
+/// Enables a key that is then due: its rotation shows that the leader has checked for due keys.
 fn wait_for_rotation_check(stack: &Stack, key: &str) {
     let before = primary(stack, key);
     stack.json(&["key", "enable", key]);
     wait_for_version(stack, key, before + 1);
 }
 
-/// How many rotations by period stand in the audit logs.
+/// How many periodic rotations the audit logs contain.
 fn recorded(stack: &Stack) -> usize {
     let logs = files_below(&stack.dir()).into_iter().filter(|file| {
         let extension = file.extension();
@@ -93,7 +93,7 @@ fn keys_are_rotated_once_a_period_also_when_the_leader_is_killed() {
     assert!(off.contains("waits until the key is enabled"), "{off}");
     assert_eq!(recorded(&stack), 6);
 
-    // The next period, and nobody leads when it comes.
+    // The next period begins while there is no leader.
     let former = leader(&stack).unwrap();
     stack.clock().set(Offset::Ahead(4 * HOUR));
     wait_for("the first one", || {
@@ -127,12 +127,12 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
         stack.json(&["key", "disable", name]);
     }
     stack.json(&["key", "create", "not-due", "--rotate-every", "6h"]);
-    // Two nodes know the time; the third is as far ahead as nobody hands over for.
+    // Two clocks are right; the third is ahead, but not enough to cause a leadership transfer.
     for (name, hours) in [("node-1", 2), ("node-2", 2), ("node-3", 7)] {
         let log = stack.dir().join(format!("log/{name}.log"));
         let starts = || {
-            let said = std::fs::read_to_string(&log).unwrap();
-            said.matches("the node is ready").count()
+            let text = std::fs::read_to_string(&log).unwrap();
+            text.matches("the node is ready").count()
         };
         let before = starts();
         stack.clock().set(Offset::Ahead(hours * HOUR));
@@ -148,7 +148,7 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
     wait_for_rotation_check(&stack, "due-2");
     assert_eq!(leader(&stack), Some(3));
     assert_eq!(primary(&stack, "not-due"), 1);
-    // What was rotated is dated by the time that most know: before anything that is made now.
+    // Rotations are dated by the majority's time: before anything that is created now.
     stack.json(&["key", "create", "made-now", "--rotate-every", "1h"]);
     let next = |key: &str| {
         let described = stack.json(&["key", "describe", key]);

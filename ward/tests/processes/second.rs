@@ -29,7 +29,7 @@ fn an_exported_archive_opens_in_python() {
     send_messages(monitor, &[message(1), message(2)]);
     stack.json(&["key", "rotate", "device/mon-1"]);
     send_messages(monitor, &[message(3)]);
-    // A stretch that is not whole: the device leaves in the middle of a message.
+    // An incomplete object: the device disconnects in the middle of a message.
     let mut cut = TcpStream::connect(monitor).unwrap();
     cut.write_all(b"\x0bMSH|^~\\&|cut").unwrap();
     drop(cut);
@@ -69,7 +69,7 @@ fn an_exported_archive_opens_in_python() {
     one_key_less(&export, keys);
 }
 
-/// What does not open, for want of its data key here, keeps nothing else from the reader.
+/// An object whose data key is missing does not prevent reading the others.
 fn one_key_less(export: &Path, mut keys: Value) {
     let data_keys = keys["data_keys"].as_object_mut().unwrap();
     let missing = data_keys.keys().next().unwrap().clone();
@@ -93,7 +93,7 @@ fn whole(stack: &Stack, object: &Value) -> (String, Vec<u8>) {
     (id.to_owned(), got(stack, id))
 }
 
-/// Whether all objects opened, and what is said of each.
+/// Whether all objects were decrypted, and the report on each.
 fn read_by_python(export: &Path, keys: &Value) -> (bool, Vec<Value>) {
     let (file, out) = (export.join("keys.json"), export.join("out"));
     std::fs::write(&file, keys.to_string()).unwrap();

@@ -1,4 +1,4 @@
-//! What stands behind the core: an echo server and an HL7 server that acknowledges.
+//! The core's upstreams: an echo server and an HL7 server that acknowledges.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -13,7 +13,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Sends back what it gets, and its own end after the peer's.
+    /// Echoes what it receives, and sends EOF after the peer's.
     pub(crate) fn echo() -> Self {
         Self::echo_at("127.0.0.1:0")
     }

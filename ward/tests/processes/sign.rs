@@ -1,4 +1,4 @@
-//! `ward sign`, `ward mac`, and what other programs say to their answers.
+//! `ward sign`, `ward mac`, and verification of their output by other programs.
 
 use serde_json::Value;
 
@@ -24,16 +24,16 @@ fn what_is_signed_is_verified_and_what_is_not_is_refused() {
         stack.json(&["key", "rotate", key_type]);
         let second = text(&stack, &[make, "--key", key_type], b"message");
         assert!(second.starts_with("v2:"), "{second}");
-        let asked = text(
+        let with_version = text(
             &stack,
             &[make, "--key", key_type, "--version", "1"],
             b"message",
         );
-        assert!(asked.starts_with("v1:"), "{asked}");
-        for signature in [&first, &second, &asked] {
+        assert!(with_version.starts_with("v1:"), "{with_version}");
+        for signature in [&first, &second, &with_version] {
             let arguments = [verify, "--key", key_type, signature];
-            let told = text(&stack, &arguments, b"message");
-            assert!(told.starts_with("verified: "), "{told}");
+            let stdout = text(&stack, &arguments, b"message");
+            assert!(stdout.starts_with("verified: "), "{stdout}");
             let lost = stack.ward_with(&arguments, b"another message");
             assert_eq!(refused(&lost), "VERIFY_FAILED");
         }
@@ -55,7 +55,7 @@ fn what_is_signed_is_verified_and_what_is_not_is_refused() {
     assert_ne!(random, stack.json(&["random", "16"]));
 }
 
-/// The standard's own words, by a library that is none of ours.
+/// An independent library checks conformance to the standard.
 #[test]
 fn a_signature_is_verified_in_python_with_the_public_key() {
     let Some(mut python) = python() else {
@@ -68,8 +68,8 @@ fn a_signature_is_verified_in_python_with_the_public_key() {
         stack.json(&["key", "rotate", key_type]);
         for version in ["1", "2"] {
             let shown = stack.json(&["key", "public-key", key_type, "--version", version]);
-            let asked = ["sign", "--key", key_type, "--version", version];
-            let signature = text(&stack, &asked, b"message");
+            let with_version = ["sign", "--key", key_type, "--version", version];
+            let signature = text(&stack, &with_version, b"message");
             let (_, base64) = signature.split_once(':').unwrap();
             cases.push(serde_json::json!({ "pem": shown["pem"], "signature": base64 }));
         }

@@ -1,4 +1,4 @@
-//! Nobody listens: a terminal that went away and a full disk end no process of the stack.
+//! Unwritable output: a closed terminal and a full disk end no process of the stack.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{Stack, WARD, is_alive, skip, succeeded, wait_for};
 
-/// Whoever runs the stack has its standard error closed or full; all of it must go on.
+/// The stack's standard error is closed or full; all its processes must continue.
 fn supervises_and_stops_in_order(stderr: Stdio) {
     let mut stack = Stack::new(&["--nodes", "1"]);
     stack.start_saying_to(stderr);
@@ -132,16 +132,16 @@ fn a_revocation_at_a_terminal_must_be_confirmed() {
         Some(String::from_utf8_lossy(&output.stdout).into_owned())
     };
     for line in ["device revoke mon-1", "device contain mon-1 --level revoke"] {
-        let Some(said) = typed(line, "mon1\n") else {
+        let Some(printed) = typed(line, "mon1\n") else {
             return skip("the question at a terminal (install bsdutils, which has `script`)");
         };
-        assert!(said.contains("type mon-1 again"), "{said}");
-        assert_eq!(state(), "active", "{said}");
+        assert!(printed.contains("type mon-1 again"), "{printed}");
+        assert_eq!(state(), "active", "{printed}");
     }
-    let said = typed("cluster revoke-gateway edge", "\n").unwrap();
-    assert!(said.contains("nothing was revoked"), "{said}");
-    let said = typed("device revoke mon-1", "mon-1\n").unwrap();
-    assert_eq!(state(), "revoked", "{said}");
+    let printed = typed("cluster revoke-gateway edge", "\n").unwrap();
+    assert!(printed.contains("nothing was revoked"), "{printed}");
+    let printed = typed("device revoke mon-1", "mon-1\n").unwrap();
+    assert_eq!(state(), "revoked", "{printed}");
     // A script has no terminal, and is not asked.
     let revoke = ["cluster", "revoke-gateway", "edge"];
     succeeded(&revoke, stack.ward(&revoke));

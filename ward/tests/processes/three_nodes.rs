@@ -66,7 +66,7 @@ fn the_leader_may_die_and_all_may_die_at_once() {
     let mut create = |stack: &Stack, name: &str| {
         wait_for(name, || {
             let output = stack.ward(&["key", "create", name]);
-            // A repetition after an answer that was lost finds the name taken: it is there.
+            // A retry after a lost response finds the name taken: the key exists.
             let there = output.status.success() || refused(&output) == "NAME_TAKEN";
             there.then_some(())
         });
@@ -84,7 +84,7 @@ fn the_leader_may_die_and_all_may_die_at_once() {
     let all: Vec<_> = names.iter().filter_map(|name| stack.pid(name)).collect();
     stack.signal(Signal::KILL);
     for pid in all {
-        // One of them may be between two lives.
+        // One of them may be restarting.
         if let Err(error) = kill_process(pid, Signal::KILL) {
             assert_eq!(error, rustix::io::Errno::SRCH);
         }
@@ -112,8 +112,8 @@ fn a_node_that_lost_its_disk_joins_again_under_its_name() {
     // The first one, which every other once joined through.
     std::fs::remove_dir_all(stack.dir().join("node-1")).unwrap();
     stack.start();
-    let said = stack.messages();
-    assert!(said.contains("node-1 is member 4"), "{said}");
+    let printed = stack.messages();
+    assert!(printed.contains("node-1 is member 4"), "{printed}");
     assert_eq!(stack.json(&["key", "describe", "lab"]), made);
     let own = wait_for("the node to be seen by the others", || {
         let status = stack.json(&["cluster", "status"]);

@@ -12,9 +12,9 @@ fn format_of(nodes: &Nodes) -> u64 {
     wait_for("the format", || nodes.status()?["format_version"].as_u64())
 }
 
-// Mutations: a leader that raises before all know it ends the nodes that do not; snapshots or logs
-// that name the newest format their program knows, and not what they hold, keep the older out too
-// early; a log that does not name what it holds is called damaged in the end.
+// Mutations: a leader that raises the format before all nodes support it stops those that do not;
+// snapshots or logs marked with the newest supported format, not that of their content, lock the
+// older build out too early; a log not marked with its format is finally reported as damaged.
 #[test]
 fn three_nodes_go_to_a_newer_format_one_by_one_and_no_write_fails() {
     let Some(newer) = builds::newer() else {
@@ -30,7 +30,7 @@ fn three_nodes_go_to_a_newer_format_one_by_one_and_no_write_fails() {
         nodes.start(number, &newer);
         nodes.until_healthy(3, 1);
         if number == 1 {
-            // Not yet raised: the way back is open.
+            // Not yet raised: a downgrade is possible.
             nodes.stop(number);
             nodes.start(number, older);
             nodes.until_healthy(3, 1);
@@ -50,16 +50,16 @@ fn three_nodes_go_to_a_newer_format_one_by_one_and_no_write_fails() {
     );
     assert!(written.keys.len() > 10, "{}", written.keys.len());
 
-    // From here on there is no way back, and it says so.
+    // From here on a downgrade is refused, with the reason.
     nodes.stop(2);
-    let said = nodes.refused(2, older);
-    assert_eq!(reason_of(&said), "VERSION_NEWER", "{said}");
+    let stderr = nodes.refused(2, older);
+    assert_eq!(reason_of(&stderr), "VERSION_NEWER", "{stderr}");
     nodes.start(2, &newer);
     nodes.until_healthy(3, 1);
 
     // Nor does one of the older version join: it is sent entries that it cannot read, by a leader
-    // whose address it was never told.
+    // whose address it never received.
     let late = nodes.enroll();
-    let said = nodes.refused(late, older);
-    assert_eq!(reason_of(&said), "VERSION_NEWER", "{said}");
+    let stderr = nodes.refused(late, older);
+    assert_eq!(reason_of(&stderr), "VERSION_NEWER", "{stderr}");
 }

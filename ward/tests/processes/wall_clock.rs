@@ -13,7 +13,7 @@ use crate::harness::skip;
 pub(crate) struct WallClock {
     library: PathBuf,
     dir: TempDir,
-    /// How long a process goes on with the offset that it has read.
+    /// How long a process caches the offset that it has read.
     reload_interval: Duration,
 }
 
@@ -27,7 +27,7 @@ pub(crate) enum Offset {
 }
 
 impl WallClock {
-    /// None where libfaketime is missing, and that is skipped.
+    /// None where libfaketime is missing; the test is then skipped.
     pub(crate) fn find() -> Option<Self> {
         let library = std::fs::read_dir("/usr/lib")
             .into_iter()
@@ -50,13 +50,13 @@ impl WallClock {
         None
     }
 
-    /// Has each process keep for its whole life the clock that it finds at its start.
+    /// Makes each process use the offset that it reads at its start until it exits.
     pub(crate) fn fixed_at_start(mut self) -> Self {
         self.reload_interval = Duration::from_secs(1_000_000);
         self
     }
 
-    /// Sets the clock of everything that keeps this time; running processes follow within a
+    /// Sets the time of everything that uses this clock; running processes follow within a
     /// second.
     pub(crate) fn set(&self, offset: Offset) {
         let seconds = match offset {
@@ -69,7 +69,7 @@ impl WallClock {
         std::fs::rename(new, self.file()).unwrap();
     }
 
-    /// Lets a program keep this time.
+    /// Makes a program use this clock.
     pub(crate) fn apply(&self, program: &mut Command) {
         program
             .env("LD_PRELOAD", &self.library)

@@ -108,7 +108,7 @@ impl Perf {
         })
     }
 
-    /// Tells it something, and waits until it is done.
+    /// Sends it a command, and waits until that is done.
     fn send(&mut self, order: &str) -> io::Result<()> {
         writeln!(self.control, "{order}")?;
         self.acks.read_until(b'\n', &mut Vec::new()).map(drop)

@@ -39,7 +39,7 @@ pub enum Attack {
 }
 
 impl Attack {
-    /// All of them. The last one lowers limits of the gateways for good.
+    /// All attacks. The last one lowers limits of the gateways permanently.
     pub const ALL: [Self; 6] = [
         Self::SlowDevices,
         Self::SlowHandshakes,

@@ -2,10 +2,10 @@
 //! after each attack.
 //!
 //! ```text
-//!  mon-1, which speaks ──▶ ┌──────┐   ┌──────┐
+//!  mon-1, which sends ───▶ ┌──────┐   ┌──────┐
 //!  a newcomer ───────────▶ │ edge │══▶│ core │──▶ server
-//!  a device gone wild ───▶ └──────┘   └──────┘
-//!  a stranger beside the cores ──────────▲
+//!  a hostile device ─────▶ └──────┘   └──────┘
+//!  an unauthenticated client ────────────▲
 //! ```
 //!
 //! mon-1 has tunnels already, whose handshakes were made before. So in each phase another device

@@ -60,9 +60,9 @@ pub(super) fn count(payloads: &[String], bytes: &[u8]) -> usize {
 
 /// Every verb that uses a key, well and wrongly, through each node.
 pub(super) async fn keys(field: &mut Setup, operator: &Client, key: &str) {
-    let patient = field.canaries.text("context", Kind::Unlogged);
+    let canary = field.canaries.text("context", Kind::Unlogged);
     let wrong = field.canaries.text("wrong-context", Kind::Unlogged);
-    let context = context_naming(&patient);
+    let context = context_naming(&canary);
     let mut all_decrypted = true;
     for node in 1..=3 {
         let client = Client::builder().dir(field.stack.dir()).only_node(node);
@@ -104,17 +104,17 @@ pub(super) async fn keys(field: &mut Setup, operator: &Client, key: &str) {
     operator.enable_key(key).await.expect("an operator may");
 }
 
-fn context_naming(patient: &str) -> EncryptionContext {
+fn context_naming(canary: &str) -> EncryptionContext {
     let mut context = EncryptionContext::new();
-    context.insert("patient", patient).expect("short enough");
+    context.insert("patient", canary).expect("short enough");
     context
 }
 
 /// The same through the tool, and an inventory.
 pub(super) fn verbs(field: &mut Setup, key: &str) {
     let plaintext = field.canaries.text("plaintext", Kind::Secret);
-    let patient = field.canaries.text("context", Kind::Unlogged);
-    let pair = format!("patient={patient}");
+    let canary = field.canaries.text("context", Kind::Unlogged);
+    let pair = format!("patient={canary}");
     let seal = ["encrypt", "--key", key, "--context", &pair];
     let sealed = field.ward(ExpectedExit::Success, &seal, plaintext.as_bytes());
     field.add_output("sealed", "ward encrypt", sealed.clone());
@@ -165,8 +165,8 @@ pub(super) async fn tokens(field: &mut Setup, operator: &Client) {
     assert!(key.exists(), "the right token did not let anybody in");
     let reader = Client::open(&out).expect("the reader's identity");
     let plaintext = field.canaries.text("plaintext", Kind::Secret);
-    let patient = context_naming(&field.canaries.text("context", Kind::Unlogged));
-    let lost = reader.encrypt("device/mon-1", plaintext.as_bytes(), &patient);
+    let canary = context_naming(&field.canaries.text("context", Kind::Unlogged));
+    let lost = reader.encrypt("device/mon-1", plaintext.as_bytes(), &canary);
     field.add_error("Encrypt by who may not", lost.await);
 }
 

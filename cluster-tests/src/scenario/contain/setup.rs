@@ -227,7 +227,7 @@ impl Device {
             .expect("it has flows")
     }
 
-    /// Waits until each end of each flow has noticed that it is over.
+    /// Waits until both ends of each flow have noticed that it has ended.
     pub(super) fn wait_ended(&self) {
         wait::until("the device's flows end", || {
             self.flows.iter().all(Flow::has_ended).then_some(())

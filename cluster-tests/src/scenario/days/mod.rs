@@ -2,7 +2,7 @@
 //! certificates expire, links fail, and the core is replaced.
 //!
 //! ```text
-//!  device ──▶ edge ══ link ══▶ core ──▶ server that says what it hears
+//!  device ──▶ edge ══ link ══▶ core ──▶ echo server
 //! ```
 //!
 //! Only idle time is left out. Every process has a wall clock that jumps by an hour; in each hour

@@ -22,7 +22,7 @@ pub(super) struct Device {
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was answered as ever.
+    /// It was answered normally.
     Answered,
     /// It waited, and was answered when all was well again.
     AnsweredLater,

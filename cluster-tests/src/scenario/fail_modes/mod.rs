@@ -34,7 +34,7 @@ pub enum Cause {
     DiskFull,
     /// Writes to the archive's disk hang.
     DiskSlow,
-    /// The certificates of devices are over, as the core's clock has it.
+    /// The certificates of devices have expired by the core's clock.
     CertificateExpired,
 }
 
@@ -55,7 +55,7 @@ pub struct Row {
     pub gaps: BTreeSet<&'static str>,
     /// The gateway and the metric that showed it.
     pub alarm: (&'static str, &'static str),
-    /// From the end of the cause until all devices were served as ever.
+    /// From the end of the cause until all devices were served normally.
     pub recovered_after: Duration,
 }
 

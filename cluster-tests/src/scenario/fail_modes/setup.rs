@@ -276,7 +276,7 @@ fn name(cause: GapCause) -> &'static str {
     }
 }
 
-/// One that goes on with a gap, and one that stops without its archive; then the same with plain
+/// One that continues with a gap, and one that stops without its archive; then the same with plain
 /// text allowed.
 pub(super) const DEVICES: [&str; 4] = ["mon-1", "ct-1", "mon-plain", "ct-plain"];
 /// As many for each outage of the KMS; the archive has nothing of them before.

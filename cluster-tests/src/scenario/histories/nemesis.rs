@@ -36,7 +36,7 @@ pub enum ClusterFault {
     Crash,
     /// The leadership is transferred to another node.
     Transfer,
-    /// It is lost for good, and a new member takes its place.
+    /// It is lost permanently, and a new member replaces it.
     Replace,
 }
 

@@ -16,7 +16,7 @@ pub struct Scan {
     pub tool: &'static str,
     /// What listens there.
     pub port: &'static str,
-    /// What must be mended; of testssl.sh everything that it rates low or worse.
+    /// What must be fixed; for testssl.sh, everything that it rates low or worse.
     pub findings: Vec<String>,
     /// What it found and is accepted: see [`accepted`].
     pub accepted: Vec<String>,

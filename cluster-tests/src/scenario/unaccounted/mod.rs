@@ -2,8 +2,8 @@
 //! single one.
 //!
 //! ```text
-//!  device ──▶ edge ══▶ core ✕ ──▶ server        what the device was told
-//!                       └──▶ archive            what was kept, and what is known to be missing
+//!  device ──▶ edge ══▶ core ✕ ──▶ server        what the device received
+//!                       └──▶ archive            what was stored, and what is known to be missing
 //! ```
 //!
 //! Half of the devices are archived in the mode `observe`, half in `durable`. After the last kill
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_nowhere_is_unaccounted_for_unless_it_was_told() {
+    fn missing_data_is_unaccounted_for_unless_it_was_reported() {
         let (archived, nobody) = (Archived::default(), HashSet::new());
         let somebody = HashSet::from([&b"nowhere"[..]]);
         for (result, arrived, expected) in [

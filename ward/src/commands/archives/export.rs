@@ -1,4 +1,4 @@
-//! `ward archive export`: a part of the archive as a folder that is one itself.
+//! `ward archive export`: copies a part of the archive into a folder that is an archive itself.
 
 use std::path::Path;
 

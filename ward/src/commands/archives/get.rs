@@ -6,7 +6,7 @@ use crate::commands::{GetArguments, archive};
 use crate::error::Failure;
 use crate::output::Stdout;
 
-/// Writes the object. Only authentic bytes are written; exit code 0 alone means that they are all.
+/// Writes the object. Only authentic bytes are written; only exit code 0 means it is complete.
 pub(crate) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
     let archive = archive(global)?;
     let client = client(global)?;

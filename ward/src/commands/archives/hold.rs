@@ -11,7 +11,7 @@ use crate::error::Failure;
 use crate::output::{Output, print, print_note};
 use crate::text::time;
 
-/// Holds the device, or releases it; when this answers, the gateway obeys.
+/// Holds the device, or releases it; the gateway applies this as soon as it returns.
 pub(crate) fn run(
     global: &GlobalOptions,
     arguments: HoldArguments,
@@ -45,10 +45,10 @@ pub(crate) fn run(
     print(global.format(), &HoldView::from(order))
 }
 
-/// How somebody writes a name or a reason keeps nothing from being held: it gets into its line.
+/// Fits a name or a reason into one line, so that its formatting never prevents a hold.
 fn in_line(text: &str, between: &str) -> String {
-    let words: Vec<_> = text.split_whitespace().collect();
-    visible_value(&words.join(between)).into_owned()
+    let parts: Vec<_> = text.split_whitespace().collect();
+    visible_value(&parts.join(between)).into_owned()
 }
 
 /// An order, as shown.

@@ -73,8 +73,8 @@ impl ObjectView {
     /// One line for people; written as it comes, so the widths are guessed.
     fn line(&self) -> String {
         let whole = if self.complete { "whole" } else { "part" };
-        let said = |name| self.label.get(name).map_or("", String::as_str);
-        let (message, status) = (said("message"), said("status"));
+        let label_value = |name| self.label.get(name).map_or("", String::as_str);
+        let (message, status) = (label_value("message"), label_value("status"));
         let line = format!(
             "{:<32}  {:<24}  {:<16} {:<5} {:<10} {:>9}  {whole:<5}  {message} {status}",
             self.object_id, self.time, self.device, self.protocol, self.direction, self.bytes

@@ -24,17 +24,17 @@ pub(crate) enum ArchiveVerb {
     List(ListArguments),
     /// Write one object's bytes to standard output.
     Get(GetArguments),
-    /// Check that everything in the archive is whole and opens.
+    /// Check that everything in the archive is intact and can be decrypted.
     Verify(VerifyArchiveArguments),
     /// List the gaps: bytes that were forwarded and not archived.
     Gaps,
-    /// Show how much there is of which device, what was deleted, and what is held.
+    /// Show the archive's size per device, what was deleted, and what is held.
     Stats,
-    /// Copy objects with everything that opens them into a folder, still sealed.
+    /// Copy objects, still sealed, and everything needed to decrypt them into a folder.
     Export(ExportArchiveArguments),
-    /// Keep everything of a device, however old, until it is released.
+    /// Retain all data of a device, however old, until the hold is released.
     Hold(HoldArguments),
-    /// Let what a device sent expire again.
+    /// Release a hold, so that the device's data can expire again.
     Release(HoldArguments),
 }
 
@@ -57,16 +57,16 @@ pub(crate) struct GetArguments {
 /// How strictly to check.
 #[derive(Args, Debug)]
 pub(crate) struct VerifyArchiveArguments {
-    /// Demand that every closed segment is, to the byte, what this key of the KMS signed.
+    /// Require that every closed segment is, byte for byte, what this KMS key signed.
     #[arg(long, value_name = "KEY")]
     pub(crate) signed_by: Option<String>,
-    /// Demand that this is the archive of this core gateway, and the only one that it has had.
+    /// Require that this is the archive of this core gateway, and the only one that it has had.
     #[arg(long, value_name = "ID")]
     pub(crate) gateway: Option<String>,
-    /// Another archive that the gateway has had, and that you know of; may be given several times.
+    /// Another archive that the gateway is known to have had. May be repeated.
     #[arg(long, value_name = "ARCHIVE_ID", requires = "gateway")]
     pub(crate) former: Vec<ArchiveId>,
-    /// Use no KMS: compare files with their checksums and with the ledger, and open nothing.
+    /// Use no KMS: compare files with their checksums and with the ledger, and decrypt nothing.
     #[arg(long, conflicts_with_all = ["signed_by", "gateway"])]
     pub(crate) no_kms: bool,
 }
@@ -74,14 +74,14 @@ pub(crate) struct VerifyArchiveArguments {
 /// What to copy, and where to.
 #[derive(Args, Debug)]
 pub(crate) struct ExportArchiveArguments {
-    /// The folder to make; it is an archive of its own, for --archive-dir.
+    /// The folder to create; it is an archive itself, for --archive-dir.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
     /// Only what this device sent and was sent.
     #[arg(long, value_name = "ID")]
     pub(crate) device: Option<DeviceName>,
-    /// Let the KMS open the data keys and write them into this file: whoever has it can read the
-    /// export, without Ward.
+    /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
+    /// the export, without Ward.
     #[arg(long, value_name = "FILE")]
     pub(crate) data_keys: Option<PathBuf>,
 }
@@ -95,7 +95,7 @@ pub(crate) struct HoldArguments {
     /// The reason, for the record.
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
-    /// Who orders it, for the same [default: the number of the user who types].
+    /// Who orders it, for the record [default: the id of the current user].
     #[arg(long, value_name = "NAME", env = "SUDO_USER")]
     pub(crate) by: Option<String>,
 }

@@ -208,8 +208,8 @@ impl ReportView {
     }
 
     fn is_damaged(&self) -> bool {
-        let places = [self.damaged, self.orphans, self.keyless, self.uncovered];
-        self.failed > 0 || places.iter().any(|count| *count > 0)
+        let counts = [self.damaged, self.orphans, self.keyless, self.uncovered];
+        self.failed > 0 || counts.iter().any(|count| *count > 0)
     }
 }
 

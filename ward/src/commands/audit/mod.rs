@@ -24,7 +24,7 @@ pub(crate) enum AuditVerb {
 /// How much.
 #[derive(Args, Debug)]
 pub(crate) struct TailArguments {
-    /// Go on with what is recorded from now on, until Ctrl-C.
+    /// Keep printing new records, until Ctrl-C.
     #[arg(long)]
     pub(crate) follow: bool,
     /// How many records of each node.
@@ -35,17 +35,17 @@ pub(crate) struct TailArguments {
 /// Which logs.
 #[derive(Args, Debug)]
 pub(crate) struct VerifyArguments {
-    /// Check the files of this node's data directory, not what nodes answer. May be repeated.
+    /// Check the files in this node data directory instead of querying nodes. May be repeated.
     #[arg(long, value_name = "DIR", conflicts_with = "export")]
     pub(crate) files: Vec<PathBuf>,
     /// Check an export; with --node N one that holds the log of that node alone.
     #[arg(long, value_name = "FILE")]
     pub(crate) export: Option<PathBuf>,
-    /// Demand what this copy of a node's anchors.json tells too. May be repeated. Whoever makes up
-    /// an export makes up its anchors; those that were copied before, or from elsewhere, are not.
+    /// Also require the anchors in this copy of a node's anchors.json. May be repeated. A forged
+    /// export has forged anchors; anchors copied earlier, or from elsewhere, are independent of it.
     #[arg(long, value_name = "FILE")]
     pub(crate) anchors: Vec<PathBuf>,
-    /// Trust this authority alone: SHA-256 of its public key, hex [default: that of the
+    /// Trust only this authority: SHA-256 of its public key, hex [default: that of the
     /// identity in the data directory, or what the evidence itself names].
     #[arg(long, value_name = "HEX")]
     pub(crate) ca_sha256: Option<Sha256>,
@@ -57,7 +57,7 @@ pub(crate) struct ExportArguments {
     /// The file to write, or `-` for standard output.
     #[arg(long, value_name = "FILE")]
     pub(crate) out: PathBuf,
-    /// Export the files of this node's data directory, not what nodes answer. May be repeated.
+    /// Export the files in this node data directory instead of querying nodes. May be repeated.
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Vec<PathBuf>,
 }

@@ -13,7 +13,7 @@ use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Format, json, line_at_once, print_note};
 
-/// Shows what is there, then what comes.
+/// Shows existing records, then new ones.
 pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Result<(), Failure> {
     let names = NodeNames::load(&global.data_dir)?;
     let (mut tails, mut shown) = (Vec::new(), Vec::new());
@@ -45,7 +45,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
     follow(global.format(), &mut tails).await
 }
 
-/// Goes on until the reader or the process ends.
+/// Continues until the reader or the process ends.
 async fn follow(format: Format, tails: &mut [Tail]) -> Result<(), Failure> {
     loop {
         for tail in &mut *tails {
@@ -81,7 +81,7 @@ struct Tail {
 }
 
 impl Tail {
-    /// Stands a little before the end of the newest file.
+    /// Starts a little before the end of the newest file.
     async fn open(client: Client, number: u64) -> Result<Self, Failure> {
         let newest = client.audit_files().await?.pop();
         let (file, bytes) = newest.map_or_else(Default::default, |it| (it.name, it.bytes));
@@ -109,7 +109,7 @@ impl Tail {
     /// What was recorded since.
     async fn next(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
         let mut lines = Vec::new();
-        // Asked before the file is read: what is begun later is read next time.
+        // Queried before the file is read: a file that is created later is read next time.
         let files = self.client.audit_files().await?;
         loop {
             loop {

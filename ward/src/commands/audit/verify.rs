@@ -66,13 +66,13 @@ fn trust(global: &GlobalOptions, arguments: &VerifyArguments) -> Trust {
     }
 }
 
-/// The first thing that does not hold, and how much else.
+/// The first finding, and how many more there are.
 fn failure(verdict: VerifyResult, view: &VerdictView, names: &NodeNames) -> Option<Failure> {
-    let mut told = view.nodes.iter().flat_map(|node| {
-        let place = move |it: &FindingView| format!("{}: {}", node.node, it.text);
-        node.findings.iter().map(place)
+    let mut messages = view.nodes.iter().flat_map(|node| {
+        let describe = move |it: &FindingView| format!("{}: {}", node.node, it.text);
+        node.findings.iter().map(describe)
     });
-    let first = verdict.problems.first().cloned().or_else(|| told.next());
+    let first = verdict.problems.first().cloned().or_else(|| messages.next());
     if let Some(first) = first {
         let more = match view.findings() {
             0 | 1 => String::new(),
@@ -106,7 +106,7 @@ struct VerdictView {
     not_checked: Vec<MissingView>,
     /// Left the cluster, as the anchors say; their logs are where they were.
     removed_nodes: Vec<u64>,
-    /// Nothing is said of these: they are members, or were.
+    /// Present or former members whose logs were not checked.
     not_in_this_evidence: Vec<u64>,
 }
 

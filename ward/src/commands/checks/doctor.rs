@@ -10,8 +10,8 @@ use crate::commands::DoctorArguments;
 use crate::report::Report;
 use crate::text::time;
 
-/// Looks at the host, and at one process's settings where they are named. `warnings` is what the
-/// hardening of this very process met: core dumps, swap.
+/// Checks the host, and one process's settings if they are named. `warnings` come from the
+/// hardening of this process: core dumps, swap.
 pub(crate) fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
     let mut report = Report::default();
     report.ok("version", env!("CARGO_PKG_VERSION"));

@@ -1,4 +1,4 @@
-//! `ward gateway --check`: everything that keeps a gateway from running here, said at once.
+//! `ward gateway --check`: all problems that prevent a gateway from running on this host.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::tls;
 use crate::host::checks;
 use crate::report::Report;
 
-/// Looks at the settings, and at everything they name. Binds each port and writes to the archive's
+/// Checks the settings, and everything they name. Binds each port and writes to the archive's
 /// store for a moment; changes nothing, and connects to no server: Ward does that for a device's
 /// flow alone.
 pub(crate) fn report(path: &Path) -> Report {
@@ -96,14 +96,14 @@ fn listeners(report: &mut Report, written: &ConfigFile) {
     transparent(report, written);
 }
 
-/// Looks whether addresses of other hosts may be used, where they are to be.
+/// Checks that addresses of other hosts may be used, if the settings need that.
 fn transparent(report: &mut Report, written: &ConfigFile) {
     let takes = written.routes.iter().any(|route| route.transparent);
-    let keeps = written
+    let preserves_source = written
         .services
         .iter()
         .any(|service| service.preserve_source);
-    let subject = match (takes, keeps) {
+    let subject = match (takes, preserves_source) {
         (false, false) => return,
         (true, _) => "transparent",
         (false, true) => "keep_source",
@@ -173,8 +173,8 @@ fn servers(report: &mut Report, written: &ConfigFile) {
             report.warn(format!("service[{at}].devices"), finding, remedy);
         }
     }
-    let kept = written.archive.as_ref();
-    if let Some(archive) = kept.filter(|archive| archive.mode == ArchiveMode::On) {
+    let configured = written.archive.as_ref();
+    if let Some(archive) = configured.filter(|archive| archive.mode == ArchiveMode::On) {
         if archive.dir.exists() {
             checks::folder(report, "archive.dir", &archive.dir);
         }
@@ -208,7 +208,7 @@ fn try_store(report: &mut Report, written: &ArchiveStore) {
     }
 }
 
-/// Looks a name up, as each connection will; a name server may be away today.
+/// Resolves a name, as each connection will; a name server may be down temporarily.
 fn name(report: &mut Report, subject: &str, address: &str) {
     match address.to_socket_addrs() {
         Ok(found) if found.len() > 0 => report.ok(subject, format!("{address} is known")),

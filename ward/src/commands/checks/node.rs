@@ -10,8 +10,7 @@ use kms_server::seal::FileSeal;
 use crate::host::checks;
 use crate::report::Report;
 
-/// Looks at the settings, and at everything they name. Binds each port for a moment; changes
-/// nothing.
+/// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
 pub(crate) fn report(path: &Path) -> Report {
     let mut report = Report::default();
     let file = match ConfigFile::load(path) {

@@ -1,5 +1,5 @@
-//! What `ward gateway --check` finds in the certificate files of TLS on the legs: they are others'
-//! to renew, and a device or server stands still when nobody did.
+//! `ward gateway --check` for the TLS certificate files of local connections: Ward does not renew
+//! them, and a device or server cannot connect once they have expired.
 
 use std::path::Path;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(super) fn report(report: &mut Report, written: &ConfigFile) {
     }
 }
 
-/// Looks at a certificate that the gateway shows, its key and its dates.
+/// Checks a certificate that the gateway presents, its key and its dates.
 fn certificate(
     report: &mut Report,
     subject: &str,
@@ -80,5 +80,5 @@ fn trusted(report: &mut Report, subject: &str, path: &Path) {
     }
 }
 
-/// Time enough for somebody to ask an authority.
+/// Enough time to request a new certificate.
 const SOON: Duration = Duration::from_secs(14 * 24 * 3600);

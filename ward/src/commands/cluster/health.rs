@@ -28,7 +28,7 @@ impl State {
         match (node.voter, node.steady, health) {
             (true, _, _) | (_, _, None) => Self::Healthy,
             (false, None, Some(_)) => Self::CatchingUp,
-            (false, Some(steady), Some(health)) => Self::CaughtUp(steady, health.steady_needed),
+            (false, Some(elapsed), Some(health)) => Self::CaughtUp(elapsed, health.steady_needed),
         }
     }
 }
@@ -102,7 +102,7 @@ mod tests {
 
     use super::*;
 
-    fn node(voter: bool, ailments: &[NodeProblem], steady_ms: Option<u64>) -> NodeStatus {
+    fn node(voter: bool, ailments: &[NodeProblem], caught_up_ms: Option<u64>) -> NodeStatus {
         NodeStatus {
             id: NodeId(2),
             api_address: String::new(),
@@ -115,17 +115,17 @@ mod tests {
             ailments: ailments.to_vec(),
             last_contact: Some(Duration::from_millis(12_900)),
             lag_entries: None,
-            steady: steady_ms.map(Duration::from_millis),
+            steady: caught_up_ms.map(Duration::from_millis),
             format_known: None,
         }
     }
 
-    fn health(healthy: bool, failure_tolerance: u32, told_by: Option<NodeId>) -> ClusterHealth {
+    fn health(healthy: bool, failure_tolerance: u32, reporter: Option<NodeId>) -> ClusterHealth {
         ClusterHealth {
             healthy,
             failure_tolerance,
             steady_needed: Duration::from_secs(5),
-            told_by,
+            told_by: reporter,
         }
     }
 

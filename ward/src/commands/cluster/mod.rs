@@ -23,10 +23,10 @@ pub(crate) enum ClusterVerb {
     RevokeGateway(RevokeGatewayArguments),
 }
 
-/// Who shall lead.
+/// The new leader.
 #[derive(Args, Debug)]
 pub(crate) struct TransferArguments {
-    /// The N of node-N in `ward cluster status` [default: the fittest].
+    /// The N of node-N in `ward cluster status` [default: the most suitable node].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) to: Option<u64>,
 }

@@ -43,9 +43,9 @@ struct StatusView {
 /// A node, as shown.
 #[derive(Serialize)]
 struct NodeView {
-    /// The N of `node-N`; null for the former self of a node that joined again.
+    /// The N of `node-N`; null for the former membership of a node that joined again.
     id: Option<u64>,
-    /// What the cluster knows it by.
+    /// Its member id.
     node_id: u64,
     address: String,
     role: &'static str,
@@ -56,14 +56,14 @@ struct NodeView {
     pid: Option<u32>,
     healthy: bool,
     ailments: Vec<&'static str>,
-    /// Null for the leader, and where no leader tells.
+    /// Null for the leader, and where no leader reports it.
     last_contact_ms: Option<u128>,
-    /// Null where no leader tells.
+    /// Null where no leader reports it.
     lag_entries: Option<u64>,
     /// For how long it keeps up; null when it does not.
     #[serde(rename = "steady_ms")]
     caught_up_ms: Option<u128>,
-    /// The newest format that its program knows; null when it does not tell.
+    /// The newest format that its program supports; null when it is not reported.
     format_known: Option<u32>,
     #[serde(skip)]
     state: String,

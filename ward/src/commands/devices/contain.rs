@@ -1,4 +1,4 @@
-//! `ward device contain`, `release`, `revoke`, and what `describe` tells of an order under way.
+//! `ward device contain`, `release`, `revoke`, and the progress of an order in `describe`.
 
 use std::time::{Duration, Instant};
 
@@ -39,8 +39,8 @@ pub(super) async fn contain(
         known_services::check(global, id, &order.services);
         Ok(client.contain_device(id, &order).await?)
     };
-    let ask = async |id: String, left| client.describe_containment(&id, left).await;
-    let follow = async |report| wait.follow(&ask, report).await;
+    let query = async |id: String, left| client.describe_containment(&id, left).await;
+    let follow = async |report| wait.follow(&query, report).await;
     each::run(global, client, ids, order_one, follow).await
 }
 
@@ -56,12 +56,12 @@ pub(super) async fn revoke(
     }
     let (case, wait) = (case(&arguments.order), Wait::of(&arguments.order));
     let order_one = async |id: &str| Ok(client.revoke_device(id, case.as_deref()).await?);
-    let ask = async |id: String, left| client.describe_containment(&id, left).await;
-    let follow = async |report| wait.follow(&ask, report).await;
+    let query = async |id: String, left| client.describe_containment(&id, left).await;
+    let follow = async |report| wait.follow(&query, report).await;
     each::run(global, client, ids, order_one, follow).await
 }
 
-/// Ends the orders that stand for devices.
+/// Ends the orders in force for devices.
 pub(super) async fn release(
     global: &GlobalOptions,
     client: &Client,
@@ -93,7 +93,7 @@ pub(super) async fn describe(client: &Client, device_id: &str) -> Result<ReportV
     }
 }
 
-/// The case as it is kept, which is said where that is not as it was typed.
+/// The case as it is stored; prints a note if that differs from what was typed.
 fn case(order: &OrderArguments) -> Option<String> {
     let case = Some(case_label(&order.case)).filter(|case| !case.is_empty())?;
     if case != order.case {
@@ -102,7 +102,7 @@ fn case(order: &OrderArguments) -> Option<String> {
     Some(case)
 }
 
-/// Until when it is waited for orders to be carried out; they stand in any case.
+/// The deadline for waiting until orders are enforced; they stay in force in any case.
 struct Wait {
     seconds: Option<u32>,
     end: Instant,
@@ -117,12 +117,12 @@ impl Wait {
         }
     }
 
-    /// Asks on until the order is complete or the time is over, which is a failure. Asks once at
-    /// least: the time may have passed while others were followed. Asking needs a permission of its
-    /// own, so whoever did not want to wait has no need of it.
+    /// Polls until the order is complete or the deadline passes, which is a failure. Polls at least
+    /// once: the deadline may have passed while waiting for other orders. Polling needs its own
+    /// permission, which a caller who does not wait does not need.
     async fn follow(
         &self,
-        ask: &impl AsyncFn(String, Duration) -> Result<ContainmentReport, common::error::Error>,
+        query: &impl AsyncFn(String, Duration) -> Result<ContainmentReport, common::error::Error>,
         mut report: ContainmentReport,
     ) -> Outcome {
         let Some(seconds) = self.seconds else {
@@ -132,7 +132,7 @@ impl Wait {
         while !report.is_complete() && !is_over {
             let left = self.end.saturating_duration_since(sys::clock::monotonic());
             is_over = left.is_zero();
-            match ask(report.device.id.clone(), left).await {
+            match query(report.device.id.clone(), left).await {
                 Ok(further) => report = further,
                 Err(error) => {
                     let failure = Failure::from(error).of("the order stands, and how far it is");
@@ -195,7 +195,7 @@ mod tests {
             wait,
         };
         let status_requests = Cell::new(0);
-        let ask = async |_: String, _: Duration| {
+        let query = async |_: String, _: Duration| {
             status_requests.set(status_requests.get() + 1);
             let mut report = pending();
             report
@@ -203,12 +203,12 @@ mod tests {
                 .truncate(usize::from(status_requests.get() < 2));
             Ok(report)
         };
-        Wait::of(&order).follow(&ask, pending()).await;
+        Wait::of(&order).follow(&query, pending()).await;
         status_requests.get()
     }
 
-    // Mutations: whoever may contain a device and may not ask about it is told of a failure; an
-    // order whose time is over before it is followed counts as not carried out.
+    // Mutations: a caller who may contain a device but not query it gets a failure; an order whose
+    // deadline passes before it is polled counts as not enforced.
     #[tokio::test]
     async fn the_progress_of_an_order_is_requested_only_with_wait() {
         assert_eq!(status_requests(None).await, 0);

@@ -1,4 +1,4 @@
-//! One order for one or several devices: each is answered for by itself.
+//! One order for one or several devices: each has its own result.
 
 use std::collections::BTreeSet;
 
@@ -14,14 +14,14 @@ use crate::output::{Output, print};
 use crate::route::DeviceName;
 use crate::text::Table;
 
-/// What became of an order for one device: it may stand, and yet not be carried out in time.
+/// The outcome of an order for one device: it may be in force, yet not be enforced in time.
 pub(super) struct Outcome {
     report: Option<ReportView>,
     failure: Option<Failure>,
 }
 
 impl Outcome {
-    /// It stands; a failure says what did not come about.
+    /// The order is in force; a failure describes what was not completed.
     pub(super) fn ordered(report: ReportView, failure: Option<Failure>) -> Self {
         Self {
             report: Some(report),
@@ -70,8 +70,7 @@ pub(super) async fn run<T>(
     }
 }
 
-/// Gives every order before any is followed: how long it takes to carry one out keeps no other
-/// device connected.
+/// Issues every order before waiting for any, so that a slow one leaves no other device connected.
 async fn order_all_then_follow<T, U>(
     ids: &[&String],
     order: impl AsyncFn(&String) -> T,
@@ -116,7 +115,7 @@ struct OutcomeList(Vec<OutcomeView>);
 struct OutcomeView {
     #[serde(flatten)]
     of: Of,
-    /// Null when the order stands, and is carried out as far as was waited for.
+    /// Null when the order is in force, and enforced as far as was waited for.
     error: Option<ErrorView>,
 }
 

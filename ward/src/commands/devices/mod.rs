@@ -22,14 +22,14 @@ use crate::route::DeviceName;
 pub(crate) enum DeviceVerb {
     /// Enrol a device and make its key `device/ID`.
     Enroll(Box<EnrollArguments>),
-    /// Let another edge gateway serve a device.
+    /// Assign a device to another edge gateway.
     ///
     /// Key, archive and containment stay as they are. The certificate that the former gateway has
     /// for the device is refused from then on, and the new one gets its own.
     Move(MoveArguments),
     /// List all devices by id.
     List,
-    /// Show one device, and how far an order for it is carried out.
+    /// Show one device, and the progress of its containment.
     Describe(DeviceArguments),
     /// Contain devices; the order replaces the one in force.
     ///
@@ -37,7 +37,7 @@ pub(crate) enum DeviceVerb {
     Contain(ContainArguments),
     /// End the containment of devices.
     Release(DevicesArguments),
-    /// Revoke devices for good: flows, identity and new data keys; their archive stays readable.
+    /// Revoke devices permanently: flows, identity and new data keys; their archive stays readable.
     ///
     /// Asks for confirmation at a terminal.
     Revoke(RevokeArguments),
@@ -47,8 +47,8 @@ pub(crate) enum DeviceVerb {
     /// Let a device's connections go to its server in plain text while no core can forward them.
     /// Another operator must approve it.
     ///
-    /// Only routes with `plain` in their edge's gateway.toml do it. Repeat the order, word for
-    /// word, once it is approved.
+    /// Applies only to routes with `plain` in their edge's gateway.toml. Repeat exactly the same
+    /// command once it is approved.
     #[command(alias = "plain")]
     AllowPlaintext(PlainArguments),
 }
@@ -94,7 +94,7 @@ impl DeviceVerb {
 pub(crate) struct ContainArguments {
     #[command(flatten)]
     pub(crate) devices: DevicesArguments,
-    /// How far: report its flows, keep only some, cut all, or cut all for good.
+    /// The level: report its flows, allow only some, cut all, or cut all permanently.
     #[arg(long, value_name = "LEVEL", value_enum)]
     pub(crate) level: Level,
     /// With --level restrict: a service that its flows may still reach; several are allowed.
@@ -102,7 +102,7 @@ pub(crate) struct ContainArguments {
     pub(crate) service: Vec<String>,
     #[command(flatten)]
     pub(crate) order: OrderArguments,
-    /// Do not ask for confirmation before --level revoke, which is for good.
+    /// Do not ask for confirmation before --level revoke, which is permanent.
     #[arg(long)]
     pub(crate) yes: bool,
 }
@@ -132,8 +132,8 @@ pub(crate) struct OrderArguments {
         value_parser = OsStringValueParser::new().map(comment)
     )]
     pub(crate) case: String,
-    /// Wait until every gateway carried it out or can forward no longer, so many seconds at most
-    /// [default when given without: 10]; exits with 1 when that was not enough.
+    /// Wait at most this many seconds until every gateway has enforced it or can no longer forward
+    /// [default without a value: 10]; exits with 1 on timeout.
     #[arg(
         long,
         value_name = "SECONDS",
@@ -150,10 +150,10 @@ pub(crate) struct OrderArguments {
 pub(crate) struct PlainArguments {
     #[command(flatten)]
     pub(crate) device: DeviceArguments,
-    /// For so long: 30m or 4h, at most 24h.
+    /// The duration: 30m or 4h, at most 24h.
     #[arg(long = "for", value_name = "TIME", value_parser = plaintext_ttl, required_unless_present = "end")]
     pub(crate) ttl: Option<Duration>,
-    /// Why, for whoever approves it and for the auditor.
+    /// The reason, for the approver and the auditor.
     #[arg(long, value_name = "WHY", required_unless_present = "end")]
     pub(crate) reason: Option<String>,
     /// End the order that is in force. One operator is enough.
@@ -179,17 +179,17 @@ pub(crate) struct AllowanceArguments {
 /// How far a device is contained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Level {
-    /// Its flows go on; gateways report each of them.
+    /// Its flows continue; gateways report each of them.
     Observe,
-    /// Only flows to the services named go on.
+    /// Only flows to the named services continue.
     Restrict,
-    /// No flow goes on, until it is released.
+    /// All flows are blocked until it is released.
     Isolate,
-    /// No flow goes on, for good.
+    /// All flows are blocked permanently.
     Revoke,
 }
 
-/// What somebody wrote for people, in whatever charset: it is no reason to refuse an order.
+/// Free text in any charset: an invalid encoding is no reason to refuse an order.
 fn comment(text: OsString) -> String {
     match text.into_string() {
         Ok(text) => text,
@@ -201,7 +201,7 @@ fn comment(text: OsString) -> String {
 #[derive(Args, Debug)]
 pub(crate) struct DevicesArguments {
     /// The ids: 1 to 64 of a-z 0-9 - . _
-    // Read one by one: a mistyped one keeps no other connected.
+    // Validated one by one: a mistyped id leaves no other device connected.
     #[arg(value_name = "ID", required = true)]
     pub(crate) ids: Vec<String>,
 }
@@ -254,23 +254,22 @@ pub(crate) struct EnrollArguments {
     /// The MAC address, lower-case, colon-separated.
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) mac: String,
-    /// Ward, room, place.
+    /// Its location: ward, room, position.
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) location: String,
-    /// The department or person that answers for it.
+    /// The department or person responsible for it.
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) owner: String,
-    /// How much harm its failure does: life-support, diagnostic, administrative.
+    /// How critical its failure is: life-support, diagnostic, administrative.
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) criticality: String,
-    /// What it carries: patient-data, none.
+    /// The kind of data it handles: patient-data, none.
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) data_sensitivity: String,
     /// The edge gateway that serves it [default: any].
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) gateway: String,
-    /// The id is that of a revoked device: another one takes its place, with a new version of its
-    /// key.
+    /// Reuse the id of a revoked device for its replacement, with a new version of its key.
     #[arg(long = "anew")]
     pub(crate) replace_revoked: bool,
     /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400

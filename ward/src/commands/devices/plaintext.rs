@@ -1,5 +1,5 @@
 //! `ward device allow-plaintext`: an order that lets connections of a device go in plain text for a
-//! while. It is a policy like any other, so that it is approved, listed, told to gateways and ended
+//! while. It is a policy like any other, so that it is approved, listed, sent to gateways and ended
 //! as those are.
 
 use std::collections::BTreeMap;
@@ -52,14 +52,14 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
 }
 
 /// Until when flows of devices may go in plain text, by the ids of the orders.
-/// Without a leader it is not known, which is said.
+/// Without a leader it is unknown, and a note is printed.
 pub(super) async fn orders(client: &Client) -> Option<BTreeMap<String, u64>> {
-    let told = client.list_policies().await.inspect_err(|error| {
+    let listed = client.list_policies().await.inspect_err(|error| {
         print_note(format!(
             "who may go in plain text only the leader tells: {error}"
         ));
     });
-    let plain = told.ok()?.into_iter();
+    let plain = listed.ok()?.into_iter();
     let plain = plain.filter(|policy| policy.id.starts_with(PLAIN_ORDER_PREFIX));
     let ends = |policy: Policy| Some((policy.id, policy.ends_ms?));
     Some(plain.filter_map(ends).collect())

@@ -63,7 +63,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
     print(global.format(), &DeviceView::from(device))
 }
 
-/// Enrols a device. That its gateway is not there yet is said, for another one is refused then.
+/// Enrols a device. Warns if its gateway does not exist yet, since any other one is refused.
 async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device, Failure> {
     let replace_revoked = arguments.replace_revoked;
     let device = new_device(arguments);

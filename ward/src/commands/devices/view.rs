@@ -12,12 +12,12 @@ use sys::talk::visible_value;
 use crate::output::Output;
 use crate::text::time;
 
-/// A device with the order that stands, as shown.
+/// A device with the order in force, as shown.
 #[derive(Serialize)]
 pub(super) struct ReportView {
     #[serde(flatten)]
     device: DeviceView,
-    /// None when no order stands.
+    /// None when no order is in force.
     #[serde(flatten)]
     progress: Option<ProgressView>,
 }
@@ -101,7 +101,7 @@ pub(super) struct DeviceView {
     key_id: String,
     pub(crate) gateway: String,
     pub(crate) enrolled: String,
-    /// Where it is told.
+    /// Where it is reported.
     #[serde(flatten)]
     pub(crate) inventory: Option<Inventory>,
     offline_allowance_s: u64,
@@ -168,7 +168,7 @@ impl DeviceView {
         (&self.device_id, self.containment.level.as_str())
     }
 
-    /// Whether an order stands.
+    /// Whether an order is in force.
     pub(super) fn is_contained(&self) -> bool {
         self.containment.level != ContainLevel::None
     }

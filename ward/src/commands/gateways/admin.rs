@@ -17,14 +17,14 @@ use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, line, print};
 use crate::text::Table;
 
-/// Shows how the gateway is, with the former processes that still end their flows.
+/// Shows the gateway's status, with the former processes that still drain their flows.
 pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     let gateway = Running::of(config)?;
     let now = gateway.request(&Request::Status)?;
     // A file that cannot be used is not what it runs by.
-    let said = LoadedConfig::load(config).ok();
+    let read = LoadedConfig::load(config).ok();
     let settings = gateway.settings()?;
-    let is_current = said.is_some_and(|file| ConfigDiff::between(&settings, file.raw()).is_empty());
+    let is_current = read.is_some_and(|file| ConfigDiff::between(&settings, file.raw()).is_empty());
     let former = admin::predecessors(&gateway.state_dir).unwrap_or_default();
     // One that has ended meanwhile is gone.
     let former =
@@ -45,7 +45,7 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     )
 }
 
-/// Lists what the gateway carries.
+/// Lists the gateway's flows.
 pub(crate) fn flows(config: &Path, format: Format) -> Result<(), Failure> {
     print(format, &FlowList(flows_of(config)?))
 }
@@ -60,7 +60,7 @@ pub(crate) fn diff(arguments: &DiffArguments, format: Format) -> Result<(), Fail
     print(format, &ChangeList(changes))
 }
 
-/// Lets the gateway take up its settings file again.
+/// Makes the gateway reload its settings file.
 pub(crate) fn reload(config: &Path, format: Format) -> Result<(), Failure> {
     let gateway = Running::of(config)?;
     let file = std::path::absolute(config)
@@ -111,7 +111,7 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<(), Failure> {
     ))
 }
 
-/// How a gateway is, as shown.
+/// A gateway's status, as shown.
 #[derive(Serialize)]
 struct StatusView {
     #[serde(flatten)]
@@ -191,7 +191,7 @@ fn memory_line(memory: &MemoryState) -> String {
     format!("memory: {bytes} of {max} MiB wait in flows{whose}\n")
 }
 
-/// How a core is, and its share of the flows.
+/// A core's status, and its share of the flows.
 fn core_line(core: &CoreState, all: &[CoreState]) -> String {
     let is = match (core.away_s, core.last_answer_s) {
         (Some(away_s), _) => format!("has not answered for {away_s} s"),
@@ -206,7 +206,7 @@ fn core_line(core: &CoreState, all: &[CoreState]) -> String {
     )
 }
 
-/// What a gateway carries, as shown.
+/// A gateway's flows, as shown.
 #[derive(Serialize)]
 #[serde(transparent)]
 struct FlowList(Vec<FlowState>);

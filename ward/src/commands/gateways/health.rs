@@ -105,11 +105,11 @@ mod tests {
             devices: 3,
             lasts: Duration::from_secs(12),
         };
-        let check = |health: Option<&GatewayHealth>, healthy: Option<bool>, words: &str| {
+        let check = |health: Option<&GatewayHealth>, healthy: Option<bool>, text: &str| {
             let state = State::of(health);
             assert_eq!(
                 (state.is_healthy(), state.to_string()),
-                (healthy, words.to_owned())
+                (healthy, text.to_owned())
             );
         };
         check(None, None, "not known");

@@ -22,15 +22,15 @@ pub(crate) enum GatewayVerb {
     Flows(GatewayArguments),
     /// Show what a reload would change, and what needs a restart.
     Diff(DiffArguments),
-    /// Reload its settings file: all of it, or nothing and the reason. No flow ends.
+    /// Reload its settings file, entirely or not at all; a failure shows the reason. No flow ends.
     Reload(GatewayArguments),
     /// Accept no more flows and wait for the others to end; the process runs until it is stopped.
     Drain(DrainArguments),
     /// Replace the process by a new one of the present program; flows stay in the former process.
     /// At a core with an archive they have the `drain_seconds` of its settings to end.
     Upgrade(UpgradeArguments),
-    /// Print the commands by which this host's kernel lets the gateway take connections on their
-    /// way, or make them in devices' names. Changes nothing.
+    /// Print the commands that make this host's kernel let the gateway intercept connections, or
+    /// connect from devices' addresses. Changes nothing.
     #[command(alias = "rules")]
     FirewallRules(RulesArguments),
 }
@@ -46,7 +46,7 @@ pub(crate) struct GatewayArguments {
 /// What to compare.
 #[derive(Args, Debug)]
 pub(crate) struct DiffArguments {
-    /// The settings that are to come.
+    /// The new settings.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
     /// Compare with these, and not with the gateway that runs on the same state_dir.
@@ -59,7 +59,7 @@ pub(crate) struct DiffArguments {
 pub(crate) struct DrainArguments {
     #[command(flatten)]
     pub(crate) gateway: GatewayArguments,
-    /// Give up waiting after this time; no flow is cut.
+    /// Stop waiting after this time; no flow is cut.
     #[arg(
         long,
         alias = "within",
@@ -86,8 +86,8 @@ pub(crate) struct RulesArguments {
     /// Its settings, gateway.toml.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Give the gateway, which refuses them, also what others send to the same servers through this
-    /// host; without it they go on as before, in clear.
+    /// Also redirect what others send to the same servers through this host to the gateway, which
+    /// refuses it; without this option that traffic passes as before, in plain text.
     #[arg(long)]
     pub(crate) closed: bool,
 }

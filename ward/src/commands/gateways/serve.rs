@@ -30,7 +30,7 @@ pub(crate) fn rules(arguments: &RulesArguments) -> Result<(), Failure> {
     line(firewall::script(&config, arguments.closed).trim_end())
 }
 
-/// With everything that is wrong with it, so that it is mended once.
+/// The error lists all problems, so that they can be fixed at once.
 pub(crate) fn load(path: &Path) -> Result<LoadedConfig, Failure> {
     LoadedConfig::load(path).map_err(|problems| Failure::with_reason("INVALID_ARGUMENT", &problems))
 }

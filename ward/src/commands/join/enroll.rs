@@ -69,11 +69,11 @@ fn role_of(token: &JoinToken, arguments: &EnrollArguments) -> Result<Role, Failu
         Failure::new(Reason::VERSION_NEWER, sentence)
     })?;
     match arguments.role {
-        Some(asked) if asked.role() != role => Err(Failure::new(
+        Some(requested) if requested.role() != role => Err(Failure::new(
             Reason::TOKEN_INVALID,
             format!(
                 "the token is for role {role}, not {}: create one for that",
-                asked.name()
+                requested.name()
             ),
         )),
         None if role == Role::Gateway => Err(Failure::new(

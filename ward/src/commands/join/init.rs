@@ -13,7 +13,7 @@ use crate::host::node_file::NodeFile;
 use crate::host::{ProcessFolder, not_utf8};
 use crate::output::{Output, print};
 
-/// Makes everything, or goes on where an earlier call was stopped.
+/// Creates everything, or resumes where an earlier call was stopped.
 pub(crate) async fn run(global: &GlobalOptions, arguments: InitArguments) -> Result<(), Failure> {
     let home = ProcessFolder::create(&arguments.out)?;
     let settings = settings(&home, &arguments)?;
@@ -83,13 +83,13 @@ fn settings(home: &ProcessFolder, arguments: &InitArguments) -> Result<PathBuf, 
 /// Where the seal is, absolute: the node may be started anywhere.
 pub(super) fn seal_path(
     home: &ProcessFolder,
-    asked: Option<&std::path::Path>,
+    requested: Option<&std::path::Path>,
 ) -> Result<PathBuf, Failure> {
-    let Some(asked) = asked else {
+    let Some(requested) = requested else {
         return Ok(home.join("seal").join("root"));
     };
-    std::path::absolute(asked)
-        .map_err(|error| Failure::io(format!("cannot use {}", asked.display()), &error))
+    std::path::absolute(requested)
+        .map_err(|error| Failure::io(format!("cannot use {}", requested.display()), &error))
 }
 
 pub(super) fn no_host(home: &ProcessFolder) -> Failure {
@@ -105,13 +105,13 @@ fn no_authority() -> Failure {
 }
 
 fn endpoint(config: &Config) -> Endpoint {
-    let told = |advertised: &Option<kms_server::config::HostPort>, bound: &_| {
+    let address_of = |advertised: &Option<kms_server::config::HostPort>, bound: &_| {
         advertised.as_ref().unwrap_or(bound).to_string()
     };
     Endpoint {
         node_id: NodeId(FIRST),
-        api: told(&config.advertise.api, &config.listen.api),
-        join: Some(told(&config.advertise.join, &config.listen.join)),
+        api: address_of(&config.advertise.api, &config.listen.api),
+        join: Some(address_of(&config.advertise.join, &config.listen.join)),
     }
 }
 

@@ -19,16 +19,16 @@ use crate::duration::join_ttl;
 /// The first node of a new cluster.
 #[derive(Args, Debug)]
 pub(crate) struct InitArguments {
-    /// The node's folder, made where it is missing; its data and node.toml are in it.
+    /// The node's folder, created if it is missing; it holds its data and node.toml.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// The name or address by which others reach this host; not needed where DIR/node.toml is.
+    /// The name or address by which others reach this host; not needed if DIR/node.toml exists.
     #[arg(long, value_name = "HOST", value_parser = host)]
     pub(crate) host: Option<String>,
     /// The first of the node's four ports (api, peer, join, ops).
     #[arg(long, value_name = "N", default_value_t = NODE_PORT, value_parser = first_port())]
     pub(crate) port: u16,
-    /// Where the root seal is, or is made [default: DIR/seal/root].
+    /// The path of the root seal, created if it is missing [default: DIR/seal/root].
     #[arg(long, value_name = "FILE")]
     pub(crate) seal: Option<PathBuf>,
     /// The first operator's id.
@@ -45,14 +45,14 @@ pub(crate) struct InitArguments {
 /// What to do with join tokens.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenVerb {
-    /// Invite one node, gateway, application or operator, and print what it types.
+    /// Invite one node, gateway, application or operator, and print its enrolment command.
     Create(TokenArguments),
 }
 
 /// Whom to invite.
 #[derive(Args, Debug)]
 pub(crate) struct TokenArguments {
-    /// What it becomes.
+    /// The role of the new identity.
     #[arg(long, value_name = "ROLE", value_enum)]
     pub(crate) role: TokenRole,
     /// Its id: 1 to 64 of a-z 0-9 - . _; a node gets its own from the cluster.
@@ -68,9 +68,9 @@ pub(crate) struct TokenArguments {
 pub(crate) enum TokenRole {
     /// A node of the KMS.
     Node,
-    /// A gateway beside devices.
+    /// A gateway on the devices' side.
     Edge,
-    /// A gateway beside servers.
+    /// A gateway on the servers' side.
     Core,
     /// An application that uses keys.
     App,
@@ -117,10 +117,10 @@ pub(crate) struct EnrollArguments {
     /// The token, or - to read it from standard input.
     #[arg(long, value_name = "TOKEN", value_parser = token)]
     pub(crate) token: Zeroizing<String>,
-    /// The folder of the new identity; its key is made there and stays there.
+    /// The folder of the new identity; its key is generated there and stays there.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// What the token is for; a gateway must say edge or core.
+    /// The role that the token is for; a gateway must specify edge or core.
     #[arg(long, value_name = "ROLE", value_enum)]
     pub(crate) role: Option<TokenRole>,
     /// Node: the name or address by which others reach this host.
@@ -178,9 +178,9 @@ fn host(text: &str) -> Result<String, String> {
     }
 }
 
-/// The first of a node's ports when nobody says so.
+/// The default for the first of a node's ports.
 pub(crate) const NODE_PORT: u16 = 7100;
-/// The first of a gateway's ports when nobody says so.
+/// The default for the first of a gateway's ports.
 pub(crate) const GATEWAY_PORT: u16 = 7200;
 /// RFC 1035: a host name has at most 255 octets.
 const HOST_BYTES_MAX: usize = 255;

@@ -64,7 +64,7 @@ pub(crate) struct LabelArguments {
 pub(crate) enum AliasVerb {
     /// Give a key another name.
     Create(AliasArguments),
-    /// Move an alias to another key; it names that key from the answer on.
+    /// Move an alias to another key; in effect when the command returns.
     Move(MoveArguments),
     /// Delete an alias; the key stays.
     Delete(DeleteArguments),

@@ -38,7 +38,7 @@ pub(crate) struct ImportArguments {
 pub(crate) struct ParametersArguments {
     #[command(flatten)]
     pub(crate) key: ImportedKey,
-    /// How long they can be used: 30s, 10m, 2h; at most 24h.
+    /// How long the parameters are valid: 30s, 10m, 2h; at most 24h.
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = join_ttl)]
     pub(crate) ttl: Duration,
 }
@@ -81,7 +81,7 @@ impl FromStr for ImportIdArgument {
     }
 }
 
-/// Seals the material here, and brings it.
+/// Seals the material here, and imports it.
 pub(super) async fn import(client: &Client, arguments: ImportArguments) -> Result<Key, Failure> {
     let ImportedKey { name, key_type } = arguments.key;
     let material = der(read(&arguments.from)?)?;
@@ -105,7 +105,7 @@ pub(super) async fn parameters(
     print(format, &parameters.await?)
 }
 
-/// Brings what another program has sealed.
+/// Imports what another program has sealed.
 pub(super) async fn wrapped(client: &Client, arguments: WrappedArguments) -> Result<Key, Failure> {
     let wrapped = read(&arguments.from)?.expose().to_vec();
     Ok(client.import_key(&arguments.import.0, wrapped).await?)
@@ -135,7 +135,7 @@ fn read(path: &Path) -> Result<SecretBytes, Failure> {
     }
 }
 
-/// What openssl writes unless told otherwise: a private key in PEM is taken out of it.
+/// Decodes a private key in PEM, which openssl writes by default.
 fn der(file: SecretBytes) -> Result<SecretBytes, Failure> {
     if !file.expose().starts_with(b"-----BEGIN ") {
         return Ok(file);
@@ -149,8 +149,8 @@ fn der(file: SecretBytes) -> Result<SecretBytes, Failure> {
     }
 }
 
-/// Refuses a key that was written out: 32 digits are taken for 32 bytes, and have half the
-/// strength. A code's key may well be a text, for that is what the other side has.
+/// Refuses a key that is encoded as text: 32 digits would be used as 32 bytes, with half the
+/// strength. A MAC key may be text, since that may be what the other side has.
 fn check_bytes(material: &SecretBytes, key_type: KeyType) -> Result<(), Failure> {
     let bytes = material.expose().trim_ascii_end();
     if bytes.is_empty() || !bytes.iter().all(u8::is_ascii_hexdigit) {

@@ -31,22 +31,22 @@ use crate::text::{Table, time};
 pub(crate) enum KeyVerb {
     /// Create a key with its first version.
     Create(CreateKeyArguments),
-    /// Create a key of existing material, which is sealed on this machine.
+    /// Create a key from existing material, which is sealed on this machine.
     Import(ImportArguments),
     /// Get the parameters with which another program seals material.
     ImportParameters(ParametersArguments),
-    /// Create a key of material that another program has sealed.
+    /// Create a key from material that another program has sealed.
     ImportWrapped(WrappedArguments),
     /// List keys by name.
     List(ListKeysArguments),
     /// Show one key with its versions.
     Describe(KeyArguments),
-    /// Show the public key of a version that signs, as PEM.
+    /// Show the public key of a signing key's version, as PEM.
     #[command(disable_version_flag = true)]
     PublicKey(PublicKeyArguments),
     /// Make a new version; everything encrypted from now on uses it.
     Rotate(RotateArguments),
-    /// Refuse every use of a key, or of one version, on every node, from the answer on.
+    /// Refuse every use of a key, or of one version; in effect on every node when this returns.
     #[command(disable_version_flag = true)]
     Disable(StateArguments),
     /// Allow the use of a disabled key, or version, again.
@@ -59,7 +59,7 @@ pub(crate) enum KeyVerb {
     SetRotation(RotationArguments),
     /// Count the archived data keys under each version of a key, as gateways reported them.
     Census(CensusArguments),
-    /// Move archived data keys to the newest version of their key, at all gateways.
+    /// Rewrap archived data keys under the newest version of their key, at all gateways.
     Rewrap(RewrapArguments),
     /// Set and remove labels, by which `ward key list --label` finds keys.
     Label(LabelArguments),
@@ -192,7 +192,7 @@ pub(crate) struct ListKeysArguments {
         hide_default_value = true
     )]
     pub(crate) prefix: String,
-    /// Only keys that have this label. May be repeated: all of them.
+    /// Only keys that have this label. May be repeated: all must match.
     #[arg(long, value_name = "K=V")]
     pub(crate) label: Vec<Label>,
 }
@@ -250,7 +250,7 @@ pub(crate) struct StateArguments {
     /// The key's name, or an alias; a device's key is `device/ID`.
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
-    /// This version alone.
+    /// Only this version.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) version: Option<u32>,
 }
@@ -375,8 +375,8 @@ mod tests {
             "ward random 0",
             "ward random 1025",
         ] {
-            let words = line.split_whitespace().map(OsString::from);
-            assert_eq!(Cli::read(words).unwrap_err().exit_code(), 2, "{line}");
+            let args = line.split_whitespace().map(OsString::from);
+            assert_eq!(Cli::read(args).unwrap_err().exit_code(), 2, "{line}");
         }
     }
 }

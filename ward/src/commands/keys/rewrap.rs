@@ -27,17 +27,17 @@ pub(crate) struct RewrapArguments {
     /// The key's name, or an alias; a device's key is `device/ID`.
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
-    /// At most so many data keys a second at each gateway [default: 500, or that of the job that
-    /// runs].
+    /// The maximum of data keys per second at each gateway [default: 500, or that of the running
+    /// job].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(crate) rate: Option<u32>,
-    /// Show how far it is until it has ended. Ctrl-C ends the showing, not the job.
+    /// Show progress until the job ends. Ctrl-C stops the display, not the job.
     #[arg(long)]
     pub(crate) watch: bool,
-    /// Start nothing; show how far the last job is.
+    /// Start nothing; show the progress of the last job.
     #[arg(long, conflicts_with = "rate")]
     pub(crate) status: bool,
-    /// End the job that runs. What was moved stays where it is.
+    /// Cancel the running job. Data keys that were rewrapped stay rewrapped.
     #[arg(long, conflicts_with_all = ["rate", "watch", "status"])]
     pub(crate) cancel: bool,
 }
@@ -75,7 +75,7 @@ async fn last(client: &Client, name: &str) -> Result<Rewrap, Failure> {
     })
 }
 
-/// Shows how far a job is until it has ended: as a bar on a terminal, else a line for each news.
+/// Shows a job's progress until it ends: as a bar on a terminal, else a line for each change.
 async fn watch(client: &Client, name: &str, mut rewrap: Rewrap) -> Result<Rewrap, Failure> {
     // Draws on standard error, and only where that is a terminal.
     let bar = ProgressBar::new(0);
@@ -184,9 +184,9 @@ mod tests {
 
     #[test]
     fn the_remaining_work_of_a_gateway_is_named() {
-        let gateway = |heard, left, leased, failed, reason: &str| GatewayRewrap {
+        let gateway = |reachable, left, leased, failed, reason: &str| GatewayRewrap {
             gateway_id: "core".to_owned(),
-            heard,
+            heard: reachable,
             done: 1,
             left,
             leased,

@@ -103,10 +103,10 @@ pub(super) fn because(ruling: DecisionOutcome) -> &'static str {
 
 impl Output for DecisionView {
     fn text(&self) -> String {
-        let word = if self.allowed { "allowed" } else { "denied" };
+        let verdict = if self.allowed { "allowed" } else { "denied" };
         let policies: String = self.policies.iter().map(|id| format!("  {id}\n")).collect();
-        let settings = self.settings.as_ref().map(|told| format!("{told}\n"));
+        let settings = self.settings.as_ref().map(|note| format!("{note}\n"));
         let settings = settings.unwrap_or_default();
-        format!("{word}: {}\n{policies}{settings}", self.because)
+        format!("{verdict}: {}\n{policies}{settings}", self.because)
     }
 }

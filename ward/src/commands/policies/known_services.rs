@@ -14,10 +14,10 @@ use crate::arguments::GlobalOptions;
 use crate::cluster_file::ClusterFile;
 use crate::output::print_note;
 
-/// Says which of the services asked for keep nothing open, as far as that is known here; an order
-/// in an emergency is not held up by it.
-pub(crate) fn check(global: &GlobalOptions, device_id: &str, asked: &[String]) {
-    let Some(first) = asked.first() else {
+/// Warns of requested services that match nothing, as far as that is known here; this never blocks
+/// an order in an emergency.
+pub(crate) fn check(global: &GlobalOptions, device_id: &str, requested: &[String]) {
+    let Some(first) = requested.first() else {
         return;
     };
     let Some(served) = served(&global.data_dir, device_id) else {
@@ -31,7 +31,7 @@ pub(crate) fn check(global: &GlobalOptions, device_id: &str, asked: &[String]) {
         [] => "the device has none".to_owned(),
         _ => format!("the device has {}", served.join(", ")),
     };
-    for unknown in asked.iter().filter(|service| !served.contains(service)) {
+    for unknown in requested.iter().filter(|service| !served.contains(service)) {
         print_note(format_args!(
             "The core here has no `{unknown}` for {device_id}, so that it keeps nothing open: \
              {reaches}."

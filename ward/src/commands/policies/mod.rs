@@ -24,7 +24,7 @@ use crate::text::{Table, time};
 /// What to do with policies.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PolicyVerb {
-    /// Create or replace a policy; it is in force from the answer on.
+    /// Create or replace a policy; it is in force when the command returns.
     ///
     /// It is added to the built-in ones: what no policy permits is denied, and a `forbid` wins. A
     /// file without policies withdraws what the replaced one permitted.
@@ -71,8 +71,7 @@ pub(crate) struct PutArguments {
     /// Cedar: policies, each with an @id.
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// What the cluster calls it: 1 to 64 of a-z 0-9 - . _ [default: the file's name up to its
-    /// last dot].
+    /// The policy's id: 1 to 64 of a-z 0-9 - . _ [default: the file's name up to its last dot].
     #[arg(long, value_name = "ID")]
     pub(crate) id: Option<String>,
     /// It expires after 90s, 5m, 8h or 2d, at most 366d [default: never].
@@ -83,23 +82,23 @@ pub(crate) struct PutArguments {
 /// Who gets which permission, and for how long.
 #[derive(Args, Debug)]
 pub(crate) struct GrantArguments {
-    /// Who may: `app:portal`, `operator:alice`.
+    /// Who gets the permission: `app:portal`, `operator:alice`.
     #[arg(value_name = "ROLE:ID")]
     pub(crate) to: PrincipalArgument,
-    /// What, as policies name it, such as Decrypt; repeatable.
+    /// The action, as policies name it, such as Decrypt; repeatable.
     #[arg(long, value_name = "ACTION", required = true)]
     pub(crate) action: Vec<String>,
-    /// On this key alone, by its own name [default: on everything].
+    /// Only on this key, by its own name [default: on everything].
     #[arg(long, value_name = "NAME")]
     pub(crate) key: Option<String>,
     /// Only under this pair of the encryption context; repeatable.
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) context: Vec<(String, String)>,
-    /// For so long: 90s, 5m, 8h or 2d, at most 366d.
+    /// The duration: 90s, 5m, 8h or 2d, at most 366d.
     #[arg(long = "for", value_name = "TIME", value_parser = ttl)]
     pub(crate) ttl: Duration,
     /// The id of the policy; it replaces one of this id [default: derived from the grant, so that
-    /// the same grant starts its time again].
+    /// repeating a grant restarts its duration].
     #[arg(long, value_name = "ID")]
     pub(crate) id: Option<String>,
 }
@@ -112,13 +111,13 @@ pub(crate) struct PolicyArguments {
     pub(crate) id: String,
 }
 
-/// What somebody might ask for.
+/// A hypothetical request.
 #[derive(Args, Debug)]
 pub(crate) struct ExplainArguments {
-    /// Who would ask: `app:portal`, `operator:alice`, `gateway:edge-1`, `device:mon-1`, `node:1`.
+    /// The caller: `app:portal`, `operator:alice`, `gateway:edge-1`, `device:mon-1`, `node:1`.
     #[arg(value_name = "ROLE:ID")]
     pub(crate) identity: PrincipalArgument,
-    /// What for, as policies name it: `Decrypt`.
+    /// The action, as policies name it: `Decrypt`.
     #[arg(value_name = "ACTION")]
     pub(crate) action: String,
     /// On this key, by its name or an alias [default: on the cluster].
@@ -130,7 +129,7 @@ pub(crate) struct ExplainArguments {
     /// For Connect: the service that a device's flow goes to or comes from.
     #[arg(long, value_name = "NAME", requires = "protocol")]
     pub(crate) service: Option<String>,
-    /// For Connect: what is spoken, as a gateway's settings name it: hl7, dicom, tcp, …
+    /// For Connect: the protocol, as a gateway's settings name it: hl7, dicom, tcp, …
     #[arg(long, value_name = "NAME", requires = "service")]
     pub(crate) protocol: Option<String>,
     /// A pair of the encryption context, those that begin with `ward:` too; repeatable.

@@ -1,4 +1,4 @@
-//! `ward policy test`: decisions that are written down, held against those that would be made.
+//! `ward policy test`: compares expected decisions in a file with those that would be made.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -79,11 +79,11 @@ pub(super) async fn settled(stack: &DemoStack<'_>) -> Result<(), Failure> {
 /// Looks until there is what is looked for; says that it is `missing` when it does not come.
 pub(super) async fn until<T>(
     missing: &str,
-    look: impl Fn() -> Result<Option<T>, Failure>,
+    check: impl Fn() -> Result<Option<T>, Failure>,
 ) -> Result<T, Failure> {
     let looking = async {
         loop {
-            if let Some(found) = look()? {
+            if let Some(found) = check()? {
                 return Ok(found);
             }
             sleep(INTERVAL).await;

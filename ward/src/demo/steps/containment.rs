@@ -1,4 +1,4 @@
-//! An incident: the monitor is contained, its open connection is cut; released, it goes on.
+//! An incident: the monitor is contained, its open connection is cut; once released, it resumes.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -61,8 +61,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Orders it, and waits for both the gateways and the end of the connection. How long the
-/// connection went on.
+/// Contains it, and waits for both the gateways and the end of the connection. Returns how long the
+/// connection stayed open.
 async fn contain(client: &Client, monitor: &mut Monitor) -> Result<Duration, Failure> {
     let begun = sys::clock::monotonic();
     let order = ContainOrder::of(ContainLevel::Isolate);
@@ -72,7 +72,7 @@ async fn contain(client: &Client, monitor: &mut Monitor) -> Result<Duration, Fai
     if !report?.is_complete() {
         return Err(broken("not every gateway has acknowledged"));
     }
-    // An orderly end would tell the monitor that all was well.
+    // The monitor would interpret an orderly end as success.
     if end != ErrorKind::ConnectionReset {
         return Err(broken(format!("its open connection was not reset: {end}")));
     }

@@ -1,4 +1,4 @@
-//! The leader of the cluster is killed; devices and keys go on.
+//! The leader of the cluster is killed; devices and keys continue to work.
 
 use std::time::Duration;
 
@@ -123,6 +123,6 @@ async fn next_key(client: &Client) -> Result<(), Failure> {
 
 const NEXT_KEY: &str = "made-after-the-kill";
 const PAUSE: Duration = Duration::from_millis(5);
-/// How long the nodes may take to tell who leads, and the killed one to come back: it waits before
-/// it is started, opens what it has, and shares the machine with everything else.
+/// How long the nodes may take to report the leader, and the killed one to come back: it is
+/// restarted after a delay, loads its state, and shares the machine with everything else.
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -83,7 +83,7 @@ impl<'a> DemoStack<'a> {
     }
 }
 
-/// Tells all chapters.
+/// Runs all steps.
 pub(super) async fn run(
     narration: &mut Narration,
     stack: &mut DemoStack<'_>,

@@ -1,4 +1,4 @@
-//! What the device sent, what crossed between the gateways, what lies at rest.
+//! What the device sent, what crossed between the gateways, what is stored.
 
 use std::io;
 use std::path::Path;
