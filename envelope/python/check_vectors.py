@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Holds the second implementation, ward_formats.py, to the frozen vectors, and its object body to
-the Cobblestone-256 of the package cryptography, which has one from version 50 on.
+"""Checks the second implementation, ward_formats.py, against the frozen vectors, and its object
+body against the Cobblestone-256 of the package cryptography, available since version 50.
 
 Run it from anywhere: python3 envelope/python/check_vectors.py
 """
@@ -97,7 +97,7 @@ def check_token(vector):
 
 
 def check_segment(data):
-    """The entries of a segment, header excluded: their bodies are as long as their kinds demand."""
+    """The entries of a segment, header excluded: each body has the length its kind requires."""
     count = 0
     for entry in formats.entries(data):
         length, count = len(entry.body), count + 1

@@ -35,15 +35,15 @@ WRAPPED_DATA_KEY, DATA = 1, 2
 
 
 class OpenFailed(Exception):
-    """A wrong key, a wrong context, tampering or truncation: nobody is told which."""
+    """A wrong key, a wrong context, tampering or truncation: the cause is not disclosed."""
 
 
-# What bytes that are not as the format says come to; a key that is not given is one of them.
+# The exceptions raised for malformed input or a missing key.
 REFUSED = (OpenFailed, ValueError, struct.error, KeyError)
 
 
 def require(holds):
-    """Refuses what is not as the format says."""
+    """Rejects input that violates the format."""
     if not holds:
         raise OpenFailed
 
@@ -153,7 +153,7 @@ def cobblestone_seal(key, salt, context, plain):
 
 
 def cobblestone_open(key, context, sealed):
-    """Opens what `cobblestone_seal` made; answers only when the last chunk is verified."""
+    """Opens what `cobblestone_seal` made; returns only when the last chunk is verified."""
     salt, commitment, body = sealed[:24], sealed[24:56], sealed[56:]
     key, base, expected = derive(key, COBBLESTONE + salt + context)
     require(hmac.compare_digest(commitment, expected))
@@ -195,7 +195,7 @@ def seal_stream(keys, context, plain):
 
 
 def open_stream(keys, given, stream):
-    """Opens a stream. Its wrap context is what the caller gives and Ward's own pairs."""
+    """Opens a stream. Its wrap context is the caller's pairs plus Ward's own pairs."""
     require(stream[:5] == b"WSTR\x01" and len(stream) >= 7)
     (length,) = struct.unpack_from(">H", stream, 5)
     blob, sealed = stream[7 : 7 + length], stream[7 + length :]
@@ -290,13 +290,13 @@ def open_archived(data_keys, sealed, wrapped):
 
 
 def open_archive(keys, folder, out):
-    """Writes what an archive holds, object by object, and says what it is. One that does not open,
-    or whose data key is not given, keeps no other from it; then the exit code is 1."""
+    """Writes and lists each object of an archive. An object that fails to decrypt, or whose data
+    key is missing, does not stop the others; the exit code is then 1."""
     all_opened = True
     pathlib.Path(out).mkdir(parents=True, exist_ok=True)
     for object_id, sealed, trailer, wrapped in archived(folder):
         try:
-            # Without its last fragment an object is not whole, and so not proven.
+            # Without its last fragment an object is incomplete and cannot be authenticated.
             require(trailer is not None)
             context, plain = open_archived(keys["data_keys"], sealed, wrapped)
             require(len(plain) == trailer[0])
