@@ -243,7 +243,7 @@ pub const PLAIN_ORDER_PREFIX: &str = "plain-";
 const POLICY_ID_MAX: usize = 64;
 
 fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> Error {
-    let message = "a policy about flows is nothing that this version can decide with; update it";
+    let message = "this version cannot evaluate a policy about flows; upgrade Ward";
     Error::new(Reason::VersionNewer, message).with_source(error)
 }
 

@@ -209,8 +209,8 @@ fn is_closed(error: &io::Error) -> bool {
 
 fn cannot_write(error: &io::Error) -> Failure {
     if is_closed(error) {
-        let sentence = "standard output was closed before everything was written; \
-                        what was read so far is not the whole";
+        let sentence = "standard output was closed before everything was written; what was read \
+                        so far is incomplete";
         return Failure::new(Reason::STORAGE, sentence);
     }
     Failure::io("cannot write to standard output", error)

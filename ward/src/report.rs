@@ -89,7 +89,7 @@ impl Report {
             failed => Err(Failure::new(
                 Reason::CHECK_FAILED,
                 format!(
-                    "{failed} of {} checks failed: mend what is marked `fail` above, and check \
+                    "{failed} of {} checks failed: fix what is marked `fail` above, and check \
                      again",
                     self.0.len()
                 ),

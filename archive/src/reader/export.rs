@@ -298,7 +298,7 @@ impl Export<'_> {
 
 fn unwritable(path: &Path, error: io::Error) -> Error {
     if sys::file::is_full(&error) {
-        let message = "no room for the export: free some space, or name a folder on another disk";
+        let message = "no space for the export: free some space, or name a folder on another disk";
         return Error::new(Reason::StorageFull, message).with_source(error);
     }
     let message = format!(

@@ -208,7 +208,7 @@ pub(super) fn cannot_write(error: io::Error) -> Error {
     let (reason, message) = if full.contains(&error.kind()) {
         (
             Reason::StorageFull,
-            "no room for the object's bytes; free some space and get it again",
+            "no space for the object's bytes; free some space and get it again",
         )
     } else {
         (
@@ -229,7 +229,8 @@ pub(super) fn open_failed(info: &ObjectInfo, failed: OpenFailed) -> Error {
 
 fn truncated(info: &ObjectInfo) -> Error {
     let message = format!(
-        "object {} lacks its end, the gateway was stopped in it; its true beginning was written",
+        "object {} lacks its end because the gateway was stopped; its authenticated beginning \
+         was written",
         info.object_id
     );
     Error::new(Reason::OpenFailed, message)

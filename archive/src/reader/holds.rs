@@ -129,7 +129,7 @@ impl Archive {
     /// written, or has never had an archive of a gateway.
     pub fn order_hold(&self, order: &HoldOrder) -> Result<()> {
         let Some(line) = order.line() else {
-            let message = "the device and who asks are one word each, the reason is one line";
+            let message = "the device and the requester are one word each, the reason is one line";
             return Err(Error::new(Reason::InvalidArgument, message));
         };
         let Some(dir) = self.files.dir() else {
@@ -182,7 +182,8 @@ pub fn holds(dir: &Path) -> Result<BTreeMap<String, HoldOrder>> {
     for (number, line) in whole(&text).lines().enumerate() {
         let Some(order) = HoldOrder::parse(line) else {
             let message = format!(
-                "line {} of {} is no hold and no release: mend it; until then nothing is deleted",
+                "line {} of {} is neither a hold nor a release: correct it; until then nothing \
+                 is deleted",
                 number + 1,
                 path.display()
             );

@@ -154,7 +154,8 @@ impl ArchiveLocation {
         }
         let Some(store) = moved_to else {
             let message = format!(
-                "{} was moved to its gateway's store: read that, or this with a program that can",
+                "{} was moved to its gateway's store: read it from the store, or use a build \
+                 with S3 support",
                 dir.join(name).display()
             );
             return Err(io::Error::other(Error::new(Reason::Storage, message)));
@@ -177,7 +178,7 @@ impl ArchiveLocation {
         let path = self.path(name);
         let bytes = read().map_err(|error| unreadable(&path, error))?;
         if bytes.len() > bytes_max {
-            let message = format!("{} is larger than it can be: restore it", path.display());
+            let message = format!("{} exceeds its size limit: restore it", path.display());
             return Err(Error::new(Reason::Storage, message));
         }
         Ok(bytes)

@@ -271,7 +271,7 @@ impl Worker {
         if self.disk_answered(committed) {
             for done in self.flushes.drain(..) {
                 if done.send(()).is_err() {
-                    tracing::trace!("nobody waits for this flush any more");
+                    tracing::trace!("the caller of this flush has stopped waiting");
                 }
             }
         }

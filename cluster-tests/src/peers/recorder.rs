@@ -127,7 +127,9 @@ fn copy(
 /// When they differ, or an object does not open.
 pub fn assert_archived(stack: &Stack, transcripts: &[Transcript]) -> BTreeMap<String, usize> {
     // Ward refuses nothing here, so that an empty connection is the test's own probe.
-    let transcripts = transcripts.iter().filter(|it| **it != Transcript::default());
+    let transcripts = transcripts
+        .iter()
+        .filter(|it| **it != Transcript::default());
     let mut transcripts: Vec<Transcript> = transcripts.cloned().collect();
     let bytes = transcripts
         .iter()

@@ -87,7 +87,10 @@ fn a_malformed_prologue_says_what_is_wrong() {
 fn the_longest_prologue_is_as_long_as_the_limit_says() {
     let mut longest = prologue();
     let capacity = envelope::limits::CONTEXT_BYTES_MAX - longest.context.encode().len();
-    longest.context.insert("x", "x".repeat(capacity - 5)).unwrap();
+    longest
+        .context
+        .insert("x", "x".repeat(capacity - 5))
+        .unwrap();
     assert_eq!(longest.encode().len(), PROLOGUE_BYTES_MAX);
     assert_eq!(HEADER_MAX, PROLOGUE_BYTES_MAX + 56);
     assert!(Prologue::parse(&longest.encode()).unwrap().is_some());

@@ -134,7 +134,12 @@ impl ConfigDiff {
                 );
             }
             for new in next.iter().skip(both) {
-                self.push(ChangeKind::Added, subject.clone(), describe(new), needs_restart);
+                self.push(
+                    ChangeKind::Added,
+                    subject.clone(),
+                    describe(new),
+                    needs_restart,
+                );
             }
         }
     }

@@ -22,7 +22,7 @@ pub fn rules(
         return meaningless(field("allow"), message.to_owned());
     }
     if *written == Allow::default() {
-        let message = "it has no rule: write what the device may say, or remove it";
+        let message = "it has no rule: write what the device may send, or remove it";
         return meaningless(field("allow"), message.to_owned());
     }
     let listed = |name, of, list| RawList {

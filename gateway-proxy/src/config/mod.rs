@@ -320,8 +320,8 @@ fn service((index, written): (usize, &file::Service)) -> Result<Service, ConfigE
         && written.from.is_empty()
     {
         let message = format!(
-            "`{setting}` needs it, with the devices' addresses: the server believes whatever \
-             address the edge names"
+            "`{setting}` needs it, with the devices' addresses: the server trusts any address \
+             the edge names"
         );
         return meaningless(field("from"), message);
     }

@@ -17,7 +17,7 @@ pub(super) fn kib(
         (Some(kib @ REPLAY_KIB_MIN..=REPLAY_KIB_MAX), _) => Ok(kib),
         (Some(kib), _) => {
             let message = format!(
-                "{kib} is no size for it; write 0 to keep nothing, or {REPLAY_KIB_MIN} to \
+                "{kib} is not a valid size; write 0 to keep nothing, or {REPLAY_KIB_MIN} to \
                  {REPLAY_KIB_MAX}"
             );
             meaningless(field, message)

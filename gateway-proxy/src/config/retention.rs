@@ -87,7 +87,7 @@ fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
             names.add(&device.id, own.clone());
         }
         if devices.insert(id.as_str().to_owned(), rule).is_some() {
-            let message = format!("{id} has another [[archive.device]]; make them one");
+            let message = format!("{id} has another [[archive.device]]; merge them");
             return meaningless(format!("archive.{}", field("id")), message);
         }
     }

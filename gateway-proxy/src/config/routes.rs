@@ -95,21 +95,20 @@ fn origin(route: &Route, field: impl Fn(&str) -> String) -> Result<(), ConfigErr
     if is_proxied && route.transparent {
         return refuse(
             "accept_proxy",
-            "a connection that is taken on its way has no PROXY header: remove one of the two",
+            "an intercepted connection has no PROXY header: remove one of the two",
         );
     }
     if is_proxied && route.from.is_everywhere() {
         return refuse(
             "from",
-            "`accept_proxy` needs it, with the device's own address: a proxy passes on whoever \
-             reaches it",
+            "`accept_proxy` needs it, with the device's own address: a proxy forwards any client",
         );
     }
     if route.transparent && route.from.is_everywhere() {
         return refuse(
             "from",
-            "`transparent` needs it, with the device's address: nothing else tells its \
-             connections from its neighbours'",
+            "`transparent` needs it, with the device's address: only that distinguishes its \
+             connections from those of other devices",
         );
     }
     if route.transparent && (route.listen.ip().is_unspecified() || route.listen.port() == 0) {
@@ -151,7 +150,10 @@ fn share(routes: &[(usize, Route)]) -> Result<(), ConfigError> {
         networks.map(|network| (*network, *index))
     });
     if let Some([(one, _), (other, index)]) = in_common(networks.collect()) {
-        let remedy = format!(", and {one} and {other} have an address in common: it can be one's");
+        let remedy = format!(
+            ", and {one} and {other} have an address in common: assign it to \
+                              one of them"
+        );
         return refuse(index, "from", &remedy);
     }
     Ok(())

@@ -113,7 +113,7 @@ fn contradiction(segment: &TlsProfile, protocol: Protocol) -> Option<&'static st
         // A device in clear that waits for its server's first message would get it seconds late.
         Protocol::Astm | Protocol::Tcp if segment.also_plain => Some(
             "with `also_plain` the device must speak first, and in this protocol the server may: \
-             name a segment without it",
+             name a TLS profile without it",
         ),
         Protocol::Hl7
         | Protocol::Dicom
@@ -141,7 +141,7 @@ pub(super) fn server(
         (None, Some(pinned)) => TrustAnchor::Certificate(pinned.clone()),
         (None, None) | (Some(_), Some(_)) => {
             let message = "write `ca`, the authorities that the server's certificate is from \
-                           (/etc/ssl/certs/ca-certificates.crt for all that Debian believes), or \
+                           (/etc/ssl/certs/ca-certificates.crt for all that Debian trusts), or \
                            `pinned`, that certificate itself, and not both";
             return meaningless(field("tls"), message.to_owned());
         }

@@ -277,7 +277,10 @@ mod tests {
             let listener = bind(&folder).unwrap();
             let socket = folder.join(SOCKET);
             let connected = UnixStream::connect(SocketPath::of(&socket).unwrap().path()).await;
-            assert!(connected.is_ok() && listener.accept().await.is_ok(), "{bytes}");
+            assert!(
+                connected.is_ok() && listener.accept().await.is_ok(),
+                "{bytes}"
+            );
         }
     }
 }

@@ -251,7 +251,7 @@ fn log_changes(known: Vec<[String; 2]>, now: &Condition) -> Vec<[String; 2]> {
     }
     let keys: Vec<_> = now.faults.iter().map(key).collect();
     for [reason, effect] in known.iter().filter(|it| !keys.contains(it)) {
-        tracing::info!(reason, effect, "a fault is over for every device");
+        tracing::info!(reason, effect, "fault cleared for all devices");
     }
     keys
 }

@@ -132,7 +132,8 @@ impl GatewayProcess {
             Ok(admin) => self.admin = Some(admin),
             // No reason to keep devices waiting.
             Err(error) => tracing::error!(%error,
-                "the admin socket cannot be made; `ward gateway status` and its siblings do not work"),
+                "the admin socket cannot be made; `ward gateway status` and related commands do \
+                 not work"),
         }
         Ok(())
     }

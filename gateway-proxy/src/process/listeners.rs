@@ -92,9 +92,9 @@ impl Listeners {
 fn managers(mut handed: InheritedListeners) -> InheritedListeners {
     handed.retain_managed();
     for address in handed.left() {
-        tracing::warn!(%address, "the service manager listens here, and no `listen` of the settings \
-            says so: whoever connects waits for ever; write the same address in both, or take it \
-            out of ward-gateway.socket");
+        tracing::warn!(%address, "the service manager listens here, and no `listen` of the \
+            settings matches: connections are never served; write the same address in both, or \
+            take it out of ward-gateway.socket");
     }
     handed
 }

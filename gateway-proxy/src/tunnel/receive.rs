@@ -105,7 +105,7 @@ pub enum ProtocolViolation {
     #[error("a frame that this side does not send")]
     WrongSide,
     /// Numbers rise, and one flow ends before the next is opened.
-    #[error("a flow was opened out of turn")]
+    #[error("a flow was opened out of order")]
     OutOfTurn,
     /// Bytes after FIN, or a FIN that does not match the bytes before it.
     #[error("the offsets of a stream do not match")]

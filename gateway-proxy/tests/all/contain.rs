@@ -178,7 +178,11 @@ fn after_the_lease_a_flow_forwards_nothing() {
         let mut received = Vec::new();
         let end = server.read_to_end(&mut received).unwrap_err();
         assert_eq!(end.kind(), ErrorKind::ConnectionReset);
-        assert!(received.is_empty(), "{} bytes were forwarded", received.len());
+        assert!(
+            received.is_empty(),
+            "{} bytes were forwarded",
+            received.len()
+        );
         refused(&pair);
     }
 }

@@ -94,7 +94,11 @@ fn await_error(tcp: &TcpStream) -> Saw {
         tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
     };
-    assert_eq!(poll(&mut fds, Some(&poll_timeout)).unwrap(), 1, "no error came");
+    assert_eq!(
+        poll(&mut fds, Some(&poll_timeout)).unwrap(),
+        1,
+        "no error came"
+    );
     assert!(
         fds[0].revents().contains(PollFlags::ERR),
         "{:?}",

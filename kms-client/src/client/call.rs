@@ -298,8 +298,8 @@ fn unresponsive_leader(failure: AttemptFailure, leader: &str) -> AttemptFailure 
         return failure;
     }
     let message = format!(
-        "the leader last known, {leader}, does not answer and no other was elected; \
-         see that most nodes run and reach each other"
+        "the leader last known, {leader}, does not answer and no other was elected; check that \
+         most nodes run and reach each other"
     );
     let error = Error::new(Reason::NoLeader, message).with_source(failure.error);
     AttemptFailure::from_error(error, RetryTarget::Elsewhere)

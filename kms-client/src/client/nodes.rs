@@ -208,7 +208,9 @@ impl Nodes {
             return false;
         }
         let current_targets: Vec<Target> = endpoints.iter().map(Target::of).collect();
-        state.channels.retain(|target, _| current_targets.contains(target));
+        state
+            .channels
+            .retain(|target, _| current_targets.contains(target));
         state.endpoints = endpoints;
         true
     }

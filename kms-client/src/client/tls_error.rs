@@ -78,10 +78,10 @@ impl CertificateProblem {
             }
             Self::NodeExpired => {
                 "the node's certificate has expired; it renews by itself once most nodes run, \
-                 unsealed, so see that they do, and check the clocks of both"
+                 unsealed, so check that they do, and check the clocks of both"
             }
             Self::NodeForeign => {
-                "whoever answers there is not the expected node of this cluster; check the \
+                "the server at this address is not the expected node of this cluster; check the \
                  address and the identity folder"
             }
         }

@@ -63,7 +63,8 @@ impl ApprovalRequest {
     pub fn statement(&self) -> Result<Vec<u8>, Error> {
         let approval = &self.approval;
         if request_sha256(&approval.message, &self.request) != approval.request_sha256 {
-            let message = "the node shows another request than it asks to approve; approve nothing";
+            let message = "the request that the node returned does not match its hash; do not \
+                           approve it";
             return Err(Error::new(Reason::VerifyFailed, message));
         }
         let statement = ApprovalStatement {

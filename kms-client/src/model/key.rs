@@ -73,7 +73,7 @@ impl KeyState {
     }
 }
 
-/// Pairs by which operators find keys: not secret, and no part of any decision.
+/// Pairs by which operators find keys: not secret; policies can refer to them.
 pub type Labels = BTreeMap<String, String>;
 
 /// Another name of a key.

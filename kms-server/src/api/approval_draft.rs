@@ -109,13 +109,13 @@ pub(crate) fn approval_required(requested: &Applied) -> ApiError {
         expires_ms,
     } = &requested.outcome
     else {
-        return ApiError::internal("a write answered as another verb");
+        return ApiError::internal("a write returned the result of another verb");
     };
     let id = hex::encode(approval_id);
     let until = rfc3339(*expires_ms).unwrap_or_default();
     let message = format!(
-        "a policy asks for a second operator: let one run `ward approve {id}` until {until}, then \
-         repeat this request as it is"
+        "a policy requires a second operator: let one run `ward approve {id}` until {until}, \
+         then repeat this request as it is"
     );
     ApiError::new(Reason::ApprovalRequired, message)
 }

@@ -63,7 +63,10 @@ impl ApiError {
         match leader {
             Some(address) => Self {
                 leader: Some(address),
-                ..Self::new(Reason::NotLeader, "only the leader does this; ask it")
+                ..Self::new(
+                    Reason::NotLeader,
+                    "only the leader serves this request; send it there",
+                )
             },
             None => Self::new(Reason::NoLeader, "the cluster has no leader now; try again"),
         }

@@ -185,7 +185,7 @@ impl ResolvedKey {
     /// DEVICE_REVOKED, VERSION_TOO_OLD, or as [`Self::usable`].
     pub(crate) fn usable_for_encryption(&self, usage: KeyUsage) -> Result<KeyHandle<'_>, ApiError> {
         if self.device.as_ref().is_some_and(|device| device.revoked) {
-            let message = "the device was revoked: its key opens what there is, and seals no more";
+            let message = "the device was revoked: its key still decrypts, and no longer encrypts";
             return Err(ApiError::new(Reason::DeviceRevoked, message));
         }
         let usable = self.usable(usage)?;
@@ -265,7 +265,7 @@ fn device_of(index: &Index, key: &KeyRecord) -> Option<Device> {
 fn not_found() -> ApiError {
     ApiError::new(
         Reason::KeyNotFound,
-        "no such key; list the keys for what there is",
+        "no such key; list the keys to see which exist",
     )
 }
 

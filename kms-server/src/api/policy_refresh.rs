@@ -27,8 +27,8 @@ pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
             tracing::error!(
                 policy,
                 why,
-                "a stored policy cannot be read, and forbids all that it may have forbidden: put it \
-                 anew or delete it"
+                "a stored policy cannot be read, and forbids all that it may have forbidden: \
+                 replace or delete it"
             );
         }
         metrics::gauge!("ward_policies_unreadable").set(set.unreadable().count() as f64);

@@ -233,7 +233,12 @@ fn record_key(record: &mut AuditRecord, applied: &Applied) {
 /// # Errors
 /// When the outcome is another verb's: an idempotency record can only hold this one.
 pub(crate) fn key_of(outcome: &Outcome) -> Result<KeyId, ApiError> {
-    changed_key(outcome).ok_or_else(|| ApiError::internal("a write answered as another verb"))
+    changed_key(outcome).ok_or_else(|| {
+        ApiError::internal(
+            "a write returned the result of \
+        another verb",
+        )
+    })
 }
 
 fn changed_key(outcome: &Outcome) -> Option<KeyId> {

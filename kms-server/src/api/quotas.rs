@@ -38,7 +38,9 @@ pub(crate) async fn put(
     let made = made.await;
     let (made, _durable) = call.finish(record, made).await?;
     let Outcome::QuotaPut { revision } = made.outcome else {
-        return Err(ApiError::internal("a write answered as another verb"));
+        return Err(ApiError::internal(
+            "a write returned the result of another verb",
+        ));
     };
     let quota = QuotaRecord {
         role,

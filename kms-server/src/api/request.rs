@@ -312,7 +312,7 @@ impl RequestContext {
     }
 }
 
-const NEEDS_APPROVAL: &str = "a policy asks for a second operator";
+const NEEDS_APPROVAL: &str = "a policy requires a second operator";
 
 /// Checks in the current state that the cluster accepts a caller.
 ///

@@ -365,7 +365,7 @@ mod tests {
         let status = Status::from(ApiError::from(TransferError::NotTaken { node, leader }));
         assert_eq!(text(&status, REASON_METADATA), Some("NO_LEADER"));
         assert_eq!(text(&status, LEADER_METADATA), None);
-        assert!(status.message().contains("nobody does now"), "{status}");
+        assert!(status.message().contains("there is no leader"), "{status}");
         assert!(Reason::NotLeader.may_pass() && Reason::NoLeader.may_pass());
     }
 

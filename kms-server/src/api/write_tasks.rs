@@ -36,7 +36,7 @@ impl WriteTasks {
         write: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
         let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
-            let message = "this node carries out as many writes as it may; try again";
+            let message = "this node has reached its limit of concurrent writes; try again";
             ApiError::new(Reason::Overloaded, message)
         })?;
         let task = sys::task::spawn(name, async move {

@@ -10,17 +10,18 @@ use crate::audit::chain::ChainProblem;
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum AuditError {
     /// The disk refused; mostly it is full.
-    #[error("the audit log cannot be written; free space on its disk or mend it")]
+    #[error("the audit log cannot be written; free space on its disk or repair it")]
     Disk(#[source] Arc<io::Error>),
     /// Someone took the file away while it was in use.
     #[error("the audit log's file was deleted or moved; a new one is begun with the next call")]
     Lost,
     /// The former log cannot be read at the start.
-    #[error("the audit log cannot be read; mend its disk or its permissions")]
+    #[error("the audit log cannot be read; check its disk and its permissions")]
     Unreadable(#[source] Arc<ScanError>),
     /// The signing key cannot be used.
     #[error(
-        "the audit log's signing key cannot be used; mend its file, or move it away for a new one"
+        "the audit log's signing key cannot be used; restore its file, or move it away so that a \
+         new key is generated"
     )]
     Key(#[source] Arc<io::Error>),
     /// The log was closed: the node is stopping.

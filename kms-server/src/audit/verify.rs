@@ -75,7 +75,7 @@ pub enum Problem {
     #[error("the file's first record is {0}, which is not what its name says")]
     Name(u64),
     /// Zeros in the middle of a file: after a power cut, no records follow the zeros.
-    #[error("{0} bytes are no record, and records follow them: what stood there is gone")]
+    #[error("{0} bytes are no record, and records follow them: the original content is lost")]
     Hole(u64),
     /// Bytes without an end, in a file that others follow.
     #[error("the file ends in {0} bytes of no record, and others follow it")]
@@ -101,7 +101,7 @@ pub enum Problem {
     #[error("record {0} was anchored, but it is no checkpoint that this node signed")]
     AnchorUnsigned(u64),
     /// Nothing confirms the log.
-    #[error("no anchor counts for the log: nothing but itself speaks for it")]
+    #[error("the log has no valid anchor: it cannot be verified independently")]
     NotAnchored,
     /// When it was anchored, it had lost what was anchored before.
     #[error("when record {0} was anchored, the node's log no longer held the anchor before it")]

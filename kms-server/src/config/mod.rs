@@ -96,7 +96,7 @@ pub enum ConfigError {
     },
     /// Port 0 would be announced to the cluster.
     #[error(
-        "the {listener} listener's port is 0, so the cluster cannot be told where it is: set \
+        "the {listener} listener's port is 0, so its address cannot be advertised: set \
          listen.{listener} or advertise.{listener} to a fixed port"
     )]
     PortUnknown {
@@ -105,8 +105,9 @@ pub enum ConfigError {
     },
     /// An unspecified address would be announced to the cluster.
     #[error(
-        "the {listener} listener is told to others as every address, where nobody can connect: set \
-         advertise.{listener} to the name or address by which others reach this host"
+        "the {listener} listener would be advertised as the wildcard address, to which clients \
+         cannot connect: set advertise.{listener} to the name or address by which others reach \
+         this host"
     )]
     AddressUnknown {
         /// `api`, `peer` or `join`.

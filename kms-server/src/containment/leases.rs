@@ -172,8 +172,14 @@ mod tests {
         };
         let with_condition = |age_ms| health(age_ms, Some(&condition));
         assert!(Leases::supersedes(&with_condition(9_000), &health(1, None)));
-        assert!(!Leases::supersedes(&health(1, None), &with_condition(9_000)));
-        assert!(Leases::supersedes(&health(1, None), &with_condition(10_000)));
+        assert!(!Leases::supersedes(
+            &health(1, None),
+            &with_condition(9_000)
+        ));
+        assert!(Leases::supersedes(
+            &health(1, None),
+            &with_condition(10_000)
+        ));
         assert!(Leases::supersedes(&with_condition(1), &with_condition(2)));
     }
 }

@@ -56,7 +56,7 @@ pub enum CryptoError {
     #[error("a data key is for `object` or `stream`")]
     Kind,
     /// The proof of authorization is for something else: a fault of the caller inside the node.
-    #[error("the authorization at hand is for another action or resource")]
+    #[error("the authorization is for another action or resource")]
     NotAuthorized,
     /// The stored material of a key does not open: the state is at fault, not the request.
     #[error("version {version} of key {key_id} does not open; restore the state of this node")]

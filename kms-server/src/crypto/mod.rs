@@ -107,9 +107,7 @@ impl CryptoEngine {
         path: &RecordPath,
         sealed: &Sealed,
     ) -> Result<SecretBytes, CryptoError> {
-        self.ring()?
-            .open(path, sealed)
-            .map_err(CryptoError::Record)
+        self.ring()?.open(path, sealed).map_err(CryptoError::Record)
     }
 
     /// Wipes unwrapped keys that are older than the cache may keep them. The node calls it every

@@ -168,7 +168,7 @@ impl Handshake {
     async fn run(self, permit: KeyedPermit<IpAddr>) {
         let address = self.address;
         if let Err(error) = self.stream.set_nodelay(true) {
-            tracing::debug!(%address, %error, "the connection died before its handshake");
+            tracing::debug!(%address, %error, "the connection closed before its handshake");
             return;
         }
         let handshake = self.acceptor.accept(self.stream);

@@ -160,7 +160,7 @@ fn public_key_of(identity: &Identity) -> Result<Vec<u8>, NodeError> {
     use x509_parser::prelude::FromDer;
     let parsed = x509_parser::certificate::X509Certificate::from_der(identity.certificate());
     let (_, certificate) = parsed.map_err(|_| {
-        let message = "the node's own certificate is malformed; restore it, or join anew";
+        let message = "the node's own certificate is malformed; restore it, or join again";
         common::error::Error::new(common::reason::Reason::Storage, message)
     })?;
     Ok(certificate.public_key().raw.to_vec())

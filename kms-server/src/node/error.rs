@@ -111,13 +111,13 @@ pub enum NodeError {
     #[error(transparent)]
     Open(#[from] crate::raft::OpenError),
     /// The replica ended by itself while the node ran.
-    #[error("the node cannot go on")]
+    #[error("the node cannot continue")]
     Stopped(#[from] crate::raft::StopError),
     /// The cluster's first command.
-    #[error("the cluster cannot begin")]
+    #[error("the cluster cannot be initialised")]
     Begin(#[source] crate::raft::ProposeError),
     /// The signals or the supervisor's pipe cannot be taken over.
-    #[error("the process cannot be told to stop")]
+    #[error("the stop signal cannot be handled")]
     Shutdown(#[source] std::io::Error),
     /// A listener's server ended by itself.
     #[error("the {listener} listener failed")]

@@ -33,7 +33,7 @@ pub(crate) fn load(layout: &Layout) -> Result<Option<Genesis>, NodeError> {
     let genesis = postcard::from_bytes(&bytes).map_err(io::Error::other);
     genesis
         .map(Some)
-        .map_err(|error| file_error(path, "is damaged; initialise anew", error))
+        .map_err(|error| file_error(path, "is damaged; initialise again", error))
 }
 
 /// Removes it, once it is applied.

@@ -44,7 +44,7 @@ async fn rotate_some(node: &Arc<NodeContext>, failed: &mut Failed) -> u32 {
         return 0;
     }
     let Some(now_ms) = agreed_ms(node).await else {
-        tracing::debug!("too few clocks to rotate keys by");
+        tracing::debug!("scheduled rotation postponed: too few nodes reported their time");
         return 0;
     };
     let due = due(node, now_ms);

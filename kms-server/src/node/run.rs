@@ -66,7 +66,10 @@ pub async fn run_until(
     let seal_file = config.seal_file.clone();
     let anchoring = anchoring(Arc::clone(&node), layout.clone());
     let mut anchoring = sys::task::spawn("anchors", anchoring);
-    let chores = sys::task::spawn("chores", background_jobs(assembled, config, layout.clone()));
+    let jobs = sys::task::spawn(
+        "background-jobs",
+        background_jobs(assembled, config, layout.clone()),
+    );
 
     let outcome = tokio::select! {
         stopped = stop => stopped,
@@ -97,7 +100,7 @@ pub async fn run_until(
     }
     serving.step_down(&node).await;
     serving.drain(&node).await;
-    chores.abort();
+    jobs.abort();
     outcome
 }
 

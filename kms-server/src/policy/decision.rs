@@ -85,7 +85,7 @@ pub enum DenialReason {
     #[error("a policy forbids it")]
     Forbidden,
     /// A policy could not be evaluated, so everything is denied.
-    #[error("a policy could not be evaluated; mend it")]
+    #[error("a policy could not be evaluated; correct it")]
     Evaluation,
     /// The schema does not know this action for this kind of identity or resource.
     #[error("this kind of identity can never do it")]

@@ -29,7 +29,11 @@ impl RelevantAttributes {
         };
         for policy in policies {
             let encoded = policy.to_json().map(|json| json.to_string());
-            let has = |term: &str| encoded.as_ref().map_or(true, |encoded| encoded.contains(term));
+            let has = |term: &str| {
+                encoded
+                    .as_ref()
+                    .map_or(true, |encoded| encoded.contains(term))
+            };
             let literals = policy.entity_literals();
             let mut types = literals.iter().map(|it| it.type_name().to_string());
             relevance.clock |= has("\"now\"");

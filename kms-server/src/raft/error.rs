@@ -62,7 +62,7 @@ pub enum StopError {
         detail: String,
     },
     /// The disk failed.
-    #[error("the node's storage failed ({detail}); mend its disk, then start the node again")]
+    #[error("the node's storage failed ({detail}); repair its disk, then start the node again")]
     Storage {
         /// What was being done.
         detail: String,
@@ -79,7 +79,7 @@ pub enum StopError {
         known: u32,
     },
     /// Raft ended for another reason.
-    #[error("raft ended by itself ({detail})")]
+    #[error("raft stopped unexpectedly ({detail})")]
     Raft {
         /// Its last message.
         detail: String,
@@ -103,10 +103,10 @@ pub enum ProposeError {
     #[error("leadership was lost while the write was under way; repeat it")]
     Unknown,
     /// No quorum acknowledged within the deadline. Whether the write will happen is unknown.
-    #[error("no quorum of nodes answers; see that most nodes run and reach each other")]
+    #[error("no quorum of nodes answers; check that most nodes run and reach each other")]
     NoQuorum,
     /// This node lacks the root key, and leads only until another voter can; nothing was written.
-    #[error("the leader is sealed and hands over; try again, or put its seal back")]
+    #[error("the leader is sealed and is transferring leadership; try again, or put its seal back")]
     Sealed,
     /// The disk is almost full; the write did not happen, reads continue.
     #[error("the disk is almost full; free some space")]
@@ -162,8 +162,8 @@ pub enum RemovalError {
     },
     /// The removal is recorded, but Raft has not completed it in time.
     #[error(
-        "the removal of node_id {node} is recorded and goes on by itself; \
-         `ward cluster status` shows when it is done"
+        "the removal of node_id {node} is recorded and continues in the background; `ward \
+         cluster status` shows when it is done"
     )]
     Unfinished {
         /// Which node.
@@ -202,7 +202,7 @@ pub enum TransferError {
     #[error(
         "node_id {node} did not take leadership over; {}",
         .leader.as_ref().map_or_else(
-            || "nobody does now, until another is elected".to_owned(),
+            || "there is no leader until another is elected".to_owned(),
             |(leader, _)| format!("node_id {leader} leads now"),
         )
     )]
@@ -218,10 +218,10 @@ pub enum TransferError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BarrierError {
     /// No leader is known.
-    #[error("no leader is known; see that most nodes run and reach each other")]
+    #[error("no leader is known; check that most nodes run and reach each other")]
     NoLeader,
     /// The leader could not confirm that it leads.
-    #[error("no quorum of nodes answers; see that most nodes run and reach each other")]
+    #[error("no quorum of nodes answers; check that most nodes run and reach each other")]
     NoQuorum,
     /// This node did not catch up in time.
     #[error("this node did not catch up in time")]

@@ -131,7 +131,7 @@ impl Membership {
             addresses,
             public_key,
         };
-        tracing::info!(%node, peer = %member.addresses.peer, "a member is reached elsewhere");
+        tracing::info!(%node, peer = %member.addresses.peer, "a member's address has changed");
         self.change(Change::SetNodes(BTreeMap::from([(node, member)])))
             .await
     }
@@ -173,7 +173,7 @@ impl Membership {
             return self.change(Change::AddNodes(nodes)).await;
         }
         if let Some(node) = self.next_voter(membership) {
-            tracing::info!(%node, "a learner keeps up and becomes a voter");
+            tracing::info!(%node, "learner caught up; promoting it to voter");
             let nodes = BTreeSet::from([node]);
             return self.change(Change::AddVoterIds(nodes)).await;
         }

@@ -156,7 +156,7 @@ fn open_state(
     let failed = |error| damaged_or_io(&state, error);
     let believable = believable_boot(&boot);
     if !believable {
-        delete(&state, "the machine was started anew since").map_err(failed)?;
+        delete(&state, "the machine was rebooted").map_err(failed)?;
     }
     let opened =
         Store::open(&state, snapshot, index).and_then(|store| fitting(store, snapshot, log));
@@ -172,8 +172,8 @@ fn open_state(
     if store.applied().log_id < log.purged {
         return Err(OpenError::Damaged {
             path: dir.join("snapshots").display().to_string(),
-            detail: "the snapshot is gone that has what the log has no longer; \
-                     set the node's directory aside and join it again"
+            detail: "the snapshot of the purged log entries is missing; set the node's directory \
+                     aside and join it again"
                 .to_owned(),
         });
     }

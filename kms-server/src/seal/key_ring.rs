@@ -181,7 +181,7 @@ pub enum RecordError {
     #[error("the record was changed or belongs to another cluster's keys")]
     Changed,
     /// It can be opened, but belongs elsewhere in the state.
-    #[error("the record belongs to another place in the state")]
+    #[error("the record belongs to another path in the state")]
     Misplaced,
     /// It can be opened and belongs there, but has another revision.
     #[error("the record has revision {found} where the state says {expected}")]

@@ -108,15 +108,18 @@ pub enum SealError {
     },
     /// Digits that were written out: they have half the strength.
     #[error(
-        "the seal's secret {path} is 32 hexadecimal digits, which have half the strength of 32 random \
-         bytes: make it anew with `head -c 32 /dev/urandom`"
+        "the seal's secret {path} is 32 hexadecimal digits, which have half the strength of 32 \
+         random bytes: generate it again with `head -c 32 /dev/urandom`"
     )]
     Digits {
         /// Where it is.
         path: std::path::PathBuf,
     },
     /// The secret is there already, and overwriting it would lose the cluster.
-    #[error("the seal's secret {path} exists already; keep it, or move it away knowingly")]
+    #[error(
+        "the seal's secret {path} exists already; keep it, or move it away if no cluster \
+             needs it"
+    )]
     Exists {
         /// Where it is.
         path: std::path::PathBuf,

@@ -7,10 +7,10 @@ use thiserror::Error;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
 pub enum Refusal {
     /// Genesis was proposed a second time.
-    #[error("the cluster has begun already")]
+    #[error("the cluster is already initialised")]
     AlreadyBegun,
     /// Another command was proposed before genesis.
-    #[error("the cluster has not begun; run its first node's initialisation")]
+    #[error("the cluster is not initialised; run `ward init` on its first node")]
     NotBegun,
     /// The id was used before, perhaps by something since removed.
     #[error("this id was used before; choose a new one")]
@@ -31,7 +31,7 @@ pub enum Refusal {
     #[error("a device of this id exists")]
     DeviceExists,
     /// No such device.
-    #[error("no such device; list the devices for what there is")]
+    #[error("no such device; list the devices to see which exist")]
     DeviceNotFound,
     /// The revision or version this was decided on is no longer the newest.
     #[error("it was changed meanwhile; read it again and repeat")]
@@ -55,10 +55,10 @@ pub enum Refusal {
     #[error("a field is larger than its limit")]
     TooLarge,
     /// A gateway announced itself with another role than before.
-    #[error("a gateway stays the side it first announced; join a new identity for the other")]
+    #[error("a gateway cannot change between edge and core; join a new identity for the other")]
     GatewaySideFixed,
     /// The device was revoked.
-    #[error("the device was revoked for good; its id can be enrolled anew")]
+    #[error("the device was revoked permanently; its id can be enrolled again with --anew")]
     DeviceRevoked,
     /// The allowance of a device whose order is not complete.
     #[error("an order for this device is pending on its allowance; wait until it is complete")]
@@ -82,7 +82,7 @@ pub enum Refusal {
     #[error("not every node of the cluster knows this yet; run the newer version on all of them")]
     FormatNewer,
     /// No such version of the key.
-    #[error("the key has no such version; describe it for what there is")]
+    #[error("the key has no such version; describe it to see its versions")]
     VersionNotFound,
     /// Minima that no version, or not the primary, would meet.
     #[error(
@@ -93,7 +93,7 @@ pub enum Refusal {
     #[error("a key has at most 16 labels: 64 of a-z 0-9 - . _ each, with a value of 128 bytes")]
     LabelsInvalid,
     /// No such alias.
-    #[error("no such alias; list the aliases for what there is")]
+    #[error("no such alias; list the aliases to see which exist")]
     AliasNotFound,
     /// The key has as many aliases as one may have.
     #[error("a key has at most 16 aliases; delete one of them first")]
@@ -102,10 +102,10 @@ pub enum Refusal {
     #[error("a rotation period has at least one hour and at most ten years")]
     PeriodInvalid,
     /// No such import under way, or not for this key or caller.
-    #[error("these import parameters are unknown, used, over or for another key; get new ones")]
+    #[error("these import parameters are unknown, used, expired or for another key; get new ones")]
     ImportInvalid,
     /// As many imports are under way as may be.
-    #[error("64 imports are under way; finish one of them, or wait until one is over")]
+    #[error("64 imports are under way; finish one of them, or wait until one expires")]
     ImportsFull,
     /// The same material was imported before.
     #[error("this material was imported before; one secret is one key")]
@@ -117,28 +117,28 @@ pub enum Refusal {
     )]
     QuotaInvalid,
     /// No such quota.
-    #[error("no such quota; list the quotas for what there is")]
+    #[error("no such quota; list the quotas to see which exist")]
     QuotaNotFound,
     /// The cluster has as many quotas as there may be.
     #[error("a cluster has at most 1 024 quotas; delete one, or put one for the whole role")]
     QuotasFull,
     /// No such request waits for a second operator, or it is not approved.
-    #[error("no such request waits, or its time is over; list the approvals for what there is")]
+    #[error("no such request is pending, or it has expired; list the approvals to see which are")]
     ApprovalNotFound,
     /// The requester, somebody whom they invited, or somebody who is no longer accepted.
     #[error(
-        "an approver is another operator than who asks, was not invited by them, and is still \
-         accepted"
+        "the approver must be an active operator who is not the requester and was not invited by \
+         them"
     )]
     ApproverUnfit,
     /// As many requests wait as may.
     #[error("64 requests wait for a second operator, or 16 of yours; let some be decided")]
     ApprovalsFull,
     /// A policy's end that is past, or too far.
-    #[error("a policy ends at least a moment and at most 366 days from now, or never")]
+    #[error("a policy's expiry must be in the future, and at most 366 days from now")]
     EndInvalid,
     /// No such policy was put.
-    #[error("no such policy was put; list the policies for what there is")]
+    #[error("no such policy was put; list the policies to see which exist")]
     PolicyNotFound,
     /// No job of this key runs.
     #[error("no rewrapping of this key is under way; start one")]
@@ -148,15 +148,15 @@ pub enum Refusal {
     RewrapsFull,
     /// Entries that do not follow what the state has.
     #[error(
-        "the archive's ledger does not go on from what the cluster has followed: ask how far that \
-         is, and look for what was removed or changed with `ward archive verify`"
+        "the archive's ledger diverges from the cluster's anchor: read the anchor, and find what \
+         was removed or changed with `ward archive verify`"
     )]
     LedgerParted,
     /// An archive that another gateway has anchored.
     #[error("another gateway has anchored this archive; move its ledger away to begin another one")]
     ArchiveForeign,
     /// A gateway has begun as many archives as one may.
-    #[error("a gateway can have 16 archives in its life; join a new gateway in its place")]
+    #[error("a gateway can anchor at most 16 archives; replace it with a new gateway")]
     ArchivesFull,
     /// The public key of a device that a revoked gateway has, or may have.
     #[error(

@@ -37,7 +37,10 @@ async fn the_cluster_records_a_ledger_and_reports_it_to_auditors() {
     let begins = LedgerChain::begin(archive);
     assert_eq!(first.anchor_archive(archive, None).await.unwrap(), begins);
     let first_part = part(begins, &[1, 2]);
-    let reached = first.anchor_archive(archive, Some(&first_part)).await.unwrap();
+    let reached = first
+        .anchor_archive(archive, Some(&first_part))
+        .await
+        .unwrap();
     let mut expected = begins;
     for fill in [1, 2] {
         expected.push(&[fill; LEDGER_ENTRY_BYTES]);

@@ -185,7 +185,11 @@ async fn operators_alone_contain_and_gateways_alone_hold_leases() {
                     .set_offline_allowance("mon-1", Duration::ZERO)
                     .await,
             ),
-            reason(unauthorized.describe_containment("mon-1", Duration::ZERO).await),
+            reason(
+                unauthorized
+                    .describe_containment("mon-1", Duration::ZERO)
+                    .await,
+            ),
             reason(unauthorized.revoke_gateway("edge").await),
         ];
         assert_eq!(refusals, [Reason::Denied; 6]);
@@ -261,7 +265,10 @@ async fn a_lease_names_an_index_that_the_watch_reaches_only_after_the_orders_bef
                     }
                 }
             }
-            assert!(*seen_epoch >= epoch, "round {round}: {seen_epoch} of {epoch}");
+            assert!(
+                *seen_epoch >= epoch,
+                "round {round}: {seen_epoch} of {epoch}"
+            );
         }
     }
     cluster.stop().await;

@@ -90,7 +90,10 @@ async fn leadership_moves_back_and_forth_under_writes_that_never_fail() {
         let leads = moved.leader;
         assert_eq!(moved.former, Some(former), "round {round}");
         assert!(moved.moved(), "round {round}");
-        assert!(requested.is_none_or(|requested| requested == leads), "round {round}");
+        assert!(
+            requested.is_none_or(|requested| requested == leads),
+            "round {round}"
+        );
         eventually("all see it", || async {
             client
                 .cluster_status()

@@ -62,7 +62,8 @@ impl Header {
             return;
         }
         let capacity = HEADER_BYTES_MAX - self.text.len();
-        self.text.extend_from_slice(&bytes[..bytes.len().min(capacity)]);
+        self.text
+            .extend_from_slice(&bytes[..bytes.len().min(capacity)]);
         self.whole = self.is_over() || self.text.len() == HEADER_BYTES_MAX;
         if self.whole {
             self.text.truncate(self.last);

@@ -124,7 +124,7 @@ fn write_out(entries: &Receiver<Entry>, counts: &Counts, mut out: impl Write) {
                     reported = dropped;
                     write(
                         &mut out,
-                        format!("{more} log lines found no room\n").as_bytes(),
+                        format!("{more} log lines were dropped\n").as_bytes(),
                     );
                 }
                 write(&mut out, &line);
@@ -189,7 +189,7 @@ mod tests {
         assert!(text.ends_with("after\n"));
         // Reported once or in parts, depending on when the writer ran.
         let reported = text.split(['x', '\n']);
-        let reported = reported.filter_map(|line| line.strip_suffix(" log lines found no room"));
+        let reported = reported.filter_map(|line| line.strip_suffix(" log lines were dropped"));
         let reported: u64 = reported.map(|count| count.parse::<u64>().unwrap()).sum();
         assert_eq!(reported, dropped);
     }

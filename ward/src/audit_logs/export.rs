@@ -190,7 +190,7 @@ fn copy(
             .len()
             .min(usize::try_from(left).unwrap_or(usize::MAX));
         if take == 0 {
-            return Err(foreign("the export was cut: a file in it is not whole"));
+            return Err(foreign("the export was cut: a file in it is incomplete"));
         }
         sink.data(&buffer[..take])?;
         input.consume(take);

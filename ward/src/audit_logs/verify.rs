@@ -94,7 +94,7 @@ impl Checker {
             return Ok(());
         }
         let Some(first) = self.documents.first() else {
-            let sentence = "no node tells of any anchor: there is nothing to check the logs \
+            let sentence = "no node reports an anchor: there is nothing to check the logs \
                             against; look for anchors.json in copies of the nodes' directories";
             return Err(broken(sentence));
         };
@@ -107,8 +107,8 @@ impl Checker {
         };
         let ca: Vec<_> = listed.into_iter().filter(is_trusted).collect();
         if ca.is_empty() {
-            let sentence = "the anchors name another authority than the one that is trusted here: \
-                            this is another cluster's evidence, or it was made up";
+            let sentence = "the anchors name another authority than the one that is trusted \
+                            here: this is another cluster's evidence, or it is forged";
             return Err(broken(sentence));
         }
         for other in &self.documents[1..] {
@@ -143,7 +143,7 @@ impl Checker {
                 match checked {
                     Ok(key) => keys.push(key),
                     Err(why) => self.verdict.problems.push(format!(
-                        "a key that node {} tells for node {} does not count: {why}",
+                        "a key that node {} reports for node {} is not valid: {why}",
                         document.node, name.node
                     )),
                 }
@@ -204,7 +204,7 @@ impl LogVisitor for Checker {
             for listed in document.logs.iter().filter(|log| log.node == node) {
                 if log.expect(listed).is_err() {
                     let problem =
-                        format!("an anchor that node {} tells is malformed", document.node);
+                        format!("an anchor that node {} reports is malformed", document.node);
                     self.verdict.problems.push(problem);
                 }
             }

@@ -105,7 +105,7 @@ async fn find(client: &Client, prefix: &ApprovalPrefix) -> Result<ApprovalReques
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
         _ => {
-            let sentence = "several ids begin so: write more digits";
+            let sentence = "several ids have this prefix: write more digits";
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
     }

@@ -36,8 +36,8 @@ pub(super) async fn confirm_devices(
         }
     }
     print_note(
-        "After this they are cut off for good, and their certificates are refused; their archive stays. \
-         `contain --level isolate` cuts them off until `release`.",
+        "After this they are cut off permanently, and their certificates are refused; their \
+         archive stays. `contain --level isolate` cuts them off until `release`.",
     );
     confirm(&ids.join(" "))
 }
@@ -68,7 +68,7 @@ pub(super) async fn confirm_gateway(
         "{id}: {}; {devices}",
         connections(&flows, |_| true)
     ));
-    print_note("After this it forwards nothing, and its certificate is refused for good.");
+    print_note("After this it forwards nothing, and its certificate is refused permanently.");
     confirm(id)
 }
 

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use gateway_proxy::admin::{self, AdminResponse as Told, Request, SOCKET, Status};
+use gateway_proxy::admin::{self, AdminResponse, Request, SOCKET, Status};
 use gateway_proxy::config::file::ConfigFile;
 use gateway_proxy::flow::FlowState;
 use serde::de::DeserializeOwned;
@@ -40,8 +40,8 @@ impl Running {
 
     pub(crate) fn request<T: DeserializeOwned>(&self, request: &Request) -> Result<T, Failure> {
         match admin::send_request(&self.state_dir.join(SOCKET), request) {
-            Ok(Told::Done(value)) => Ok(value),
-            Ok(Told::Refused { reason, sentence }) => {
+            Ok(AdminResponse::Done(value)) => Ok(value),
+            Ok(AdminResponse::Refused { reason, sentence }) => {
                 Err(Failure::new(Reason::parse(&reason), sentence))
             }
             Err(error) => Err(self.connection_error(&error)),
@@ -58,8 +58,9 @@ impl Running {
             }
             if !Path::new("/proc").join(process.to_string()).exists() {
                 let sentence = format!(
-                    "process {process} was to take over, and has ended: its last words are in the \
-                     gateway's log; see whether `ward gateway status` answers, and start it if not"
+                    "process {process} was to take over, and has ended: its last messages are in \
+                     the gateway's log; check whether `ward gateway status` answers, and start \
+                     it if not"
                 );
                 return Err(Failure::new(Reason::UNAVAILABLE, sentence));
             }
@@ -75,8 +76,8 @@ impl Running {
         }
         if error.kind() == ErrorKind::PermissionDenied {
             let sentence = format!(
-                "the gateway on {dir} takes orders from its own user and from root alone: repeat \
-                 this as one of them"
+                "the gateway on {dir} accepts commands only from its own user and from root: \
+                 repeat this as one of them"
             );
             return Failure::new(Reason::DENIED, sentence);
         }

@@ -30,10 +30,7 @@ pub(super) fn with_hint(mut error: clap::Error, args: &[OsString]) -> clap::Erro
 
 /// `--wait 5` leaves a stray argument 5, since the value of --wait is optional.
 pub(super) fn wait_apart(args: &[OsString]) -> Option<String> {
-    let number = |arg: &OsString| {
-        arg.to_str()
-            .is_some_and(|arg| arg.parse::<u32>().is_ok())
-    };
+    let number = |arg: &OsString| arg.to_str().is_some_and(|arg| arg.parse::<u32>().is_ok());
     let mut pairs = args.windows(2);
     let apart = pairs.find(|pair| pair[0] == "--wait" && number(&pair[1]))?;
     Some(format!("write --wait={} (with `=`)", apart[1].display()))

@@ -35,7 +35,11 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
         }
     }
     match refusal.to_string().contains(PREFIX) {
-        true => Cli::command().error(refusal.kind(), "a join token stands in a wrong place"),
+        true => Cli::command().error(
+            refusal.kind(),
+            "a join token was given as the wrong \
+            argument",
+        ),
         false => refusal,
     }
 }

@@ -115,7 +115,9 @@ async fn pass(
             let mut captured = locked(captured);
             captured.count += count as u64;
             let space = CAPTURED_MAX - captured.bytes.len();
-            captured.bytes.extend_from_slice(&buffer[..count.min(space)]);
+            captured
+                .bytes
+                .extend_from_slice(&buffer[..count.min(space)]);
         }
         if let Err(error) = to.write_all(&buffer[..count]).await {
             from.as_ref().set_zero_linger()?;

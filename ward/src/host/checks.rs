@@ -40,7 +40,7 @@ pub(crate) fn folder(report: &mut Report, subject: &str, dir: &Path) -> bool {
             format!("close it to others: chmod 700 {shown}"),
         );
     } else {
-        report.ok(subject, format!("{shown} is this user's alone"));
+        report.ok(subject, format!("{shown} is accessible only to this user"));
     }
     true
 }
@@ -72,7 +72,7 @@ pub(crate) fn identity(report: &mut Report, dir: &Path) {
         report.warn("certificate", format!("{id} begins at {begins}"), remedy);
     } else if facts.is_due_for_renewal(now_ms) {
         let finding = format!("{id} is valid until {until}, and due for renewal");
-        let remedy = "see that the KMS can be reached; a running process renews it by itself";
+        let remedy = "check that the KMS can be reached; a running process renews it by itself";
         report.warn("certificate", finding, remedy);
     } else {
         report.ok("certificate", format!("{id} is valid until {until}"));

@@ -28,8 +28,8 @@ pub(crate) fn script(config: &Config, closed: bool) -> String {
         return format!(
             "\
 #!/bin/sh
-# Gateway `{id}` asks nothing of the kernel: no route is `transparent`, and no service has
-# `keep_source`. What it has asked before is taken back.
+# Gateway `{id}` needs no firewall rules: no route is `transparent`, and no service has
+# `keep_source`. Its earlier rules are removed.
 set -eu
 nft -f - <<'END'
 table inet {table}
@@ -104,11 +104,11 @@ fn requests(edge: &EdgeConfig, family: Family, closed: bool) -> Option<String> {
     let ip = family.nft;
     let (comment, fields) = match closed {
         true => (
-            "server . port: whoever sends there, the gateway gets it",
+            "server . port: all connections to these are intercepted",
             format!("{ip} daddr . tcp dport"),
         ),
         false => (
-            "device . server . port: whoever else sends there goes on as before",
+            "device . server . port: connections of other hosts are routed as before",
             format!("{ip} saddr . {ip} daddr . tcp dport"),
         ),
     };
@@ -280,7 +280,7 @@ upstream = "10.3.0.7:2575"
 devices = ["mon-1"]
 "#;
         let script = printed(&core, false);
-        assert!(script.contains("asks nothing of the kernel"), "{script}");
+        assert!(script.contains("needs no firewall rules"), "{script}");
         let keeping = core + "from = [\"10.1.0.0/24\", \"10.2.0.9\"]\nkeep_source = true\n";
         let service = &keeping[keeping.find("[[service]]").unwrap()..];
         let part = service.replace("lab", "other").replace(".0.0/24", ".0.7");

@@ -120,7 +120,7 @@ pub(crate) fn check(listeners: &[RouteListener]) -> Result<(), Failure> {
             continue;
         };
         let sentence = format!(
-            "the routes {} and {} want the same port ({} and {}): choose another LISTEN for one",
+            "the routes {} and {} use the same port ({} and {}): choose another LISTEN for one",
             earlier.route, listener.route, earlier.listen, listener.listen
         );
         return Err(Failure::new(Reason::PORT_IN_USE, sentence));

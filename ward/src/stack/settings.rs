@@ -265,7 +265,7 @@ fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
     };
     let written = toml::from_str::<Written>(&text).map_err(|error| {
         let sentence = format!(
-            "{} cannot be understood ({}): mend its [archive], or remove the file",
+            "{} cannot be understood ({}): correct its [archive], or remove the file",
             path.display(),
             error.message()
         );

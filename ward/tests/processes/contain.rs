@@ -167,7 +167,10 @@ fn checks_find_no_fault_in_what_runs(stack: &Stack) {
         let config = stack.dir().join(name).join(file);
         let check = [verb, "--config", config.to_str().unwrap(), "--check"];
         let stdout = String::from_utf8(succeeded(&check, stack.ward(&check))).unwrap();
-        assert!(stdout.contains("is in use, and this process runs"), "{stdout}");
+        assert!(
+            stdout.contains("is in use, and this process runs"),
+            "{stdout}"
+        );
         assert!(!stdout.contains("has mode"), "{stdout}");
     }
 }
@@ -280,7 +283,11 @@ fn a_paused_gateway_is_waited_for_while_it_may_forward_and_then_forwards_nothing
     let mut received = Vec::new();
     let error = server.read_to_end(&mut received).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
-    assert!(received.is_empty(), "{} bytes were forwarded", received.len());
+    assert!(
+        received.is_empty(),
+        "{} bytes were forwarded",
+        received.len()
+    );
     assert!(is_reset(&device, WAIT_MAX));
     site.refused();
 }

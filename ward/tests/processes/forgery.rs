@@ -41,7 +41,7 @@ pub(crate) fn are_found(stack: &Stack, genuine: &[u8], ca_sha256: &str) {
     auditor.refuses(
         "anchored-to-nothing",
         &nothing,
-        "no anchor counts|not the checkpoint",
+        "no valid anchor|not the checkpoint",
     );
 
     let mut unanchored = genuine.clone();
@@ -49,7 +49,7 @@ pub(crate) fn are_found(stack: &Stack, genuine: &[u8], ca_sha256: &str) {
     auditor.refuses(
         "unanchored",
         &unanchored,
-        "no anchor counts|no anchor speaks",
+        "no valid anchor|no anchor speaks",
     );
 
     let mut empty = genuine.clone();

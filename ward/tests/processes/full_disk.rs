@@ -128,7 +128,9 @@ fn archived_bytes(stack: &Stack) -> u64 {
 fn lost(stack: &Stack) -> u64 {
     let verb = ["--output", "json", "archive", "gaps"];
     let stdout = String::from_utf8(succeeded(&verb, stack.ward(&verb))).unwrap();
-    let gaps = stdout.lines().map(|line| serde_json::from_str(line).unwrap());
+    let gaps = stdout
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap());
     let bytes = |gap: Value| {
         let range = &gap["to_service"];
         let ends = range["to"].as_u64().zip(range["from"].as_u64());

@@ -120,7 +120,7 @@ fn rules_are_printed_for_a_gateway_that_needs_them() {
                  transparent = true\nfrom = [\"10.1.0.2\"]\ncore = \"127.0.0.1:7200\"\n\
                  core_id = \"core-1\"\nservice = \"lab\"\n";
     for (contents, found) in [
-        (settings.to_owned(), "asks nothing of the kernel"),
+        (settings.to_owned(), "needs no firewall rules"),
         (
             format!("{settings}{route}"),
             "10.1.0.2/32 . 10.3.0.7 . 2575",

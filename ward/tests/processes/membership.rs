@@ -125,10 +125,11 @@ fn a_removed_node_ends_and_stays_away_until_its_directory_is_gone() {
     let name = format!("node-{leader}");
     wait_for("the node to end", || {
         let printed = stack.messages();
-        printed.contains(&format!(
-            "{name} ended and is not started again: error[NODE_REMOVED]"
-        ))
-        .then_some(())
+        printed
+            .contains(&format!(
+                "{name} ended and is not started again: error[NODE_REMOVED]"
+            ))
+            .then_some(())
     });
     assert_eq!(all_well(&stack, 2).len(), 2);
     wait_for("the anchors to tell of the removal", || {
@@ -216,7 +217,7 @@ fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let printed = String::from_utf8(again.stdout).unwrap();
     assert_eq!(
         printed,
-        format!("node-{leader} leads already; nothing has moved\n")
+        format!("node-{leader} leads already; nothing was changed\n")
     );
     assert_eq!(stack.json(&["cluster", "status"])["leader"], leader);
     let unknown = ["cluster", "transfer", "--to", "9"];
@@ -228,7 +229,7 @@ fn leadership_is_transferred_and_the_status_has_the_failure_tolerance() {
     let printed = wait_for("the silence to be noticed", || {
         let output = stack.ward(&["cluster", "status"]);
         let printed = String::from_utf8(output.stdout).ok()?;
-        let noticed = printed.contains("no voter may fail") && printed.contains("not heard");
+        let noticed = printed.contains("no voter may fail") && printed.contains("no contact");
         noticed.then_some(printed)
     });
     assert!(

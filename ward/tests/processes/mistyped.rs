@@ -126,7 +126,10 @@ fn decisions(stack: &Stack, upstream: &str) {
         let service = format!("hl7@{upstream}");
         let flow = ["--service", &service, "--protocol", "hl7"];
         let arguments = [&["policy", "why", device, "Connect"][..], &flow].concat();
-        stack.json(&arguments)["settings"].as_str().unwrap().to_owned()
+        stack.json(&arguments)["settings"]
+            .as_str()
+            .unwrap()
+            .to_owned()
     };
     assert!(why("device:mon-1").contains("too"));
     assert!(why("device:mon-2").contains("denies it all the same"));

@@ -31,7 +31,12 @@ pub(crate) fn entered(stack: &Stack, role: &str, id: &str) -> PathBuf {
     let out = stack.dir().join(id);
     let entered = Command::new(WARD)
         .args(["enroll", "--endpoint", &field("endpoint")])
-        .args(["--ca-sha256", &field("ca_sha256"), "--token", &field("token")])
+        .args([
+            "--ca-sha256",
+            &field("ca_sha256"),
+            "--token",
+            &field("token"),
+        ])
         .arg("--out")
         .arg(&out)
         .output()
@@ -89,7 +94,10 @@ fn an_application_may_do_what_a_policy_permits() {
     assert_eq!(refused(&verified), "DENIED");
     let verified: Value = serde_json::from_slice(&verified.stdout).unwrap();
     let reported = ["sound", "finished", "withheld", "failed"].map(|name| &verified[name]);
-    assert_eq!(reported, [&json!(false), &json!(false), &json!(0), &json!(0)]);
+    assert_eq!(
+        reported,
+        [&json!(false), &json!(false), &json!(0), &json!(0)]
+    );
     // Only operators manage policies.
     assert_eq!(refused(&as_portal(&["policy", "list"], b"")), "DENIED");
 

@@ -20,7 +20,7 @@ pub(super) enum ReplaceError {
     #[error("the side-car cannot be replaced")]
     Disk(#[from] io::Error),
     /// What was read back is not what was written.
-    #[error("the disk gave back another side-car than it was given")]
+    #[error("the side-car that was read back differs from what was written")]
     Changed,
     /// The KMS does not open what was moved, or does not answer.
     #[error("the new side-car was not confirmed")]

@@ -152,7 +152,7 @@ impl<K: Kms> RewrapWorker<K> {
     fn log_failure(&mut self, error: &Error) {
         let reason = error.reason();
         if self.last_failure.replace(reason) != Some(reason) {
-            tracing::warn!(%reason, "the KMS did not take the report of data keys: {error}");
+            tracing::warn!(%reason, "the KMS did not accept the report of data keys: {error}");
         }
     }
 

@@ -58,7 +58,7 @@ impl UploadWorker {
             tracing::error!(
                 first,
                 segments,
-                "segments are in another store alone: copy their files to this one, and restart"
+                "segments exist only in another store: copy their files to this one, and restart"
             );
         }
         let text = toml::to_string(&self.settings.store).map_err(io::Error::other)?;
@@ -80,15 +80,15 @@ impl UploadWorker {
                 self.tried = true;
                 if replaces {
                     tracing::warn!(
-                        "{} replaces files that must not be there yet: it ignores If-None-Match. \
-                         See that no other archive has this url",
+                        "{} overwrites existing files in conditional writes: it ignores \
+                         If-None-Match. Make sure that no other archive has this url",
                         self.store
                     );
                 }
             }
             // What prevents writes is reported with the first upload.
             Err(error) => {
-                tracing::debug!(%error, "cannot test whether the store honours If-None-Match")
+                tracing::debug!(%error, "cannot test whether the store supports If-None-Match")
             }
         }
     }

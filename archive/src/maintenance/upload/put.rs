@@ -202,8 +202,8 @@ impl UploadWorker {
     pub(super) fn damaged(&self, name: &str) -> io::Error {
         let path = self.segments.dir().join(name);
         let message = format!(
-            "{} is missing, damaged, or older than what was uploaded: restore it from {}, which \
-             keeps what it has, or from a copy",
+            "{} is missing, damaged, or older than what was uploaded: restore it from {}, whose \
+             copy is unchanged, or from a copy",
             path.display(),
             self.store
         );

@@ -48,8 +48,8 @@ impl UploadWorker {
             let segments = self.hidden.len();
             tracing::warn!(
                 segments,
-                "segments that were deleted here are hidden in the store, \
-                which does not let them go before their retention ends; they are removed then"
+                "segments that were deleted here are hidden in the store, which does not delete \
+                 them before their retention ends; they are removed then"
             );
         }
         Ok(())

@@ -42,8 +42,8 @@ pub(super) fn describe(subject: &str, error: &StoreError) -> io::Error {
             io::ErrorKind::StorageFull,
             Reason::Storage,
             format!(
-                "the store is full, or the quota of its bucket or user is used up ({code}): make \
-                 room there, or raise the quota"
+                "the store is full, or the quota of its bucket or user is used up ({code}): free \
+                 space there, or raise the quota"
             ),
         ),
         (StoreError::PermissionDenied { .. } | StoreError::Unauthenticated { .. }, "") => {
@@ -63,7 +63,7 @@ pub(super) fn describe(subject: &str, error: &StoreError) -> io::Error {
         (_, code) => (
             io::ErrorKind::Other,
             Reason::Unavailable,
-            format!("the store answers {code}: look into its log, or try again"),
+            format!("the store answers {code}: check its log, or try again"),
         ),
     };
     io::Error::new(kind, Error::new(reason, format!("{subject}: {what}")))

@@ -113,7 +113,7 @@ impl S3Store {
         let request = request(client);
         runtime.spawn(async move { sender.send(request.await) });
         let Ok(answer) = answer.recv() else {
-            let message = format!("{self} takes no more requests: this program ends");
+            let message = format!("{self} accepts no more requests: this program is stopping");
             return Err(io::Error::other(Error::new(Reason::Unavailable, message)));
         };
         answer.map_err(|error| {
@@ -129,7 +129,7 @@ impl S3Store {
     fn connected(&self) -> Result<(Handle, Arc<Bucket>)> {
         let mut connection = self.connection();
         if connection.ended {
-            let message = format!("{self} takes no more requests: this program ends");
+            let message = format!("{self} accepts no more requests: this program is stopping");
             return Err(Error::new(Reason::Unavailable, message));
         }
         let client = match &connection.client {

@@ -64,10 +64,15 @@ impl StoreSettings {
         let refused = |message: String| Err(Error::new(Reason::InvalidArgument, message));
         let endpoint = self.endpoint.as_deref().unwrap_or("https://");
         if !endpoint.starts_with("https://") && !endpoint.starts_with("http://") {
-            return refused(format!("the endpoint `{endpoint}` begins with no https://"));
+            return refused(format!(
+                "the endpoint `{endpoint}` does not begin with https://"
+            ));
         }
         let location = self.url.strip_prefix("s3://").map(|it| it.split('/'));
-        let mut parts = location.into_iter().flatten().filter(|part| !part.is_empty());
+        let mut parts = location
+            .into_iter()
+            .flatten()
+            .filter(|part| !part.is_empty());
         let (bucket, prefix) = (parts.next(), parts.collect::<Vec<_>>());
         let is_plain = |part: &&str| {
             part.bytes()
@@ -78,8 +83,8 @@ impl StoreSettings {
                 Ok((bucket, prefix))
             }
             Some(_) | None => refused(format!(
-                "`{}` is no place in a store: write s3://BUCKET/PREFIX, in letters, digits, `-`, \
-                 `_` and `.`",
+                "`{}` is not an S3 URL: write s3://BUCKET/PREFIX, in letters, digits, `-`, `_` \
+                 and `.`",
                 self.url
             )),
         }

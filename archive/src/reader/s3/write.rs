@@ -113,9 +113,9 @@ impl S3Store {
             Ok(Removed::Unchecked) => {
                 if !std::mem::replace(&mut self.connection().warned_unchecked, true) {
                     tracing::warn!(
-                        "{self}: these credentials may not ask which versions the \
-                        store keeps. If its bucket keeps any, what is deleted stays there: permit \
-                        s3:ListBucketVersions and s3:DeleteObjectVersion"
+                        "{self}: these credentials may not list object versions. If its bucket \
+                         keeps any, what is deleted stays there: permit s3:ListBucketVersions \
+                         and s3:DeleteObjectVersion"
                     );
                 }
                 Ok(())
@@ -123,7 +123,7 @@ impl S3Store {
             Ok(Removed::Hidden(versions)) => {
                 let message = format!(
                     "{self}/{name}: {versions} versions of it are hidden, and stay in the store: \
-                     it does not let them go before their retention ends, or without the right \
+                     it does not delete them before their retention ends, or without the right \
                      s3:DeleteObjectVersion"
                 );
                 let error = Error::new(Reason::Denied, message);

@@ -192,7 +192,7 @@ fn a_message_cut_by_a_power_cut_is_readable_up_to_its_last_whole_chunk() {
     assert_eq!(
         out.len() as u64,
         cut.bytes,
-        "its true beginning was written"
+        "its authenticated beginning was written"
     );
     let structure = rig.reader().verify_structure().unwrap();
     assert_eq!(

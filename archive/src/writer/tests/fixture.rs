@@ -48,7 +48,7 @@ pub(crate) struct TestKeys {
 }
 
 /// A callback that a job calls at each point that it reaches.
-pub(crate) type KeyRequests<P> = Box<dyn FnMut(P) -> io::Result<()> + Send>;
+pub(crate) type CrashHook<P> = Box<dyn FnMut(P) -> io::Result<()> + Send>;
 
 /// The key that wraps all data keys.
 pub(crate) const KEY: KeyId = KeyId::from_bytes([7; 16]);
@@ -267,7 +267,7 @@ impl TestArchive {
 
     /// Copies the folder when this point of some work is first reached, as a power cut would leave
     /// it. Returns the path of the copy, and the callback for each point.
-    pub(crate) fn copy_at<P>(&self, point: P) -> (PathBuf, KeyRequests<P>)
+    pub(crate) fn copy_at<P>(&self, point: P) -> (PathBuf, CrashHook<P>)
     where
         P: PartialEq + Debug + Send + 'static,
     {

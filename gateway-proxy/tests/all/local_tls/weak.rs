@@ -76,7 +76,10 @@ fn old_tls_reaches_the_server_unchanged_and_is_archived_as_opaque() {
     let mut server = hospital.server(accept(&pair.server), &own, &VERSIONS, false);
     server.flush().unwrap();
     pass(&mut device, &mut server, b"question");
-    assert_eq!(*protocols.0.lock().unwrap(), [Protocol::Tls, Protocol::Dicom]);
+    assert_eq!(
+        *protocols.0.lock().unwrap(),
+        [Protocol::Tls, Protocol::Dicom]
+    );
 }
 
 /// TLS 1.2 with recommended suites for certificates of RSA alone, and an old suite next to them:

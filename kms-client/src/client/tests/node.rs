@@ -209,7 +209,10 @@ async fn serve(listener: TcpListener, config: ServerConfig, shared: Arc<Shared>)
             let (acceptor, sender) = (acceptor.clone(), sender.clone());
             handshakes.spawn(async move {
                 if let Ok(tls) = acceptor.accept(tcp).await {
-                    sender.send(Ok::<_, io::Error>(Accepted(tls))).await.unwrap();
+                    sender
+                        .send(Ok::<_, io::Error>(Accepted(tls)))
+                        .await
+                        .unwrap();
                 }
             });
         }

@@ -78,8 +78,8 @@ async fn attempt(
 /// Transfers leadership, and names the next leader, where the caller's client repeats the request.
 async fn transfer_leadership(node: &NodeContext) -> ApiError {
     let Some(target) = better_leader(node, LeaderFitness::Unfit).await else {
-        let message = "the leader is to be removed, and no other voter can lead now; see that one \
-                       is up, unsealed and able to write its audit log";
+        let message = "the leader is to be removed, and no other voter can lead now; check that \
+                       one is up, unsealed and able to write its audit log";
         return ApiError::new(Reason::QuorumAtRisk, message);
     };
     let leader = node.replica.transfer_to(target).await;

@@ -141,10 +141,10 @@ fn shortcoming(fitness: LeaderFitness, leaders: LeaderFitness) -> Option<&'stati
         return None;
     }
     Some(if fitness == LeaderFitness::Unfit {
-        "is less fit than the leader: it cannot write its audit log or has no room on its disk; \
-         look there"
+        "is less healthy than the leader: it cannot write its audit log or has no space on its \
+         disk; check that node"
     } else {
-        "is less fit than the leader: its clock is far behind the others'; set it right"
+        "is less healthy than the leader: its clock is far behind the others'; correct it"
     })
 }
 
@@ -168,13 +168,13 @@ mod tests {
         check(
             Unfit,
             Fit,
-            Some("less fit than the leader: it cannot write"),
+            Some("less healthy than the leader: it cannot write"),
         );
-        check(Unfit, ClockBehind, Some("no room on its disk"));
+        check(Unfit, ClockBehind, Some("no space on its disk"));
         check(
             ClockBehind,
             Fit,
-            Some("less fit than the leader: its clock"),
+            Some("less healthy than the leader: its clock"),
         );
         for leaders in [Unable, Unfit, ClockBehind, Fit] {
             check(

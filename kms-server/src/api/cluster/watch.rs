@@ -77,11 +77,11 @@ pub(crate) fn watch_refusal(full: LimitReached) -> ApiError {
     match full {
         LimitReached::Own => ApiError::new(
             Reason::Quota,
-            "this identity has as many watches here as one may have; end one",
+            "this identity has reached its limit of watches on this node; end one",
         ),
         LimitReached::All => ApiError::new(
             Reason::Overloaded,
-            "this node has as many watches as it can; ask another",
+            "this node has reached its limit of watches; use another node",
         ),
     }
 }
@@ -323,7 +323,10 @@ fn lagged() -> Change {
 }
 
 fn stops() -> ApiError {
-    ApiError::new(Reason::Unavailable, "this node stops; ask another")
+    ApiError::new(
+        Reason::Unavailable,
+        "this node is stopping; use another node",
+    )
 }
 
 fn may(call: &RequestContext, action: Action) -> bool {

@@ -127,7 +127,7 @@ fn common_refusal(made: &[Result<Made, ApiError>]) -> Option<&ApiError> {
 
 /// Executes one item, up to the last check.
 async fn serve(call: &RequestContext, item: BatchItem) -> Result<PendingResponse<Made>, ApiError> {
-    let empty = || ApiError::invalid("an item is empty; say what to do");
+    let empty = || ApiError::invalid("an item is empty; set its operation");
     Ok(match item.r#use.ok_or_else(empty)? {
         Use::Encrypt(request) => encrypt(call, request).await?.map(Made::Encrypt),
         Use::Decrypt(request) => decrypt(call, request).await?.map(Made::Decrypt),
@@ -200,11 +200,11 @@ fn stream_refusal(full: LimitReached) -> ApiError {
     match full {
         LimitReached::Own => ApiError::new(
             Reason::Quota,
-            "this identity has as many streams here as one may have; end one",
+            "this identity has reached its limit of streams on this node; end one",
         ),
         LimitReached::All => ApiError::new(
             Reason::Overloaded,
-            "this node has as many streams as it can; ask another",
+            "this node has reached its limit of streams; use another node",
         ),
     }
 }

@@ -299,7 +299,7 @@ fn version_of(
 ) -> Result<ResolvedKey, ApiError> {
     let header = BlobHeader::parse(blob).map_err(|_| open_failed())?;
     if header.key_id != of.key_id {
-        let message = "this data key lies under another key; name that one";
+        let message = "this data key is wrapped under another key; name that one";
         return Err(ApiError::new(Reason::InvalidArgument, message));
     }
     let replica = &call.node.replica;

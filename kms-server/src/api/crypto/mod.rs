@@ -449,7 +449,8 @@ fn quota_refusal(exceeded: &Exceeded) -> ApiError {
             ApiError::new(Reason::Quota, message)
         }
         Exceeded::TooManyIdentities => {
-            let message = "this node counts the uses of as many identities as it can; ask another";
+            let message = "this node has reached its limit of identities with quotas; use \
+                           another node";
             ApiError::new(Reason::Overloaded, message)
         }
     }

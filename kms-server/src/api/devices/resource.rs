@@ -44,7 +44,7 @@ impl DeviceResource {
     /// DEVICE_NOT_FOUND.
     pub(crate) fn record(&self) -> Result<&DeviceRecord, ApiError> {
         self.record.as_ref().ok_or_else(|| {
-            let message = "no such device; list the devices for what there is";
+            let message = "no such device; list the devices to see which exist";
             ApiError::new(Reason::DeviceNotFound, message)
         })
     }

@@ -143,7 +143,9 @@ impl Put {
             former,
         } = made.outcome
         else {
-            return Err(ApiError::internal("a write answered as another verb"));
+            return Err(ApiError::internal(
+                "a write returned the result of another verb",
+            ));
         };
         Ok(Self {
             key: Named::of(call, key_id)?,

@@ -155,7 +155,9 @@ fn import_parameters(
     made: &Applied,
 ) -> Result<GetImportParametersResponse, ApiError> {
     let Outcome::ImportCreated { import_id } = made.outcome else {
-        return Err(ApiError::internal("a write answered as another verb"));
+        return Err(ApiError::internal(
+            "a write returned the result of another verb",
+        ));
     };
     let import = call
         .node

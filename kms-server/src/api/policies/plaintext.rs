@@ -25,8 +25,9 @@ pub(super) fn device(policy_id: &str, set: &PolicySet) -> Result<Option<String>,
         }
         [device] if is_single_order(policy_id, device, set) => Ok(Some(device.clone())),
         _ => {
-            let message = "an order for plain text is for one device, stands alone and has the id \
-                           of that: write `ward device allow-plaintext ID --for TIME --reason WHY`";
+            let message = "an order for plain text is a single policy for one device, with an id \
+                           derived from the device's: write `ward device allow-plaintext ID \
+                           --for TIME --reason WHY`";
             Err(ApiError::invalid(message))
         }
     }
@@ -53,7 +54,7 @@ pub(super) fn with_end(
     device: &str,
 ) -> Result<(Authorized, String), ApiError> {
     if !(1..=TTL_MS_MAX).contains(&request.ttl_ms) {
-        let message = "an order for plain text ends by itself, after 24 hours at most: say when";
+        let message = "an order for plain text must expire within 24 hours: set its duration";
         return Err(ApiError::invalid(message));
     }
     let authorized = call.authorize(
@@ -66,9 +67,7 @@ pub(super) fn with_end(
         .ok()
         .map(jiff::Timestamp::from_millisecond);
     let Some(Ok(ends)) = ends else {
-        return Err(ApiError::internal(
-            "the cluster's clock is beyond all years",
-        ));
+        return Err(ApiError::internal("the cluster's clock is out of range"));
     };
     let text = format!(
         "{}\n// Added by the cluster:\n@id(\"{}:ends\")\nforbid (principal == \

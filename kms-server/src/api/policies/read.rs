@@ -33,7 +33,7 @@ pub(crate) async fn list(
         let unreadable = set.unreadable();
         let warnings = unreadable.map(|(policy, why)| {
             format!(
-                "{policy} cannot be read, and forbids all that it may have forbidden: put it anew or \
+                "{policy} cannot be read, and forbids all that it may have forbidden: replace or \
                  delete it ({why})"
             )
         });

@@ -191,7 +191,7 @@ impl PeerService for PeerApi {
         }
         if self.replica.is_sealed() || self.replica.is_stopping() {
             return Err(Status::unavailable(
-                "this node is sealed or about to stop; it takes no leadership over",
+                "this node is sealed or about to stop; it does not accept leadership",
             ));
         }
         let rpc = unpack(request.get_ref())?;

@@ -171,7 +171,7 @@ impl Store {
         let done = catch_unwind(AssertUnwindSafe(|| something(self)))
             .unwrap_or_else(|_| Err(io::Error::other("sled panicked")));
         if let Err(error) = done {
-            tracing::error!(%error, "the applied state is in memory alone until the next start");
+            tracing::error!(%error, "the applied state is only in memory until the next start");
             metrics::counter!("ward_state_store_failures_total").increment(1);
             self.is_given_up = true;
         }

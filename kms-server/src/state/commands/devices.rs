@@ -42,8 +42,7 @@ impl EnrollDevice {
             return Err(Refusal::TooLarge);
         }
         let path = RecordPath::device(&self.device_id, self.key.key_id);
-        let sealed =
-            sealed::check_sealed(context.cluster_id, &path, None, &self.sealed_inventory)?;
+        let sealed = sealed::check_sealed(context.cluster_id, &path, None, &self.sealed_inventory)?;
         self.key.create(context, KeyType::default())?;
         if self.offline_allowance_s != ALLOWANCE_DEFAULT_S {
             let initial = ContainmentRecord::initial(&self.device_id, self.offline_allowance_s);

@@ -176,7 +176,11 @@ pub(super) async fn all(cluster: &Cluster) -> Vec<Holder> {
         let theirs = IdentityDir::new(cluster.dir.path().join(theirs));
         let issued = foreign.issue_for_csr(&theirs.create_csr().unwrap(), &id);
         let foreign_identity = theirs.identity_with(&issued, genuine.ca()).unwrap();
-        shown.push(((who, Credential::Foreign), Some(foreign_identity), csr.clone()));
+        shown.push((
+            (who, Credential::Foreign),
+            Some(foreign_identity),
+            csr.clone(),
+        ));
         let former = revoked(cluster, &edge, who).await;
         shown.push(((who, Credential::Revoked), Some(former), csr));
     }

@@ -180,7 +180,9 @@ fn batch(item: Use) -> Vec<u8> {
 }
 
 fn one_use(key_use: Use) -> Vec<u8> {
-    let item = Some(v1::BatchItem { r#use: Some(key_use) });
+    let item = Some(v1::BatchItem {
+        r#use: Some(key_use),
+    });
     v1::UseKeysRequest { number: 7, item }.encode_to_vec()
 }
 

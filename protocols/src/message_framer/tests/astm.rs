@@ -70,7 +70,12 @@ fn the_answers_of_two_sessions_are_two_objects_however_close_those_are() {
 #[test]
 fn a_host_sends_its_query_in_a_session_of_its_own() {
     let query = [b"\x05", &frame(1, "Q|1|^4711||ALL\r", ETX)[..], b"\x04"].concat();
-    let parts = [(1, &query[..6]), (0, b"\x06"), (1, &query[6..]), (0, b"\x05")];
+    let parts = [
+        (1, &query[..6]),
+        (0, b"\x06"),
+        (1, &query[6..]),
+        (0, b"\x05"),
+    ];
     let expected: [&[(&[u8], &str)]; 2] = [
         &[(b"\x06", "whole ACK"), (b"\x05", "open ENQ")],
         &[(&query, "whole ENQ")],

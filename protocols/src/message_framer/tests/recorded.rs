@@ -10,7 +10,12 @@ use super::{Part, Talk};
 fn check(protocol: Protocol, recording: &str, expected: [&[&str]; 2]) {
     let lines = recording.lines().map(|line| line.split_at(1));
     let parts: Vec<(usize, Vec<u8>)> = lines
-        .map(|(arrow, bytes)| (usize::from(arrow == "<"), hex::decode(bytes.trim()).unwrap()))
+        .map(|(arrow, bytes)| {
+            (
+                usize::from(arrow == "<"),
+                hex::decode(bytes.trim()).unwrap(),
+            )
+        })
         .collect();
     let parts: Vec<Part<'_>> = parts
         .iter()

@@ -41,7 +41,7 @@ pub(crate) async fn run(
     }
     match exported.damage {
         Some(why) => Err(Failure::from(why).of(format!(
-            "the export is without {} damaged places of the archive",
+            "the export omits {} damaged ranges of the archive",
             exported.damaged
         ))),
         None => Ok(()),

@@ -38,8 +38,8 @@ pub(crate) fn run(
     }
     if !archive.is_written() {
         print_note(
-            "no gateway writes this archive now: where this folder is a copy, the order counts for \
-             nothing; give it at the gateway",
+            "no gateway writes this archive now: where this folder is a copy, the order has no \
+             effect; give it at the gateway",
         );
     }
     print(global.format(), &HoldView::from(order))

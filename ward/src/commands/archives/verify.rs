@@ -149,8 +149,8 @@ impl SignaturesView {
                 self.wrong.len()
             ),
             (None, Some(first)) => format!(
-                "{} closed segments have no signature, the first is {first}: a gateway signs within \
-                 a minute while the KMS lets it; look at its log",
+                "{} closed segments have no signature, the first is {first}: a gateway signs \
+                 within a minute if the KMS permits it; check its log",
                 self.missing.len()
             ),
             (None, None) => return Ok(()),

@@ -33,7 +33,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: ExportArguments) -> R
         Some((node, why)) => {
             let number = NodeNames::load(&global.data_dir)?.number_of(node);
             let number = number.unwrap_or(node);
-            Err(why.of(format!("the export is without the log of node-{number}")))
+            Err(why.of(format!("the export omits the log of node-{number}")))
         }
     }
 }

@@ -72,7 +72,11 @@ fn failure(verdict: VerifyResult, view: &VerdictView, names: &NodeNames) -> Opti
         let describe = move |it: &FindingView| format!("{}: {}", node.node, it.text);
         node.findings.iter().map(describe)
     });
-    let first = verdict.problems.first().cloned().or_else(|| messages.next());
+    let first = verdict
+        .problems
+        .first()
+        .cloned()
+        .or_else(|| messages.next());
     if let Some(first) = first {
         let more = match view.findings() {
             0 | 1 => String::new(),

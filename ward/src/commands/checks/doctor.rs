@@ -39,13 +39,16 @@ fn clock(report: &mut Report) {
     let now_ms = sys::clock::wall_ms();
     let now = time(now_ms);
     if now_ms < BEFORE_WARD_MS {
-        let remedy = "set it: certificates are judged by it, and records dated";
+        let remedy = "set it: certificate validity and the times of records depend on it";
         report.fail("clock", format!("it is {now} here"), remedy);
     } else if ["/run/systemd/timesync/synchronized", "/run/chrony"]
         .iter()
         .any(|sign| Path::new(sign).exists())
     {
-        report.ok("clock", format!("it is {now} here, kept by a time service"));
+        report.ok(
+            "clock",
+            format!("it is {now} here, synchronised by a time service"),
+        );
     } else {
         let remedy = "run systemd-timesyncd or chrony; `timedatectl` says whether one does";
         report.warn(
@@ -103,7 +106,7 @@ fn disk(report: &mut Report, dir: &Path) {
         Ok(took) if took > SLOW_WRITE => report.warn(
             "fsync",
             format!("a durable write took {} ms", took.as_millis()),
-            "every write of the KMS waits for it: use an SSD, and one that honours fsync",
+            "every write of the KMS waits for it: use an SSD, and one that implements fsync",
         ),
         Ok(took) => report.ok(
             "fsync",

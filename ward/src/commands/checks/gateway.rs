@@ -194,15 +194,15 @@ fn try_store(report: &mut Report, written: &ArchiveStore) {
     let url = &written.url;
     report.ok(subject, format!("{url} can be written"));
     if tried.replaces {
-        let finding = format!("{url} replaces files that must not be there yet");
+        let finding = format!("{url} overwrites existing files in conditional writes");
         let remedy = "the store ignores If-None-Match, so that two archives in one place are \
                       noticed late: give each core a url of its own";
         report.warn(subject, finding, remedy);
     }
     if tried.keeps_versions {
         let finding = format!("{url} keeps versions of what is removed");
-        let remedy = "what expires here is hidden there, and removed once the store lets it go: let \
-                      the bucket's retention end with that of the archive, and permit \
+        let remedy = "what expires here is hidden there, and removed once the store permits \
+                      that: let the bucket's retention end with that of the archive, and permit \
                       s3:DeleteObjectVersion";
         report.warn(subject, finding, remedy);
     }

@@ -52,8 +52,8 @@ fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String 
         NodeProblem::Unreachable => "does not answer",
         NodeProblem::Silent => {
             return match last_contact {
-                Some(ago) => format!("not heard by the leader for {} s", ago.as_secs()),
-                None => "never heard by the leader".to_owned(),
+                Some(ago) => format!("no contact with the leader for {} s", ago.as_secs()),
+                None => "no contact with the leader yet".to_owned(),
             };
         }
         NodeProblem::Behind => "behind",
@@ -140,7 +140,7 @@ mod tests {
         check(&node(false, &[], Some(3_999)), "caught up for 3 of 5 s");
         check(
             &node(true, &[NodeProblem::Silent, NodeProblem::Sealed], None),
-            "not heard by the leader for 12 s, sealed",
+            "no contact with the leader for 12 s, sealed",
         );
     }
 

@@ -42,7 +42,7 @@ impl Output for LeaderView {
         };
         match self.moved {
             true => format!("{who} leads now\n"),
-            false => format!("{who} leads already; nothing has moved\n"),
+            false => format!("{who} leads already; nothing was changed\n"),
         }
     }
 }

@@ -86,7 +86,7 @@ pub(super) async fn describe(client: &Client, device_id: &str) -> Result<ReportV
         Ok(report) => Ok(ReportView::from(report)),
         Err(error) => {
             print_note(format!(
-                "how far the order is carried out only the leader tells: {error}"
+                "only the leader reports the order's progress: {error}"
             ));
             Ok(ReportView::new(device, None, Vec::new()))
         }
@@ -135,7 +135,8 @@ impl Wait {
             match query(report.device.id.clone(), left).await {
                 Ok(further) => report = further,
                 Err(error) => {
-                    let failure = Failure::from(error).of("the order stands, and how far it is");
+                    let failure = Failure::from(error).of("the order is recorded, and its \
+                        progress cannot be read");
                     return Outcome::ordered(report.into(), Some(failure));
                 }
             }
@@ -150,7 +151,7 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
     let gateways = gateways.collect::<Vec<_>>().join(", ");
     let id = &report.device.id;
     let sentence = format!(
-        "the order stands, and after {seconds} s {gateways} had not carried it out; look with \
+        "the order is recorded, and after {seconds} s {gateways} had not enforced it; check with \
          `ward device describe {id}`"
     );
     Failure::new(Reason::DEADLINE, sentence)

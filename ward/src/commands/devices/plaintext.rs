@@ -55,9 +55,7 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
 /// Without a leader it is unknown, and a note is printed.
 pub(super) async fn orders(client: &Client) -> Option<BTreeMap<String, u64>> {
     let listed = client.list_policies().await.inspect_err(|error| {
-        print_note(format!(
-            "who may go in plain text only the leader tells: {error}"
-        ));
+        print_note(format!("only the leader reports plaintext orders: {error}"));
     });
     let plain = listed.ok()?.into_iter();
     let plain = plain.filter(|policy| policy.id.starts_with(PLAIN_ORDER_PREFIX));

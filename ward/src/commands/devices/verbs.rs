@@ -78,7 +78,7 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
         if !known.contains(&&**gateway) {
             let meant = nearest(gateway, known).map(|id| format!("; did you mean {id}?"));
             print_note(format_args!(
-                "no gateway {gateway} is known, and no other one speaks for {}{}",
+                "no gateway {gateway} is known, and no other one serves {}{}",
                 device.id,
                 meant.unwrap_or_default()
             ));

@@ -77,7 +77,7 @@ impl Output for ReportView {
         text.push_str(match progress.complete {
             Some(true) => "order             complete: no gateway acts against it\n",
             Some(false) => "order             pending\n",
-            None => "order             stands; how far it is, is not known\n",
+            None => "order             recorded; its progress is not known\n",
         });
         for gateway in &progress.pending {
             let (id, seconds) = (

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use gateway_proxy::admin::{self, AdminResponse as Told, Fault, MemoryState, Request, Status};
+use gateway_proxy::admin::{self, AdminResponse, Fault, MemoryState, Request, Status};
 use gateway_proxy::config::{ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
@@ -30,8 +30,8 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     let former =
         former.iter().filter_map(
             |socket| match admin::send_request(socket, &Request::Status) {
-                Ok(Told::Done(status)) => Some(status),
-                Ok(Told::Refused { .. }) | Err(_) => None,
+                Ok(AdminResponse::Done(status)) => Some(status),
+                Ok(AdminResponse::Refused { .. }) | Err(_) => None,
             },
         );
     let former = former.collect();
@@ -77,8 +77,8 @@ pub(crate) fn drain(arguments: &DrainArguments) -> Result<(), Failure> {
         0_usize => line("every flow has ended; the gateway accepts nothing until it is restarted"),
         left => {
             let sentence = format!(
-                "{left} flows are still open: `ward gateway flows` shows them, repeat this to wait \
-                 on, and stopping the gateway resets them"
+                "{left} flows are still open: `ward gateway flows` shows them, repeat this to \
+                 wait longer, and stopping the gateway resets them"
             );
             Err(Failure::new(Reason::DEADLINE, sentence))
         }
@@ -152,7 +152,7 @@ impl Output for StatusView {
             memory_line(memory)
         );
         if *plain_flows > 0 {
-            text += &format!("PLAIN TEXT: {plain_flows} flows go past the cores, under an order\n");
+            text += &format!("PLAIN TEXT: {plain_flows} flows bypass the cores, under an order\n");
         }
         for fault in faults {
             text += &fault_line(fault, *devices);

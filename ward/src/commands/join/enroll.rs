@@ -78,7 +78,7 @@ fn role_of(token: &JoinToken, arguments: &EnrollArguments) -> Result<Role, Failu
         )),
         None if role == Role::Gateway => Err(Failure::new(
             Reason::INVALID_ARGUMENT,
-            "say with --role whether this gateway stands beside devices (edge) or servers (core)",
+            "say with --role whether this gateway runs beside devices (edge) or servers (core)",
         )),
         Some(_) | None => Ok(role),
     }
@@ -197,8 +197,7 @@ impl Output for EnrollView {
             Some(config) => {
                 let config = config.display();
                 format!(
-                    "Settings, to be looked at: {config}\n\
-                     Then: ward {process} --config {config} --check\n"
+                    "Settings to review: {config}\nThen: ward {process} --config {config} --check\n"
                 )
             }
             None => format!("Try: ward --data-dir {out} cluster status\n"),

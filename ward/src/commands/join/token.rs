@@ -41,7 +41,7 @@ fn check_id(role: Role, id: Option<&str>) -> Result<(), Failure> {
     let sentence = match (role, id) {
         (Role::Node, Some(_)) => "the cluster gives nodes their ids: leave --id out",
         (Role::Node, None) => return Ok(()),
-        (_, None) => "say with --id how it is to be called",
+        (_, None) => "give its name with --id",
         (_, Some(_)) => return Ok(()),
     };
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
@@ -61,7 +61,7 @@ async fn join_endpoint(client: &Client) -> Result<String, Failure> {
     nodes
         .first()
         .map(|node| node.join_address.clone())
-        .ok_or_else(|| Failure::new(Reason::UNAVAILABLE, "no node tells where joiners reach it"))
+        .ok_or_else(|| Failure::new(Reason::UNAVAILABLE, "no node advertises a join address"))
 }
 
 /// The token, as shown. It is a secret: there is no Debug.

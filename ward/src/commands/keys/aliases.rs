@@ -139,7 +139,7 @@ async fn revision(client: &Client, alias: &str, typed: Option<u64>) -> Result<u6
         let reason = Reason::parse(KmsReason::AliasNotFound.as_str());
         Failure::new(
             reason,
-            "no such alias; `ward key alias list` shows what there is",
+            "no such alias; `ward key alias list` shows the aliases",
         )
     })
 }

@@ -59,7 +59,7 @@ pub(super) async fn create(
     let set = client.set_key_rotation(made.id, every).await;
     set.map_err(|error| {
         let sentence = format!(
-            "the key was made, but it has no rotation period yet: {}; when that is mended, use \
+            "the key was made, but it has no rotation period yet: {}; when that is fixed, use \
              `ward key set-rotation`",
             error.message()
         );

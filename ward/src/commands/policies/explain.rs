@@ -93,7 +93,7 @@ pub(super) fn because(ruling: DecisionOutcome) -> &'static str {
         DecisionOutcome::Allowed => "a policy permits it, and none forbids it",
         DecisionOutcome::NotPermitted => "no policy permits it",
         DecisionOutcome::Forbidden => "a policy forbids it, whatever others permit",
-        DecisionOutcome::NotEvaluated => "a policy could not be evaluated; mend it",
+        DecisionOutcome::NotEvaluated => "a policy could not be evaluated; correct it",
         DecisionOutcome::ApprovalRequired => "a second operator must approve it: `ward approve`",
         DecisionOutcome::Impossible => {
             "there is no such request: `ward policy schema` shows which roles make it, and on what"

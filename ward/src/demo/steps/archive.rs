@@ -47,7 +47,7 @@ pub(super) async fn run(
     let structure = archive.verify_structure()?;
     let report = archive.verify(Filter::default(), &client).await?;
     if !structure.is_sound() || !report.is_sound() {
-        return Err(broken("the archive is not sound"));
+        return Err(broken("the archive fails verification"));
     }
     let verified = format!(
         "{} objects open, {} gaps, nothing is missing",

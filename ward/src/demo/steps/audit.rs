@@ -18,7 +18,7 @@ pub(super) async fn run(narration: &mut Narration, stack: &DemoStack<'_>) -> Res
     let checked = narration.during("checking", checking).await?;
     if !checked.succeeded {
         return Err(broken(format!(
-            "the logs are not sound: {}",
+            "the logs fail verification: {}",
             checked.stderr
         )));
     }
@@ -62,7 +62,7 @@ pub(super) async fn run(narration: &mut Narration, stack: &DemoStack<'_>) -> Res
     let checked = ward(dir, &verify).await?;
     let verdict = parsed(&checked.stdout)?;
     let Some((node, line)) = finding(&verdict).filter(|_| !checked.succeeded) else {
-        return Err(broken("a changed log was not found out"));
+        return Err(broken("a changed log was not detected"));
     };
     let changed = format!("one letter of an exported copy: found, in line {line} of {node}");
     narration.report("changed", changed);

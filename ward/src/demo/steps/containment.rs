@@ -28,7 +28,12 @@ pub(super) async fn run(
     let begun = sys::clock::monotonic();
     let cutting = timeout(TIMEOUT, contain(&client, &mut monitor));
     let cut = narration.during("containing", cutting).await;
-    let cut = cut.map_err(|_| broken("the order is not complete, or the connection stands"))??;
+    let cut = cut.map_err(|_| {
+        broken(
+            "the order is not complete, or the connection is still \
+        open",
+        )
+    })??;
     let took = begun.elapsed();
     narration.report(
         "cut",
@@ -38,7 +43,7 @@ pub(super) async fn run(
         ),
     );
     let complete = format!(
-        "every gateway said that it forwards nothing, after {}",
+        "every gateway confirmed that it forwards nothing, after {}",
         time(took)
     );
     narration.report("complete", complete);

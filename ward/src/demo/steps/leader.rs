@@ -107,7 +107,7 @@ async fn leader(client: &Client) -> Result<(u64, Pid), Failure> {
         .and_then(|node| node.pid)
         .and_then(|pid| i32::try_from(pid).ok());
     let found = node.map(|node| node.id.0).zip(pid.and_then(Pid::from_raw));
-    found.ok_or_else(|| Failure::new(Reason::UNAVAILABLE, "nobody says who leads"))
+    found.ok_or_else(|| Failure::new(Reason::UNAVAILABLE, "no node reports a leader"))
 }
 
 /// Makes a key, as soon as there is a leader who can.

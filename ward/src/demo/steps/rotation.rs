@@ -15,7 +15,7 @@ pub(super) async fn run(
     narration: &mut Narration,
     stack: &mut DemoStack<'_>,
 ) -> Result<(), Failure> {
-    narration.step("The monitor's key is rotated while it goes on");
+    narration.step("The monitor's key is rotated while it sends");
     let client = stack.client()?;
     let before = client.describe_key(MONITOR_KEY).await?.primary_version;
     let begun = sys::clock::monotonic();
@@ -57,7 +57,7 @@ pub(super) async fn run(
         .collect();
     narration.report("archived", format!("objects: {}", lines.join(", ")));
     if objects.len() != 2 {
-        return Err(broken("the new version is not at work"));
+        return Err(broken("the new version is not in use"));
     }
     Ok(())
 }

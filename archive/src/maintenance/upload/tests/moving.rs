@@ -74,7 +74,10 @@ fn evicted_segments_free_capacity() {
     assert!(!has_capacity("mon-1") && !has_capacity("ct-1"));
     run_pass(&mut worker(&rig, &store, Some(30)), 31);
     run_retention(&rig, 31);
-    assert!(has_capacity("mon-1") && !has_capacity("ct-1"), "the newest one stays");
+    assert!(
+        has_capacity("mon-1") && !has_capacity("ct-1"),
+        "the newest one stays"
+    );
 }
 
 #[test]

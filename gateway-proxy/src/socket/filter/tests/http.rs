@@ -102,7 +102,12 @@ fn a_request_cannot_hide_in_a_body_that_is_not_expected() {
             "Content-Length: 18\r\n\r\nPUT / HTTP/1.1\r\n\r\n",
             "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
         ] {
-            super::refuses(Protocol::Http, ANY, [&empty, &request_with(body)], "malformed");
+            super::refuses(
+                Protocol::Http,
+                ANY,
+                [&empty, &request_with(body)],
+                "malformed",
+            );
         }
     }
 }
@@ -118,7 +123,9 @@ fn a_refusal_is_sent_after_all_pending_responses() {
             request("GET /admin", "\r\n"),
         ];
         show(&mut enforcer, &stream.concat(), 1000);
-        responses.iter().for_each(|it| enforcer.observe_response(it));
+        responses
+            .iter()
+            .for_each(|it| enforcer.observe_response(it));
         let rejection = enforcer.rejection_message()?;
         Some(String::from_utf8(rejection).unwrap())
     };

@@ -159,7 +159,10 @@ fn each_version_gets_its_own_refusal() {
         rejection(5, connect(5, Some("a"))).unwrap(),
         [0x20, 3, 0, 0x87, 0]
     );
-    assert_eq!(rejection(4, connect(4, Some("a"))).unwrap(), [0x20, 2, 0, 5]);
+    assert_eq!(
+        rejection(4, connect(4, Some("a"))).unwrap(),
+        [0x20, 2, 0, 5]
+    );
 }
 
 #[test]

@@ -107,7 +107,11 @@ fn a_job_is_complete_when_no_gateway_has_anything_left_and_not_before() {
         assert_eq!(state.job().state, RewrapState::Running, "{gateway} {left}");
     }
     let reported = state.index.rewrap_progress(&key_id, "core-a").unwrap();
-    assert_eq!((reported.total, reported.left), (3, 0), "what was left is done");
+    assert_eq!(
+        (reported.total, reported.left),
+        (3, 0),
+        "what was left is done"
+    );
     state.run(progress("core-b", 1, 0, false)).unwrap();
     assert_eq!(state.job().state, RewrapState::Complete);
     assert_eq!(state.job().ended_ms, START);
