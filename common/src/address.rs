@@ -79,8 +79,11 @@ impl fmt::Display for HostPort {
 /// Whether this may be a host name or an IPv4 address; whether it exists is known when it is used.
 /// It is the system's resolver that decides: it also reads `192.168.001.007`.
 fn is_host(text: &str) -> bool {
-    let is_foreign = |c: char| c.is_whitespace() || c.is_control() || ":[]/".contains(c);
-    (1..=HOST_BYTES_MAX).contains(&text.len()) && !text.contains(is_foreign)
+    // Names in /etc/hosts may have letters beyond ASCII.
+    let is_visible = |c: char| c.is_ascii_graphic() || c.is_alphanumeric();
+    (1..=HOST_BYTES_MAX).contains(&text.len())
+        && text.chars().all(is_visible)
+        && !text.contains([':', '[', ']', '/'])
 }
 
 /// RFC 1035: a host name has at most 255 octets.
@@ -110,6 +113,7 @@ mod tests {
             ("node-1.ward:0", "node-1.ward", 0),
             ("a-b.c_d.:80", "a-b.c_d.", 80),
             ("192.168.001.007:104", "192.168.001.007", 104),
+            ("röntgen:104", "röntgen", 104),
             ("[::1]:65535", "::1", 65535),
             ("[fe80::1%2]:1", "fe80::1%2", 1),
         ] {
@@ -131,6 +135,8 @@ mod tests {
             ("::1:80", BadHost),
             ("two words:80", BadHost),
             ("a/b:80", BadHost),
+            ("zero\u{200b}width:80", BadHost),
+            ("right\u{202e}to-left:80", BadHost),
             ("[]:80", BadHost),
             ("[127.0.0.1]:80", BadHost),
         ] {

@@ -1,11 +1,10 @@
-//! A device's way: `DEVICE:PROTOCOL@LISTEN=UPSTREAM`, as typed after `--route`.
+//! A device's route: `DEVICE:PROTOCOL@LISTEN=UPSTREAM`, as typed after `--route`.
 //!
 //! Parsed by clap into types that cannot be wrong; `up` takes those types inside.
 
 mod device;
 
 use std::fmt;
-use std::net::{Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
 use common::address::HostPort;
@@ -97,23 +96,7 @@ fn protocol(text: &str) -> Result<Protocol, String> {
 }
 
 fn named(part: &str, text: &str) -> Result<HostPort, String> {
-    let address: HostPort = text.parse().map_err(|error| format!("{part}: {error}"))?;
-    let host = address.host();
-    if let Ok(number) = host.parse::<Ipv6Addr>() {
-        // One spelling of an address: it is a part of the service's name, which policies quote.
-        let canonical = format!("[{number}]:{}", address.port());
-        return canonical
-            .parse()
-            .map_err(|error| format!("{part}: {error}"));
-    }
-    // Mistyped; as a name it would fail only when it is used.
-    let is_number = host
-        .bytes()
-        .all(|byte| byte.is_ascii_digit() || byte == b'.');
-    match is_number && host.parse::<Ipv4Addr>().is_err() {
-        true => Err(format!("{part}: `{host}` is no IPv4 address")),
-        false => Ok(address),
-    }
+    crate::address::parse(text).map_err(|error| format!("{part}: {error}"))
 }
 
 #[cfg(test)]

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
-use common::address::{AddressError, HostPort};
 use common::identity::Role;
 use kms_client::model::GatewayRole;
 use zeroize::Zeroizing;
@@ -155,10 +154,7 @@ fn token(text: &str) -> Result<Zeroizing<String>, std::convert::Infallible> {
 
 /// As typed, once it is an address with a port that is not 0.
 fn endpoint(text: &str) -> Result<String, String> {
-    let address: HostPort = text
-        .parse()
-        .map_err(|error: AddressError| error.to_string())?;
-    match address.port() {
+    match crate::address::parse(text)?.port() {
         0 => Err("the port cannot be 0".to_owned()),
         _ => Ok(text.to_owned()),
     }
