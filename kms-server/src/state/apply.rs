@@ -8,7 +8,7 @@ use super::{Idempotency, Outcome, Proposal, Refusal, Writes};
 use crate::state::context::ApplyContext;
 use crate::state::limits::IDEMPOTENCY_SWEEP_MAX;
 use crate::state::{
-    Counters, IDEMPOTENCY_RETENTION_MS, IdempotencyRecord, Index, Record, RecordId,
+    Counters, FORMAT_FIRST, IDEMPOTENCY_RETENTION_MS, IdempotencyRecord, Index, Record, RecordId,
 };
 
 /// What an entry did: its answer, and the records it changes.
@@ -119,7 +119,10 @@ pub(crate) fn check_format(index: &Index, command: &Command) -> Result<(), Refus
 
 fn check_needed(index: &Index, needed: u32) -> Result<(), Refusal> {
     match index.cluster() {
-        Some(cluster) if needed > cluster.format_version => Err(Refusal::FormatNewer),
+        // A log that the release raised to its format begins with a lower one, and is replayed.
+        Some(cluster) if needed > cluster.format_version.max(FORMAT_FIRST) => {
+            Err(Refusal::FormatNewer)
+        }
         Some(_) | None => Ok(()),
     }
 }
@@ -197,5 +200,21 @@ mod tests {
         assert_eq!(check_needed(&index, FORMAT_VERSION), Ok(()));
         let newer = check_needed(&index, FORMAT_VERSION + 1);
         assert_eq!(newer, Err(Refusal::FormatNewer));
+    }
+
+    #[test]
+    fn released_commands_apply_in_a_log_that_begins_with_a_lower_format() {
+        let mut first = begin();
+        let Command::Genesis(genesis) = &mut first else {
+            panic!("not the first command");
+        };
+        genesis.format_version = FORMAT_FIRST - 1;
+        let mut index = Index::default();
+        let begun = apply(&index, 1, &Proposal::internal(1, first));
+        for (id, record) in begun.writes.into_vec() {
+            index.put(id, record);
+        }
+        assert_eq!(check_needed(&index, FORMAT_FIRST), Ok(()));
+        assert!(check_needed(&index, FORMAT_FIRST + 1).is_err());
     }
 }
