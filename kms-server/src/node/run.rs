@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::identity::IdentityDir;
+use futures::future::LocalBoxFuture;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
@@ -32,13 +33,18 @@ use crate::node::{
 ///
 /// # Errors
 /// When it cannot start; see [`NodeError`].
-pub async fn run(config: Config, supervised: bool) -> Result<(), NodeError> {
-    // Before anything slow, so that a signal during the start is not lost.
-    let stop_requested = sys::shutdown::requested(supervised);
-    run_until(config, async move {
-        stop_requested.await.map_err(NodeError::Shutdown)
+#[inline(never)]
+pub fn run(config: Config, supervised: bool) -> LocalBoxFuture<'static, Result<(), NodeError>> {
+    // An `async fn` is compiled in the crate that polls it. Boxed here, the node is compiled once,
+    // and with this crate's optimisation level instead of the tool's.
+    Box::pin(async move {
+        // Before anything slow, so that a signal during the start is not lost.
+        let stop_requested = sys::shutdown::requested(supervised);
+        run_until(config, async move {
+            stop_requested.await.map_err(NodeError::Shutdown)
+        })
+        .await
     })
-    .await
 }
 
 /// Runs the node until `stop` ends.
