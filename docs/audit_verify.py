@@ -50,7 +50,7 @@ for node, parts in files.items():
     anchors = [anchor for log in told for anchor in log["anchors"]]
     bad += [f"node {node}: record {it['sequence']} is not the checkpoint that was anchored"
             for it in anchors if signed.get(it["sequence"]) != it["hash"] or it["fork"]]
-    bad += [] if anchors else [f"node {node}: no anchor speaks for its log"]
+    bad += [] if anchors else [f"node {node}: its log has no valid anchor"]
     print(f"node {node}: {head[0]} records, signed to {max(signed, default=0)}")
 removed = {it["node"] for it in logs if it.get("removed") and f"node/{it['node']}" in left}
 stayed = {log["node"] for log in logs if not log.get("removed")} - removed - {*files}

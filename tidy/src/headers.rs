@@ -15,12 +15,12 @@ pub fn check(files: &[File]) -> Vec<Finding> {
 }
 
 fn opens_with_doc(text: &str) -> bool {
-    let mut words = text.lines().next().unwrap_or_default().split_whitespace();
+    let mut terms = text.lines().next().unwrap_or_default().split_whitespace();
     let placeholder = ["placeholder", "todo", "tbd"];
-    words.next() == Some("//!")
-        && words.next().is_some_and(|word| {
-            let word = word.trim_end_matches(['.', ':']).to_lowercase();
-            !placeholder.contains(&word.as_str())
+    terms.next() == Some("//!")
+        && terms.next().is_some_and(|term| {
+            let term = term.trim_end_matches(['.', ':']).to_lowercase();
+            !placeholder.contains(&term.as_str())
         })
 }
 

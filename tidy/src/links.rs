@@ -98,10 +98,10 @@ fn headings(text: &str) -> HashSet<String> {
     let titles = prose(text).filter_map(|(_, line)| line.strip_prefix('#'));
     let anchor = |title: &str| {
         let title = title.trim_start_matches('#').trim().to_lowercase();
-        let kept = title
+        let retained = title
             .chars()
             .filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c));
-        kept.map(|c| if c == ' ' { '-' } else { c }).collect()
+        retained.map(|c| if c == ' ' { '-' } else { c }).collect()
     };
     titles.map(anchor).collect()
 }

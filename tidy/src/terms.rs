@@ -9,8 +9,8 @@ use crate::tree::File;
 /// Where the list is.
 pub const LIST: &str = "tidy/words.txt";
 
-/// Finds modules, types, functions, constants and fields that are named by a listed word. Functions
-/// of tests are sentences, and left out.
+/// Finds modules, types, functions, constants, fields, variables and import aliases that are named
+/// by a listed word. Functions of tests are sentences, and left out.
 pub fn check(files: &[File]) -> Vec<Finding> {
     let Some(list) = files.iter().find(|file| file.path == LIST) else {
         return vec![Finding::new(LIST, 1, "the list of words is missing")];
@@ -166,6 +166,22 @@ impl<'ast> Visit<'ast> for Names {
         visit::visit_variant(self, variant);
     }
 
+    fn visit_pat_ident(&mut self, binding: &'ast syn::PatIdent) {
+        self.add(&binding.ident);
+        visit::visit_pat_ident(self, binding);
+    }
+
+    fn visit_item_use(&mut self, item: &'ast syn::ItemUse) {
+        // A public alias is how a released name stays available.
+        if !matches!(item.vis, syn::Visibility::Public(_)) {
+            visit::visit_item_use(self, item);
+        }
+    }
+
+    fn visit_use_rename(&mut self, alias: &'ast syn::UseRename) {
+        self.add(&alias.rename);
+    }
+
     fn visit_field(&mut self, field: &'ast syn::Field) {
         field.ident.iter().for_each(|name| self.add(name));
     }
@@ -190,6 +206,9 @@ mod tests {
             "struct A { last_told: u8 }",
             "const TOLD_MAX: u8 = 1;",
             "fn told() {}",
+            "fn a(told: u8) {}",
+            "fn a() { let told = 1; }",
+            "use a::Reported as Told;",
             "impl A { fn is_told() {} }",
             "trait A { fn go_on(); }",
             "impl A { const TOLD: u8 = 1; }",
@@ -203,7 +222,7 @@ mod tests {
         for definition in [
             "#[test] fn it_is_told() {}",
             "#[tokio::test] async fn it_is_told() {}",
-            "fn go() { let told = 1; }",
+            "pub use a::Reported as Told;",
             "struct Toldness;",
             "fn told_before() {}",
             "fn go_and_on() {}",

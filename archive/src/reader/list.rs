@@ -69,7 +69,7 @@ impl Objects {
                         self.order.begin(begun);
                     }
                 } else {
-                    self.order.goes_on(&fragment.object, length);
+                    self.order.continues(&fragment.object, length);
                 }
                 if let Some(trailer) = fragment.trailer {
                     self.order.end(&fragment.object, trailer);

@@ -49,7 +49,7 @@ impl ReorderBuffer {
     }
 
     /// An object has so many sealed bytes more.
-    pub(super) fn goes_on(&mut self, object: &ObjectId, bytes: usize) {
+    pub(super) fn continues(&mut self, object: &ObjectId, bytes: usize) {
         if let Some(Slot::Open(begun)) = self.slot(object) {
             begun.sealed_bytes += bytes as u64;
         }

@@ -56,10 +56,10 @@ impl IndexBuilder {
             begins: Vec::new(),
             outline: Vec::new(),
         };
-        for goes_on in before.into_iter().flat_map(|before| &before.open) {
-            let named = before.and_then(|before| before.devices.get(goes_on.device as usize));
+        for continues in before.into_iter().flat_map(|before| &before.open) {
+            let named = before.and_then(|before| before.devices.get(continues.device as usize));
             let device = builder.device_index(named.map_or("", |share| &share.device));
-            builder.begin(goes_on.object, goes_on.flow, device);
+            builder.begin(continues.object, continues.flow, device);
         }
         builder
     }

@@ -56,7 +56,7 @@ pub(crate) fn due(device_table: &DeviceTable) {
 }
 
 /// One end of a flow learns of a reset, also without reading.
-pub(crate) fn hears_reset(name: &str, tcp: &TcpStream) {
+pub(crate) fn receives_reset(name: &str, tcp: &TcpStream) {
     let poll_timeout = Timespec {
         tv_sec: TIMEOUT.as_secs() as i64,
         tv_nsec: 0,
@@ -121,10 +121,10 @@ fn an_order_at_either_half_cuts_every_flow_at_both_ends() {
         order(device_table, 1, ContainLevel::Isolate);
         due(device_table);
         for (device, server) in [&mut idle, &mut stalled_server, &mut stalled_device] {
-            hears_reset("device", device);
-            hears_reset("server", server);
+            receives_reset("device", device);
+            receives_reset("server", server);
         }
-        hears_reset("server", &streaming.1);
+        receives_reset("server", &streaming.1);
         assert_eq!(stream.join().unwrap(), ErrorKind::ConnectionReset);
         refused(&pair);
         order(device_table, 2, ContainLevel::None);
@@ -140,8 +140,8 @@ fn a_restricted_device_reaches_only_the_services_of_the_order() {
     let mut live = pair.connect();
     pass(&mut live.0, &mut live.1, b"before");
     stand(&pair.core_devices, 1, ContainLevel::Restrict, "pacs", 3600);
-    hears_reset("device", &live.0);
-    hears_reset("server", &live.1);
+    receives_reset("device", &live.0);
+    receives_reset("server", &live.1);
     refused(&pair);
     stand(&pair.core_devices, 2, ContainLevel::Restrict, "lab", 3600);
     let mut named = pair.connect();

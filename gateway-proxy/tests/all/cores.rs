@@ -239,10 +239,10 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
 #[test]
 fn after_a_network_failure_of_the_edge_a_flow_resumes_whichever_core_returns_first() {
     // Where a try begins between the two, it fails and the flow is reset, rightly: then once more.
-    assert!((0..5).any(|_| goes_on_after_a_pause()));
+    assert!((0..5).any(|_| continues_after_a_pause()));
 }
 
-fn goes_on_after_a_pause() -> bool {
+fn continues_after_a_pause() -> bool {
     let two = Two::new();
     let [first, second] = [two.house.tunnel, two.second].map(|core| {
         let relay = Relay::start();

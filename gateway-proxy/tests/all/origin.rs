@@ -7,7 +7,7 @@ use gateway_proxy::config::file::ProxyVersion;
 use gateway_proxy::limits::PROXY_HEADER_TIMEOUT;
 use kms_client::model::ContainLevel;
 
-use crate::contain::{due, hears_reset, order};
+use crate::contain::{due, order, receives_reset};
 use crate::pair::{Pair, Setup, TIMEOUT, accept, pass};
 
 const VERSIONS: [ProxyVersion; 2] = [ProxyVersion::V1, ProxyVersion::V2];
@@ -49,7 +49,7 @@ pub(crate) fn is_reset(tcp: &mut TcpStream) {
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
 }
 
-pub(crate) fn hears_nothing(server: &std::net::TcpListener) {
+pub(crate) fn receives_nothing(server: &std::net::TcpListener) {
     server.set_nonblocking(true).unwrap();
     assert_eq!(server.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
 }
@@ -121,7 +121,7 @@ fn another_device_behind_the_same_proxy_is_not_taken_for_the_device() {
         sibling.write_all(&sent).unwrap();
         is_reset(&mut sibling);
     }
-    hears_nothing(&pair.server);
+    receives_nothing(&pair.server);
 }
 
 /// Mutation: a flow for every header.
@@ -146,7 +146,7 @@ fn a_health_check_of_a_proxy_opens_no_flow() {
         proxy.shutdown(Shutdown::Write).unwrap();
         assert_eq!(proxy.read(&mut [0]).unwrap(), 0, "a clean end");
     }
-    hears_nothing(&pair.server);
+    receives_nothing(&pair.server);
 }
 
 /// Mutation: a header that is held as a whole, or cut where the place for it ends.
@@ -193,7 +193,7 @@ fn a_connection_without_its_header_is_reset() {
     slow.write_all(b"PROXY TCP4 192.0.2.7").unwrap();
     is_reset(&mut slow);
     assert!(begun.elapsed() >= PROXY_HEADER_TIMEOUT * 9 / 10);
-    hears_nothing(&pair.server);
+    receives_nothing(&pair.server);
 }
 
 #[test]
@@ -209,9 +209,9 @@ fn an_order_does_not_wait_for_a_header() {
     silent
         .write_all(&header(ProxyVersion::V1, source, pair.edge))
         .unwrap();
-    hears_reset("device", &silent);
+    receives_reset("device", &silent);
     assert!(begun.elapsed() < PROXY_HEADER_TIMEOUT / 2);
-    hears_nothing(&pair.server);
+    receives_nothing(&pair.server);
 }
 
 /// Mutation: `AllowedSources::have` that is always true.
@@ -228,8 +228,8 @@ fn a_connection_from_another_address_is_reset_on_both_gateways() {
     let mut server = TcpStream::connect(pair.reverse).unwrap();
     server.set_read_timeout(Some(TIMEOUT)).unwrap();
     is_reset(&mut server);
-    hears_nothing(&pair.server);
-    hears_nothing(&pair.device_server);
+    receives_nothing(&pair.server);
+    receives_nothing(&pair.device_server);
     // From where it may, it is forwarded.
     let mut device = connect_from("127.0.0.2", pair.edge);
     pass(&mut device, &mut accept(&pair.server), b"question");

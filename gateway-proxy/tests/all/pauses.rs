@@ -10,7 +10,7 @@ use crate::pair::{Setup, TIMEOUT, until};
 use crate::resume::{exchange, finish, is_reset, resumable};
 
 /// It is not reset, and does not end.
-fn hears_nothing(tcp: &mut TcpStream) {
+fn receives_nothing(tcp: &mut TcpStream) {
     tcp.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
     let error = tcp.read(&mut [0]).expect_err("something was heard");
     assert_eq!(error.kind(), ErrorKind::WouldBlock);
@@ -68,7 +68,7 @@ fn a_flow_of_a_former_core_process_survives_a_pause_of_its_path() {
     until("the edge asks", || {
         (relay.connections() > before).then_some(())
     });
-    hears_nothing(&mut device);
+    receives_nothing(&mut device);
     relay.pass_packets();
     exchange(&mut device, &mut server, 2);
     finish(device, server);
@@ -83,7 +83,7 @@ fn a_flow_survives_a_path_that_refuses_for_a_moment() {
     exchange(&mut device, &mut server, 1);
     relay.refuse();
     relay.reset();
-    hears_nothing(&mut device);
+    receives_nothing(&mut device);
     relay.listen_again();
     exchange(&mut device, &mut server, 2);
     finish(device, server);

@@ -6,7 +6,6 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use rustix::net::Shutdown as Ways;
 use socket2::{SockFilter, SockRef};
 
 use crate::pair::{nobody, reset_when_dropped, until};
@@ -133,7 +132,7 @@ impl Relay {
 
     /// Refuses new tunnels, as a port without a listener does. Existing ones stay.
     pub(crate) fn refuse(&self) {
-        rustix::net::shutdown(&self.0.listener, Ways::Both).unwrap();
+        rustix::net::shutdown(&self.0.listener, rustix::net::Shutdown::Both).unwrap();
     }
 
     /// Takes tunnels again.

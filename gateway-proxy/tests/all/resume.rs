@@ -14,7 +14,7 @@ use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
 use crate::bytes::both_directions;
-use crate::contain::{allow, due, fill, hears_reset, order};
+use crate::contain::{allow, due, fill, order, receives_reset};
 use crate::pair::{Pair, Setup, accept, device_tls, pass, reset_when_dropped, until};
 use crate::relay::Relay;
 
@@ -215,7 +215,7 @@ fn an_order_cuts_a_flow_between_its_tunnels_at_either_half() {
         for (device_table, tcp) in [(&pair.edge_devices, &device), (&pair.core_devices, &server)] {
             end(device_table);
             due(device_table);
-            hears_reset("leg", tcp);
+            receives_reset("leg", tcp);
         }
         assert!(begun.elapsed() < RESUME_HOLD / 2);
     }

@@ -17,7 +17,7 @@ use gateway_proxy::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
-use crate::contain::{Full, allow, due, hears_reset, order};
+use crate::contain::{Full, allow, due, order, receives_reset};
 use crate::pair::{Pair, Setup, TIMEOUT, accept, device_tls, nobody, pass, reset, until};
 
 fn reversed() -> Setup {
@@ -303,14 +303,14 @@ fn a_server_that_waited_long_for_a_tunnel_waits_for_the_answer_too() {
     let (pair, device) = without_certificate();
     let mut server = server(&pair);
     let begun = sys::clock::monotonic();
-    hears_nothing_for(&mut server, OFFER_TIMEOUT - OFFER_ANSWER_TIMEOUT / 2);
+    receives_nothing_for(&mut server, OFFER_TIMEOUT - OFFER_ANSWER_TIMEOUT / 2);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut tunnel = runtime.block_on(offer(&pair, &device, "back"));
     let Ok(TunnelRequest::Flow(number, _)) = runtime.block_on(next_request(&mut tunnel)) else {
         panic!("the core opens no flow");
     };
     let rest = OFFER_TIMEOUT.saturating_sub(begun.elapsed());
-    hears_nothing_for(&mut server, rest + Duration::from_millis(500));
+    receives_nothing_for(&mut server, rest + Duration::from_millis(500));
     tunnel.queue(number, &ControlFrame::OpenOk).unwrap();
     let mut data = frame::data_header(number, 4).to_vec();
     data.extend_from_slice(b"late");
@@ -341,7 +341,7 @@ fn a_flow_that_is_opened_again_has_another_key() {
     assert!(first.key != second.key);
 }
 
-fn hears_nothing_for(server: &mut TcpStream, time: Duration) {
+fn receives_nothing_for(server: &mut TcpStream, time: Duration) {
     server.set_read_timeout(Some(time)).unwrap();
     let error = server.read(&mut [0]).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::WouldBlock);
@@ -374,8 +374,8 @@ fn an_order_at_either_half_cuts_the_flow_at_both_ends() {
         pass(&mut server_end, &mut device, b"half a picture");
         order(device_table, 1, ContainLevel::Isolate);
         due(device_table);
-        hears_reset("server", &server_end);
-        hears_reset("device", &device);
+        receives_reset("server", &server_end);
+        receives_reset("device", &device);
         is_reset(server(&pair));
         pair.device_server.set_nonblocking(true).unwrap();
         let error = pair.device_server.accept().unwrap_err();
@@ -520,6 +520,6 @@ fn is_cut(server: &TcpStream, device_table: &DeviceTable, limit: Duration) {
     let ordered = sys::clock::monotonic();
     order(device_table, 1, ContainLevel::Isolate);
     due(device_table);
-    hears_reset("server", server);
+    receives_reset("server", server);
     assert!(ordered.elapsed() < limit, "{:?}", ordered.elapsed());
 }

@@ -7,7 +7,7 @@ use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use gateway_proxy::config::file::ProxyVersion;
 
 use crate::house::{HOUR, House, get};
-use crate::origin::{connect_from, header, hears_nothing, is_reset};
+use crate::origin::{connect_from, header, is_reset, receives_nothing};
 use crate::pair::{accept, pass, until};
 
 pub(crate) const DEVICES: [(&str, &str); 2] = [("mon-1", "127.0.0.1"), ("mon-2", "127.0.0.2")];
@@ -99,7 +99,7 @@ fn a_core_refuses_an_address_that_its_service_does_not_name() {
     let _both = house.start_both();
     // The edge lets both through; the core accepts the address for mon-2 only.
     is_reset(&mut connect_from("127.0.0.1", house.route));
-    hears_nothing(&servers[0]);
+    receives_nothing(&servers[0]);
     let mut device = connect_from("127.0.0.2", house.route);
     pass(&mut device, &mut accept(&servers[1]), b"question");
     let page = get(house.core_ops, "/metrics").unwrap();

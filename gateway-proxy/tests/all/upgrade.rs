@@ -318,7 +318,7 @@ impl Manager {
     }
 
     /// Waits for this notification.
-    fn hears(&self, message: &str) {
+    fn receives(&self, message: &str) {
         while self.messages.recv_timeout(TIMEOUT).expect(message) != message {}
     }
 }
@@ -329,16 +329,16 @@ fn the_service_manager_is_notified_of_the_main_process() {
     let house = House::new();
     let manager = Manager::new(&house);
     let mut former = start_with(None, &manager.path, &house.config("edge"));
-    manager.hears("READY=1");
+    manager.receives("READY=1");
     let successor = Successor::of(&house, "edge");
-    manager.hears(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
+    manager.receives(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
     // Without a flow the old one has ended, so that these notifications are the new one's.
     let ended = until("the old process ends", || {
         while manager.messages.try_recv().is_ok() {}
         former.0.try_wait().unwrap()
     });
     assert!(ended.success());
-    manager.hears("WATCHDOG=1");
+    manager.receives("WATCHDOG=1");
 }
 
 /// The new process says nothing while it waits, and one that is the gateway must.
@@ -351,19 +351,19 @@ fn a_core_with_an_archive_is_the_gateway_until_it_has_ended() {
     let manager = Manager::new(&house);
     let _edge = start(&house.config("edge"), &[]);
     let mut core = start_with(None, &manager.path, &house.config("core"));
-    manager.hears("READY=1");
+    manager.receives("READY=1");
     until("the edge is ready", || {
         get(house.edge_ops, "/ready").filter(|page| page.contains("200"))
     });
     let (mut device, mut server) = house.connect();
     pass(&mut device, &mut server, b"half a message");
     let successor = Successor::of(&house, "core");
-    manager.hears(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
+    manager.receives(&format!("MAINPID={}", successor.0.as_raw_nonzero()));
     server.set_nonblocking(true).unwrap();
     let cut = server.read(&mut [0]).unwrap_err();
     assert_eq!(cut.kind(), ErrorKind::ConnectionReset, "its time was over");
     assert_eq!(core.exit_code(), Some(0));
-    manager.hears("READY=1");
+    manager.receives("READY=1");
 }
 
 /// Mutation: a link that is followed when the gateway starts, as `current_exe` does.

@@ -16,7 +16,7 @@ use sys::task::AbortOnDrop;
 use tokio::sync::{OnceCell, mpsc, oneshot};
 use tonic::{Code, Response, Status, Streaming};
 use ward_proto::v1;
-use ward_proto::v1::batch_result::Result as Made;
+use ward_proto::v1::batch_result::Result as BatchOutcome;
 use ward_proto::v1::batch_service_client::BatchServiceClient;
 
 use super::call::Attempt;
@@ -244,7 +244,7 @@ fn ended() -> Status {
 /// another node.
 fn shared_refusal(answers: &[v1::UseKeysResponse]) -> Option<Status> {
     let refusal = |answer: &v1::UseKeysResponse| match &answer.result.as_ref()?.result {
-        Some(Made::Refused(refusal)) => Some(refusal.clone()),
+        Some(BatchOutcome::Refused(refusal)) => Some(refusal.clone()),
         Some(_) | None => None,
     };
     let first = refusal(answers.first()?)?;

@@ -8,7 +8,7 @@ use common::signature::Signature;
 use envelope::id::KeyVersion;
 use envelope::secret::SecretBytes;
 use ward_proto::v1;
-use ward_proto::v1::batch_result::Result as Made;
+use ward_proto::v1::batch_result::Result as BatchOutcome;
 
 use super::{
     DataKeys, Decrypted, Encrypted, Mac, UnwrappedDataKey, WrappedDataKeys, data_key_from_wire,
@@ -44,19 +44,21 @@ impl TryFrom<v1::BatchResult> for BatchResult {
     fn try_from(answer: v1::BatchResult) -> Result<Self, Error> {
         Ok(
             match answer.result.ok_or_else(|| malformed_answer("result"))? {
-                Made::Refused(refusal) => return Err(refused(refusal)),
-                Made::Encrypt(made) => Self::Encrypted(made.try_into()?),
-                Made::ReEncrypt(made) => Self::Encrypted(made.try_into()?),
-                Made::Decrypt(made) => Self::Decrypted(made.try_into()?),
-                Made::GenerateDataKey(made) => Self::DataKeys(made.try_into()?),
-                Made::GenerateDataKeyWithoutPlaintext(made) => {
+                BatchOutcome::Refused(refusal) => return Err(refused(refusal)),
+                BatchOutcome::Encrypt(made) => Self::Encrypted(made.try_into()?),
+                BatchOutcome::ReEncrypt(made) => Self::Encrypted(made.try_into()?),
+                BatchOutcome::Decrypt(made) => Self::Decrypted(made.try_into()?),
+                BatchOutcome::GenerateDataKey(made) => Self::DataKeys(made.try_into()?),
+                BatchOutcome::GenerateDataKeyWithoutPlaintext(made) => {
                     Self::WrappedDataKeys(made.try_into()?)
                 }
-                Made::UnwrapDataKey(made) => Self::DataKey(made.try_into()?),
-                Made::Sign(made) => Self::Signature(signature_from_wire(made)?),
-                Made::GenerateMac(made) => Self::Mac(made.try_into()?),
-                Made::Verify(_) | Made::VerifyMac(_) => Self::Verified,
-                Made::GenerateRandom(made) => Self::Random(SecretBytes::new(made.random.into())),
+                BatchOutcome::UnwrapDataKey(made) => Self::DataKey(made.try_into()?),
+                BatchOutcome::Sign(made) => Self::Signature(signature_from_wire(made)?),
+                BatchOutcome::GenerateMac(made) => Self::Mac(made.try_into()?),
+                BatchOutcome::Verify(_) | BatchOutcome::VerifyMac(_) => Self::Verified,
+                BatchOutcome::GenerateRandom(made) => {
+                    Self::Random(SecretBytes::new(made.random.into()))
+                }
             },
         )
     }

@@ -165,7 +165,7 @@ fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
         site.set(Offset::Ahead(ahead));
         for (folder, before) in due.iter().zip(before) {
             let after = wait_for(folder, || {
-                live.goes_on();
+                live.continues();
                 let after = site.facts(folder);
                 // By the new time: a node that has not noticed it yet issues one by the old time.
                 let now_ms = sys::clock::wall_ms() + ahead.as_millis() as u64;
@@ -180,13 +180,13 @@ fn certificates_are_renewed_before_half_their_lifetime_without_ending_flows() {
         }
         // New flows use the new ones.
         wait_for("another flow", || {
-            live.goes_on();
+            live.continues();
             let mut flow = TcpStream::connect(site.device).ok()?;
             flow.write_all(b"new").ok()?;
             flow.read_exact(&mut [0; 3]).ok()
         });
     }
-    live.goes_on();
+    live.continues();
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn a_clock_that_is_set_right_in_the_middle_of_the_work_stops_nothing() {
     site.set(Offset::None);
     for folder in FOLDERS {
         wait_for(folder, || {
-            live.goes_on();
+            live.continues();
             let facts = site.facts(folder);
             (!facts.is_expired(sys::clock::wall_ms())).then_some(())
         });
@@ -211,7 +211,7 @@ fn a_clock_that_is_set_right_in_the_middle_of_the_work_stops_nothing() {
     let sealed = site.encrypt();
     let decrypted = site.stack.ward_with(&["decrypt"], &sealed);
     assert_eq!(succeeded(&["decrypt"], decrypted), b"kept");
-    live.goes_on();
+    live.continues();
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn an_expired_identity_is_renewed_or_must_join_again() {
     let before = IdentityDir::new(&present).load().unwrap().facts().clone();
 
     stack.clock().set(Offset::Ahead(3 * DAY));
-    hears_a_renewal_alone(&present);
+    receives_a_renewal_alone(&present);
     encrypt_as(&stack, &present).unwrap();
     let after = IdentityDir::new(&present).load().unwrap().facts().clone();
     assert_eq!(after.spki_sha256, before.spki_sha256);
@@ -302,7 +302,7 @@ impl Live {
         Self(TcpStream::connect(device).unwrap())
     }
 
-    fn goes_on(&mut self) {
+    fn continues(&mut self) {
         let mut back = [0; 4];
         self.0.write_all(b"live").unwrap();
         self.0.read_exact(&mut back).unwrap();
@@ -329,7 +329,7 @@ fn enroll(stack: &Stack, folder: &Path) {
 }
 
 /// With a certificate that has expired by the node's clock, and without the library's own renewal.
-fn hears_a_renewal_alone(folder: &Path) {
+fn receives_a_renewal_alone(folder: &Path) {
     let dir = IdentityDir::new(folder);
     let client = Client::builder()
         .identity(dir.load().unwrap())

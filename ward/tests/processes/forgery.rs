@@ -46,11 +46,7 @@ pub(crate) fn are_found(stack: &Stack, genuine: &[u8], ca_sha256: &str) {
 
     let mut unanchored = genuine.clone();
     unanchored.logs(|log| log["anchors"] = json!([]));
-    auditor.refuses(
-        "unanchored",
-        &unanchored,
-        "no valid anchor|no anchor speaks",
-    );
+    auditor.refuses("unanchored", &unanchored, "no valid anchor");
 
     let mut empty = genuine.clone();
     empty.0.retain(|(section, _)| section["node"].is_null());

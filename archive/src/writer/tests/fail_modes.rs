@@ -42,7 +42,7 @@ fn small_rig() -> TestArchive {
 }
 
 /// Whether bytes of the flow would be read now, in both directions alike.
-fn goes_on(flow: &mut TestFlow) -> bool {
+fn continues(flow: &mut TestFlow) -> bool {
     let mut context = Context::from_waker(Waker::noop());
     let to_service = flow.taps.to_service.poll_ready(&mut context).is_ready();
     let to_device = flow.taps.to_device.poll_ready(&mut context).is_ready();
@@ -57,24 +57,29 @@ fn without_a_data_key_a_device_is_blocked_or_has_a_gap_as_configured() {
     let rig = rig();
     rig.keys.withhold(true);
     let (mut scanner, mut monitor) = (rig.open_of("ct-1", Protocol::Hl7), rig.open(Protocol::Hl7));
-    assert!(goes_on(&mut scanner), "a data key may take a moment");
+    assert!(continues(&mut scanner), "a data key may take a moment");
     scanner.taps.to_service.record(&message(1));
     monitor.taps.to_service.record(&message(2));
     until("the scanner to stand still", || {
-        assert!(goes_on(&mut monitor), "it never waits");
-        (!goes_on(&mut scanner)).then_some(())
+        assert!(continues(&mut monitor), "it never waits");
+        (!continues(&mut scanner)).then_some(())
     });
     let mut next = rig.open_of("ct-1", Protocol::Hl7);
-    assert!(!goes_on(&mut next), "so do its further flows");
+    assert!(!continues(&mut next), "so do its further flows");
     rig.close(scanner);
     let gap = until("the gap", || rig.gaps().pop()).gap;
     assert_eq!(
         (gap.device.as_str(), gap.cause),
         ("mon-1", GapCause::NoDataKey)
     );
-    assert!(!goes_on(&mut next), "what its first flow sent still waits");
+    assert!(
+        !continues(&mut next),
+        "what its first flow sent still waits"
+    );
     rig.keys.withhold(false);
-    until("the scanner to go on", || goes_on(&mut next).then_some(()));
+    until("the scanner to go on", || {
+        continues(&mut next).then_some(())
+    });
     rig.flush();
     assert_eq!(
         (rig.objects()[0].device.as_str(), rig.gaps().len()),
@@ -116,13 +121,13 @@ fn without_a_disk_a_device_is_blocked_or_continues_as_configured() {
     rig.keys.renew();
     scanner.taps.to_service.record(&message(1));
     until("the scanner to stand still", || {
-        assert!(goes_on(&mut monitor), "it never waits");
-        (!goes_on(&mut scanner)).then_some(())
+        assert!(continues(&mut monitor), "it never waits");
+        (!continues(&mut scanner)).then_some(())
     });
     monitor.taps.to_service.record(&message(2));
     std::fs::rename(&renamed, rig.path()).unwrap();
     until("the scanner to go on", || {
-        goes_on(&mut scanner).then_some(())
+        continues(&mut scanner).then_some(())
     });
     rig.flush();
     assert_eq!((rig.objects().len(), rig.gaps().len()), (2, 0));
@@ -147,7 +152,7 @@ fn a_device_without_a_data_key_blocks_no_other() {
     let hangs = rig.keys.hang();
     scanner.taps.to_service.record(b"an image");
     until("the scanner to stand still", || {
-        (!goes_on(&mut scanner)).then_some(())
+        (!continues(&mut scanner)).then_some(())
     });
     let woken = Arc::new(Woken::default());
     let waker = Waker::from(Arc::clone(&woken));
@@ -163,7 +168,7 @@ fn a_device_without_a_data_key_blocks_no_other() {
     until("the scanner to be woken", || {
         woken.0.load(Ordering::SeqCst).then_some(())
     });
-    until("it to go on", || goes_on(&mut scanner).then_some(()));
+    until("it to go on", || continues(&mut scanner).then_some(()));
 }
 
 // Mutation: only a disk that answers with an error is at fault.
@@ -174,7 +179,7 @@ fn bytes_lost_to_a_hanging_disk_are_recorded_with_that_cause() {
     let hangs = rig.keys.hang();
     monitor.taps.to_service.record(&message(1));
     until("the scanner to stand still", || {
-        (!goes_on(&mut scanner)).then_some(())
+        (!continues(&mut scanner)).then_some(())
     });
     monitor.taps.to_service.record(&[7; 9_000]);
     monitor.taps.to_service.record(&message(2));
@@ -191,7 +196,7 @@ fn a_missing_data_key_is_requested_again_from_time_to_time() {
     let mut scanner = rig.open_of("ct-1", Protocol::Hl7);
     scanner.taps.to_service.record(&message(1));
     until("the scanner to stand still", || {
-        (!goes_on(&mut scanner)).then_some(())
+        (!continues(&mut scanner)).then_some(())
     });
     let (before, begun) = (rig.keys.requests(), sys::clock::monotonic());
     until("ten tries", || {

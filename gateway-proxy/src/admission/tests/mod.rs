@@ -94,8 +94,8 @@ fn each_containment_level_admits_the_flows_that_it_permits() {
         let device_table = device_table();
         let live = [enter(&device_table, "lab"), enter(&device_table, "pacs")].map(Result::unwrap);
         device_table.apply(&device(), at(1, level));
-        for (name, guard, goes_on) in [("lab", &live[0], lab), ("pacs", &live[1], pacs)] {
-            let expected = if goes_on {
+        for (name, guard, continues) in [("lab", &live[0], lab), ("pacs", &live[1], pacs)] {
+            let expected = if continues {
                 Ok(())
             } else {
                 Err(DenyReason::Contained)

@@ -206,10 +206,10 @@ proptest! {
             Side::new(TunnelSide::Edge, one.clone(), 0),
             Side::new(TunnelSide::Core, other.clone(), 0),
         ];
-        let goes_on = run(&mut sides, &steps);
+        let continues = run(&mut sides, &steps);
         prop_assert!(one.starts_with(&sides[1].delivered));
         prop_assert!(other.starts_with(&sides[0].delivered));
-        if goes_on {
+        if continues {
             prop_assert!(sides[1].delivered == one && sides[0].delivered == other);
         }
     }

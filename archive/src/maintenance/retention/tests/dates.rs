@@ -12,7 +12,7 @@ const BEGIN_MS: u64 = 1_798_761_600_000;
 /// A segment of `mon-1`, written from one day to another. `open` are the objects that continue
 /// behind it, each with whether there is anything of it in here.
 fn written(from_day: u64, to_day: u64, open: &[(u8, bool)]) -> Summary {
-    let goes_on = |(object, grows): &(u8, bool)| OpenObject {
+    let continues = |(object, grows): &(u8, bool)| OpenObject {
         object: ObjectId::from_bytes([*object; 16]),
         flow: FlowId::from_bytes([*object; 16]),
         device: 0,
@@ -29,7 +29,7 @@ fn written(from_day: u64, to_day: u64, open: &[(u8, bool)]) -> Summary {
             objects: 1,
             bytes: 1,
         }],
-        open: open.iter().map(goes_on).collect(),
+        open: open.iter().map(continues).collect(),
     }
 }
 
