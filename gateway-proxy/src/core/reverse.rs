@@ -377,7 +377,7 @@ fn reject(
     if let Some(Line { left_out }) = refusal_line(info.device.as_str(), reason) {
         let source = open.source.map(tracing::field::display);
         tracing::info!(flow = %open.flow, device = %info.device, service = %info.service, source,
-            %reason, left_out, "connection of a server to a device rejected");
+            %reason, left_out, "connection of a server to a device refused");
     }
     let rejecter = shared.rejecter.clone();
     // Owned by the runtime; bounded in number and time by `Rejecter`.

@@ -48,7 +48,7 @@ pub(super) async fn serve(
             // The peer's identity is not known before the handshake is complete.
             if let Some(Line { left_out }) = REFUSED.next(source.ip()) {
                 let error = common::error::with_causes(&error);
-                tracing::info!(%source, error, left_out, "tunnel rejected");
+                tracing::info!(%source, error, left_out, "tunnel refused");
             }
             return;
         }

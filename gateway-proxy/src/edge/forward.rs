@@ -94,7 +94,7 @@ impl ForwardToCore {
         flow_refused(reason);
         if let Some(Line { left_out }) = refusal_line(route.device.as_str(), reason) {
             tracing::info!(device = %route.device, service = %route.service,
-                source = %connection.source, %reason, left_out, "connection of the device rejected");
+                source = %connection.source, %reason, left_out, "connection of the device refused");
         }
         let rejecting = self
             .rejecter

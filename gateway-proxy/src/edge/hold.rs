@@ -58,7 +58,7 @@ impl<'a> Hold<'a> {
             };
             let reason = temporary(opened);
             tracing::info!(flow = %self.info.flow, device = %self.info.device, reason, bytes,
-                "flow rejected and the device has closed the connection; holding what it sent");
+                "flow refused and the device has closed the connection; holding what it sent");
             self.left = Some((Instant::now(), bytes));
         }
         let is_late = self

@@ -215,7 +215,7 @@ pub(crate) fn answer_rejected(
     } = *connection;
     if let Some(Line { left_out }) = refusal_line(device, reason) {
         tracing::info!(flow = %open.flow, %device, service = %open.service, %reason, left_out,
-            "flow rejected");
+            "flow refused");
     }
     reject(&mut tunnel, number, reason)?;
     Ok(tunnel)

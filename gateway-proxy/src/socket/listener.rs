@@ -101,7 +101,7 @@ pub(crate) fn reset_denied(accepted: IncomingConnection, only: Option<(&DeviceId
         let device = only.map(|(device, _)| tracing::field::display(device));
         let service = only.map(|(_, service)| tracing::field::display(service));
         tracing::warn!(source = %accepted.source, destination, device, service, %reason, left_out,
-            "connection rejected: `from` does not contain its address");
+            "connection refused: `from` does not contain its address");
     }
 }
 
