@@ -127,7 +127,7 @@ fn gateways_that_restart_without_the_kms_use_their_stored_policies() {
     // The log comes a little later. Before it the other device may have found no core yet.
     wait_for("the edge to say why", || {
         let log = std::fs::read_to_string(site.stack.dir().join("log/edge.log")).unwrap();
-        let last = log.lines().rfind(|line| line.contains("rejected"));
+        let last = log.lines().rfind(|line| line.contains("refused"));
         last.filter(|line| line.contains("DENIED")).map(drop)
     });
     kill_process(node, Signal::CONT).unwrap();
