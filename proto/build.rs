@@ -29,6 +29,10 @@ const FILES: &[&str] = &[
     "ward/admin/v1/quotas.proto",
     "ward/admin/v1/approvals.proto",
     "ward/admin/v1/rewraps.proto",
+    "ward/admin/v1/seals.proto",
+    "ward/admin/v1/backups.proto",
+    "ward/admin/v1/destructions.proto",
+    "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];
 

@@ -10,6 +10,7 @@ pub mod decision;
 pub mod error;
 #[cfg(feature = "flow-policy")]
 pub mod flow_policy;
+pub mod generation;
 pub mod identity;
 pub mod ids;
 pub mod join;

@@ -24,7 +24,10 @@ const MAY_KNOW: [(&str, &[&str]); 13] = [
         "kms-client",
         &["archive", "common", "envelope", "sys", "ward-proto"],
     ),
-    ("kms-server", &["common", "envelope", "sys", "ward-proto"]),
+    (
+        "kms-server",
+        &["archive", "common", "envelope", "sys", "ward-proto"],
+    ),
     (
         "gateway-proxy",
         &[

@@ -6,7 +6,7 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 17] = [
+const MODULES: [&str; 18] = [
     "address",
     "backoff",
     "case_id",
@@ -14,6 +14,7 @@ const MODULES: [&str; 17] = [
     "decision",
     "error",
     "flow_policy",
+    "generation",
     "identity",
     "ids",
     "join",

@@ -70,6 +70,7 @@ impl Client {
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
         let request = v1::RenewLeaseRequest {
+            generation: 1,
             condition: condition.map(condition_to_wire),
         };
         // Stored before each attempt is sent; the answer belongs to the last one.
@@ -96,6 +97,7 @@ impl Client {
     /// no order has had.
     pub async fn acknowledge_containment(&self, device_id: &str, epoch: u64) -> Result<(), Error> {
         let request = v1::AcknowledgeContainmentRequest {
+            generation: 0,
             device_id: device_id.into(),
             epoch,
         };

@@ -60,6 +60,7 @@ pub(crate) fn condition_to_wire(condition: &GatewayCondition) -> v1::GatewayCond
         for_ms: u64::try_from(fault.lasts.as_millis()).unwrap_or(u64::MAX),
     };
     v1::GatewayCondition {
+        archive_without_store: false,
         ready: condition.ready,
         devices: condition.devices,
         faults: condition.faults.iter().map(fault).collect(),

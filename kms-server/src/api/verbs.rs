@@ -187,6 +187,7 @@ services! {
             Read = gateways::containment::acknowledge;
         anchor_archive(AnchorArchiveRequest) -> AnchorArchiveResponse:
             Read = gateways::anchor::anchor;
+        report_orders(ReportOrdersRequest) -> ReportOrdersResponse: Read = gateways::orders::report;
     }
     // Gateways report and rewrap much in one request.
     v1::rewrap_service_server::{RewrapService, RewrapServiceServer}, Unsealed, BATCH_BYTES_MAX {

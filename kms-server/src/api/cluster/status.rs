@@ -66,6 +66,9 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         served_by: node.id.0,
         health: Some(health),
         format_version: node.replica.format_version(),
+        generation: 1,
+        backups: None,
+        manual_seal: None,
     }
 }
 

@@ -3,4 +3,5 @@
 
 pub(crate) mod anchor;
 pub(crate) mod containment;
+pub(crate) mod orders;
 pub(crate) mod revoke;
