@@ -54,7 +54,7 @@ pub use list::Objects;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
 pub use object::{Direction, Filter, ObjectInfo};
 #[cfg(feature = "s3")]
-pub use s3::{S3Store, STORE_FILE, StoreSettings, Trial};
+pub use s3::{S3Store, S3Upload, STORE_FILE, StoreSettings, Trial};
 pub use scan::{SegmentScan, scan};
 pub use segment_reader::{SegmentReader, Step};
 #[cfg(feature = "writer")]

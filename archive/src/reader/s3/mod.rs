@@ -5,6 +5,7 @@
 
 mod error;
 mod settings;
+mod upload;
 mod versions;
 mod write;
 
@@ -21,9 +22,12 @@ use futures::TryStreamExt;
 use object_store::aws::{AmazonS3Builder, AwsCredential, Checksum};
 use object_store::client::{HttpConnector, ReqwestConnector};
 use object_store::path::Path as Key;
-use object_store::{Certificate, ClientOptions, GetOptions, GetRange, ObjectStore, RetryConfig};
+use object_store::{
+    Certificate, ClientOptions, GetOptions, GetRange, ObjectStore, ObjectStoreExt, RetryConfig,
+};
 pub use settings::StoreSettings;
 use tokio::runtime::{Builder, Handle, Runtime};
+pub use upload::S3Upload;
 use versions::Bucket;
 pub use write::Trial;
 
@@ -90,6 +94,33 @@ impl S3Store {
             return None;
         };
         Some(store)
+    }
+
+    /// The names directly in `folder`, each with whether it is a folder; in no order.
+    ///
+    /// # Errors
+    ///
+    /// The store does not answer.
+    pub fn entries(&self, folder: &str) -> io::Result<Vec<(String, bool)>> {
+        let prefix = self.key(folder);
+        let listed = self.request(folder, |client| async move {
+            client.list_with_delimiter(Some(&prefix)).await
+        })?;
+        let files = listed.objects.iter().map(|file| (&file.location, false));
+        let folders = listed.common_prefixes.iter().map(|key| (key, true));
+        let named = |(key, is_folder): (&Key, bool)| Some((key.filename()?.to_owned(), is_folder));
+        Ok(files.chain(folders).filter_map(named).collect())
+    }
+
+    /// The length of a file.
+    ///
+    /// # Errors
+    ///
+    /// `NotFound` where there is no such file.
+    pub fn length(&self, name: &str) -> io::Result<u64> {
+        let key = self.key(name);
+        let file = self.request(name, |client| async move { client.head(&key).await })?;
+        Ok(file.size)
     }
 
     /// Ends every request, and all that wait for one. Later ones fail.

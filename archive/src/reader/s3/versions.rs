@@ -109,6 +109,33 @@ impl Bucket {
         Ok(refused)
     }
 
+    /// Aborts the multipart uploads below `prefix` that were begun before `time`, as far as the
+    /// store lists them in one answer. Returns their number.
+    pub(super) async fn abort_uploads(&self, prefix: &str, time: &str) -> Result<usize> {
+        let query = format!("uploads=&prefix={}", encoded(prefix));
+        let (status, answer) = self.request(Method::GET, &Key::default(), &query).await?;
+        if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
+            return Err(failed(status, &answer));
+        }
+        let mut old = Vec::new();
+        for upload in elements(&answer, "Upload") {
+            if let [Some(key), Some(id), Some(begun)] =
+                ["Key", "UploadId", "Initiated"].map(|tag| text(upload, tag))
+                && key.starts_with(prefix)
+                && begun < time
+            {
+                old.push((Key::from(key), format!("uploadId={}", encoded(id))));
+            }
+        }
+        for (key, query) in &old {
+            let (status, answer) = self.request(Method::DELETE, key, query).await?;
+            if !status.is_success() && status != StatusCode::NOT_FOUND {
+                return Err(failed(status, &answer));
+            }
+        }
+        Ok(old.len())
+    }
+
     /// The first versions of a file.
     async fn versions(&self, key: &Key) -> Result<VersionListing> {
         let query = format!("versions=&prefix={}", encoded(key.as_ref()));

@@ -14,7 +14,7 @@ use super::versions::Removed;
 use crate::reader::store::Store;
 
 /// What is sent of a file at once, and held in memory: the least that a store takes as a part.
-const PART_BYTES: u64 = 5 * 1024 * 1024;
+pub(super) const PART_BYTES: u64 = 5 * 1024 * 1024;
 
 /// The name under which it is tried whether a store can be written.
 const TRIAL: &str = "ward-check";
