@@ -6,8 +6,9 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use super::chain::{self, ChainHead, Digest, Links};
+use super::expiry::LineStamp;
 use super::limits::{LINE_BYTES_MAX, SYNC_LINES_MAX};
-use super::line::CHECKPOINT;
+use super::line::{CALL, CHECKPOINT};
 use crate::audit::error::ScanError;
 
 /// A file with an intact chain.
@@ -22,6 +23,8 @@ pub(super) struct Scanned {
     pub(super) torn_bytes: u64,
     /// Where the lines of the last sync begin.
     pub(super) unsure_from: u64,
+    /// A time before its first call; none without a call.
+    pub(super) first_call_ms: Option<u64>,
 }
 
 impl Scanned {
@@ -33,6 +36,7 @@ impl Scanned {
             whole_bytes: 0,
             torn_bytes: 0,
             unsure_from: 0,
+            first_call_ms: None,
         }
     }
 }
@@ -42,6 +46,7 @@ pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
     let mut lines = Lines::open(path)?;
     let mut found = Scanned::nothing_behind(ChainHead::EMPTY);
     let mut newest = VecDeque::with_capacity(SYNC_LINES_MAX);
+    let mut opened_ms = None;
     for number in 1.. {
         let Some(line) = lines.next()? else {
             found.torn_bytes = lines.rest;
@@ -81,6 +86,11 @@ pub(super) fn scan(path: &Path) -> Result<Scanned, ScanError> {
         newest.push_back(found.whole_bytes);
         found.unsure_from = newest[0];
         found.whole_bytes += line.len() as u64 + 1;
+        if number == 1 {
+            opened_ms = LineStamp::parse(line).map(|line| line.time_ms);
+        } else if links.kind == CALL {
+            found.first_call_ms = opened_ms;
+        }
         if links.kind == CHECKPOINT {
             found.checkpoint = Some(found.head);
         }
@@ -166,7 +176,7 @@ pub(super) fn file_name(first_sequence: u64) -> String {
 }
 
 /// The sequence of the first line by a file's name; none for other files.
-pub(super) fn first_sequence(path: &Path) -> Option<u64> {
+pub(crate) fn first_sequence(path: &Path) -> Option<u64> {
     let name = path.file_name()?.to_str()?;
     let digits = name.strip_prefix("audit-")?.strip_suffix(".jsonl")?;
     let sequence = u64::from_str_radix(digits, 16).ok()?;

@@ -21,7 +21,7 @@ pub(super) const FORMAT: u32 = 1;
 pub(super) enum FileStart {
     /// The node's first file.
     New,
-    /// The former file was full.
+    /// The former file was full, or an hour old.
     Rotation,
     /// The previous file could not be synced; what it has after the chain was never acknowledged.
     AfterFailure,

@@ -24,6 +24,7 @@ use super::disk::{Disk, DiskFile};
 use super::error::ScanError;
 use super::files::{self, Scanned};
 use super::key::{CheckpointKey, LogName};
+use super::limits::FILE_AGE_MS_MAX;
 use super::line::{self, FileStart};
 use super::record::AuditRecord;
 
@@ -39,6 +40,10 @@ pub(super) struct Log {
     /// The newest checkpoint line; equal to the head when there is nothing to sign.
     checkpoint: Option<ChainHead>,
     condition: Condition,
+    /// The time of the current file's first call.
+    first_call_ms: Option<u64>,
+    /// The file must be closed. A clock that changes does not undo a rotation that was begun.
+    is_due: bool,
 }
 
 /// Where, for whom and how a log is written.
@@ -92,6 +97,8 @@ impl Log {
             head: found.head,
             checkpoint: found.checkpoint,
             condition: Condition::Clean,
+            first_call_ms: found.first_call_ms,
+            is_due: false,
         };
         if let Some(why) = begin {
             log.write_opening(why)?;
@@ -130,13 +137,19 @@ impl Log {
             self.check_file()?;
         }
         self.recover()?;
-        if self.bytes >= self.settings.file_bytes_max {
+        let now_ms = sys::clock::wall_ms();
+        let age_ms = self.first_call_ms.map_or(0, |first| first.abs_diff(now_ms));
+        self.is_due |= self.bytes >= self.settings.file_bytes_max || age_ms >= FILE_AGE_MS_MAX;
+        if self.is_due {
             // Each file ends in a signed line, so that it can be verified alone.
             self.append_all(&[], true)?;
             self.next_file(FileStart::Rotation)?;
         }
         let first = self.head.sequence + 1;
         self.append_all(records, sign)?;
+        if !records.is_empty() {
+            self.first_call_ms.get_or_insert(now_ms);
+        }
         Ok(first)
     }
 
@@ -224,6 +237,8 @@ impl Log {
         let opened = self.write_opening(why);
         if opened.is_err() {
             (self.file, self.file_name, self.bytes, self.condition) = former;
+        } else {
+            (self.first_call_ms, self.is_due) = (None, false);
         }
         opened
     }

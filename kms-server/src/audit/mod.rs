@@ -26,6 +26,7 @@ mod chain;
 mod disk;
 mod document;
 pub(crate) mod error;
+mod expiry;
 #[cfg(test)]
 mod faults;
 mod files;
@@ -44,6 +45,9 @@ pub use binding::{BindingError, BoundKey, authority_sha256};
 pub use chain::{ChainHead, ChainProblem, Digest};
 pub use document::{AnchorView, AnchorsDocument, InvalidDocument, KeyView, LogAnchors};
 pub use error::{AuditError, ScanError};
+pub use expiry::Expired;
+pub(crate) use expiry::LineStamp;
+pub(crate) use files::first_sequence;
 pub use key::{LogName, PublicKey};
 pub(crate) use limits::READ_BYTES_MAX;
 pub use reader::{AuditFile, list};

@@ -14,6 +14,7 @@ use std::path::Path;
 
 use super::chain::{self, ChainHead, ChainProblem, Digest, Links};
 use super::document::{AnchorView, InvalidDocument, LogAnchors};
+use super::expiry::Expired;
 use super::files;
 use super::key::{LogName, PublicKey};
 use super::limits::{FINDINGS_MAX, LINE_BYTES_MAX};
@@ -127,6 +128,8 @@ pub struct LogVerifier {
     /// Every digest that was anchored for a record; one, unless there were forks.
     anchors: BTreeMap<u64, Vec<Digest>>,
     forks: Vec<u64>,
+    /// The log may begin with any record up to this one.
+    expired_before: u64,
     head: Option<ChainHead>,
     /// The position of the newest line.
     head_position: (String, u64),
@@ -151,6 +154,7 @@ impl LogVerifier {
             keys,
             anchors: BTreeMap::new(),
             forks: Vec::new(),
+            expired_before: 0,
             head: None,
             head_position: (String::new(), 0),
             file: String::new(),
@@ -192,6 +196,11 @@ impl LogVerifier {
             }
         }
         Ok(())
+    }
+
+    /// Accepts a copy whose first files have expired.
+    pub fn accept_expired(&mut self, expired: Expired) {
+        self.expired_before = expired.before_sequence;
     }
 
     /// Begins the next file.
@@ -324,7 +333,9 @@ impl LogVerifier {
             self.found(links.seq, Problem::Name(links.seq));
         }
         let Some(head) = self.head else {
-            if let Err(problem) = chain::follows(links, &ChainHead::EMPTY) {
+            if !(2..=self.expired_before).contains(&links.seq)
+                && let Err(problem) = chain::follows(links, &ChainHead::EMPTY)
+            {
                 let problem = match problem {
                     ChainProblem::Sequence { found, .. } => Problem::Beginning(found),
                     ChainProblem::Chain | ChainProblem::Unreadable => Problem::Chain(problem),

@@ -65,6 +65,13 @@ impl Audit {
         Self::open_on(config, FILE_BYTES_MAX, Box::new(OsDisk))
     }
 
+    /// A log whose files have a few lines each.
+    #[cfg(test)]
+    pub(crate) fn open_with_small_files(config: &AuditConfig) -> Self {
+        sys::file::create_dirs(&config.dir, 0o700).unwrap();
+        Self::open_on(config, 2_000, Box::new(OsDisk)).unwrap()
+    }
+
     pub(super) fn open_on(
         config: &AuditConfig,
         file_bytes_max: u64,

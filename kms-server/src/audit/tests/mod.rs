@@ -1,6 +1,7 @@
 //! Tests of the audit log: the chain, group commit, and every way a disk lets it down. `proof` has
 //! what is shown to an auditor.
 
+mod age;
 mod proof;
 
 use std::io;
