@@ -1,0 +1,180 @@
+//! SoftHSM behind a module with faults. SoftHSM reads its settings from the environment, so each
+//! test runs again in a child process, in a folder of its own.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use cryptoki::object::AttributeType;
+
+use super::*;
+
+const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";
+const PIN: &str = "471108";
+
+/// Returns the token in the child. The parent runs the child and gets none.
+fn token() -> Option<TokenSettings> {
+    if Path::new("faulty.so").exists() {
+        return Some(TokenSettings {
+            module: "./faulty.so".into(),
+            token: "ward".to_owned(),
+            pin_file: "pin".into(),
+        });
+    }
+    if !Path::new(SOFTHSM).exists() {
+        sys::skip::skip("SoftHSM (install softhsm2)");
+        return None;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name);
+    let run = |command: &mut Command| {
+        let command = command.env("SOFTHSM2_CONF", path("conf")).current_dir(&dir);
+        let output = command.output().unwrap();
+        let text = [output.stdout, output.stderr].concat();
+        let text = String::from_utf8_lossy(&text).into_owned();
+        assert!(output.status.success(), "{text}");
+        text
+    };
+    fs::create_dir(path("tokens")).unwrap();
+    let conf = format!("directories.tokendir = {}\n", path("tokens").display());
+    fs::write(path("conf"), conf).unwrap();
+    fs::write(path("faulty.c"), include_str!("faulty_module.c")).unwrap();
+    sys::file::write_atomic(&path("pin"), format!("{PIN}\n").as_bytes(), 0o600).unwrap();
+    run(Command::new("cc")
+        .arg(format!("-DSOFTHSM=\"{SOFTHSM}\""))
+        .args(["-shared", "-fPIC", "-o", "faulty.so", "faulty.c"]));
+    run(Command::new("softhsm2-util")
+        .args(["--init-token", "--free", "--label", "ward"])
+        .args(["--pin", PIN, "--so-pin", "123456"]));
+    let test = std::thread::current().name().unwrap().to_owned();
+    let text = run(Command::new(std::env::current_exe().unwrap()).args(["--exact", &test]));
+    assert!(text.contains(" 1 passed"), "{text}");
+    None
+}
+
+/// The calls since this was last called: a session is `(` and `)`, a login `L`.
+fn calls() -> String {
+    let calls = fs::read_to_string("calls").unwrap_or_default();
+    fs::write("calls", "").unwrap();
+    calls
+}
+
+fn encrypted(token: &TokenSettings) -> Vec<u8> {
+    let ciphertext = token.encrypt("seal", &SecretKey::generate()).unwrap();
+    assert_eq!(calls(), "(L)");
+    ciphertext
+}
+
+fn refusal(token: &TokenSettings, label: &str, ciphertext: &[u8]) -> TokenError {
+    token.decrypt(label, ciphertext).map(drop).unwrap_err()
+}
+
+#[test]
+fn a_secret_is_decrypted_only_by_its_key() {
+    let Some(token) = token() else { return };
+    let secret = SecretKey::generate();
+    let ciphertext = token.encrypt("seal", &secret).unwrap();
+    assert_ne!(token.encrypt("seal", &secret).unwrap(), ciphertext);
+    let decrypted = token.decrypt("seal", &ciphertext).unwrap();
+    assert_eq!(decrypted.expose(), secret.expose());
+
+    let error = refusal(&token, "other", &ciphertext);
+    assert!(matches!(error, TokenError::NoKey(_)), "{error}");
+    let other = token.encrypt("other", &secret).unwrap();
+    for wrong in [&other[..], &ciphertext[..40], &ciphertext[..13], &[]] {
+        let error = refusal(&token, "seal", wrong);
+        assert!(matches!(error, TokenError::WrongKey(_)), "{error}");
+    }
+}
+
+#[test]
+fn one_key_is_generated_and_cannot_be_extracted() {
+    let Some(token) = token() else { return };
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| token.encrypt("seal", &SecretKey::generate()).unwrap());
+        }
+    });
+    assert_eq!(calls(), "(L)".repeat(4));
+    let attributes = token.call(Access::Read, |_, session| {
+        let [key] = find_keys(session, "seal").unwrap()[..] else {
+            panic!("not exactly one key");
+        };
+        let types = [AttributeType::Sensitive, AttributeType::Extractable];
+        Ok(session.get_attributes(key, &types).unwrap())
+    });
+    let expected = [Attribute::Sensitive(true), Attribute::Extractable(false)];
+    assert_eq!(attributes.unwrap(), expected);
+}
+
+#[test]
+fn a_wrong_pin_is_tried_once_until_its_file_changes() {
+    let Some(token) = token() else { return };
+    let ciphertext = encrypted(&token);
+    fs::write("pin", "wrong-pin").unwrap();
+    for _ in 0..3 {
+        let error = refusal(&token, "seal", &ciphertext);
+        assert!(matches!(error, TokenError::WrongPin(_)), "{error}");
+        assert!(!format!("{error} {error:?}").contains("wrong-pin"));
+    }
+    assert_eq!(calls(), "(L)");
+    fs::write("pin", PIN).unwrap();
+    token.decrypt("seal", &ciphertext).unwrap();
+}
+
+#[test]
+fn unusable_files_are_refused_before_a_login() {
+    let Some(token) = token() else { return };
+    let without_module = TokenSettings {
+        module: "./missing.so".into(),
+        ..token.clone()
+    };
+    let error = refusal(&without_module, "seal", &[]);
+    assert!(matches!(error, TokenError::Module { .. }), "{error}");
+    fs::write("pin", "\n").unwrap();
+    let error = refusal(&token, "seal", &[]);
+    assert!(matches!(error, TokenError::PinFile { .. }), "{error}");
+    fs::set_permissions("pin", fs::Permissions::from_mode(0o640)).unwrap();
+    let error = refusal(&token, "seal", &[]);
+    assert!(matches!(error, TokenError::PinFileMode(_)), "{error}");
+    assert_eq!(calls(), "");
+}
+
+#[test]
+fn a_token_that_was_away_or_full_works_again() {
+    let Some(token) = token() else { return };
+    let ciphertext = encrypted(&token);
+    fs::rename("tokens", "away").unwrap();
+    fs::create_dir("tokens").unwrap();
+    let error = refusal(&token, "seal", &ciphertext);
+    assert!(matches!(error, TokenError::Away(_)), "{error}");
+    fs::rename("away", "tokens").unwrap();
+    token.decrypt("seal", &ciphertext).unwrap();
+
+    fs::write("full", "").unwrap();
+    let error = refusal(&token, "seal", &ciphertext);
+    assert!(matches!(error, TokenError::Sessions(_)), "{error}");
+    fs::remove_file("full").unwrap();
+    token.decrypt("seal", &ciphertext).unwrap();
+}
+
+#[test]
+fn a_module_that_hangs_blocks_one_thread_and_no_caller() {
+    let Some(token) = token() else { return };
+    let ciphertext = encrypted(&token);
+    fs::write("slow", "").unwrap();
+    let begun = sys::clock::monotonic();
+    std::thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(|| {
+                let error = refusal(&token, "seal", &ciphertext);
+                assert!(matches!(error, TokenError::Timeout(_)), "{error}");
+            });
+        }
+    });
+    assert!(begun.elapsed() < 2 * TIMEOUT);
+    assert_eq!(calls(), "(");
+    fs::remove_file("slow").unwrap();
+    token.decrypt("seal", &ciphertext).unwrap();
+    assert_eq!(calls(), "L)(L)");
+}
