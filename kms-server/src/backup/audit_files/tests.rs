@@ -1,0 +1,168 @@
+//! Copies of a real log are verified as `ward audit verify` does it.
+
+use envelope::id::ClusterId;
+use tempfile::TempDir;
+
+use super::*;
+use crate::audit::{
+    AnchorView, Audit, AuditConfig, AuditRecord, LogAnchors, LogName, LogVerifier, Problem,
+};
+use crate::backup::target::TargetSettings;
+
+struct Node {
+    dir: TempDir,
+    name: LogName,
+    audit: Audit,
+}
+
+impl Node {
+    fn new(node: u64) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let cluster_id = ClusterId::from_bytes([9; 16]);
+        let name = LogName { cluster_id, node };
+        let audit = Audit::open_with_small_files(&AuditConfig {
+            dir: dir.path().join("audit"),
+            key: dir.path().join("key"),
+            name,
+        });
+        Self { dir, name, audit }
+    }
+
+    fn files(&self) -> usize {
+        audit::list(&self.dir.path().join("audit")).unwrap().len()
+    }
+
+    /// Records until `count` more files are closed. The cluster then knows only the new anchors.
+    /// Returns a time after that, and before all later lines.
+    async fn close_files(&self, count: usize) -> u64 {
+        let (files, mut anchors) = (self.files() + count, Vec::new());
+        while self.files() < files {
+            let record = AuditRecord::new(sys::clock::wall_ms(), "me", "Decrypt", "key");
+            self.audit.record(record).await.unwrap();
+            self.audit.checkpoint().await.unwrap();
+            let head = self.audit.newest_checkpoint().unwrap();
+            anchors.push(AnchorView {
+                sequence: head.sequence,
+                hash: head.hash.to_hex(),
+                time_ms: 1,
+                fork: false,
+            });
+        }
+        let (cluster_id, node) = (self.name.cluster_id, self.name.node);
+        let mut document = AnchorsDocument::of(cluster_id, node, &[], std::iter::empty());
+        document.logs.push(LogAnchors {
+            node,
+            removed: false,
+            keys: Vec::new(),
+            anchors,
+        });
+        fs::write(self.dir.path().join(ANCHORS), document.to_json()).unwrap();
+        let later_ms = sys::clock::wall_ms() + 1;
+        while sys::clock::wall_ms() < later_ms {
+            std::thread::yield_now();
+        }
+        later_ms
+    }
+
+    fn upload(&self, target: &Target, cutoff_ms: u64) {
+        let (node, dir) = (NodeId(self.name.node), self.dir.path());
+        let (audit, anchors) = (dir.join("audit"), dir.join(ANCHORS));
+        let retention = Duration::from_secs(1);
+        upload(target, node, &audit, &anchors, retention, cutoff_ms + 1_000).unwrap();
+    }
+
+    fn copy(&self, target: &Target) -> Target {
+        let folder = format!("audit/node-{}", self.name.node);
+        target.child(&folder).unwrap()
+    }
+
+    /// How many files the copy has, and what is wrong with it.
+    fn verify(&self, target: &Target) -> (u64, Vec<Problem>) {
+        let copy = self.copy(target);
+        let document = AnchorsDocument::parse(&read(&copy, ANCHORS).unwrap().unwrap()).unwrap();
+        let mut verifier = LogVerifier::new(self.name, vec![*self.audit.public_key()]);
+        verifier.expect(&document.logs[0]).unwrap();
+        let before_sequence = read_expired(&copy).unwrap();
+        verifier.accept_expired(Expired { before_sequence });
+        for (_, name) in log_files(copy.names().unwrap().into_iter()) {
+            verifier.begin_file(&name);
+            verifier.feed(&read(&copy, &name).unwrap().unwrap());
+            verifier.end_file();
+        }
+        let report = verifier.finish();
+        let problems = report.findings.into_iter().map(|finding| finding.problem);
+        (report.files, problems.collect())
+    }
+}
+
+fn folder() -> (TempDir, Target) {
+    let dir = tempfile::tempdir().unwrap();
+    let target = Target::open(&TargetSettings::Folder(dir.path().to_owned())).unwrap();
+    (dir, target)
+}
+
+async fn copies_expire_and_the_rest_is_verified(target: &Target) {
+    let (node, former) = (Node::new(1), Node::new(2));
+    node.upload(target, 0);
+    assert!(node.copy(target).names().unwrap().is_empty());
+    former.close_files(2).await;
+    former.upload(target, 0);
+    let cutoff_ms = node.close_files(2).await;
+    node.upload(target, 0);
+    assert_eq!(node.verify(target), (2, vec![]));
+    node.close_files(1).await;
+    node.upload(target, 0);
+    assert_eq!(node.verify(target), (3, vec![]));
+    assert_eq!(former.verify(target), (2, vec![]));
+
+    // What has expired is not copied again, even with a longer retention.
+    for cutoff_ms in [cutoff_ms, cutoff_ms, 0] {
+        node.upload(target, cutoff_ms);
+        assert_eq!(node.verify(target), (1, vec![]));
+        assert_eq!(former.copy(target).names().unwrap(), [Expired::FILE]);
+    }
+}
+
+#[tokio::test]
+async fn copies_in_a_folder_expire_and_the_rest_is_verified() {
+    copies_expire_and_the_rest_is_verified(&folder().1).await;
+}
+
+#[tokio::test]
+async fn copies_in_a_store_expire_and_the_rest_is_verified() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(server) = archive::testing::S3Server::start(dir.path()) else {
+        return;
+    };
+    let target = Target::open(&TargetSettings::Store(server.settings("backups"))).unwrap();
+    copies_expire_and_the_rest_is_verified(&target).await;
+}
+
+#[tokio::test]
+async fn files_that_expired_before_the_first_copy_are_left_out() {
+    let (node, (_dir, target)) = (Node::new(1), folder());
+    let cutoff_ms = node.close_files(2).await;
+    node.close_files(2).await;
+    node.upload(&target, cutoff_ms);
+    assert_eq!(node.verify(&target), (2, vec![]));
+}
+
+#[tokio::test]
+async fn a_removed_copy_is_a_finding_until_it_is_copied_again() {
+    let (node, (_dir, target)) = (Node::new(1), folder());
+    let cutoff_ms = node.close_files(1).await;
+    node.close_files(3).await;
+    node.upload(&target, cutoff_ms);
+    let copy = node.copy(&target);
+    let files = log_files(copy.names().unwrap().into_iter());
+    copy.remove(&files[0].1).unwrap();
+    assert_eq!(node.verify(&target).1, [Problem::Beginning(files[1].0)]);
+    node.upload(&target, cutoff_ms);
+    copy.remove(&files[2].1).unwrap();
+    assert!(matches!(
+        node.verify(&target).1[..],
+        [Problem::Truncated { .. }]
+    ));
+    node.upload(&target, cutoff_ms);
+    assert_eq!(node.verify(&target), (3, vec![]));
+}

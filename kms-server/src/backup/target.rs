@@ -1,0 +1,394 @@
+//! Where backups and copies of audit files are stored: a folder, or a prefix in an S3 store.
+//!
+//! Every call blocks. Nothing is written to the node's own disk: a backup contains erase keys,
+//! which must be in one file of that disk only.
+
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, BufWriter, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use archive::reader::{S3Store, S3Upload, Store, StoreSettings};
+
+/// A target, as configured.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TargetSettings {
+    /// A folder that exists, usually on another host's disk.
+    Folder(PathBuf),
+    /// A prefix in a bucket.
+    Store(StoreSettings),
+}
+
+/// Files by name. A name has no slash and does not begin with a dot.
+#[derive(Clone, Debug)]
+pub struct Target(Location);
+
+#[derive(Clone, Debug)]
+enum Location {
+    Folder(PathBuf),
+    /// With a path below the store's prefix: empty, or ending in a slash.
+    Store(Arc<S3Store>, String),
+}
+
+impl Target {
+    /// Opens a target. A store is not contacted yet.
+    ///
+    /// # Errors
+    /// The settings name no store, or the folder is missing. It is not created: its file system
+    /// may not be mounted.
+    pub fn open(settings: &TargetSettings) -> io::Result<Self> {
+        Ok(Self(match settings {
+            TargetSettings::Folder(dir) => {
+                require_folder(dir)?;
+                Location::Folder(dir.clone())
+            }
+            TargetSettings::Store(settings) => {
+                let store = S3Store::new(settings.clone()).map_err(io::Error::other)?;
+                Location::Store(Arc::new(store), String::new())
+            }
+        }))
+    }
+
+    /// Begins a file that makes or replaces `name` when it is finished.
+    ///
+    /// # Errors
+    /// The target cannot be written.
+    pub fn create(&self, name: &str) -> io::Result<Upload> {
+        check_name(name)?;
+        Ok(Upload(match &self.0 {
+            Location::Folder(dir) => Writer::File(TemporaryFile::create(dir, name)?),
+            Location::Store(store, path) => {
+                Writer::Store(S3Upload::new(store.clone(), format!("{path}{name}")))
+            }
+        }))
+    }
+
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// `NotFound` only where the target is there and lacks the file.
+    pub fn read(&self, name: &str) -> io::Result<Box<dyn Read + Send + '_>> {
+        check_name(name)?;
+        match &self.0 {
+            Location::Folder(dir) => match File::open(dir.join(name)) {
+                Ok(file) => Ok(Box::new(file)),
+                Err(error) => {
+                    require_folder(dir)?;
+                    Err(failed("read", &dir.join(name))(error))
+                }
+            },
+            Location::Store(store, path) => {
+                Ok(Box::new(Download::begin(store, format!("{path}{name}"))?))
+            }
+        }
+    }
+
+    /// Lists the finished files at the top level, sorted.
+    ///
+    /// # Errors
+    /// The target cannot be read.
+    pub fn names(&self) -> io::Result<Vec<String>> {
+        self.list(false)
+    }
+
+    /// Lists the folders at the top level, sorted.
+    ///
+    /// # Errors
+    /// The target cannot be read.
+    pub fn folders(&self) -> io::Result<Vec<String>> {
+        self.list(true)
+    }
+
+    /// Removes a file with all its versions; a missing file is no error.
+    ///
+    /// # Errors
+    /// The file may still be there; `ReadOnlyFilesystem` where a store retains its versions.
+    pub fn remove(&self, name: &str) -> io::Result<()> {
+        check_name(name)?;
+        match &self.0 {
+            Location::Folder(dir) => {
+                require_folder(dir)?;
+                remove_file(&dir.join(name))?;
+                sys::file::sync_dir(dir)
+            }
+            Location::Store(store, path) => store.remove(&format!("{path}{name}")),
+        }
+    }
+
+    /// Removes what interrupted uploads left more than a day ago. Younger ones may be those of
+    /// another node, and still be written.
+    ///
+    /// # Errors
+    /// The target cannot be read or written.
+    pub fn remove_leftovers(&self) -> io::Result<()> {
+        let before_ms = sys::clock::wall_ms().saturating_sub(LEFTOVER_AGE_MS);
+        let dir = match &self.0 {
+            Location::Folder(dir) => dir,
+            Location::Store(store, path) => {
+                let before = crate::time::rfc3339(before_ms).unwrap_or_default();
+                return store.abort_uploads(path, &before).map(drop);
+            }
+        };
+        let is_old = |file: fs::Metadata| file.mtime() < (before_ms / 1_000).cast_signed();
+        for (name, _) in entries(dir)? {
+            let is_temporary = name.starts_with('.') && name.ends_with(TEMPORARY_SUFFIX);
+            if is_temporary && dir.join(&name).metadata().is_ok_and(is_old) {
+                remove_file(&dir.join(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens a folder below this one, such as `audit/node-1`; makes it where it is missing.
+    ///
+    /// # Errors
+    /// This target is missing or cannot be written.
+    pub fn child(&self, folder: &str) -> io::Result<Self> {
+        folder.split('/').try_for_each(check_name)?;
+        Ok(Self(match &self.0 {
+            Location::Folder(dir) => {
+                require_folder(dir)?;
+                Location::Folder(folder.split('/').try_fold(dir.clone(), make_folder)?)
+            }
+            Location::Store(store, path) => {
+                Location::Store(store.clone(), format!("{path}{folder}/"))
+            }
+        }))
+    }
+
+    fn list(&self, folders: bool) -> io::Result<Vec<String>> {
+        let entries = match &self.0 {
+            Location::Folder(dir) => entries(dir)?,
+            Location::Store(store, path) => store.entries(path)?,
+        };
+        let listed = entries
+            .into_iter()
+            .filter(|(name, is_folder)| *is_folder == folders && check_name(name).is_ok());
+        let mut names: Vec<String> = listed.map(|(name, _)| name).collect();
+        names.sort();
+        Ok(names)
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Location::Folder(dir) => write!(f, "{}", dir.display()),
+            Location::Store(store, path) => {
+                f.write_str(format!("{store}/{path}").trim_end_matches('/'))
+            }
+        }
+    }
+}
+
+/// A file that is being written. Dropped before [`finish`](Self::finish), it leaves nothing.
+pub struct Upload(Writer);
+
+enum Writer {
+    File(TemporaryFile),
+    Store(S3Upload),
+}
+
+impl Upload {
+    /// Makes the whole file durable and visible.
+    ///
+    /// # Errors
+    /// The target has the former file or the whole new one, which may not be durable.
+    pub fn finish(self) -> io::Result<()> {
+        match self.0 {
+            Writer::File(file) => file.finish(),
+            Writer::Store(upload) => upload.finish(),
+        }
+    }
+}
+
+impl Write for Upload {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match &mut self.0 {
+            Writer::File(file) => file.write(bytes),
+            Writer::Store(upload) => upload.write(bytes),
+        }
+    }
+
+    /// Does nothing: no byte counts before [`finish`](Self::finish).
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// A file next to the one that it becomes.
+struct TemporaryFile {
+    file: BufWriter<File>,
+    temporary: PathBuf,
+    path: PathBuf,
+    unsynced_bytes: usize,
+    /// After a failed sync, a later one proves nothing.
+    has_failed: bool,
+}
+
+impl TemporaryFile {
+    fn create(dir: &Path, name: &str) -> io::Result<Self> {
+        require_folder(dir)?;
+        // Several hosts write here, so a process id is not unique.
+        let unique = envelope::id::KeyId::random();
+        let temporary = dir.join(format!(".{name}.{unique}{TEMPORARY_SUFFIX}"));
+        let path = dir.join(name);
+        let mut options = File::options();
+        let file = options.write(true).create_new(true).mode(0o600);
+        let file = file.open(&temporary).map_err(failed("write", &path))?;
+        Ok(Self {
+            file: BufWriter::with_capacity(BUFFER_BYTES, file),
+            temporary,
+            path,
+            unsynced_bytes: 0,
+            has_failed: false,
+        })
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
+            self.sync()?;
+        }
+        let written = self.file.write(bytes);
+        let written = written.map_err(failed("write", &self.path))?;
+        self.unsynced_bytes += written;
+        Ok(written)
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        let synced = match self.has_failed {
+            true => Err(io::Error::other("an earlier write failed")),
+            false => self.file.flush(),
+        };
+        let synced = synced.and_then(|()| sys::durable::sync(self.file.get_ref()));
+        (self.unsynced_bytes, self.has_failed) = (0, synced.is_err());
+        synced.map_err(failed("write", &self.path))
+    }
+
+    fn finish(mut self) -> io::Result<()> {
+        self.sync()?;
+        sys::file::rename(&self.temporary, &self.path).map_err(failed("write", &self.path))
+    }
+}
+
+impl Drop for TemporaryFile {
+    fn drop(&mut self) {
+        // A finished file has another name. What cannot be removed now is a leftover.
+        drop(fs::remove_file(&self.temporary));
+    }
+}
+
+/// Reads a file of a store in growing ranges: some readers need only its beginning.
+struct Download<'a> {
+    store: &'a S3Store,
+    name: String,
+    file_bytes: u64,
+    /// Where the range after `part` begins.
+    offset: u64,
+    part: io::Cursor<Vec<u8>>,
+}
+
+impl<'a> Download<'a> {
+    fn begin(store: &'a S3Store, name: String) -> io::Result<Self> {
+        let (file_bytes, first) = match store.read(&name, 0..BUFFER_BYTES as u64) {
+            Ok(part) => (part.file_bytes, part.bytes),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error),
+            // A store refuses every range of an empty file.
+            Err(_) if store.length(&name).is_ok_and(|bytes| bytes == 0) => (0, Vec::new()),
+            Err(error) => return Err(error),
+        };
+        Ok(Self {
+            store,
+            name,
+            file_bytes,
+            offset: first.len() as u64,
+            part: io::Cursor::new(first),
+        })
+    }
+}
+
+impl Read for Download<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let is_consumed = self.part.position() == self.part.get_ref().len() as u64;
+        if is_consumed && self.offset < self.file_bytes {
+            let end = self.offset + (4 * self.offset).min(RANGE_BYTES_MAX);
+            let part = self.store.read(&self.name, self.offset..end)?;
+            if part.file_bytes != self.file_bytes || part.bytes.is_empty() {
+                let message = format!("{}/{} changed while it was read", self.store, self.name);
+                return Err(io::Error::other(message));
+            }
+            self.offset += part.bytes.len() as u64;
+            self.part = io::Cursor::new(part.bytes);
+        }
+        self.part.read(buffer)
+    }
+}
+
+fn check_name(name: &str) -> io::Result<()> {
+    if name.is_empty() || name.starts_with('.') || name.contains('/') {
+        let message = format!("`{name}` is no name of a file in a backup target");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+    }
+    Ok(())
+}
+
+/// The error is never `NotFound`: the files of a folder that is not mounted still exist.
+fn require_folder(dir: &Path) -> io::Result<()> {
+    let why = match dir.metadata() {
+        Ok(metadata) if metadata.is_dir() => return Ok(()),
+        Ok(_) => "it is no folder".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let dir = dir.display();
+    let message = format!("cannot use the backup folder {dir} ({why}): mount or create it");
+    Err(io::Error::other(message))
+}
+
+fn make_folder(parent: PathBuf, name: &str) -> io::Result<PathBuf> {
+    let dir = parent.join(name);
+    match DirBuilder::new().mode(0o700).create(&dir) {
+        Ok(()) => sys::file::sync_dir(&parent)?,
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+        Err(error) => return Err(failed("create", &dir)(error)),
+    }
+    Ok(dir)
+}
+
+/// The names in a folder, each with whether it is a folder.
+fn entries(dir: &Path) -> io::Result<Vec<(String, bool)>> {
+    require_folder(dir)?;
+    let mut entries = Vec::new();
+    for entry in fs::read_dir(dir).map_err(failed("list", dir))? {
+        let entry = entry.map_err(failed("list", dir))?;
+        if let (Ok(name), Ok(kind)) = (entry.file_name().into_string(), entry.file_type()) {
+            entries.push((name, kind.is_dir()));
+        }
+    }
+    Ok(entries)
+}
+
+fn remove_file(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.map_err(failed("remove", path)),
+    }
+}
+
+fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> io::Error {
+    move |error| {
+        let message = format!("cannot {verb} {}: {error}", path.display());
+        io::Error::new(error.kind(), message)
+    }
+}
+
+const TEMPORARY_SUFFIX: &str = ".partial";
+const LEFTOVER_AGE_MS: u64 = 24 * 60 * 60 * 1_000;
+const BUFFER_BYTES: usize = 64 << 10;
+/// One long sync would delay those of the Raft log, where both are on one device.
+const UNSYNCED_BYTES_MAX: usize = 2 << 20;
+const RANGE_BYTES_MAX: u64 = 5 << 20;
