@@ -3,7 +3,9 @@
 //! Every call blocks. Nothing is written to the node's own disk: a backup contains erase keys,
 //! which must be in one file of that disk only.
 
+// Git and other tools ignore a folder named `target`.
 #[cfg(test)]
+#[path = "target_tests.rs"]
 mod tests;
 
 use std::fmt;
