@@ -75,7 +75,7 @@ pub mod limits;
 pub mod model;
 pub mod stream;
 
-pub use client::{Batch, Client, ClientBuilder, KeyStream, Watch};
+pub use client::{BackupStream, Batch, Client, ClientBuilder, KeyStream, Watch};
 pub use common::error::{Error, Result};
 #[cfg(feature = "flow-policy")]
 pub use common::flow_policy;

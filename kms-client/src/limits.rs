@@ -44,6 +44,9 @@ pub const ANSWER_BYTES_MAX: usize = 24 * 1024 * 1024;
 /// The most entries of one page.
 pub const PAGE_SIZE: u32 = 1000;
 
+/// How long a node may send nothing of a backup.
+pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// How long a watch may be without an event: nodes send a heartbeat every second, which an election
 /// may delay by the 1.5 seconds that a node waits for its read barrier.
 pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_millis(2_500);

@@ -10,8 +10,8 @@ use super::Client;
 use super::backoff::Backoff;
 use super::call::remaining;
 use crate::model::{
-    ClusterStatus, GatewayHealth, NodeRole, NodeStatus, Transfer, health_from_wire,
-    status_from_wire,
+    ClusterReport, ClusterStatus, GatewayHealth, NodeRole, NodeStatus, Transfer,
+    cluster_report_from_wire,
 };
 
 impl Client {
@@ -31,11 +31,21 @@ impl Client {
     ///
     /// As [`cluster_status`](Self::cluster_status).
     pub async fn cluster_and_gateways(&self) -> Result<(ClusterStatus, Vec<GatewayHealth>), Error> {
+        let report = self.cluster_report().await?;
+        Ok((report.status, report.gateways))
+    }
+
+    /// As [`cluster_and_gateways`](Self::cluster_and_gateways), with the generation, the state of
+    /// the backups, and why nodes are sealed.
+    ///
+    /// # Errors
+    ///
+    /// As [`cluster_status`](Self::cluster_status).
+    pub async fn cluster_report(&self) -> Result<ClusterReport, Error> {
         let response = self.call(v1::GetClusterStatusRequest {}).await?;
-        let gateways = health_from_wire(&response.gateways);
-        let status = status_from_wire(response)?;
-        self.inner.update_endpoints(&status).await;
-        Ok((status, gateways))
+        let report = cluster_report_from_wire(response)?;
+        self.inner.update_endpoints(&report.status).await;
+        Ok(report)
     }
 
     /// Removes a node from the cluster permanently and returns the voters that remain. An operator

@@ -1,16 +1,22 @@
 //! The cluster, as the node that answered sees it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::identity::NodeId;
 use common::reason::Reason;
 use envelope::id::ClusterId;
 use ward_proto::v1;
 
-use super::{id_from_wire, malformed_answer};
+use super::backup::backup_status_from_wire;
+use super::{
+    BackupStatus, GatewayHealth, health_from_wire as gateways_from_wire, id_from_wire,
+    malformed_answer,
+};
 
 /// What a node does in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -226,6 +232,52 @@ pub struct ClusterStatus {
     /// The format of the state, which rises once every node knows a newer one; always present in
     /// answers of released nodes.
     pub format_version: Option<u32>,
+}
+
+/// Everything that a node reports of the cluster.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct ClusterReport {
+    /// Its nodes and gateways.
+    pub status: ClusterStatus,
+    /// The health of every gateway that has got a lease since the nodes started.
+    pub gateways: Vec<GatewayHealth>,
+    /// The first, or one more after each restore.
+    pub generation: Generation,
+    /// What the backups cover; `None` when an older node answered.
+    pub backups: Option<BackupStatus>,
+    /// Present while the cluster is sealed by hand.
+    pub manual_seal: Option<ManualSeal>,
+    /// For each sealed node: why it is sealed, and what a person has to do.
+    pub seal_hints: BTreeMap<NodeId, String>,
+}
+
+/// Who sealed the cluster by hand.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ManualSeal {
+    /// The operator's id.
+    pub by: String,
+    /// When, in milliseconds since 1970-01-01 UTC.
+    pub sealed_ms: u64,
+}
+
+pub(crate) fn cluster_report_from_wire(
+    mut status: v1::GetClusterStatusResponse,
+) -> Result<ClusterReport, Error> {
+    let hinted = status.nodes.iter().filter(|it| !it.seal_hint.is_empty());
+    let seal_hints = hinted.map(|node| (NodeId(node.node_id), node.seal_hint.clone()));
+    Ok(ClusterReport {
+        seal_hints: seal_hints.collect(),
+        gateways: gateways_from_wire(&status.gateways),
+        generation: Generation::new(status.generation),
+        backups: status.backups.take().map(backup_status_from_wire),
+        manual_seal: status.manual_seal.take().map(|seal| ManualSeal {
+            by: seal.by,
+            sealed_ms: seal.sealed_ms,
+        }),
+        status: status_from_wire(status)?,
+    })
 }
 
 pub(crate) fn status_from_wire(

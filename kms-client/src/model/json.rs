@@ -1,14 +1,17 @@
 //! The JSON of models, as `ward --output json` prints them. Programs read it: released fields keep
 //! their names, types and order.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use common::time::rfc3339;
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 
 use super::{
-    Alias, Approval, Census, Containment, GatewayRewrap, ImportParameters, Inventory, Key,
-    KeyCensus, KeyRotation, KeyVersionInfo, KnownArchive, PendingGateway, Policy, Quota,
-    QuotaLimit, Quotas, Rewrap, VersionCensus,
+    Alias, Approval, Backup, BackupStatus, Census, Containment, Destruction,
+    DestructionCertificate, GatewayRewrap, ImportParameters, Inventory, Key, KeyCensus,
+    KeyRingStatus, KeyRotation, KeyVersionInfo, KnownArchive, ManualSeal, PendingGateway, Policy,
+    Quota, QuotaLimit, Quotas, Rewrap, RotationStage, Seal, Seals, VersionCensus,
 };
 
 /// Serializes a type as an object with these fields.
@@ -197,6 +200,82 @@ object!(ArchiveAt<'_>, |archive| {
     age_s: archive.0.age(archive.1).map(|age| age.as_secs()),
     known: archive.0.is_current(archive.1),
     damaged_side_cars: archive.0.damaged,
+});
+
+object!(Seals, |seals| {
+    seals: seals.seals,
+    key_ring: seals.key_ring,
+    unreachable: seals.unreachable,
+});
+
+object!(Seal, |seal| {
+    name: seal.name,
+    kind: seal.kind.as_str(),
+    threshold: seal.threshold,
+    count: seal.count,
+    key_label: seal.key_label,
+    added: time(seal.added_ms),
+    proved: seal.proved_ms.map(time),
+    pending: seal.pending,
+    opens_at: seal.opens_at,
+});
+
+object!(KeyRingStatus, |ring| {
+    root_version: ring.root_version,
+    term: ring.term,
+    stage: ring.stage.map(RotationStage::as_str),
+    rewrapped: ring.rewrapped,
+    records: ring.records,
+    erasure_pending: ring.erasure_pending,
+});
+
+object!(ManualSeal, |seal| {
+    by: seal.by,
+    sealed: time(seal.sealed_ms),
+});
+
+object!(Backup, |backup| {
+    backup_id: backup.id,
+    index: backup.index,
+    created: time(backup.created_ms),
+    location: backup.location,
+    scheduled: backup.scheduled,
+    bytes: backup.bytes,
+    seals: backup.seals,
+    verified: backup.verified_ms.map(time),
+    increments: backup.increments,
+    through_index: backup.through_index,
+});
+
+object!(BackupStatus, |status| {
+    verified_through: status.verified_through_ms.map(time),
+    verified_age_s: status.verified_age(sys::clock::wall_ms()).map(|age| age.as_secs()),
+    unsaved_changes: status.unsaved_changes,
+    target: status.target,
+    failure: status.failure,
+    archives_without_store: status.archives_without_store,
+});
+
+object!(Destruction, |destruction| {
+    key_id: destruction.key_id.to_string(),
+    name: destruction.key_name,
+    version: destruction.version.map(|version| version.0),
+    stage: destruction.stage.as_str(),
+    scheduled_by: destruction.scheduled_by,
+    due: time(destruction.due_ms),
+    deleted: destruction.deleted_ms.map(time),
+    pending_nodes: destruction.pending_nodes,
+    unconfirmed_nodes: destruction.unconfirmed_nodes,
+    backups: destruction.backups,
+    predates_erase_keys: destruction.predates_erase_keys,
+    irrecoverable: destruction.irrecoverable,
+    certificate: destruction.certificate,
+});
+
+// The document stays a string: the signature is over its exact bytes.
+object!(DestructionCertificate, |certificate| {
+    document: certificate.document,
+    signature: STANDARD.encode(&certificate.signature),
 });
 
 fn archives(census: &Census) -> Vec<ArchiveAt<'_>> {

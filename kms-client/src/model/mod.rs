@@ -6,9 +6,11 @@ mod approval;
 mod approval_fields;
 mod archive_report;
 mod audit;
+mod backup;
 mod cluster;
 mod data_key;
 mod decision;
+mod destruction;
 mod device;
 mod gateway_health;
 mod identity;
@@ -19,6 +21,7 @@ mod key;
 mod policy;
 mod quota;
 mod rewrap;
+mod seal;
 mod signature;
 mod watch;
 
@@ -41,15 +44,18 @@ pub(crate) use archive_report::{
     item_to_wire, report_to_wire, rewrapped_from_wire, running_from_wire,
 };
 pub use audit::AuditFile;
+pub(crate) use backup::backup_from_wire;
+pub use backup::{Backup, BackupStatus};
 use bytes::Bytes;
-pub(crate) use cluster::status_from_wire;
 pub use cluster::{
-    ClusterHealth, ClusterStatus, GatewayRole, GatewayStatus, NodeProblem, NodeRole, NodeStatus,
-    Transfer,
+    ClusterHealth, ClusterReport, ClusterStatus, GatewayRole, GatewayStatus, ManualSeal,
+    NodeProblem, NodeRole, NodeStatus, Transfer,
 };
+pub(crate) use cluster::{cluster_report_from_wire, status_from_wire};
 pub use common::case_id::case_label;
 pub use common::decision::{Decision, DecisionOutcome};
 use common::error::Error;
+use common::identity::NodeId;
 use common::reason::Reason;
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub use data_key::{
@@ -58,6 +64,8 @@ pub use data_key::{
 pub(crate) use data_key::{data_key_from_wire, limits_from_wire, wrapped_from_wire};
 pub(crate) use decision::decision_from_wire;
 pub use decision::{AccessQuery, Resource};
+pub(crate) use destruction::destruction_from_wire;
+pub use destruction::{Destruction, DestructionCertificate, DestructionStage};
 pub use device::{
     ContainLevel, ContainOrder, Containment, ContainmentReport, Device, DeviceChange, DeviceState,
     Inventory, Lease, NewDevice, PendingGateway,
@@ -84,6 +92,10 @@ pub use rewrap::{
     Census, GatewayRewrap, KeyCensus, KnownArchive, Rewrap, RewrapState, VersionCensus,
 };
 pub(crate) use rewrap::{archive_from_wire, key_census_from_wire, rewrap_from_wire};
+pub use seal::{
+    KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, RotationStage, Seal, SealKind, Seals,
+};
+pub(crate) use seal::{key_ring_from_wire, seal_from_wire};
 pub use signature::Mac;
 use ward_proto::v1;
 pub use watch::{KeyChange, WatchEvent, WatchEventKind};
@@ -98,6 +110,15 @@ pub(crate) fn malformed_answer(what: &str) -> Error {
 
 pub(crate) fn id_from_wire<K>(what: &str, bytes: &[u8]) -> Result<Id<K>, Error> {
     Id::try_from(bytes).map_err(|_| malformed_answer(what))
+}
+
+pub(crate) fn nodes_from_wire(ids: Vec<u64>) -> Vec<NodeId> {
+    ids.into_iter().map(NodeId).collect()
+}
+
+/// A time in an answer, where 0 stands for none.
+fn time_from_wire(ms: u64) -> Option<u64> {
+    (ms != 0).then_some(ms)
 }
 
 pub(crate) fn secret_from_wire(bytes: &Bytes) -> Result<SecretKey, Error> {

@@ -1,0 +1,68 @@
+//! The destruction of keys and versions: schedule, cancel, describe. All are operator verbs.
+
+use std::time::Duration;
+
+use common::error::Error;
+use envelope::id::KeyVersion;
+use ward_proto::admin::v1 as admin;
+
+use super::Client;
+use crate::model::{Destruction, KeySelector, destruction_from_wire, key_ref, version_to_wire};
+
+impl Client {
+    /// Disables a key, or one version that is not its primary, and destroys its material after
+    /// `wait`: 7 to 30 days.
+    ///
+    /// # Errors
+    ///
+    /// `KEY_NOT_FOUND`; `INVALID_ARGUMENT` for another waiting period; without `force`, `CONFLICT`
+    /// for a key that was used in the last 7 days.
+    pub async fn schedule_destruction(
+        &self,
+        key: impl Into<KeySelector>,
+        version: Option<KeyVersion>,
+        wait: Duration,
+        force: bool,
+    ) -> Result<Destruction, Error> {
+        let request = admin::ScheduleDestructionRequest {
+            key: key_ref(key),
+            key_version: version_to_wire(version),
+            wait_s: u32::try_from(wait.as_secs()).unwrap_or(u32::MAX),
+            force,
+            write: None,
+        };
+        destruction_from_wire(self.call(request).await?.destruction)
+    }
+
+    /// Cancels a destruction during its waiting period. The key or version stays disabled.
+    ///
+    /// # Errors
+    ///
+    /// `KEY_NOT_FOUND`; a refusal when none is scheduled, or the material is deleted already.
+    pub async fn cancel_destruction(
+        &self,
+        key: impl Into<KeySelector>,
+        version: Option<KeyVersion>,
+    ) -> Result<(), Error> {
+        let request = admin::CancelDestructionRequest {
+            key: key_ref(key),
+            key_version: version_to_wire(version),
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Lists the destructions of a key: that of the whole key first, then by version.
+    ///
+    /// # Errors
+    ///
+    /// `KEY_NOT_FOUND`.
+    pub async fn describe_destructions(
+        &self,
+        key: impl Into<KeySelector>,
+    ) -> Result<Vec<Destruction>, Error> {
+        let request = admin::DescribeDestructionsRequest { key: key_ref(key) };
+        let destructions = self.call(request).await?.destructions.into_iter();
+        destructions.map(Some).map(destruction_from_wire).collect()
+    }
+}
