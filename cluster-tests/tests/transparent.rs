@@ -350,8 +350,7 @@ fn write_lease(state: &Path) {
     let saved = SavedState {
         until: Some(sys::clock::boottime()),
         containments: devices.map(|device| (device, standing.clone())).into(),
-        policies: None,
-        former: Vec::new(),
+        ..SavedState::default()
     };
     SavedStateFile::new(state).save(&saved).expect("a disk");
 }

@@ -57,6 +57,16 @@ pub enum Request {
         /// Which order it is.
         epoch: u64,
     },
+    /// The same for an order of a restored cluster. A request of its own, because a process that
+    /// knows no generations must not answer it.
+    EnforcesIn {
+        /// The cluster's generation.
+        generation: u32,
+        /// Whom it is against.
+        device: String,
+        /// Which order it is.
+        epoch: u64,
+    },
 }
 
 /// What comes of a request.

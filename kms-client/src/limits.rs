@@ -38,6 +38,12 @@ pub const LEADER_HOPS_MAX: usize = 4;
 /// How old the list of nodes may grow before a call has it refreshed.
 pub const ENDPOINTS_AGE_MAX: Duration = Duration::from_secs(60);
 
+/// How long a call waits for a new generation to be stored in the identity folder.
+pub(crate) const GENERATION_STORE_MAX: Duration = Duration::from_secs(1);
+
+/// The most orders, and the most incarnations, of one ReportOrders.
+pub(crate) const REPORTED_ORDERS_MAX: usize = 64;
+
 /// The largest answer that is read: a batch of 1 000 data keys, each with a full context.
 pub const ANSWER_BYTES_MAX: usize = 24 * 1024 * 1024;
 

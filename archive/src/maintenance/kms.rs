@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::signature::Signature;
 use envelope::id::{ArchiveId, KeyId, KeyVersion};
 use envelope::segment::LedgerChain;
@@ -30,6 +31,9 @@ pub trait Kms: Send {
 
     /// Moves data keys of one key to its newest version, or compares those that were moved.
     fn rewrap(&self, key_id: KeyId, items: &[RewrapItem]) -> Result<RewrapResults, Error>;
+
+    /// The newest generation of the cluster that was seen. A later one may lack earlier reports.
+    fn generation(&self) -> Generation;
 
     /// Whether objects may still begin here under an older version of a key than this.
     fn holds_older(&self, key_id: KeyId, version: KeyVersion) -> bool;

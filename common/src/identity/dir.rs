@@ -1,4 +1,5 @@
-//! The folder of an identity: `key.pem` (0600), `cert.pem`, `ca.pem`, `endpoints.toml`.
+//! The folder of an identity: `key.pem` (0600), `cert.pem`, `ca.pem`, `endpoints.toml`, and
+//! after a restore of the cluster `generation`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use zeroize::Zeroizing;
 use super::endpoints::{self, Endpoint};
 use super::{Identity, pem};
 use crate::error::Error;
+use crate::generation::Generation;
 use crate::reason::Reason;
 
 /// An identity folder. Only its path is known until something is read.
@@ -75,7 +77,8 @@ impl IdentityDir {
         Ok(request.der().to_vec())
     }
 
-    /// Stores a certificate for this folder's key, and the authority's.
+    /// Stores the first certificate for this folder's key, and the authority's. Removes a stored
+    /// generation, which may be another cluster's.
     ///
     /// # Errors
     ///
@@ -87,6 +90,7 @@ impl IdentityDir {
         ca: &[CertificateDer<'static>],
     ) -> Result<Identity, Error> {
         let identity = self.identity_with(certificate, ca)?;
+        self.remove(GENERATION)?;
         self.store(&identity)?;
         Ok(identity)
     }
@@ -126,15 +130,8 @@ impl IdentityDir {
     /// [`Reason::Storage`] when one cannot be removed.
     pub fn forget(&self) -> Result<(), Error> {
         // The certificate first: without its key it would be mistaken for a damaged identity.
-        for name in [CERTIFICATE, KEY] {
-            match std::fs::remove_file(self.path.join(name)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(self.storage("remove", name, error));
-                }
-                Ok(()) | Err(_) => {}
-            }
-        }
-        Ok(())
+        self.remove(CERTIFICATE)?;
+        self.remove(KEY)
     }
 
     /// Reads where the nodes are.
@@ -156,6 +153,38 @@ impl IdentityDir {
     /// written.
     pub fn store_endpoints(&self, endpoints: &[Endpoint]) -> Result<(), Error> {
         self.write(ENDPOINTS, endpoints::write(endpoints)?.as_bytes(), PUBLIC)
+    }
+
+    /// Reads the newest generation of the cluster that a client with this folder has seen.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when the file is unreadable or malformed.
+    pub fn load_generation(&self) -> Result<Generation, Error> {
+        let path = self.path.join(GENERATION);
+        if !path.exists() {
+            return Ok(Generation::FIRST);
+        }
+        let number = String::from_utf8_lossy(&self.read(GENERATION)?)
+            .trim()
+            .parse();
+        number.map(Generation::new).map_err(|error| {
+            let message = format!("{} is not a number; remove it", path.display());
+            Error::new(Reason::Storage, message).with_source(error)
+        })
+    }
+
+    /// Stores a generation, unless this or a later one is stored. It has a file of its own, because
+    /// the first release refuses unknown fields in `endpoints.toml`.
+    ///
+    /// # Errors
+    ///
+    /// [`Reason::Storage`] when the file cannot be written.
+    pub fn store_generation(&self, generation: Generation) -> Result<(), Error> {
+        if self.load_generation().is_ok_and(|it| it >= generation) {
+            return Ok(());
+        }
+        self.write(GENERATION, format!("{generation}\n").as_bytes(), PUBLIC)
     }
 
     fn create_key(&self) -> Result<KeyPair, Error> {
@@ -193,6 +222,15 @@ impl IdentityDir {
             .map_err(|error| self.storage("write", name, error))
     }
 
+    fn remove(&self, name: &str) -> Result<(), Error> {
+        match std::fs::remove_file(self.path.join(name)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(self.storage("remove", name, error))
+            }
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
     fn storage(&self, verb: &str, name: &str, error: io::Error) -> Error {
         let full = [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded];
         let reason = if full.contains(&error.kind()) {
@@ -222,6 +260,7 @@ const KEY: &str = "key.pem";
 const CERTIFICATE: &str = "cert.pem";
 const AUTHORITY: &str = "ca.pem";
 const ENDPOINTS: &str = "endpoints.toml";
+const GENERATION: &str = "generation";
 const OWNER_ONLY: u32 = 0o600;
 const PUBLIC: u32 = 0o644;
 
@@ -286,6 +325,24 @@ mod tests {
             .unwrap();
         assert_eq!(refused.reason(), Reason::CertificateForeign);
         assert!(!dir.has_certificate());
+    }
+
+    #[test]
+    fn the_stored_generation_only_rises_until_the_folder_joins_again() {
+        let authority = Authority::new("ward.test");
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = IdentityDir::new(temporary.path());
+        for (stored, expected) in [(1, 1), (3, 3), (2, 3)] {
+            dir.store_generation(Generation::new(stored)).unwrap();
+            assert_eq!(dir.load_generation().unwrap().number(), expected);
+        }
+        let csr = dir.create_csr().unwrap();
+        let certificate = authority.issue_for_csr(&csr, &operator(&authority));
+        dir.store_certificate(&certificate, &[authority.certificate()])
+            .unwrap();
+        assert_eq!(dir.load_generation().unwrap(), Generation::FIRST);
+        std::fs::write(dir.path().join(GENERATION), "two").unwrap();
+        assert_eq!(dir.load_generation().unwrap_err().reason(), Reason::Storage);
     }
 
     #[test]

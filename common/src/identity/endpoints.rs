@@ -10,6 +10,16 @@ use crate::reason::Reason;
 #[serde(transparent)]
 pub struct NodeId(pub u64);
 
+impl NodeId {
+    /// Whether this node may belong to a cluster that was restored from the cluster of `former`.
+    /// After a restore, ids continue in the next hundred: `node-101`.
+    #[must_use]
+    pub fn may_succeed(self, former: Self) -> bool {
+        let hundred = |node: Self| node.0.saturating_sub(1) / 100;
+        hundred(self) > hundred(former)
+    }
+}
+
 impl std::fmt::Display for NodeId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "node-{}", self.0)

@@ -124,6 +124,15 @@ impl FormerIncarnations {
         is_new
     }
 
+    /// Refuses only these and those before them from now on: a restored cluster uses the numbers
+    /// again that its backup lacks.
+    pub fn replace(&self, all: Vec<Incarnation>) {
+        let all = all.into_iter().map(|it| ((it.role, it.id), it.number));
+        let through = self.0.through.write();
+        *through.unwrap_or_else(PoisonError::into_inner) = all.collect();
+        self.0.changes.fetch_add(1, Ordering::AcqRel);
+    }
+
     /// Whether a certificate of this lineage is refused.
     #[must_use]
     pub fn refuses(&self, lineage: &Lineage) -> bool {

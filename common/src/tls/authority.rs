@@ -15,7 +15,7 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use super::signatures::{Signatures, signature_methods};
 use crate::crypto_provider::provider;
 use crate::error::Error;
-use crate::identity::{CertificateInfo, FormerIncarnations, Lineage, Role, SpiffeId};
+use crate::identity::{CertificateInfo, FormerIncarnations, Lineage, NodeId, Role, SpiffeId};
 use crate::reason::Reason;
 
 /// Which identities a peer may have.
@@ -24,13 +24,17 @@ pub struct ExpectedPeer {
     trust_domain: String,
     roles: Vec<Role>,
     id: Option<String>,
+    /// Nodes that may succeed this one are accepted as well.
+    succeeded: Option<NodeId>,
     former: FormerIncarnations,
 }
 
 impl PartialEq for ExpectedPeer {
     fn eq(&self, other: &Self) -> bool {
         let parts = |it: &Self| (it.trust_domain.clone(), it.roles.clone(), it.id.clone());
-        parts(self) == parts(other) && self.former.all() == other.former.all()
+        parts(self) == parts(other)
+            && self.succeeded == other.succeeded
+            && self.former.all() == other.former.all()
     }
 }
 
@@ -44,6 +48,7 @@ impl ExpectedPeer {
             trust_domain: trust_domain.into(),
             roles: roles.into(),
             id: None,
+            succeeded: None,
             former: FormerIncarnations::default(),
         }
     }
@@ -53,6 +58,13 @@ impl ExpectedPeer {
     pub fn with_id(mut self, id: &str) -> Self {
         self.id = Some(id.into());
         self
+    }
+
+    /// Only this node, or one of a restored cluster that has taken over its address.
+    #[must_use]
+    pub fn with_node_or_successor(mut self, node: NodeId) -> Self {
+        self.succeeded = Some(node);
+        self.with_id(&node.0.to_string())
     }
 
     /// None of these incarnations, as they are known at each handshake.
@@ -73,7 +85,12 @@ impl ExpectedPeer {
     pub fn accepts(&self, peer: &SpiffeId) -> bool {
         peer.trust_domain() == self.trust_domain
             && self.roles.contains(&peer.role())
-            && self.id.as_ref().is_none_or(|id| id == peer.id())
+            && (self.id.as_ref().is_none_or(|id| id == peer.id()) || self.is_successor(peer))
+    }
+
+    fn is_successor(&self, peer: &SpiffeId) -> bool {
+        let nodes = peer.id().parse().ok().map(NodeId).zip(self.succeeded);
+        nodes.is_some_and(|(node, former)| node.may_succeed(former))
     }
 }
 

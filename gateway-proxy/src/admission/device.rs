@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use common::generation::Generation;
 use common::identity::{FormerIncarnations, Lineage};
 use common::ids::{DeviceId, ServiceName};
 use futures::task::AtomicWaker;
@@ -23,6 +24,8 @@ use crate::telemetry;
 /// The containment of a device, as the KMS reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ContainmentState {
+    /// The cluster's generation: revisions and epochs are compared only within one.
+    pub generation: Generation,
     /// The revision of the device's record: an older one changes nothing.
     pub revision: u64,
     /// Rises with each order; what is acknowledged.
@@ -60,6 +63,8 @@ pub struct DeviceAccess {
 struct State {
     /// `None` when the KMS does not know the device.
     containment: Option<ContainmentState>,
+    /// That of the two epochs below.
+    generation: Generation,
     /// Orders up to this epoch outlive a restart.
     saved_epoch: u64,
     /// Orders up to this epoch were acknowledged.
@@ -216,6 +221,10 @@ impl DeviceAccess {
     /// anything has changed.
     pub(super) fn apply(&self, mut containment: ContainmentState) -> bool {
         let mut state = self.state();
+        if state.generation != containment.generation {
+            state.generation = containment.generation;
+            (state.saved_epoch, state.acknowledged) = (0, 0);
+        }
         // What is acknowledged is no news.
         if std::mem::take(&mut containment.settled) {
             state.acknowledged = state.acknowledged.max(containment.epoch);
@@ -227,8 +236,8 @@ impl DeviceAccess {
         let allowance = nanoseconds(containment.allowance);
         self.allowance_ns.store(allowance, Ordering::Relaxed);
         let cut = self.cut(&containment, state.flows.values());
-        let ordered =
-            state.containment.as_ref().map(|former| former.epoch) != Some(containment.epoch);
+        let order = |it: &ContainmentState| (it.generation, it.epoch);
+        let ordered = state.containment.as_ref().map(order) != Some(order(&containment));
         if ordered && (containment.epoch > 0 || cut > 0) {
             let (level, epoch) = (containment.level.as_str(), containment.epoch);
             tracing::info!(device = %self.device, level, epoch, live = state.flows.len(), cut,
@@ -322,14 +331,16 @@ impl DeviceAccess {
     }
 
     /// Orders up to this epoch outlive a restart of this gateway.
-    pub(super) fn mark_saved(&self, epoch: u64) {
+    pub(super) fn mark_saved(&self, generation: Generation, epoch: u64) {
         let mut state = self.state();
-        state.saved_epoch = state.saved_epoch.max(epoch);
+        if state.generation == generation {
+            state.saved_epoch = state.saved_epoch.max(epoch);
+        }
     }
 
     /// The epoch that can be acknowledged now: nothing that it forbids is forwarded here any more,
     /// nor would be after a restart.
-    pub(super) fn acknowledgeable(&self) -> Option<u64> {
+    pub(super) fn acknowledgeable(&self) -> Option<(Generation, u64)> {
         let state = self.state();
         let containment = state.containment.as_ref()?;
         let is_new =
@@ -340,7 +351,7 @@ impl DeviceAccess {
                 .values()
                 .all(|live| containment.allows(&live.target.service))
         };
-        (is_new && ended()).then_some(containment.epoch)
+        (is_new && ended()).then_some((containment.generation, containment.epoch))
     }
 
     /// Whether this order is known, and nothing that it forbids is forwarded here any more.
@@ -362,9 +373,11 @@ impl DeviceAccess {
     }
 
     /// The KMS knows.
-    pub(super) fn acknowledged(&self, epoch: u64) {
+    pub(super) fn acknowledged(&self, generation: Generation, epoch: u64) {
         let mut state = self.state();
-        state.acknowledged = state.acknowledged.max(epoch);
+        if state.generation == generation {
+            state.acknowledged = state.acknowledged.max(epoch);
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -2,8 +2,10 @@
 //! control runtime, read before every write of every flow.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use common::generation::Generation;
 
 /// The end of the lease on `CLOCK_BOOTTIME`, which also runs while the machine sleeps. Before the
 /// first one it counts as expired.
@@ -22,6 +24,8 @@ pub struct PendingLease {
 
 #[derive(Debug, Default)]
 struct PendingState {
+    /// The newest generation that was met. The indexes below are of it.
+    generation: Generation,
     /// Every change up to this index is known, even if later ones are missed; `None` before the
     /// first table.
     through: Option<u64>,
@@ -65,17 +69,34 @@ impl PendingLease {
         }
     }
 
+    /// This generation was met. If it is a later one, the lease ends now: each device is served for
+    /// its offline allowance, until the table of that generation is known.
+    pub fn meet(&self, generation: Generation) {
+        drop(self.state_in(generation));
+    }
+
+    /// Uses a lease that was saved with the table of this generation.
+    pub fn saved(&self, generation: Generation, until: Option<Duration>) {
+        if let (Some(_state), Some(until)) = (self.state_in(generation), until) {
+            self.lease.extend(until);
+        }
+    }
+
     /// The KMS has granted a lease at this index. `until` counts from when it was requested.
     /// Returns whether a lease was taken into use by that.
     pub fn granted(&self, index: u64, until: Duration) -> bool {
-        let mut state = self.state();
+        let Some(mut state) = self.state_in(Generation::of_index(index)) else {
+            return false;
+        };
         state.granted = Some(Granted { index, until });
         self.use_granted(&mut state)
     }
 
     /// Everything up to this index is known. Returns whether a lease was taken into use by that.
     pub fn known_through(&self, index: u64) -> bool {
-        let mut state = self.state();
+        let Some(mut state) = self.state_in(Generation::of_index(index)) else {
+            return false;
+        };
         state.through = Some(state.through.map_or(index, |through| through.max(index)));
         self.use_granted(&mut state)
     }
@@ -91,8 +112,18 @@ impl PendingLease {
         usable.is_some()
     }
 
-    fn state(&self) -> std::sync::MutexGuard<'_, PendingState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    /// The state, unless a later generation than this one was met.
+    fn state_in(&self, generation: Generation) -> Option<MutexGuard<'_, PendingState>> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if generation > state.generation {
+            *state = PendingState {
+                generation,
+                ..PendingState::default()
+            };
+            let now = nanoseconds(sys::clock::boottime());
+            self.lease.0.fetch_min(now, Ordering::Relaxed);
+        }
+        (generation == state.generation).then_some(state)
     }
 }
 
@@ -133,6 +164,31 @@ mod tests {
         pending.granted(12, LATER * 4);
         pending.known_through(12);
         assert_eq!(lease.until(), Some(LATER * 4));
+    }
+
+    #[test]
+    fn a_lease_counts_only_with_the_table_of_its_own_generation() {
+        let lease = Arc::<ForwardingLease>::default();
+        let pending = PendingLease::new(Arc::clone(&lease));
+        let (second, later) = (
+            Generation::new(2).first_index(),
+            sys::clock::boottime() + LATER,
+        );
+        let has_ended = || lease.until().unwrap() <= sys::clock::boottime();
+        pending.known_through(9);
+        assert!(pending.granted(9, later));
+        assert!(!pending.granted(10, later));
+        assert!(
+            !pending.known_through(second),
+            "a lease of the former cluster was waiting"
+        );
+        assert!(has_ended());
+        assert!(!pending.granted(9, later), "the former cluster is back");
+        pending.saved(Generation::FIRST, Some(later));
+        assert!(has_ended());
+        assert!(pending.granted(second, later));
+        assert!(!pending.granted(Generation::new(3).first_index(), later));
+        assert!(has_ended());
     }
 
     #[test]

@@ -12,6 +12,7 @@
 mod device;
 mod lease;
 mod limits;
+mod orders;
 mod policies;
 pub(crate) mod refusal;
 mod saved;
@@ -19,15 +20,17 @@ mod saved;
 mod tests;
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use common::error::Error;
+use common::generation::Generation;
 use common::identity::FormerIncarnations;
 use common::ids::{DeviceId, ServiceName};
 pub use device::{ContainmentState, DeviceAccess, FlowGuard};
 use kms_client::model::ContainLevel;
 pub use lease::{ForwardingLease, PendingLease};
 pub use limits::{FlowLimits, FlowPermit};
+pub use orders::OrderId;
 use protocols::protocol::Protocol;
 pub use saved::{SavedState, SavedStateFile};
 use tokio::sync::Notify;
@@ -130,6 +133,8 @@ struct Shared {
     lease: Arc<ForwardingLease>,
     authorizer: Arc<FlowAuthorizer>,
     former: FormerIncarnations,
+    /// That of every containment below. Locked while they change.
+    generation: Mutex<Generation>,
     /// At most [`DEVICES_MAX`].
     by_device: RwLock<HashMap<DeviceId, Arc<DeviceAccess>>>,
     /// Devices with orders that are not acknowledged yet: a part of the ones above.
@@ -241,37 +246,6 @@ impl DeviceTable {
             .is_some_and(|access| access.permits(&target))
     }
 
-    /// Applies the containment of one device, unless a newer one is known. Returns whether anything
-    /// has changed.
-    pub fn apply(&self, device: &DeviceId, containment: ContainmentState) -> bool {
-        let Some(access) = self.find_or_make(device) else {
-            return false;
-        };
-        let known = access.containment();
-        if known.is_some_and(|known| known.revision > containment.revision) {
-            return false;
-        }
-        self.apply_to(&access, containment)
-    }
-
-    /// Applies the containment of all devices, and forgets devices that are not among them. Returns
-    /// whether anything has changed.
-    pub fn replace(&self, containments: HashMap<DeviceId, ContainmentState>) -> bool {
-        let mut changed = false;
-        for access in self.all() {
-            if !containments.contains_key(access.device()) && access.containment().is_some() {
-                access.forget();
-                changed = true;
-            }
-        }
-        for (device, containment) in containments {
-            if let Some(access) = self.find_or_make(&device) {
-                changed |= self.apply_to(&access, containment);
-            }
-        }
-        changed
-    }
-
     /// The device whose flows have most memory, and how much; `None` when none has any.
     pub(crate) fn largest_memory_user(&self) -> Option<(DeviceId, usize)> {
         let all = self.all();
@@ -290,52 +264,6 @@ impl DeviceTable {
         let containment =
             |access: &Arc<DeviceAccess>| Some((access.device().clone(), access.containment()?));
         self.all().iter().filter_map(containment).collect()
-    }
-
-    /// What is given here outlives a restart: orders up to these may be acknowledged.
-    pub fn mark_saved(&self, containments: &[(DeviceId, ContainmentState)]) {
-        for (device, containment) in containments {
-            if let Some(access) = self.find(device) {
-                access.mark_saved(containment.epoch);
-            }
-        }
-        self.0.changed.notify_one();
-    }
-
-    /// The orders that can be acknowledged now: nothing that they forbid is forwarded here any
-    /// more.
-    pub fn due(&self) -> Vec<(DeviceId, u64)> {
-        let unacknowledged = self.unacknowledged().clone();
-        let due = |device: DeviceId| {
-            let epoch = self.find(&device)?.acknowledgeable()?;
-            Some((device, epoch))
-        };
-        unacknowledged.into_iter().filter_map(due).collect()
-    }
-
-    /// Whether nothing that this order forbids is forwarded here any more.
-    pub fn is_enforced(&self, device: &DeviceId, epoch: u64) -> bool {
-        self.find(device)
-            .is_none_or(|access| access.is_enforced(epoch))
-    }
-
-    /// The KMS knows that this order is obeyed here.
-    pub fn acknowledged(&self, device: &DeviceId, epoch: u64) {
-        // Locked over both steps, so that an order that comes in between is not lost.
-        let mut unacknowledged = self.unacknowledged();
-        let Some(access) = self.find(device) else {
-            unacknowledged.remove(device);
-            return;
-        };
-        access.acknowledged(epoch);
-        if !access.is_unacknowledged() {
-            unacknowledged.remove(device);
-        }
-    }
-
-    /// Returns when something more may be due. For one waiter at a time.
-    pub async fn changed(&self) {
-        self.0.changed.notified().await;
     }
 
     /// Flows that have entered and not left.
@@ -362,15 +290,6 @@ impl DeviceTable {
         for (level, count) in LEVELS.into_iter().zip(counts) {
             telemetry::devices(level, count);
         }
-    }
-
-    fn apply_to(&self, access: &DeviceAccess, containment: ContainmentState) -> bool {
-        let changed = access.apply(containment);
-        if changed && access.is_unacknowledged() {
-            self.unacknowledged().insert(access.device().clone());
-            self.0.changed.notify_one();
-        }
-        changed
     }
 
     fn find(&self, device: &DeviceId) -> Option<Arc<DeviceAccess>> {
@@ -408,13 +327,6 @@ impl DeviceTable {
         let by_device = self.0.by_device.read();
         let by_device = by_device.unwrap_or_else(PoisonError::into_inner);
         by_device.values().cloned().collect()
-    }
-
-    fn unacknowledged(&self) -> MutexGuard<'_, BTreeSet<DeviceId>> {
-        self.0
-            .unacknowledged
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::generation::Generation;
 use common::identity::Incarnation;
 use common::ids::DeviceId;
 use kms_client::model::ContainLevel;
@@ -30,6 +31,8 @@ pub struct SavedStateFile {
 /// What is saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SavedState {
+    /// The generation of the cluster that all of it is from.
+    pub generation: Generation,
     /// The end of the lease, where there was one in this run of the machine.
     pub until: Option<Duration>,
     /// The containment of each device.
@@ -50,8 +53,11 @@ impl SavedState {
         // First, so that no lease is saved with orders or policies that are older.
         let until = device_table.lease().until();
         let is_served = |(device, _): &(DeviceId, ContainmentState)| served.contains(device);
-        let (containments, others) = device_table.containments().into_iter().partition(is_served);
+        // Before the incarnations, which are replaced first when the generation changes.
+        let (generation, all) = device_table.snapshot();
+        let (containments, others) = all.into_iter().partition(is_served);
         let saved = Self {
+            generation,
             until,
             containments,
             policies: device_table.policies(),
@@ -65,6 +71,9 @@ impl SavedState {
 #[serde(deny_unknown_fields)]
 struct Written {
     version: u32,
+    /// Absent in the first generation, so that the first release can read the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    generation: Option<u32>,
     boot_id: String,
     lease_until_ns: u64,
     /// Nothing in the files of versions before there were any.
@@ -132,10 +141,15 @@ impl SavedStateFile {
         // An unreadable boot id would not distinguish one boot of the machine from another.
         let same_run = !self.boot_id.is_empty() && written.boot_id == self.boot_id;
         let until = Duration::from_nanos(written.lease_until_ns);
-        let containments = written.devices.into_iter().map(containment);
+        let generation = written.generation.map(Generation::new).unwrap_or_default();
+        let containments = written
+            .devices
+            .into_iter()
+            .map(|it| containment(generation, it));
         let former = written.former_incarnations.iter();
         let former = former.map(|text| text.parse().map_err(malformed));
         Ok(Some(SavedState {
+            generation,
             until: (same_run && written.lease_until_ns > 0).then_some(until),
             containments: containments.collect::<Result<_, _>>()?,
             policies: written.flow_policies.map(Into::into),
@@ -163,6 +177,7 @@ impl SavedStateFile {
     fn write(&self, saved: &SavedState) -> io::Result<()> {
         let written = Written {
             version: VERSION,
+            generation: (saved.generation > Generation::FIRST).then(|| saved.generation.number()),
             boot_id: self.boot_id.clone(),
             lease_until_ns: saved.until.map_or(0, nanoseconds),
             flow_policies: saved.policies.as_ref().map(|texts| texts.to_vec()),
@@ -190,9 +205,10 @@ fn device((id, containment): &(DeviceId, ContainmentState)) -> Device {
     }
 }
 
-fn containment(device: Device) -> io::Result<(DeviceId, ContainmentState)> {
+fn containment(generation: Generation, device: Device) -> io::Result<(DeviceId, ContainmentState)> {
     let id = device.id.parse().map_err(malformed)?;
     let containment = ContainmentState {
+        generation,
         revision: device.revision,
         epoch: device.epoch,
         level: level(&device.level)?,

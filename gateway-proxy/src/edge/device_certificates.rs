@@ -2,13 +2,17 @@
 //! Stored on disk, so that the edge starts without the KMS; renewed before half their lifetime has
 //! elapsed. The control runtime drives it.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::identity::{CertificateInfo, Identity, IdentityDir, Lineage};
 use common::ids::{DeviceId, GatewayId};
 use common::reason::Reason;
@@ -49,6 +53,9 @@ struct DeviceCertificate {
     is_without: AtomicBool,
     /// How many incarnations had ended when its certificate was last compared with them.
     compared_at: AtomicU64,
+    /// The newest generation of the cluster that is taken to know the certificate's key; 0 before
+    /// renewals begin.
+    known_in: AtomicU32,
 }
 
 /// Devices that are about to be opened.
@@ -78,6 +85,8 @@ impl LoadingCertificates<'_> {
         let stores: Vec<_> = self.devices.into_values().collect();
         for store in &stores {
             let before = self.before.get(&store.device);
+            let known_in = before.map_or(0, |it| it.known_in.load(Ordering::Relaxed));
+            store.known_in.store(known_in, Ordering::Relaxed);
             let opened = match before.and_then(|before| before.identity()) {
                 Some(identity) => store.publish(&identity, |it| it.current().is_none()),
                 None if store.dir.has_certificate() => store
@@ -156,6 +165,9 @@ impl DeviceCertificates {
             Here::new(client, device_table),
         );
         let each = self.0.iter().map(|store| {
+            if store.known_in.load(Ordering::Relaxed) == 0 {
+                store.record_known_in(device_table.generation());
+            }
             let renew = || store.renew(client, &permits);
             let is_due = || {
                 store.forget_refused();
@@ -239,6 +251,7 @@ impl DeviceCertificate {
             revoked: AtomicBool::new(false),
             is_without: AtomicBool::new(false),
             compared_at: AtomicU64::new(0),
+            known_in: AtomicU32::new(0),
         }
     }
 
@@ -262,9 +275,11 @@ impl DeviceCertificate {
     }
 
     async fn obtain(&self, client: &Client) -> Result<(), Error> {
+        let generation = client.generation();
         let obtained = self.obtain_now(client).await;
         match &obtained {
             Ok(()) => {
+                self.record_known_in(generation);
                 self.revoked.store(false, Ordering::Relaxed);
                 self.is_without.store(false, Ordering::Relaxed);
             }
@@ -274,6 +289,11 @@ impl DeviceCertificate {
             Err(_) => {}
         }
         obtained
+    }
+
+    fn record_known_in(&self, generation: Generation) {
+        self.known_in
+            .fetch_max(generation.number(), Ordering::Relaxed);
     }
 
     async fn obtain_now(&self, client: &Client) -> Result<(), Error> {
@@ -385,81 +405,10 @@ impl DeviceCertificate {
         let now_ms = sys::clock::wall_ms();
         let facts = self.facts();
         let is_old = facts.is_some_and(|facts| facts.is_due_for_renewal(now_ms));
-        (is_old || self.is_without.load(Ordering::Relaxed)) && self.may_request(here)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::Cell;
-
-    use common::identity::{Role, SpiffeId};
-    use common::testing::Authority;
-
-    use super::*;
-
-    const OFTEN: Duration = Duration::from_millis(1);
-
-    #[tokio::test]
-    async fn a_certificate_that_is_not_renewed_delays_no_other() {
-        let (refused, renewed) = (Cell::new(0_u32), Cell::new(0_u32));
-        let due = Cell::new(true);
-        let unanswered = renew_when_due(OFTEN, || true, std::future::pending::<()>);
-        let refuse = || {
-            refused.set(refused.get() + 1);
-            std::future::ready(())
-        };
-        let refused_again = renew_when_due(OFTEN, || true, refuse);
-        // Due again after each check that finds it renewed.
-        let renew = || {
-            due.set(false);
-            renewed.set(renewed.get() + 1);
-            std::future::ready(())
-        };
-        let granted = renew_when_due(OFTEN, || due.replace(true), renew);
-        let enough = async {
-            while renewed.get() < 100 {
-                tokio::time::sleep(OFTEN).await;
-            }
-        };
-        tokio::select! {
-            () = unanswered => {}
-            () = refused_again => {}
-            () = granted => {}
-            enough = tokio::time::timeout(Duration::from_secs(10), enough) => enough.unwrap(),
-        }
-        assert!(refused.get() < renewed.get() / 2, "{}", refused.get());
-    }
-
-    #[test]
-    fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
-        let temporary = tempfile::tempdir().unwrap();
-        let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
-        let authority = Authority::new("ward.test");
-        let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
-        let mut store = DeviceCertificate::new(temporary.path(), &cores, &device);
-        let credentials = store.by_core.entry(core).or_default().clone();
-        let request = store.dir.create_csr().unwrap();
-        let id = SpiffeId::new(authority.trust_domain(), Role::Device, "ct-1").unwrap();
-        let issued = IssuedCertificate {
-            certificate: authority.issue_for_csr(&request, &id),
-            ca: vec![authority.certificate()],
-            not_after_ms: 0,
-        };
-        // Nothing can be renamed to the name of a folder that is not empty.
-        let file = store.dir.path().join("cert.pem");
-        std::fs::create_dir_all(file.join("in-the-way")).unwrap();
-        store.install(&issued).unwrap();
-        assert!(!store.dir.has_certificate());
-        let generation = credentials.current().unwrap().generation;
-        assert!(store.is_valid());
-        // Nor does a reload lose it: a new way has it, and the tunnels of the old one stay good.
-        let before = DeviceCertificates(Arc::new(vec![store]));
-        let mut after = DeviceCertificates::opening(temporary.path(), &cores, &before);
-        let [same, new] = ["core", "core-2"].map(|core| core.parse().unwrap());
-        let [same, new] = [same, new].map(|core| after.credentials(&device, &core));
-        assert!(after.open().are_all_certified());
-        assert!(new.current().is_some());
-        assert_eq!(same.current().unwrap().generation, generation);
+        // A restored cluster may lack the key, or count the device's incarnations otherwise.
+        let is_former = self.known_in.load(Ordering::Relaxed)
+            < here.device_table.generation().number()
+            && here.is_active(&self.device);
+        (is_old || is_former || self.is_without.load(Ordering::Relaxed)) && self.may_request(here)
     }
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use serde::Serialize;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -20,7 +21,7 @@ use tokio::time::timeout;
 
 use super::draining::CHECK_INTERVAL;
 use crate::admin::{self, AdminResponse, MemoryState, Request, SOCKET, SocketPath, Status};
-use crate::admission::DeviceTable;
+use crate::admission::{DeviceTable, OrderId};
 use crate::config::{ConfigDiff, LoadedConfig, RoleConfig};
 use crate::drain::Drain;
 use crate::edge::HealthChecker;
@@ -127,7 +128,17 @@ impl AdminState {
                 all.await.map_err(io::Error::other)?
             }
             Request::Settings => done(self.file.load().raw().to_string()),
-            Request::Obeys { device, epoch } => done(self.obeys(&device, epoch).await),
+            Request::Obeys { device, epoch } => {
+                done(self.obeys(Generation::FIRST, &device, epoch).await)
+            }
+            Request::EnforcesIn {
+                generation,
+                device,
+                epoch,
+            } => done(
+                self.obeys(Generation::new(generation), &device, epoch)
+                    .await,
+            ),
             Request::Reload { file } => match self.is_own(&file) {
                 Ok(()) => self.run_command(AdminCommand::Reload).await,
                 Err(error) => refused(&error),
@@ -192,12 +203,17 @@ impl AdminState {
     }
 
     /// Waits a moment for an order to be enforced: this process receives it from the KMS by itself.
-    async fn obeys(&self, device: &str, epoch: u64) -> bool {
+    async fn obeys(&self, generation: Generation, device: &str, epoch: u64) -> bool {
         let Ok(device) = device.parse() else {
             return false;
         };
+        let order = OrderId {
+            device,
+            generation,
+            epoch,
+        };
         let obeyed = async {
-            while !self.device_table.is_enforced(&device, epoch) {
+            while !self.device_table.is_enforced(&order) {
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
         };

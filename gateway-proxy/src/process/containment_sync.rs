@@ -6,27 +6,26 @@
 //!                                                          └────▶ state writer (file)
 //! ```
 
-use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+mod orders;
+mod restore;
+
+use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwap;
 use common::error::Error;
 use common::ids::DeviceId;
 use futures::{StreamExt, stream};
 use kms_client::Client;
-use kms_client::model::{
-    ContainLevel, Containment as Order, Device, DeviceChange, DeviceState, WatchEventKind,
-};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::task::AbortOnDrop;
 use tokio::sync::{Notify, watch};
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::draining::DrainingProcesses;
 use super::{kms_fault, spawn_owned};
-use crate::admission::{ContainmentState, DeviceTable, PendingLease, SavedState, SavedStateFile};
+use crate::admission::{DeviceTable, OrderId, PendingLease, SavedState, SavedStateFile};
 use crate::config::{Config, RoleConfig};
 use crate::limits::{
     ACKNOWLEDGEMENTS_MAX, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SAVE_INTERVAL,
@@ -54,6 +53,9 @@ struct SyncTasks {
     /// Whether this process reports the gateway's condition with its leases. During an upgrade two
     /// processes renew them, and only one reports.
     reports_condition: AtomicBool,
+    /// Locked while the table and the incarnations are taken from the file or from the KMS, so that
+    /// both are of one generation.
+    replacing: Mutex<()>,
 }
 
 /// Writes the file, one write at a time.
@@ -83,6 +85,7 @@ impl ContainmentSync {
             lease_requested: Notify::new(),
             known: watch::Sender::new(false),
             reports_condition: AtomicBool::new(false),
+            replacing: Mutex::default(),
         });
         let containment = Self {
             state_writer,
@@ -95,21 +98,8 @@ impl ContainmentSync {
     /// Loads the saved state, where nothing newer is known: at the start, and once a predecessor
     /// has stopped acknowledging. What that acknowledged was saved before.
     pub(super) fn load_saved(&self) {
-        let saved = self.state_writer.store.load();
+        self.follower.apply_saved(self.state_writer.store.load());
         let device_table = self.device_table();
-        for former in &saved.former {
-            device_table.former().refuse(former);
-        }
-        // What the KMS has sent since is newer.
-        if let Some(policies) = saved.policies.filter(|_| device_table.policies().is_none()) {
-            apply_policies(&device_table, policies);
-        }
-        for (device, standing) in saved.containments {
-            device_table.apply(&device, standing);
-        }
-        if let Some(until) = saved.until {
-            device_table.lease().extend(until);
-        }
         // The saved state of a device whose lease has ended lets nothing pass.
         let served = self.state_writer.served.load();
         if served.iter().all(|device| device_table.is_in_time(device)) {
@@ -181,6 +171,8 @@ impl SyncTasks {
     /// Asks for a lease every few seconds, sooner after a failure.
     async fn renew(&self) {
         loop {
+            let generation = self.client.generation();
+            self.pending.meet(generation);
             // Not interrupted: the client tries the next node, and the lease counts from the
             // request to the node that answered.
             let reports_condition = self.reports_condition.load(Ordering::Relaxed);
@@ -204,85 +196,8 @@ impl SyncTasks {
                 }
             };
             self.lease_requested.notify_one();
-            sleep(pause).await;
-        }
-    }
-
-    /// Follows the watch for ever.
-    async fn follow_orders(&self) {
-        // A stream that opens after a lease was granted knows everything up to its index, so that
-        // the first lease waits for no heartbeat.
-        self.lease_requested.notified().await;
-        let mut watch = self.client.watch();
-        // The watch of the data keys may have reported some before: flows that were opened
-        // meanwhile are cut at the first event.
-        let mut ended = 0;
-        loop {
-            let event = watch.next().await;
-            // Before the event takes a lease into use.
-            let changes = self.device_table.former().changes();
-            if changes != ended {
-                ended = changes;
-                self.device_table.cut_former();
-                self.state_writer.changed.notify_one();
-            }
-            match event.kind {
-                WatchEventKind::DeviceChanged(change) => self.change(change),
-                WatchEventKind::Heartbeat { through_index } => {
-                    self.taken(self.pending.known_through(through_index));
-                }
-                WatchEventKind::Resync => {
-                    // First: policies see devices' gateways, and the saved state may lack those.
-                    self.read_table().await;
-                    if let Some(policies) = event.flow_policies {
-                        let device_table = self.device_table.clone();
-                        if run_blocking(move || apply_policies(&device_table, policies)).await {
-                            self.state_writer.changed.notify_one();
-                        }
-                    }
-                    self.taken(self.pending.known_through(event.applied_index));
-                }
-                WatchEventKind::KeyChanged(_) => {}
-            }
-        }
-    }
-
-    fn change(&self, change: DeviceChange) {
-        let DeviceChange {
-            device_id,
-            state,
-            containment,
-            offline_allowance,
-            revision,
-            gateway,
-        } = change;
-        let Ok(device) = device_id.parse() else {
-            return tracing::warn!("device not served: its id is not a valid name");
-        };
-        let standing = ContainmentState {
-            gateway,
-            ..standing(state, containment, offline_allowance, revision)
-        };
-        if self.device_table.apply(&device, standing) {
-            self.state_writer.changed.notify_one();
-        }
-    }
-
-    /// Reads the containment of all devices, however long that takes. The client requests at least
-    /// the state that the event before reported.
-    async fn read_table(&self) {
-        let devices = loop {
-            match self.client.list_devices().await {
-                Ok(devices) => break devices,
-                Err(error) => {
-                    kms_fault("device list not available", &error);
-                    sleep(KMS_RETRY_INTERVAL).await;
-                }
-            }
-        };
-        let containments: HashMap<_, _> = devices.into_iter().filter_map(of_device).collect();
-        if self.device_table.replace(containments) {
-            self.state_writer.changed.notify_one();
+            // A new generation ends the lease, so the next one is requested at once.
+            drop(timeout(pause, self.client.generation_after(generation)).await);
         }
     }
 
@@ -297,11 +212,12 @@ impl SyncTasks {
     /// Acknowledges each order that is enforced, until the KMS has confirmed.
     async fn acknowledge(&self, predecessors: &DrainingProcesses) {
         loop {
-            let due = stream::iter(self.device_table.due());
-            let acknowledged = due.map(|(device, epoch)| async move {
+            let mut due = self.device_table.due();
+            // Orders of a former generation are reported instead.
+            due.retain(|order| order.generation == self.client.generation());
+            let acknowledged = stream::iter(due).map(|order| async move {
                 // The KMS knows one gateway: none of its processes may forward any more.
-                predecessors.wait_enforced(&device, epoch).await
-                    && self.acknowledge_one(device, epoch).await
+                predecessors.wait_enforced(&order).await && self.acknowledge_one(&order).await
             });
             let acknowledged: Vec<bool> = acknowledged
                 .buffer_unordered(ACKNOWLEDGEMENTS_MAX)
@@ -315,18 +231,21 @@ impl SyncTasks {
         }
     }
 
-    async fn acknowledge_one(&self, device: DeviceId, epoch: u64) -> bool {
-        let acknowledged = self.client.acknowledge_containment(device.as_str(), epoch);
+    async fn acknowledge_one(&self, order: &OrderId) -> bool {
+        let (device, epoch) = (&order.device, order.epoch);
+        let acknowledged =
+            self.client
+                .acknowledge_containment_in(order.generation, device.as_str(), epoch);
         match acknowledged.await {
             Ok(()) => {
                 telemetry::order_acknowledged("told");
                 tracing::info!(%device, epoch, "containment order enforced and acknowledged");
-                self.device_table.acknowledged(&device, epoch);
+                self.device_table.acknowledged(order);
                 true
             }
             Err(error) => {
                 telemetry::order_acknowledged("failed");
-                not_acknowledged(&device, epoch, &error);
+                not_acknowledged(device, epoch, &error);
                 false
             }
         }
@@ -413,44 +332,6 @@ fn served(config: &Config) -> HashSet<DeviceId> {
             let reverse = core.reverse.iter().map(|listener| &listener.device);
             devices.chain(reverse).cloned().collect()
         }
-    }
-}
-
-fn of_device(device: Device) -> Option<(DeviceId, ContainmentState)> {
-    let Device {
-        id,
-        state,
-        containment,
-        offline_allowance,
-        revision,
-        gateway,
-        ..
-    } = device;
-    let standing = ContainmentState {
-        gateway,
-        ..standing(state, containment, offline_allowance, revision)
-    };
-    Some((id.parse().ok()?, standing))
-}
-
-fn standing(
-    state: DeviceState,
-    order: Order,
-    allowance: Duration,
-    revision: u64,
-) -> ContainmentState {
-    let level = match state {
-        DeviceState::Active => order.level,
-        DeviceState::Revoked => ContainLevel::Revoke,
-    };
-    ContainmentState {
-        revision,
-        epoch: order.epoch,
-        level,
-        services: order.services,
-        allowance,
-        settled: order.settled,
-        gateway: None,
     }
 }
 

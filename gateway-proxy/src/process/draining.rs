@@ -5,11 +5,12 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use common::ids::DeviceId;
+use common::generation::Generation;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
 use crate::admin::{self, AdminResponse, Request, SocketPath};
+use crate::admission::OrderId;
 use crate::limits::PREDECESSOR_TIMEOUT;
 
 /// See the module.
@@ -29,12 +30,12 @@ impl DrainingProcesses {
 
     /// Whether none of them forwards anything any more that this order forbids. One that does not
     /// answer may.
-    pub(super) async fn wait_enforced(&self, device: &DeviceId, epoch: u64) -> bool {
+    pub(super) async fn wait_enforced(&self, order: &OrderId) -> bool {
         for socket in &self.0 {
-            let answer =
-                tokio::time::timeout(PREDECESSOR_TIMEOUT, is_enforced_by(socket, device, epoch));
+            let answer = tokio::time::timeout(PREDECESSOR_TIMEOUT, is_enforced_by(socket, order));
             if !answer.await.unwrap_or(false) {
-                tracing::warn!(%device, epoch, socket = %socket.display(),
+                tracing::warn!(device = %order.device, epoch = order.epoch,
+                    socket = %socket.display(),
                     "a former process of this gateway has not enforced a containment order yet");
                 return false;
             }
@@ -43,10 +44,15 @@ impl DrainingProcesses {
     }
 }
 
-async fn is_enforced_by(socket: &Path, device: &DeviceId, epoch: u64) -> bool {
-    let request = Request::Obeys {
-        device: device.as_str().to_owned(),
-        epoch,
+async fn is_enforced_by(socket: &Path, order: &OrderId) -> bool {
+    let (device, epoch) = (order.device.to_string(), order.epoch);
+    let request = match order.generation {
+        Generation::FIRST => Request::Obeys { device, epoch },
+        later => Request::EnforcesIn {
+            generation: later.number(),
+            device,
+            epoch,
+        },
     };
     let answer = async {
         let address = SocketPath::of(socket)?;
@@ -82,17 +88,15 @@ mod tests {
         let socket = dir.path().join("predecessor-1.sock");
         let listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
         let predecessors = DrainingProcesses::find(dir.path());
-        let device = "mon-1".parse().unwrap();
-        assert!(
-            !predecessors.wait_enforced(&device, 1).await,
-            "it stands still"
-        );
+        let order = OrderId {
+            device: "mon-1".parse().unwrap(),
+            generation: Generation::FIRST,
+            epoch: 1,
+        };
+        assert!(!predecessors.wait_enforced(&order).await, "it stands still");
         drop(listener);
-        assert!(predecessors.wait_enforced(&device, 1).await, "it has ended");
+        assert!(predecessors.wait_enforced(&order).await, "it has ended");
         assert!(!socket.exists());
-        assert!(
-            predecessors.wait_enforced(&device, 1).await,
-            "and tidied up"
-        );
+        assert!(predecessors.wait_enforced(&order).await, "and tidied up");
     }
 }

@@ -5,7 +5,7 @@
 //! one that the KMS does not know, except that it is named.
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -33,6 +33,7 @@ struct Shared {
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
     archive: ArcSwapOption<SegmentFolder>,
+    archive_without_store: AtomicBool,
     /// Why the KMS granted no lease at the last request.
     no_lease: ArcSwapOption<NoLease>,
     /// Since when each fault has been there, on `CLOCK_BOOTTIME`.
@@ -80,6 +81,7 @@ impl Health {
             devices: ArcSwap::from_pointee(devices),
             edge_routes: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
+            archive_without_store: AtomicBool::new(false),
             no_lease: ArcSwapOption::empty(),
             since: Mutex::default(),
         }))
@@ -100,8 +102,11 @@ impl Health {
         self.0.edge_routes.store(Arc::new(edge_routes.clone()));
     }
 
-    /// A core has this archive.
-    pub(crate) fn archive_to(&self, segments: SegmentFolder) {
+    /// A core has this archive, and perhaps a store for its segments.
+    pub(crate) fn archive_to(&self, segments: SegmentFolder, has_store: bool) {
+        self.0
+            .archive_without_store
+            .store(!has_store, Ordering::Relaxed);
         self.0.archive.store(Some(Arc::new(segments)));
     }
 
@@ -174,6 +179,7 @@ impl Health {
             lasts: Duration::from_secs(fault.for_s),
         };
         GatewayCondition {
+            archive_without_store: self.0.archive_without_store.load(Ordering::Relaxed),
             ready: now.is_ready,
             devices: count(now.devices),
             faults: now.faults.into_iter().map(fault).collect(),

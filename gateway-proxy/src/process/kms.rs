@@ -7,6 +7,7 @@ use std::time::Duration;
 use archive::kms::{ArchiveReport, LedgerBatch, RewrapItem, RunningRewrap};
 use archive::maintenance::kms::{Kms, RewrapResults};
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use common::signature::Signature;
 use envelope::id::{ArchiveId, KeyId, KeyVersion};
@@ -71,6 +72,10 @@ impl Kms for BlockingKms {
 
     fn rewrap(&self, key_id: KeyId, items: &[RewrapItem]) -> Result<RewrapResults, Error> {
         self.wait_announced(self.client.rewrap_data_keys(key_id, items))
+    }
+
+    fn generation(&self) -> Generation {
+        self.client.generation()
     }
 
     fn holds_older(&self, key_id: KeyId, version: KeyVersion) -> bool {

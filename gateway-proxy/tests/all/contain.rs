@@ -41,8 +41,7 @@ fn stand(
         level,
         services: vec![service.into()],
         allowance: Duration::from_secs(allowance_s),
-        settled: false,
-        gateway: None,
+        ..ContainmentState::default()
     };
     device_table.apply(&"mon-1".parse().unwrap(), containment);
     device_table.mark_saved(&device_table.containments());

@@ -22,7 +22,7 @@ pub(crate) struct House {
     pub(crate) edge_ops: SocketAddr,
     pub(crate) core_ops: SocketAddr,
     pub(crate) tunnel: SocketAddr,
-    authority: Authority,
+    pub(crate) authority: Authority,
 }
 
 /// A gateway's process, killed when dropped.
@@ -150,8 +150,7 @@ impl House {
         let saved = SavedState {
             until,
             containments: vec![(device, containment)],
-            policies: None,
-            former: Vec::new(),
+            ..SavedState::default()
         };
         let store = SavedStateFile::new(&self.dir.path().join(id));
         store.save(&saved).unwrap();

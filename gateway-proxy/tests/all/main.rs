@@ -33,6 +33,7 @@ mod process;
 mod refusals;
 mod relay;
 mod reload;
+mod restore;
 mod resume;
 mod reuse;
 mod reverse;

@@ -43,8 +43,7 @@ pub(crate) fn shared(servers: &[TcpListener; 2], more: &str, allowed_sources: &s
         let saved = SavedState {
             until: Some(sys::clock::boottime()),
             containments: containments.into(),
-            policies: None,
-            former: Vec::new(),
+            ..SavedState::default()
         };
         SavedStateFile::new(&house.dir.path().join(gateway))
             .save(&saved)

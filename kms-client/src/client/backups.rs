@@ -9,6 +9,7 @@ use ward_proto::admin::v1 as admin;
 use ward_proto::admin::v1::backup_service_client::BackupServiceClient;
 
 use super::call::Attempt;
+use super::generation::request_in;
 use super::nodes::Route;
 use super::tls_error::LastTlsError;
 use super::{Client, status};
@@ -127,8 +128,8 @@ impl Client {
         request: admin::SaveBackupRequest,
     ) -> Result<BackupStream, Error> {
         let send = |attempt: Attempt| {
-            let (mut service, request) =
-                (BackupServiceClient::new(attempt.channel), request.clone());
+            let request = request_in(attempt.generation, request.clone());
+            let mut service = BackupServiceClient::new(attempt.channel);
             async move { service.save_backup(request).await }
         };
         let chunks = Box::pin(self.inner.retry(route, send)).await?;

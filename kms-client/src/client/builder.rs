@@ -6,9 +6,10 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use common::error::Error;
-use common::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, NodeId};
+use common::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use common::reason::Reason;
 
+use super::generation::{EndedIncarnations, SeenGeneration};
 use super::nodes::Nodes;
 use super::{Client, Inner};
 use crate::limits::DEADLINE_DEFAULT;
@@ -98,14 +99,15 @@ impl ClientBuilder {
         let folder_certificate = (!identity_given).then(|| identity.certificate().clone());
         let inner = Inner {
             nodes: Arc::new(Nodes::new(Arc::new(identity), endpoints, self.only_node)),
+            generation: Arc::new(SeenGeneration::load(self.dir.clone())?),
             dir: self.dir,
-            folder_endpoints: std::sync::Mutex::new(folder_endpoints),
+            folder_endpoints: Arc::new(std::sync::Mutex::new(folder_endpoints)),
             folder_certificate: std::sync::Mutex::new(folder_certificate),
             deadline: self.deadline,
             seen_index: AtomicU64::new(0),
             renewal: tokio::sync::Mutex::new(()),
             refresh: std::sync::Mutex::new(None),
-            former: FormerIncarnations::default(),
+            ended: EndedIncarnations::default(),
         };
         Ok(Client {
             inner: Arc::new(inner),

@@ -5,12 +5,13 @@
 //! for all its attempts.
 
 use std::error::Error as StdError;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use common::error::Error;
+use common::generation::Generation;
 use common::identity::Identity;
 use common::reason::Reason;
 use futures::future::BoxFuture;
@@ -22,25 +23,38 @@ use tonic::{Request, Response, Status};
 use ward_proto::{Rpc, v1};
 
 use super::backoff::Backoff;
+use super::generation::{SeenGeneration, request_in};
 use super::nodes::{Route, Target, unary, unary_encoded};
 use super::status::{AttemptFailure, RetryTarget};
 use super::{Client, Inner};
-use crate::limits::{ATTEMPT_MAX, LEADER_HOPS_MAX};
+use crate::limits::{ATTEMPT_MAX, GENERATION_STORE_MAX, LEADER_HOPS_MAX};
+use crate::model::malformed_answer;
 
 /// One attempt: where to, and for how long.
 pub(super) struct Attempt {
     pub(super) channel: Channel,
     /// Names the connection among all of this process.
     pub(super) connection: u64,
+    /// The newest one that was seen before this attempt.
+    pub(super) generation: Generation,
+    seen: Arc<SeenGeneration>,
     time: Duration,
 }
 
 impl Attempt {
-    /// Sends a request with the time that is left, so that the node gives up when this side does.
+    /// Sends a request, and refuses an answer of a former generation.
     pub(super) async fn send<R: Rpc>(self, request: R) -> Result<Response<R::Response>, Status> {
-        let mut request = Request::new(request);
+        let request = self.request(request);
+        let response = unary(self.channel, request).await?;
+        self.seen.accept_applied(R::applied(response.get_ref()))?;
+        Ok(response)
+    }
+
+    /// A request with the time that is left, so that the node gives up when this side does.
+    fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = request_in(self.generation, message);
         request.set_timeout(self.time);
-        unary(self.channel, request).await
+        request
     }
 }
 
@@ -54,29 +68,42 @@ impl Client {
             false => Route::AnyNode,
         };
         let request = self.inner.with_options(request)?.encode_to_vec();
-        let sent = self.inner.call_encoded(route, R::PATH, request.into());
-        let response = R::Response::decode(sent.await?).map_err(|error| {
-            let message = "the response cannot be decoded; is the node older than this client?";
-            Error::new(Reason::Internal, message).with_source(error)
-        })?;
-        self.inner.observe(R::applied(&response));
-        Ok(response)
+        let accepted = OnceLock::new();
+        let accept = |encoded: Bytes| {
+            let response = R::Response::decode(encoded).map_err(|_| {
+                Status::internal(
+                    "the response cannot be decoded; is the node older than this client?",
+                )
+            })?;
+            let applied = R::applied(&response);
+            self.inner.generation.accept_applied(applied)?;
+            self.inner.observe(applied);
+            accepted.get_or_init(|| response);
+            Ok(())
+        };
+        self.inner
+            .call_encoded(route, R::PATH, request.into(), &accept)
+            .await?;
+        accepted
+            .into_inner()
+            .ok_or_else(|| malformed_answer("body"))
     }
 }
 
 impl Inner {
     /// What is the same for all verbs, as one function: it would otherwise be compiled for each of
-    /// them, in every program that uses them.
-    fn call_encoded(
-        &self,
+    /// them, in every program that uses them. An attempt fails if `accept` refuses its response.
+    fn call_encoded<'a>(
+        &'a self,
         route: Route,
         path: &'static str,
         request: Bytes,
-    ) -> BoxFuture<'_, Result<Bytes, Error>> {
+        accept: &'a (dyn Fn(Bytes) -> Result<(), Status> + Sync),
+    ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(self.retry(route, move |attempt: Attempt| {
-            let mut request = Request::new(request.clone());
-            request.set_timeout(attempt.time);
-            unary_encoded(attempt.channel, path, request)
+            let request = attempt.request(request.clone());
+            let sent = unary_encoded(attempt.channel, path, request);
+            async move { accept(sent.await?.into_inner()).map(Response::new) }
         }))
     }
 
@@ -162,6 +189,10 @@ impl Inner {
             let failure = match self.round(route, end, send).await {
                 Ok(answer) => {
                     self.refresh_when_due();
+                    if let Some(storing) = self.generation.store_if_new() {
+                        // The program may end after this call.
+                        drop(timeout(GENERATION_STORE_MAX, storing).await);
+                    }
                     return Ok(answer);
                 }
                 Err(failure) => failure,
@@ -255,6 +286,8 @@ impl Inner {
         let sent = send(Attempt {
             channel: node.channel.clone(),
             connection: node.number,
+            generation: self.generation.get(),
+            seen: Arc::clone(&self.generation),
             time,
         });
         match timeout(time, sent).await {

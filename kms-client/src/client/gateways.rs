@@ -4,12 +4,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
+use common::identity::Incarnation;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
 use super::Client;
 use super::nodes::Route;
-use crate::model::{GatewayCondition, GatewayRole, Lease, condition_to_wire};
+use crate::limits::REPORTED_ORDERS_MAX;
+use crate::model::{
+    ContainOrder, GatewayCondition, GatewayRole, Lease, condition_to_wire, level_to_wire,
+};
 
 impl Client {
     /// Records that the calling gateway runs, and where its tunnel listener is if it is a core.
@@ -49,7 +54,7 @@ impl Client {
     /// Gets a lease: permission to forward until it ends. For gateways alone.
     ///
     /// It must not be used before every event of [`watch`](Self::watch) up to its index is carried
-    /// out.
+    /// out, and only with a device table of the generation of that index.
     ///
     /// # Errors
     ///
@@ -69,16 +74,20 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
-        let request = v1::RenewLeaseRequest {
-            generation: 1,
-            condition: condition.map(condition_to_wire),
-        };
         // Stored before each attempt is sent; the answer belongs to the last one.
         let sent_at_ns = AtomicU64::new(0);
         let response = self.inner.retry(Route::AnyNode, |attempt| {
             let now_ns = u64::try_from(sys::clock::boottime().as_nanos()).unwrap_or(u64::MAX);
             sent_at_ns.store(now_ns, Ordering::Relaxed);
-            attempt.send(request.clone())
+            let request = v1::RenewLeaseRequest {
+                generation: attempt.generation.number(),
+                condition: condition.map(condition_to_wire),
+            };
+            async move {
+                let response = attempt.send(request).await?;
+                self.inner.generation.accept(response.get_ref().index)?;
+                Ok(response)
+            }
         });
         let response = response.await?;
         Ok(Lease {
@@ -89,18 +98,82 @@ impl Client {
     }
 
     /// Reports that nothing of the device is forwarded against this order any more. For gateways
-    /// alone; repeating it changes nothing.
+    /// alone; repeating it changes nothing. The epoch is taken to be of the newest generation that
+    /// this client has seen: a program that stores orders uses
+    /// [`acknowledge_containment_in`](Self::acknowledge_containment_in).
     ///
     /// # Errors
     ///
     /// `DENIED` when the caller is not a gateway, `DEVICE_NOT_FOUND`, `CONFLICT` for an epoch that
     /// no order has had.
     pub async fn acknowledge_containment(&self, device_id: &str, epoch: u64) -> Result<(), Error> {
+        self.acknowledge_containment_in(self.generation(), device_id, epoch)
+            .await
+    }
+
+    /// As [`acknowledge_containment`](Self::acknowledge_containment), for an order that was
+    /// received in this generation.
+    ///
+    /// # Errors
+    ///
+    /// The same; `CONFLICT` also when the cluster is in another generation.
+    pub async fn acknowledge_containment_in(
+        &self,
+        generation: Generation,
+        device_id: &str,
+        epoch: u64,
+    ) -> Result<(), Error> {
         let request = v1::AcknowledgeContainmentRequest {
-            generation: 0,
+            generation: generation.number(),
             device_id: device_id.into(),
             epoch,
         };
         self.call(request).await.map(drop)
+    }
+
+    /// After a restore: reports all orders, by device id, and all ended incarnations of gateways
+    /// that the calling gateway has from a former generation. The cluster adopts those that are
+    /// stricter than its own. Once this has succeeded, later reports of the gateway change nothing.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` when the caller is not a gateway. After an error, repeat the whole report.
+    pub async fn report_orders(
+        &self,
+        orders: &[(String, ContainOrder)],
+        former: &[Incarnation],
+    ) -> Result<(), Error> {
+        let mut orders = orders.chunks(REPORTED_ORDERS_MAX);
+        let mut former = former.chunks(REPORTED_ORDERS_MAX);
+        let calls = orders.len().max(former.len()).max(1);
+        for call in 1..=calls {
+            let (orders, former) = (orders.next(), former.next());
+            let request = v1::ReportOrdersRequest {
+                orders: orders.into_iter().flatten().map(order_to_wire).collect(),
+                former: former.into_iter().flatten().map(former_to_wire).collect(),
+                last: call == calls,
+            };
+            self.call(request).await?;
+        }
+        Ok(())
+    }
+}
+
+fn order_to_wire((device_id, order): &(String, ContainOrder)) -> v1::HeldOrder {
+    v1::HeldOrder {
+        device_id: device_id.clone(),
+        containment: Some(v1::Containment {
+            level: level_to_wire(order.level).into(),
+            services: order.services.clone(),
+            case_id: order.case_id.clone().unwrap_or_default(),
+            ..v1::Containment::default()
+        }),
+    }
+}
+
+pub(super) fn former_to_wire(last: &Incarnation) -> v1::FormerIncarnation {
+    v1::FormerIncarnation {
+        identity: format!("{}/{}", last.role, last.id),
+        through: last.number,
     }
 }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::{REASON_METADATA, RETRY_AFTER_METADATA, Reason};
 use envelope::context::EncryptionContext;
 use futures::future::try_join_all;
@@ -20,6 +21,7 @@ use ward_proto::v1::batch_result::Result as BatchOutcome;
 use ward_proto::v1::batch_service_client::BatchServiceClient;
 
 use super::call::Attempt;
+use super::generation::request_in;
 use super::nodes::Route;
 use super::{Batch, Client};
 use crate::limits::ANSWER_BYTES_MAX;
@@ -37,6 +39,8 @@ pub struct KeyStream {
 #[derive(Clone)]
 struct Slot {
     connection: u64,
+    /// A node checks it only when the stream opens.
+    generation: Generation,
     open: Arc<OnceCell<Open>>,
 }
 
@@ -115,14 +119,25 @@ impl KeyStream {
         }
     }
 
+    /// As [`Client::generation`].
+    pub(crate) fn generation(&self) -> Generation {
+        self.client.generation()
+    }
+
     async fn exchange(
         &self,
         attempt: Attempt,
         items: Vec<v1::BatchItem>,
     ) -> Result<Vec<v1::UseKeysResponse>, Status> {
-        let slot = self.slot(attempt.connection);
+        let slot = self.slot(attempt.connection, attempt.generation);
         let open = slot.open.get_or_try_init(|| Open::on(&attempt)).await?;
         let answers = try_join_all(items.into_iter().map(|item| open.send(item))).await?;
+        for answer in &answers {
+            self.client
+                .inner
+                .generation
+                .accept_applied(answer.applied)?;
+        }
         match shared_refusal(&answers) {
             Some(status) => Err(status),
             None => Ok(answers),
@@ -130,17 +145,23 @@ impl KeyStream {
     }
 
     /// The stream of this connection, or a new one if it has ended.
-    fn slot(&self, connection: u64) -> Slot {
+    fn slot(&self, connection: u64, generation: Generation) -> Slot {
         let mut present = self.present.lock().unwrap_or_else(PoisonError::into_inner);
         let usable = present.as_ref().filter(|slot| {
             let over = slot.open.get().is_some_and(|open| open.answers.is_over());
-            slot.connection == connection && !over
+            (slot.connection, slot.generation) == (connection, generation) && !over
         });
         match usable {
             Some(slot) => slot.clone(),
             None => {
                 let open = Arc::default();
-                present.insert(Slot { connection, open }).clone()
+                present
+                    .insert(Slot {
+                        connection,
+                        generation,
+                        open,
+                    })
+                    .clone()
             }
         }
     }
@@ -154,7 +175,9 @@ impl Open {
         let sent = stream::unfold(queue, async |mut queue: mpsc::Receiver<_>| {
             queue.recv().await.map(|request| (request, queue))
         });
-        let streaming = service.use_keys(sent).await?;
+        let streaming = service
+            .use_keys(request_in(attempt.generation, sent))
+            .await?;
         let answers = Arc::new(PendingAnswers(Mutex::new(State::Open(HashMap::new()))));
         let reading = read(streaming.into_inner(), Arc::clone(&answers));
         Ok(Self {

@@ -19,6 +19,7 @@ mod crypto;
 mod destructions;
 mod devices;
 mod gateways;
+mod generation;
 mod identify;
 mod imports;
 pub(crate) mod join_channel;
@@ -32,6 +33,8 @@ mod renew;
 mod rewraps;
 mod seals;
 mod status;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 #[cfg(test)]
 mod tests;
 mod tls_error;
@@ -56,6 +59,7 @@ use sys::task::AbortOnDrop;
 use ward_proto::v1;
 pub use watch::Watch;
 
+use self::generation::{EndedIncarnations, SeenGeneration};
 use self::nodes::Nodes;
 
 /// A client of the cluster. Cheap to clone; clones share connections.
@@ -72,7 +76,7 @@ struct Inner {
     nodes: Arc<Nodes>,
     dir: Option<IdentityDir>,
     /// The folder's list of nodes as last read; `None` where the caller gave the nodes.
-    folder_endpoints: Mutex<Option<Vec<Endpoint>>>,
+    folder_endpoints: Arc<Mutex<Option<Vec<Endpoint>>>>,
     /// The folder's certificate as last read; `None` where the caller gave the identity.
     folder_certificate: Mutex<Option<CertificateDer<'static>>>,
     deadline: Duration,
@@ -82,8 +86,8 @@ struct Inner {
     renewal: tokio::sync::Mutex<()>,
     /// The running refresh of the node list, at most one.
     refresh: Mutex<Option<AbortOnDrop<()>>>,
-    /// The incarnations that the watches of this client have received.
-    former: FormerIncarnations,
+    generation: Arc<SeenGeneration>,
+    ended: EndedIncarnations,
 }
 
 impl Client {
@@ -141,7 +145,7 @@ impl Client {
     /// returned.
     #[must_use]
     pub fn former_incarnations(&self) -> &FormerIncarnations {
-        &self.inner.former
+        &self.inner.ended.refused
     }
 
     /// The greatest log index of an answer to this client; its reads wait for it on whichever node
@@ -151,8 +155,10 @@ impl Client {
         self.inner.seen_index.load(Ordering::Acquire)
     }
 
-    /// Makes this client's reads wait for at least `index`, which another client has seen.
+    /// Makes this client's reads wait for at least `index`, which another client has seen, and
+    /// refuses answers of generations before that of `index`.
     pub fn observe_index(&self, index: u64) {
+        self.inner.generation.observe(index);
         self.inner.seen_index.fetch_max(index, Ordering::AcqRel);
     }
 }

@@ -155,7 +155,7 @@ impl Nodes {
         if state.channels.len() >= ENDPOINTS_MAX {
             state.channels.clear();
         }
-        let config = Arc::new(client_config(&state.identity, target)?);
+        let config = Arc::new(client_config(&state.identity, target, self.is_bound())?);
         let own = Some(Arc::clone(&state.identity));
         let made = open_channel(&target.address, config, own)?;
         state.channels.insert(target.clone(), made.clone());
@@ -263,11 +263,17 @@ impl Target {
     }
 }
 
-fn client_config(identity: &Identity, target: &Target) -> Result<ClientConfig, Error> {
-    let mut expected = ExpectedPeer::of(identity.id().trust_domain(), &[Role::Node]);
-    if let Some(NodeId(number)) = target.node {
-        expected = expected.with_id(&number.to_string());
-    }
+fn client_config(
+    identity: &Identity,
+    target: &Target,
+    is_bound: bool,
+) -> Result<ClientConfig, Error> {
+    let any = ExpectedPeer::of(identity.id().trust_domain(), &[Role::Node]);
+    let expected = match target.node {
+        Some(NodeId(number)) if is_bound => any.with_id(&number.to_string()),
+        Some(node) => any.with_node_or_successor(node),
+        None => any,
+    };
     tls::client_config(identity, expected, tls::ALPN_H2)
 }
 

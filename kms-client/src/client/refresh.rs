@@ -1,7 +1,7 @@
-//! Updates the list of nodes: from the identity folder after a failed round, from the cluster's
-//! status once a minute. Called by the call loop and after each status.
+//! Updates the list of nodes: from the identity folder after a failed round, from the folder and
+//! the cluster's status once a minute. Called by the call loop and after each status.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use common::identity::endpoints::ENDPOINTS_MAX;
 use common::identity::{Endpoint, Identity, IdentityDir};
@@ -9,10 +9,10 @@ use rustls_pki_types::CertificateDer;
 use sys::task::AbortOnDrop;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use tonic::Request;
 use ward_proto::v1;
 
 use super::Inner;
+use super::generation::{SeenGeneration, request_in};
 use super::nodes::{Nodes, Route, unary};
 use crate::limits::ATTEMPT_MAX;
 use crate::model::{ClusterStatus, status_from_wire};
@@ -29,7 +29,8 @@ impl Inner {
             return false;
         };
         // A folder that is being rewritten is read again after the next round.
-        let moved = endpoints.is_ok_and(|found| self.take_from_folder(found));
+        let moved = endpoints
+            .is_ok_and(|found| take_from_folder(&self.nodes, &self.folder_endpoints, found));
         let renewed = identity.is_ok_and(|found| self.take_identity_from_folder(found));
         moved || renewed
     }
@@ -47,26 +48,25 @@ impl Inner {
         self.nodes.replace_identity(Arc::new(found))
     }
 
-    /// Takes the folder's list if it was written since it was last read: an older file never
-    /// replaces what the cluster has answered since, and no file replaces the caller's list.
-    fn take_from_folder(&self, found: Vec<Endpoint>) -> bool {
-        let mut read = self
-            .folder_endpoints
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        let Some(read) = read.as_mut().filter(|read| **read != found) else {
-            return false;
-        };
-        read.clone_from(&found);
-        self.nodes.replace_endpoints(found)
-    }
-
     /// Starts a refresh in the background when the list is old or was found to be wrong.
     pub(super) fn refresh_when_due(&self) {
         if !self.nodes.take_refresh_due() {
             return;
         }
-        let refresh = refresh(Arc::clone(&self.nodes), self.dir.clone());
+        let (nodes, dir) = (Arc::clone(&self.nodes), self.dir.clone());
+        let (last_read, seen) = (
+            Arc::clone(&self.folder_endpoints),
+            Arc::clone(&self.generation),
+        );
+        let refresh = async move {
+            // While a former cluster answers, no round fails; only the folder names the new one.
+            if let Some(dir) = dir.clone()
+                && let Ok(Ok(found)) = spawn_blocking(move || dir.load_endpoints()).await
+            {
+                take_from_folder(&nodes, &last_read, found);
+            }
+            refresh(&nodes, dir, &seen).await;
+        };
         let task = AbortOnDrop(sys::task::spawn("refresh-endpoints", refresh));
         *self.refresh.lock().unwrap_or_else(PoisonError::into_inner) = Some(task);
     }
@@ -77,16 +77,37 @@ impl Inner {
     }
 }
 
-async fn refresh(nodes: Arc<Nodes>, dir: Option<IdentityDir>) {
+/// Takes the folder's list if it was written since it was last read: an older file never replaces
+/// what the cluster has answered since, and no file replaces the caller's list.
+fn take_from_folder(
+    nodes: &Nodes,
+    last_read: &Mutex<Option<Vec<Endpoint>>>,
+    found: Vec<Endpoint>,
+) -> bool {
+    let mut read = last_read.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some(read) = read.as_mut().filter(|read| **read != found) else {
+        return false;
+    };
+    read.clone_from(&found);
+    nodes.replace_endpoints(found)
+}
+
+async fn refresh(nodes: &Nodes, dir: Option<IdentityDir>, seen: &SeenGeneration) {
+    let before = nodes.endpoints();
     for target in nodes.targets(Route::AnyNode) {
         let Ok(node) = nodes.channel(&target) else {
             continue;
         };
-        let request = Request::new(v1::GetClusterStatusRequest {});
+        let request = request_in(seen.get(), v1::GetClusterStatusRequest {});
         if let Ok(Ok(response)) = timeout(ATTEMPT_MAX, unary(node.channel, request)).await
+            && seen.accept_applied(response.get_ref().applied).is_ok()
             && let Ok(status) = status_from_wire(response.into_inner())
         {
-            return update_endpoints(&nodes, dir, &status).await;
+            // A list that was taken meanwhile may name a restored cluster.
+            if nodes.endpoints() == before {
+                update_endpoints(nodes, dir, &status).await;
+            }
+            return;
         }
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::identity::Identity;
 use common::reason::Reason;
 use futures::future::BoxFuture;
@@ -15,6 +16,7 @@ use ward_proto::v1::watch_service_client::WatchServiceClient;
 
 use super::Client;
 use super::backoff::Backoff;
+use super::generation::request_in;
 use super::nodes::{Route, Target};
 use crate::limits::{ATTEMPT_MAX, FAULT_LINE_PERIOD, WATCH_IDLE_TIMEOUT};
 use crate::model::{WatchEvent, event_from_wire, former_from_wire};
@@ -34,6 +36,8 @@ enum State {
 
 struct Open {
     target: Target,
+    /// The event that was read while the stream was opened, until it is returned.
+    first: Option<v1::WatchEvent>,
     events: Streaming<v1::WatchEvent>,
     /// A stream without an event until then is dropped.
     idle_deadline: Instant,
@@ -98,15 +102,13 @@ impl Watch {
                 Ok(None)
             }
             State::Open(open) => {
+                if let Some(event) = open.first.take() {
+                    return self.client.receive(&open.target, event).map(Some);
+                }
                 match timeout_at(open.idle_deadline, open.events.message()).await {
                     Ok(Ok(Some(event))) => {
                         open.idle_deadline = idle_deadline();
-                        // A read after an event sees the change.
-                        self.client.observe_index(event.applied_index);
-                        for former in former_from_wire(&event)? {
-                            self.client.inner.former.refuse(&former);
-                        }
-                        event_from_wire(event).map(Some)
+                        self.client.receive(&open.target, event).map(Some)
                     }
                     Ok(Ok(None)) => Err(self.client.lost(&open.target, "the node ended it")),
                     Ok(Err(status)) => Err(self.client.lost(&open.target, status.message())),
@@ -118,6 +120,18 @@ impl Watch {
 }
 
 impl Client {
+    fn receive(&self, target: &Target, event: v1::WatchEvent) -> Result<WatchEvent, Error> {
+        let (inner, index) = (&self.inner, event.applied_index);
+        let accepted = inner.generation.accept(index);
+        accepted.map_err(|status| self.lost(target, status.message()))?;
+        drop(inner.generation.store_if_new());
+        // A read after an event sees the change.
+        self.observe_index(index);
+        let ended = former_from_wire(&event)?;
+        inner.ended.record(Generation::of_index(index), &ended);
+        event_from_wire(event)
+    }
+
     fn lost(&self, target: &Target, why: &str) -> Error {
         self.inner.nodes.failed(target, true);
         let message = format!(
@@ -130,14 +144,24 @@ impl Client {
     async fn open_at(&self, target: &Target) -> Result<Open, Error> {
         let node = self.inner.nodes.channel(target)?;
         let mut client = WatchServiceClient::new(node.channel.clone());
-        let answer = match timeout(ATTEMPT_MAX, client.watch(v1::WatchRequest {})).await {
+        let opening = async {
+            let request = request_in(self.generation(), v1::WatchRequest {});
+            let mut events = client.watch(request).await?.into_inner();
+            // Checked here, so that the next node is tried after one of a former generation.
+            let first = events.message().await?;
+            let first = first.ok_or_else(|| Status::unavailable("the node ended the watch"))?;
+            self.inner.generation.accept(first.applied_index)?;
+            Ok((first, events))
+        };
+        let answer = match timeout(ATTEMPT_MAX, opening).await {
             Ok(answer) => answer,
             Err(_) => Err(Status::deadline_exceeded("")),
         };
         match answer {
-            Ok(events) => Ok(Open {
+            Ok((first, events)) => Ok(Open {
                 target: target.clone(),
-                events: events.into_inner(),
+                first: Some(first),
+                events,
                 idle_deadline: idle_deadline(),
             }),
             Err(status) => {

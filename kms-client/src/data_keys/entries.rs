@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use sys::task::AbortOnDrop;
@@ -65,7 +66,7 @@ struct Entry {
     stale: bool,
     fetch: Option<Fetch>,
     /// Grows when the lease is withdrawn or stale: the result of an earlier fetch is not used.
-    generation: u64,
+    invalidations: u64,
     /// Keys that have changed since the fetch was sent, where the event had no name or the key is
     /// named by an alias: the fetched lease may be of one of them.
     unnamed: Vec<KeyId>,
@@ -77,9 +78,24 @@ struct Entry {
 #[derive(Default)]
 pub(super) struct Entries {
     map: HashMap<LeaseKey, Entry>,
+    /// The cluster's generation, which all leases are of.
+    generation: Generation,
+    /// Leases that were dropped with the former generation, and are to be fetched again.
+    dropped: Vec<LeaseKey>,
 }
 
 impl Entries {
+    /// Drops all leases, and the results of running fetches, if this generation is a later one.
+    pub(super) fn enter(&mut self, generation: Generation) {
+        if generation <= self.generation {
+            return;
+        }
+        self.generation = generation;
+        let withdraw =
+            |(what, entry): (&LeaseKey, &mut Entry)| entry.withdraw().then(|| what.clone());
+        self.dropped = self.map.iter_mut().filter_map(withdraw).collect();
+    }
+
     /// Reserves an object under the lease, if there is one with room for it.
     pub(super) fn reserve(
         &mut self,
@@ -119,21 +135,21 @@ impl Entries {
     pub(super) fn start_attempt(&mut self, what: &LeaseKey) -> u64 {
         self.map.get_mut(what).map_or(0, |entry| {
             entry.unnamed.clear();
-            entry.generation
+            entry.invalidations
         })
     }
 
-    /// Takes a lease that was fetched under `generation`; answers false when it was withdrawn
-    /// meanwhile.
+    /// Takes a lease that was fetched after so many `invalidations`; answers false when it was
+    /// withdrawn meanwhile.
     pub(super) fn install(
         &mut self,
         what: &LeaseKey,
         now: Duration,
-        generation: u64,
+        invalidations: u64,
         lease: Lease,
     ) -> bool {
         let entry = self.entry(what, now);
-        if entry.generation != generation || entry.unnamed.contains(&lease.key_id()) {
+        if entry.invalidations != invalidations || entry.unnamed.contains(&lease.key_id()) {
             return false;
         }
         entry.lease = Some(Arc::new(lease));
@@ -208,12 +224,13 @@ impl Entries {
         })
     }
 
-    fn stale_leases(&self) -> Vec<LeaseKey> {
+    fn stale_leases(&mut self) -> Vec<LeaseKey> {
+        let dropped = std::mem::take(&mut self.dropped);
         let stale = self
             .map
             .iter()
             .filter(|(_, entry)| entry.stale && entry.lease.is_some());
-        stale.map(|(what, _)| what.clone()).collect()
+        stale.map(|(what, _)| what.clone()).chain(dropped).collect()
     }
 
     #[cfg(test)]
@@ -251,12 +268,12 @@ impl Entry {
             self.unnamed.push(key_id);
         } else {
             self.unnamed.clear();
-            self.generation += 1;
+            self.invalidations += 1;
         }
     }
 
     fn mark_stale(&mut self) {
-        self.generation += 1;
+        self.invalidations += 1;
         self.retry_at = Duration::ZERO;
         self.stale = true;
     }

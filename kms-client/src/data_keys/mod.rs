@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
@@ -35,6 +36,8 @@ use crate::model::{DataKeyKind, DataKeys, KeySelector, WatchEvent, WatchEventKin
 ///   object begun under it is done.
 /// - When events may have been missed, each lease is stale: its successor is fetched at once, and
 ///   the cluster's answer, a key or a refusal, ends it.
+/// - When the client meets a restored cluster, all leases are dropped at once: that cluster may
+///   lack the versions that wrapped them.
 /// - While the cluster cannot be reached, a lease can be used within its limits.
 ///
 /// ```no_run
@@ -118,6 +121,9 @@ impl DataKeyCache {
 
 /// Where leases come from.
 trait Source: Send + Sync {
+    /// The newest generation of the cluster that was seen.
+    fn generation(&self) -> Generation;
+
     fn generate(
         &self,
         key: KeySelector,
@@ -126,6 +132,10 @@ trait Source: Send + Sync {
 }
 
 impl Source for KeyStream {
+    fn generation(&self) -> Generation {
+        Self::generation(self)
+    }
+
     fn generate(
         &self,
         key: KeySelector,
@@ -239,9 +249,12 @@ impl Shared {
         }
     }
 
+    /// The entries, without anything of a former generation.
     fn lock(&self) -> MutexGuard<'_, Entries> {
         // A panic under the lock leaves at worst a lease too many, which its limits still bound.
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        entries.enter(self.source.generation());
+        entries
     }
 }
 
@@ -268,11 +281,11 @@ async fn fetch_until_current(shared: &Shared, what: &LeaseKey) -> Result<(), Arc
         )));
     };
     loop {
-        let generation = shared.lock().start_attempt(what);
+        let invalidations = shared.lock().start_attempt(what);
         let lease = lease(shared, what).await.map_err(Arc::new)?;
         if shared
             .lock()
-            .install(what, sys::clock::boottime(), generation, lease)
+            .install(what, sys::clock::boottime(), invalidations, lease)
         {
             return Ok(());
         }

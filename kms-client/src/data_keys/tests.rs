@@ -1,5 +1,7 @@
 //! The cache against a source and events made by hand.
 
+mod restore;
+
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -23,6 +25,7 @@ struct Script {
     key_id: KeyId,
     limits: CacheLimits,
     version: AtomicU32,
+    generation: AtomicU32,
     fetched: AtomicU32,
     refusal: Mutex<Option<Reason>>,
     /// When set, a fetch waits for a permission before it answers.
@@ -30,6 +33,10 @@ struct Script {
 }
 
 impl Source for Script {
+    fn generation(&self) -> Generation {
+        Generation::new(self.generation.load(Ordering::SeqCst))
+    }
+
     fn generate(
         &self,
         _key: KeySelector,
@@ -67,6 +74,7 @@ fn script(limits: CacheLimits) -> Script {
         key_id: KeyId::random(),
         limits,
         version: AtomicU32::new(1),
+        generation: AtomicU32::new(1),
         fetched: AtomicU32::new(0),
         refusal: Mutex::new(None),
         gate: None,

@@ -27,6 +27,8 @@ pub struct GatewayCondition {
     pub devices: u32,
     /// What it does not do for devices that it should serve; empty when nothing is wrong.
     pub faults: Vec<GatewayFault>,
+    /// Whether it has an archive and no store for its segments: they are only on its own disk.
+    pub archive_without_store: bool,
 }
 
 /// Something that a gateway does not do for some of its devices.
@@ -60,7 +62,7 @@ pub(crate) fn condition_to_wire(condition: &GatewayCondition) -> v1::GatewayCond
         for_ms: u64::try_from(fault.lasts.as_millis()).unwrap_or(u64::MAX),
     };
     v1::GatewayCondition {
-        archive_without_store: false,
+        archive_without_store: condition.archive_without_store,
         ready: condition.ready,
         devices: condition.devices,
         faults: condition.faults.iter().map(fault).collect(),
@@ -89,6 +91,7 @@ fn condition_from_wire(condition: &v1::GatewayCondition) -> GatewayCondition {
         lasts: Duration::from_millis(fault.for_ms),
     };
     GatewayCondition {
+        archive_without_store: condition.archive_without_store,
         ready: condition.ready,
         devices: condition.devices,
         faults: condition.faults.iter().map(fault).collect(),

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use common::signature::Signature;
 use envelope::id::{ArchiveId, KeyId, KeyVersion};
@@ -32,13 +33,30 @@ struct State {
     /// Whether the next answer is lost, and the client gets that of its second try.
     loses: bool,
     refused: usize,
+    generation: Generation,
+    /// Whether the next entries reach a cluster that was restored without any anchor.
+    restores: bool,
+}
+
+impl State {
+    fn restore(&mut self) {
+        self.archives.clear();
+        self.generation = self.generation.next();
+    }
 }
 
 impl Kms for Cluster {
+    fn generation(&self) -> Generation {
+        self.0.lock().unwrap().generation
+    }
+
     fn anchor(&self, archive: ArchiveId, part: Option<&LedgerBatch>) -> Result<LedgerChain, Error> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if state.unavailable {
             return Err(Error::new(Reason::Unavailable, "as the test has it"));
+        }
+        if part.is_some() && std::mem::take(&mut state.restores) {
+            state.restore();
         }
         let begins = LedgerChain::begin(archive);
         let mut chain = state.archives.get(&archive).copied().unwrap_or(begins);
@@ -240,4 +258,32 @@ fn an_entry_is_anchored_only_once_it_is_synced() {
     let again = syncs.written_again("ledger").pop().unwrap();
     assert!(again.end > again.start, "{again:?}");
     assert_eq!(found(&rig, &cluster).anchor, Some(Anchor::Holds(0)));
+}
+
+#[test]
+fn a_restored_cluster_gets_the_entries_that_it_has_lost_without_an_alarm() {
+    let rig = archived(RetentionRules::default(), &["mon-1", "ct-1"]);
+    run_retention(&rig, 0);
+    let cluster = Cluster::default();
+    let anchored = || {
+        cluster
+            .anchored()
+            .archives
+            .first()
+            .map(|it| it.chain.entries)
+    };
+    let mut worker = AnchorWorker::new(rig.path(), cluster.clone());
+    assert_eq!(worker.check().unwrap(), AnchorState::Done);
+    let before = anchored().unwrap();
+
+    cluster.0.lock().unwrap().restore();
+    assert_eq!(worker.check().unwrap(), AnchorState::Done);
+    assert_eq!((anchored(), cluster.refused()), (Some(before), 0));
+
+    // Between the query for the anchor and the entries that follow it.
+    archive_more(&rig);
+    run_retention(&rig, 0);
+    cluster.0.lock().unwrap().restores = true;
+    assert_eq!(worker.check().unwrap(), AnchorState::Done);
+    assert!(anchored() > Some(before));
 }

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use envelope::id::ArchiveId;
 use envelope::segment::{
@@ -25,6 +26,8 @@ pub(super) struct AnchorWorker<K> {
     kms: K,
     /// What the cluster has, by its last answer.
     anchored: Option<LedgerChain>,
+    /// The cluster's generation before that answer.
+    generation: Generation,
     /// Since when there are entries that the cluster does not have, as far as this process knows.
     behind: Option<Instant>,
     /// Whether the present failure is in the log.
@@ -56,6 +59,7 @@ impl<K: Kms> AnchorWorker<K> {
             dir,
             kms,
             anchored: None,
+            generation: Generation::FIRST,
             behind: None,
             failure_logged: false,
         }
@@ -86,6 +90,10 @@ impl<K: Kms> AnchorWorker<K> {
     }
 
     fn follow(&mut self) -> Result<AnchorState, Error> {
+        let generation = self.kms.generation();
+        if std::mem::replace(&mut self.generation, generation) != generation {
+            self.anchored = None;
+        }
         let entries = self.entries()?;
         let known = self.anchored.map(|it| it.entries);
         if known.is_some_and(|known| known >= entries) {
@@ -102,6 +110,10 @@ impl<K: Kms> AnchorWorker<K> {
         let archive = ledger.archive_id();
         let anchored = self.kms.anchor(archive, None)?;
         let diverged = !self.send_entries(archive, ledger, anchored)?;
+        if diverged && self.kms.generation() != generation {
+            // A restore has taken the anchor back between two requests.
+            return self.follow();
+        }
         metrics::diverged(diverged);
         Ok(if diverged {
             AnchorState::Diverged

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use envelope::id::{DataKeyId, KeyId};
 use envelope::segment::{SideCar, side_car_name};
@@ -30,6 +31,8 @@ pub(super) struct RewrapWorker<K> {
     pub(super) jobs: BTreeMap<KeyId, Job>,
     pub(super) delays: RetryDelays,
     reporter: CensusReporter,
+    /// The cluster's generation, which the reports and the jobs are of.
+    generation: Generation,
     /// The segment that comes next in the pass over the side-cars; none between two passes.
     cursor: Option<u64>,
     /// When the next pass may begin.
@@ -69,6 +72,7 @@ impl<K: Kms> RewrapWorker<K> {
             jobs: BTreeMap::new(),
             delays: RetryDelays::default(),
             reporter: CensusReporter::new(),
+            generation: Generation::FIRST,
             cursor: None,
             next_pass: None,
             next_end: None,
@@ -112,6 +116,34 @@ impl<K: Kms> RewrapWorker<K> {
 
     /// Sends what has changed, if anything has; gets the jobs that run.
     fn report_census(&mut self, now: Instant) {
+        // After an outage a restored cluster may answer, which would take the changes for the whole
+        // census. So its generation is found out first.
+        if self.last_failure.is_some_and(Reason::may_pass)
+            && let Err(error) = self.kms.report(None)
+        {
+            return self.log_failure(&error);
+        }
+        self.follow_generation();
+        self.send_report(now);
+        if self.follow_generation() {
+            self.send_report(now);
+        }
+    }
+
+    /// Starts over in a new generation, which may have an older census, and uses the numbers of
+    /// jobs again. Returns whether there is one.
+    fn follow_generation(&mut self) -> bool {
+        let generation = self.kms.generation();
+        let is_new = std::mem::replace(&mut self.generation, generation) != generation;
+        if is_new {
+            self.reporter = CensusReporter::new();
+            self.jobs.clear();
+            self.cursor = None;
+        }
+        is_new
+    }
+
+    fn send_report(&mut self, now: Instant) {
         let may_report = self.key_index.is_whole() && self.sync_names();
         let report = may_report.then(|| {
             let census = self.key_index.census();

@@ -2,6 +2,7 @@
 //! acknowledged.
 
 mod policies;
+mod restore;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -29,6 +30,14 @@ fn at(epoch: u64, level: ContainLevel) -> ContainmentState {
         level,
         services: vec!["lab".into()],
         ..ContainmentState::default()
+    }
+}
+
+fn order(generation: u32, epoch: u64) -> OrderId {
+    OrderId {
+        device: device(),
+        generation: Generation::new(generation),
+        epoch,
     }
 }
 
@@ -192,13 +201,16 @@ fn a_device_that_is_not_listed_any_more_is_not_served() {
     let device_table = device_table();
     let live = enter(&device_table, "lab").unwrap();
     let other = HashMap::from([("pump-8".parse().unwrap(), at(0, ContainLevel::None))]);
-    assert!(device_table.replace(other.clone()));
+    assert!(device_table.replace(Generation::FIRST, other.clone()));
     assert_eq!(live.check(), Err(DenyReason::NoLease));
     assert_eq!(
         enter(&device_table, "lab").unwrap_err(),
         DenyReason::NoLease
     );
-    assert!(!device_table.replace(other), "the same again is no change");
+    assert!(
+        !device_table.replace(Generation::FIRST, other),
+        "the same again is no change"
+    );
 }
 
 #[test]
@@ -212,12 +224,12 @@ fn an_order_is_due_when_its_last_flow_has_ended_and_it_outlives_a_restart() {
     drop(first);
     assert!(device_table.due().is_empty(), "one flow is still there");
     drop(last);
-    assert_eq!(device_table.due(), [(device(), 1)]);
+    assert_eq!(device_table.due(), [order(1, 1)]);
     assert!(
         device_table.changed().now_or_never().is_some(),
         "the waiter is told"
     );
-    device_table.acknowledged(&device(), 1);
+    device_table.acknowledged(&order(1, 1));
     assert!(device_table.due().is_empty(), "told once");
 }
 
@@ -227,7 +239,7 @@ fn an_order_that_would_not_outlive_a_restart_is_not_due() {
     device_table.apply(&device(), at(1, ContainLevel::Isolate));
     assert!(device_table.due().is_empty());
     mark_all_saved(&device_table);
-    assert_eq!(device_table.due(), [(device(), 1)]);
+    assert_eq!(device_table.due(), [order(1, 1)]);
 }
 
 #[test]
@@ -236,8 +248,8 @@ fn an_order_that_came_while_another_was_acknowledged_stays_due() {
     device_table.apply(&device(), at(1, ContainLevel::Isolate));
     device_table.apply(&device(), at(2, ContainLevel::Revoke));
     mark_all_saved(&device_table);
-    device_table.acknowledged(&device(), 1);
-    assert_eq!(device_table.due(), [(device(), 2)]);
+    device_table.acknowledged(&order(1, 1));
+    assert_eq!(device_table.due(), [order(1, 2)]);
 }
 
 #[test]
@@ -273,6 +285,7 @@ fn the_saved_state_is_read_back_and_nothing_else() {
             "permit (principal, action, resource);".to_owned()
         ])),
         former: vec!["gateway/edge#1".parse().unwrap()],
+        generation: Generation::FIRST,
     };
     store.save(&saved).unwrap();
     assert_eq!(store.load(), saved);
@@ -297,8 +310,7 @@ fn after_a_reboot_orders_count_and_the_lease_does_not() {
     let saved = SavedState {
         until: Some(Duration::from_secs(77)),
         containments: vec![(device(), at(1, ContainLevel::Isolate))],
-        policies: None,
-        former: Vec::new(),
+        ..SavedState::default()
     };
     store.save(&saved).unwrap();
     let path = dir.path().join("containment.toml");
@@ -320,8 +332,7 @@ fn a_state_file_that_cannot_be_updated_is_removed() {
     let free = SavedState {
         until: Some(Duration::from_secs(77)),
         containments: vec![(device(), at(0, ContainLevel::None))],
-        policies: None,
-        former: Vec::new(),
+        ..SavedState::default()
     };
     std::fs::write(dir.path().join("file"), "no folder").unwrap();
     let unwritable = SavedStateFile::new(&dir.path().join("file"));

@@ -1,6 +1,7 @@
 //! What the control runtime keeps going: the gateway's identity, its devices' certificates, its
 //! announcement, the orders it obeys, the archive.
 
+mod announce;
 mod apply_config;
 
 use std::io;
@@ -28,12 +29,12 @@ use tokio::sync::watch;
 use self::apply_config::open_routes;
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
-use super::{internal, kms_fault, spawn_owned};
+use super::{internal, spawn_owned};
 use crate::admission::DeviceTable;
 use crate::config::{Config, CoreConfig, ReverseListener, RoleConfig};
 use crate::core::CoreContext;
 use crate::edge::{EdgeContext, EdgeRoutes, HealthChecker};
-use crate::limits::{CERTIFICATE_CHECK_INTERVAL, KMS_RETRY_INTERVAL};
+use crate::limits::CERTIFICATE_CHECK_INTERVAL;
 use crate::process::health::Health;
 use crate::process::{BlockingKms, KmsDataKeys};
 use crate::socket::tls::session::TUNNEL_PROTOCOLS;
@@ -137,22 +138,6 @@ impl ControlPlane {
             .map_err(|error| internal("cannot start the archive's jobs", error))
     }
 
-    /// Announces this gateway to the cluster, as soon as the cluster can be reached.
-    fn announce(&mut self) {
-        let (client, announcement) = (self.client.clone(), self.announcement.clone());
-        let announced = self.announced.clone();
-        self.spawn_task("announce", async move {
-            while let Err(error) = client
-                .announce_gateway(announcement.role, announcement.address.as_deref())
-                .await
-            {
-                kms_fault("gateway not announced yet", &error);
-                tokio::time::sleep(KMS_RETRY_INTERVAL).await;
-            }
-            announced.send_replace(true);
-        });
-    }
-
     /// Gets and renews the certificates of the devices that have a route now.
     pub(super) fn renew_device_certificates(&mut self) {
         let DataPlane::Edge { edge_routes, .. } = &self.role else {
@@ -243,7 +228,8 @@ impl ControlPlane {
         }
         let segments = self.archive.as_ref().map(ArchiveWriter::segments);
         if let Some(segments) = &segments {
-            self.health().archive_to(segments.clone());
+            self.health()
+                .archive_to(segments.clone(), self.upload.is_some());
             let (clock, key) = (self.clock_check(), self.sign_with.clone());
             let kms = |stopped| self.blocking_kms(stopped);
             let retention = retention::start(segments.clone(), clock, key, kms)?;

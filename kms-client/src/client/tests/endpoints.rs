@@ -25,10 +25,11 @@ fn node_status(id: u64, address: &str, role: v1::NodeRole) -> v1::NodeStatus {
         lag_entries: Some(3),
         steady_ms: None,
         format_known: 2,
+        ..v1::NodeStatus::default()
     }
 }
 
-fn set_status(cluster: &Cluster) {
+pub(super) fn set_status(cluster: &Cluster) {
     for node in &cluster.nodes {
         let followers = cluster.nodes.iter();
         let nodes = followers
@@ -48,12 +49,13 @@ fn set_status(cluster: &Cluster) {
                 told_by: 2,
             }),
             format_version: 1,
+            ..v1::GetClusterStatusResponse::default()
         };
     }
 }
 
 /// A folder as its owner would have it.
-fn folder(cluster: &Cluster, path: &std::path::Path) -> IdentityDir {
+pub(super) fn folder(cluster: &Cluster, path: &std::path::Path) -> IdentityDir {
     let dir = IdentityDir::new(path);
     let operator = cluster
         .authority

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod endpoints;
+mod generations;
 mod joining;
 mod node;
 mod retry;

@@ -1,9 +1,6 @@
 //! A node of the tests: its listener, its behaviour, and what it has seen.
 
-use std::io;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use common::identity::{Endpoint, Identity, Role};
@@ -12,15 +9,10 @@ use common::testing::Authority;
 use common::tls::{self, ALPN_H2, ExpectedPeer, ExpiryCheck};
 use rustls::ServerConfig;
 use sys::task::AbortOnDrop;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{mpsc, watch};
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
-use tokio_stream::wrappers::ReceiverStream;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tonic::Status;
 use tonic::transport::Server;
-use tonic::transport::server::Connected;
 use ward_proto::admin::v1::cluster_admin_service_server::ClusterAdminServiceServer;
 use ward_proto::admin::v1::key_admin_service_server::KeyAdminServiceServer;
 use ward_proto::v1;
@@ -31,6 +23,7 @@ use ward_proto::v1::key_service_server::KeyServiceServer;
 use ward_proto::v1::watch_service_server::WatchServiceServer;
 
 use super::endpoint;
+use crate::client::testing::listener::incoming;
 
 /// What a node does with a call.
 #[derive(Debug, Clone)]
@@ -200,24 +193,7 @@ impl Node {
 }
 
 async fn serve(listener: TcpListener, config: ServerConfig, shared: Arc<Shared>) {
-    let (sender, streams) = mpsc::channel(16);
-    let acceptor = TlsAcceptor::from(Arc::new(config));
-    let accept = async move {
-        let mut handshakes = tokio::task::JoinSet::new();
-        loop {
-            let (tcp, _) = listener.accept().await.unwrap();
-            let (acceptor, sender) = (acceptor.clone(), sender.clone());
-            handshakes.spawn(async move {
-                if let Ok(tls) = acceptor.accept(tcp).await {
-                    sender
-                        .send(Ok::<_, io::Error>(Accepted(tls)))
-                        .await
-                        .unwrap();
-                }
-            });
-        }
-    };
-    let serve = Server::builder()
+    Server::builder()
         .add_service(KeyServiceServer::from_arc(Arc::clone(&shared)))
         .add_service(KeyAdminServiceServer::from_arc(Arc::clone(&shared)))
         .add_service(ClusterAdminServiceServer::from_arc(Arc::clone(&shared)))
@@ -225,44 +201,7 @@ async fn serve(listener: TcpListener, config: ServerConfig, shared: Arc<Shared>)
         .add_service(WatchServiceServer::from_arc(Arc::clone(&shared)))
         .add_service(CertificateServiceServer::from_arc(Arc::clone(&shared)))
         .add_service(JoinServiceServer::from_arc(shared))
-        .serve_with_incoming(ReceiverStream::new(streams));
-    tokio::select! {
-        () = accept => {}
-        served = serve => served.unwrap(),
-    }
-}
-
-struct Accepted(TlsStream<TcpStream>);
-
-impl Connected for Accepted {
-    type ConnectInfo = ();
-    fn connect_info(&self) {}
-}
-
-impl AsyncRead for Accepted {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
-    }
-}
-
-impl AsyncWrite for Accepted {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
-    }
+        .serve_with_incoming(incoming(listener, config))
+        .await
+        .unwrap();
 }

@@ -96,6 +96,7 @@ mod tests {
                 ready,
                 devices: 40,
                 faults: faults.to_vec(),
+                archive_without_store: false,
             }),
         };
         let ready = |seconds, faults: &[_]| report(true, seconds, faults);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use common::error::{Error, Result};
+use common::generation::Generation;
 use common::reason::Reason;
 use common::signature::{KeyType, PublicKey, Signature};
 use envelope::id::ArchiveId;
@@ -37,6 +38,10 @@ impl TestKey {
 }
 
 impl Kms for TestKey {
+    fn generation(&self) -> Generation {
+        Generation::FIRST
+    }
+
     fn sign(&self, _key: &str, message: &[u8]) -> Result<Signature> {
         if self.denied.load(Ordering::SeqCst) {
             return Err(Error::new(Reason::Denied, "as the test has it"));

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use common::error::Error;
+use common::generation::Generation;
 use common::reason::Reason;
 use common::signature::Signature;
 use envelope::id::{ArchiveId, DataKeyId, KeyId, KeyVersion};
@@ -44,6 +45,11 @@ struct Script {
     moved: usize,
     /// The gateway stops once so many were moved.
     stop_after: Option<usize>,
+    /// Whether reports fail.
+    unavailable: bool,
+    generation: Generation,
+    /// That of its last answer to a report.
+    seen_generation: Generation,
 }
 
 /// A KMS whose key has the versions of the job.
@@ -88,8 +94,16 @@ impl TestKms {
 }
 
 impl Kms for TestKms {
+    fn generation(&self) -> Generation {
+        self.script().seen_generation
+    }
+
     fn report(&self, report: Option<&ArchiveReport>) -> Result<Vec<RunningRewrap>, Error> {
         let mut script = self.script();
+        if script.unavailable {
+            return Err(Error::new(Reason::Unavailable, "as the script says"));
+        }
+        script.seen_generation = script.generation;
         script.reports.extend(report.cloned());
         Ok(script.jobs.clone())
     }

@@ -110,3 +110,27 @@ fn a_gateway_without_an_archive_reports_that_it_has_no_data_keys() {
     assert!(report.whole && report.keys.is_empty());
     assert!(WrappedKeyIndex::new(None).is_whole() && RANGES_MAX >= 1_000);
 }
+
+#[test]
+fn a_restored_cluster_gets_the_whole_census_in_a_new_session() {
+    for after_outage in [true, false] {
+        let (rig, _flow, _sent) = archived();
+        let kms = kms(&rig);
+        let mut work = work(rig.running().segments(), &kms);
+        // Each step reports, but no keys that are unchanged.
+        work.delays.confirm = Duration::ZERO;
+        work.run_once();
+        let first = kms.script().reports[0].clone();
+        kms.script().unavailable = after_outage;
+        work.run_once();
+        *kms.script() = Script {
+            generation: Generation::new(2),
+            ..Script::default()
+        };
+        work.run_once();
+        let reports = kms.script().reports.clone();
+        let last = reports.last().unwrap();
+        assert!(last.whole && last.keys == first.keys && last.session != first.session);
+        assert_eq!(reports.len(), if after_outage { 1 } else { 2 });
+    }
+}

@@ -1,0 +1,73 @@
+//! Renewing and storing the certificates of devices.
+
+use std::cell::Cell;
+
+use common::identity::{Role, SpiffeId};
+use common::testing::Authority;
+
+use super::*;
+
+const OFTEN: Duration = Duration::from_millis(1);
+
+#[tokio::test]
+async fn a_certificate_that_is_not_renewed_delays_no_other() {
+    let (refused, renewed) = (Cell::new(0_u32), Cell::new(0_u32));
+    let due = Cell::new(true);
+    let unanswered = renew_when_due(OFTEN, || true, std::future::pending::<()>);
+    let refuse = || {
+        refused.set(refused.get() + 1);
+        std::future::ready(())
+    };
+    let refused_again = renew_when_due(OFTEN, || true, refuse);
+    // Due again after each check that finds it renewed.
+    let renew = || {
+        due.set(false);
+        renewed.set(renewed.get() + 1);
+        std::future::ready(())
+    };
+    let granted = renew_when_due(OFTEN, || due.replace(true), renew);
+    let enough = async {
+        while renewed.get() < 100 {
+            tokio::time::sleep(OFTEN).await;
+        }
+    };
+    tokio::select! {
+        () = unanswered => {}
+        () = refused_again => {}
+        () = granted => {}
+        enough = tokio::time::timeout(Duration::from_secs(10), enough) => enough.unwrap(),
+    }
+    assert!(refused.get() < renewed.get() / 2, "{}", refused.get());
+}
+
+#[test]
+fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
+    let authority = Authority::new("ward.test");
+    let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
+    let mut store = DeviceCertificate::new(temporary.path(), &cores, &device);
+    let credentials = store.by_core.entry(core).or_default().clone();
+    let request = store.dir.create_csr().unwrap();
+    let id = SpiffeId::new(authority.trust_domain(), Role::Device, "ct-1").unwrap();
+    let issued = IssuedCertificate {
+        certificate: authority.issue_for_csr(&request, &id),
+        ca: vec![authority.certificate()],
+        not_after_ms: 0,
+    };
+    // Nothing can be renamed to the name of a folder that is not empty.
+    let file = store.dir.path().join("cert.pem");
+    std::fs::create_dir_all(file.join("in-the-way")).unwrap();
+    store.install(&issued).unwrap();
+    assert!(!store.dir.has_certificate());
+    let generation = credentials.current().unwrap().generation;
+    assert!(store.is_valid());
+    // Nor does a reload lose it: a new way has it, and the tunnels of the old one stay good.
+    let before = DeviceCertificates(Arc::new(vec![store]));
+    let mut after = DeviceCertificates::opening(temporary.path(), &cores, &before);
+    let [same, new] = ["core", "core-2"].map(|core| core.parse().unwrap());
+    let [same, new] = [same, new].map(|core| after.credentials(&device, &core));
+    assert!(after.open().are_all_certified());
+    assert!(new.current().is_some());
+    assert_eq!(same.current().unwrap().generation, generation);
+}
