@@ -1,4 +1,4 @@
-//! Every key derivation of Ward's formats.
+//! Every key derivation of Ward's message formats; `hierarchy.rs` has two for long-lived keys.
 //!
 //! All are HKDF-Expand with SHA-512 (RFC 5869, section 2.3) from a uniformly random 256-bit key;
 //! the extract step would add nothing. Each info string begins with a name of its own that ends in

@@ -117,8 +117,8 @@ pub enum FormatError {
     /// An object's context does not name its own data key.
     #[error("an object's context names its data key under `ward:dk`; insert the same id there")]
     DataKeyNotNamed,
-    /// A record names an erase epoch; there is no epoch key to seal it under.
-    #[error("erase epochs are not in use yet; seal the record with erase epoch 0")]
+    /// A record names the erase key of another term than its own.
+    #[error("the erase epoch of a record is 0, or its term from term 2 on")]
     EraseEpoch,
     /// A text is no join token.
     #[error("not a join token; copy the whole text, beginning with `wardj1.`")]

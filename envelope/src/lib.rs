@@ -17,6 +17,7 @@
 pub mod approval;
 pub mod blob;
 pub mod context;
+pub mod hierarchy;
 pub mod hpke;
 pub mod id;
 pub mod import;

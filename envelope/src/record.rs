@@ -44,10 +44,16 @@ pub enum RecordPurpose {
     ImportKey = 7,
     /// A request that waits for a second operator.
     Approval = 8,
+    /// The erase key of a term, sealed under that term's key.
+    EraseKey = 9,
+    /// The public key of a seal, sealed under the root.
+    SealKey = 10,
+    /// The key of one backup file, sealed under the root.
+    BackupKey = 11,
 }
 
 impl RecordPurpose {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 11] = [
         Self::RootWrap,
         Self::KeyRing,
         Self::KeyVersion,
@@ -56,6 +62,9 @@ impl RecordPurpose {
         Self::DeviceMetadata,
         Self::ImportKey,
         Self::Approval,
+        Self::EraseKey,
+        Self::SealKey,
+        Self::BackupKey,
     ];
 }
 
@@ -99,7 +108,7 @@ pub struct RecordHeader {
     pub key_version: KeyVersion,
     /// The term whose key seals it.
     pub term: u32,
-    /// The erase epoch whose key seals it too; 0, as there are none yet.
+    /// The term whose erase key seals it too, which is its own; 0 for none.
     pub erase_epoch: u64,
     /// The record's revision: the previous one plus 1, which apply checks.
     pub revision: u64,
@@ -123,8 +132,12 @@ impl RecordHeader {
         Parts::parse(record).map(|parts| parts.header)
     }
 
+    fn has_valid_erase_epoch(&self) -> bool {
+        self.erase_epoch == 0 || (self.term > 1 && self.erase_epoch == u64::from(self.term))
+    }
+
     fn encode(&self, salt: &[u8; SALT_BYTES]) -> Result<Vec<u8>, FormatError> {
-        if self.erase_epoch != 0 {
+        if !self.has_valid_erase_epoch() {
             return Err(FormatError::EraseEpoch);
         }
         let mut out = Vec::with_capacity(160 + self.attributes.len());
@@ -185,7 +198,7 @@ impl RecordHeader {
                 .prefixed("a record's attributes", RECORD_ATTRIBUTES_BYTES_MAX)?
                 .to_vec(),
         };
-        if header.erase_epoch != 0 {
+        if !header.has_valid_erase_epoch() {
             return Err(FormatError::UnknownValue {
                 what: WHAT,
                 field: "erase epoch",
@@ -199,7 +212,8 @@ impl RecordHeader {
 ///
 /// # Errors
 ///
-/// Refuses fields and plaintexts beyond the limits of [`crate::limits`], and an erase epoch.
+/// Refuses fields and plaintexts beyond the limits of [`crate::limits`], and an erase epoch that
+/// is not the term.
 pub fn seal(
     term_key: &SecretKey,
     header: &RecordHeader,

@@ -1,6 +1,7 @@
 //! The cluster node of Ward: Raft, key ring, seal, identity, policy, audit and the API.
 //!
-//! [`init`] makes a new one-node cluster, [`join`] joins an existing one, [`run`] serves until it
+//! [`init`] makes a new one-node cluster, [`restore`] one from a backup, [`join`] joins an
+//! existing one, [`run`] serves until it
 //! is stopped. A request passes `listener` (TLS), `api::middleware` (limits, identity), its handler
 //! in `api`, then `crypto` or `raft`, and `audit` before the response.
 
@@ -9,6 +10,7 @@ compile_error!("rehearse-upgrade is for a test alone: no other build opens what 
 
 mod api;
 pub mod audit;
+pub mod backup;
 pub mod ca;
 pub mod config;
 mod containment;
@@ -27,4 +29,7 @@ mod stored;
 mod time;
 
 pub use config::{Config, ConfigError};
-pub use node::{InitOptions, Initialized, Joined, NodeError, Operator, init, join, run, run_until};
+pub use node::{
+    InitOptions, Initialized, Joined, NodeError, Operator, RestoreOptions, Restored, init, join,
+    restore, run, run_until,
+};

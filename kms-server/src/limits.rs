@@ -132,3 +132,8 @@ const _: () = assert!(
     PEER_STATUS_TIMEOUT.as_millis() + HAND_OVER_TIMEOUT.as_millis() < HANDOVER_DEADLINE.as_millis()
 );
 const _: () = assert!(HANDSHAKE_TIMEOUT.as_secs() <= REQUEST_DEADLINE.as_secs());
+
+/// How long a member may take to answer a request about keys; it may write to its disk for it.
+pub(crate) const KEY_PEER_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a member may take to try its seals, which may be in a slow token.
+pub(crate) const SEAL_TRIAL_TIMEOUT: Duration = Duration::from_secs(3);

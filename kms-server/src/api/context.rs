@@ -6,25 +6,30 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::generation::Generation;
 use common::identity::Identity;
+use common::reason::Reason;
 use envelope::id::ClusterId;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
+use crate::api::node_backups::NodeBackups;
 use crate::api::node_clients::NodeClients;
+use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::write_tasks::WriteTasks;
-use crate::audit::{Audit, BoundKey};
+use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, Pending, PendingContainments};
 use crate::crypto::CryptoEngine;
 use crate::policy;
 use crate::quota::Quotas;
 use crate::raft::peer::LeaderFitness;
-use crate::raft::{Replica, ReplicaRole};
-use crate::state::{Addresses, Index, NodeId, RevokedGateway};
+use crate::raft::{Applied, Replica, ReplicaRole};
+use crate::state::commands::Command;
+use crate::state::{Addresses, Index, NodeId, Proposal, RevokedGateway};
 use common::limiter::KeyedLimiter;
 
 /// Executes a forwarded write here, and answers at which index.
@@ -47,6 +52,12 @@ pub(crate) struct NodeContext {
     pub(crate) replica: Replica,
     /// Key material in use.
     pub(crate) crypto: CryptoEngine,
+    /// Its seals and erase keys.
+    pub(crate) keys: NodeKeys,
+    /// Its schedule of backups.
+    pub(crate) backups: NodeBackups,
+    /// The shortest waiting period of a destruction, in seconds.
+    pub(crate) destruction_wait_min_s: u32,
     /// Decides who may do what.
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.
@@ -86,6 +97,44 @@ impl NodeContext {
     /// Whether this node leads just now.
     pub(crate) fn leads(&self) -> bool {
         self.replica.status().role == ReplicaRole::Leader
+    }
+
+    /// The generation of what this node has applied.
+    pub(crate) fn generation(&self) -> Generation {
+        Generation::of_index(self.replica.applied_index())
+    }
+
+    /// Whether it uses no keys: it lacks the root key, or the cluster is sealed by hand.
+    pub(crate) fn is_sealed(&self) -> bool {
+        self.crypto.is_sealed() || self.check_manual_seal().is_err()
+    }
+
+    /// Checks that the cluster is not sealed by hand.
+    ///
+    /// # Errors
+    /// SEALED.
+    pub(crate) fn check_manual_seal(&self) -> Result<(), ApiError> {
+        match self.replica.read(|index| index.manual_seal().is_some()) {
+            true => Err(ApiError::new(Reason::Sealed, SEALED_BY_HAND)),
+            false => Ok(()),
+        }
+    }
+
+    /// Proposes a command of the node itself.
+    ///
+    /// # Errors
+    /// As any write.
+    pub(crate) async fn propose(&self, command: Command) -> Result<Applied, ApiError> {
+        let proposal = Proposal::internal(sys::clock::wall_ms(), command);
+        Ok(self.replica.propose(proposal).await?)
+    }
+
+    /// Begins the audit record of something that the node does by itself.
+    pub(crate) fn own_record(&self, action: &str, resource: &str) -> AuditRecord {
+        let own = self.identity.load().id().to_string();
+        let mut record = AuditRecord::new(sys::clock::wall_ms(), &own, action, resource);
+        record.applied_index = self.replica.applied_index();
+        record
     }
 }
 
@@ -165,3 +214,7 @@ impl NodeContext {
 /// How far a leader's clock may be behind what the cluster has recorded. Certificates for a day are
 /// still useful then; a clock without a battery is decades behind.
 const CLOCK_BEHIND_MAX_MS: u64 = 6 * 60 * 60 * 1_000;
+
+/// What callers and `ward cluster status` read while the cluster is sealed by hand.
+pub(crate) const SEALED_BY_HAND: &str =
+    "the cluster is sealed by hand and uses no keys; an operator ends that with `ward unseal`";

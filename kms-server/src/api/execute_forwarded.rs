@@ -10,7 +10,7 @@ use crate::api::cluster::announce_gateway;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
-use crate::api::gateways::{anchor, containment};
+use crate::api::gateways::{anchor, containment, orders};
 use crate::api::identities::{issue, join};
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report;
@@ -51,6 +51,13 @@ async fn call_handler(
             let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
             let index = report::on_leader(&call, report).await?;
             Ok((ForwardedResult::Reported, index))
+        }
+        ForwardedWrite::ReportOrders(caller, command) => {
+            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
+            Ok((
+                ForwardedResult::Reported,
+                orders::on_leader(&call, command).await?,
+            ))
         }
         ForwardedWrite::AnchorArchive(caller, ledger) => {
             let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);

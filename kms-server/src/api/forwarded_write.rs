@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
-use crate::state::commands::{AnchorArchive, ReportArchive};
+use crate::state::commands::{AdoptOrders, AnchorArchive, ReportArchive};
 use crate::state::{Addresses, GatewayRole, NodeId, SpkiHash};
 
 /// A write for the leader. Both nodes have the same version or successive ones: new variants are
@@ -26,6 +26,8 @@ pub(crate) enum ForwardedWrite {
     ReportArchive(ForwardedCaller, Report),
     /// AnchorArchive.
     AnchorArchive(ForwardedCaller, ReportedLedger),
+    /// ReportOrders.
+    ReportOrders(ForwardedCaller, AdoptOrders),
 }
 
 /// The leader's result.
@@ -39,7 +41,7 @@ pub(crate) enum ForwardedResult {
     Joined(JoinResult),
     /// To AcknowledgeContainment.
     Acknowledged,
-    /// To ReportArchive and AnchorArchive.
+    /// To ReportArchive, AnchorArchive and ReportOrders.
     Reported,
 }
 

@@ -75,8 +75,8 @@ async fn serving(node: &NodeContext, served_by: ServedBy) -> ServingStatus {
     let is_stopping = node.stopping.is_cancelled();
     let is_able = match served_by {
         ServedBy::Anywhere => true,
-        ServedBy::Unsealed => !node.crypto.is_sealed() && has_quorum(node).await,
-        ServedBy::Leader => !node.crypto.is_sealed() && node.leads() && has_quorum(node).await,
+        ServedBy::Unsealed => !node.is_sealed() && has_quorum(node).await,
+        ServedBy::Leader => !node.is_sealed() && node.leads() && has_quorum(node).await,
     };
     match is_able && !is_stopping {
         true => ServingStatus::Serving,

@@ -157,6 +157,11 @@ impl ResolvedKey {
     /// # Errors
     /// KEY_DISABLED, KEY_USAGE, VERSION_DISABLED, VERSION_TOO_OLD.
     pub(crate) fn usable(&self, usage: KeyUsage) -> Result<KeyHandle<'_>, ApiError> {
+        // With the reason of a disabled key: clients must treat both alike.
+        if self.sealed.is_destroyed() {
+            let message = "the key or this version of it was destroyed; nothing under it opens";
+            return Err(ApiError::new(Reason::KeyDisabled, message));
+        }
         if self.key_state == KeyState::Disabled {
             return Err(disabled());
         }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use common::generation::{GENERATION_METADATA, Generation};
 use common::identity::CertificateInfo;
 use common::reason::{REASON_METADATA, Reason};
 use futures::FutureExt;
@@ -35,6 +36,7 @@ use crate::api::verbs::{Mode, ServedBy, Verb};
 use crate::limits::REQUEST_DEADLINE;
 use crate::listener::connection::PeerInfo;
 use crate::raft::limits::IDENTITY_AGE_MAX;
+use crate::state::Role;
 
 /// The layer above the services of a listener.
 #[derive(Clone)]
@@ -110,11 +112,23 @@ impl Middleware {
         mut request: Request<Body>,
         mut services: Routes,
     ) -> Result<Response<Body>, ApiError> {
+        check_generation(request.headers(), self.node.generation())?;
+        let mut is_operator = false;
         if self.callers == Callers::Identities {
             let peer = request.extensions().get::<PeerInfo>();
             let certificate = peer.and_then(|peer| peer.certificate.clone());
             let caller = authenticate(&self.node, certificate.as_deref(), verb).await?;
+            is_operator = caller.role == Role::Operator;
             request.extensions_mut().insert(caller);
+        }
+        if verb.served_by != ServedBy::Anywhere
+            && let Err(sealed) = self.node.check_manual_seal()
+            && !(is_operator && verb.is_served_while_sealed())
+        {
+            // An operator may have unsealed it at another node a moment ago.
+            let _permit = self.permits.take()?;
+            self.node.replica.read_barrier().await.map_err(|_| sealed)?;
+            self.node.check_manual_seal()?;
         }
         check_node(verb.served_by, self.node.crypto.is_sealed(), || {
             self.node.leader()
@@ -164,6 +178,23 @@ fn grpc_timeout(headers: &HeaderMap) -> Option<Duration> {
         "u" => Some(Duration::from_micros(count)),
         "n" => Some(Duration::from_nanos(count)),
         _ => None,
+    }
+}
+
+/// Refuses a client that has seen a later generation: this node belongs to a cluster that a restore
+/// has replaced, or has just joined the new one.
+fn check_generation(headers: &HeaderMap, own: Generation) -> Result<(), ApiError> {
+    let seen = headers.get(GENERATION_METADATA);
+    let seen = seen.and_then(|value| value.to_str().ok()?.parse().ok());
+    match seen.map(Generation::new).filter(|seen| *seen > own) {
+        None => Ok(()),
+        Some(seen) => {
+            let message = format!(
+                "this node is of generation {own}, and the cluster was restored as generation \
+                 {seen}; stop the former nodes, and use `ward endpoints set`"
+            );
+            Err(ApiError::new(Reason::Unavailable, message))
+        }
     }
 }
 

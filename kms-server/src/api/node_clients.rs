@@ -12,6 +12,7 @@ use hyper_util::rt::TokioIo;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 use tower::service_fn;
+use ward_proto::peer::v1::key_peer_service_client::KeyPeerServiceClient;
 use ward_proto::peer::v1::peer_service_client::PeerServiceClient;
 use ward_proto::peer::v1::{
     ForwardRequest, ForwardResponse, GetAuditHeadRequest, GetAuditHeadResponse,
@@ -106,6 +107,11 @@ impl NodeClients {
             .forward(request)
             .await?
             .into_inner())
+    }
+
+    /// The client for a member's requests about seals and keys.
+    pub(crate) fn keys(&self, node: NodeId, member: &Member) -> KeyPeerServiceClient<Channel> {
+        KeyPeerServiceClient::new(self.channel(node, member))
     }
 
     fn client(&self, node: NodeId, member: &Member) -> PeerServiceClient<Channel> {

@@ -11,7 +11,7 @@ use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::limits::CONFLICT_RETRIES_MAX;
-use crate::policy::Authorized;
+use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::raft::{Applied, ProposeError, ReadBarrier};
 use crate::state::commands::{Approved, Command};
 use crate::state::{Idempotency, Outcome, Proposal, Refusal};
@@ -120,6 +120,25 @@ pub(crate) async fn propose(
     propose_recorded(call, intent, on_conflict, record, decide).await
 }
 
+/// Proposes a command that was decided before, for an action on the cluster. If deciding failed,
+/// that failure is returned, unless the caller is denied or the write was done before.
+///
+/// # Errors
+/// As [`propose_recorded`].
+pub(crate) async fn propose_for_cluster(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    action: Action,
+    record: &mut AuditRecord,
+    command: Result<Command, ApiError>,
+) -> Result<Applied, ApiError> {
+    propose(call, intent, OnConflict::Refuse, record, |_barrier| {
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        Ok((authorized, command.clone()?))
+    })
+    .await
+}
+
 /// Proposes the command that `decide` returns, and writes into `record` which policies permitted it
 /// and which key it made or changed.
 ///
@@ -144,6 +163,10 @@ pub(crate) async fn propose_recorded(
         let barrier = call.barrier().await?;
         if let Some(first) = intent.first_outcome(call) {
             return first.inspect(|first| record_key(record, first));
+        }
+        // The unseal job may not have seen a new term yet.
+        if let Some(term) = call.node.replica.read(|index| index.active_term()) {
+            call.node.crypto.activate_term(term);
         }
         let (authorized, step) = decide_step(call, intent, &barrier, record, &mut decide)?;
         let needs_approval = matches!(step, WriteStep::RequestApproval(_));
@@ -276,6 +299,7 @@ fn changed_key(outcome: &Outcome) -> Option<KeyId> {
         | Outcome::ArchiveReported
         | Outcome::ArchiveAnchored
         | Outcome::DeviceMoved
+        | Outcome::Stored
         | Outcome::FormatRaised => None,
     }
 }

@@ -180,6 +180,23 @@ impl RequestContext {
         })
     }
 
+    /// Checks behind a read barrier that the policies permit an action, perhaps only with an
+    /// approval. It guards slow preparations; the write itself is authorized again.
+    ///
+    /// # Errors
+    /// As [`Self::barrier`], or DENIED.
+    pub(crate) async fn check_permitted_or_approvable(
+        &self,
+        action: Action,
+        resource: Resource<'_>,
+    ) -> Result<(), ApiError> {
+        self.barrier().await?;
+        match self.authorize(action, resource, RequestAttributes::None) {
+            Err(refused) if refused.reason != Reason::ApprovalRequired => Err(refused),
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
     /// As [`Self::authorize`], and writes into `record` which policies permitted the request.
     ///
     /// # Errors
@@ -244,25 +261,6 @@ impl RequestContext {
         record.applied_index = self.node.replica.applied_index();
         record.incarnation = self.incarnation();
         record
-    }
-
-    /// Makes the text durable that the request of `record` has put.
-    ///
-    /// # Errors
-    /// AUDIT_UNAVAILABLE.
-    pub(crate) async fn record_text(
-        &self,
-        record: &AuditRecord,
-        text: &str,
-    ) -> Result<(), AuditError> {
-        for part in TextPart::all(text) {
-            let part = AuditRecord {
-                text: Some(part),
-                ..record.clone()
-            };
-            self.node.audit.record(part).await?;
-        }
-        Ok(())
     }
 
     /// The caller's incarnation, unless it is the first.
@@ -416,6 +414,25 @@ pub(crate) async fn write_record(
         }
     }
     node.audit.record(record).await
+}
+
+/// Makes the text durable that belongs to `record`.
+///
+/// # Errors
+/// AUDIT_UNAVAILABLE.
+pub(crate) async fn record_text(
+    node: &NodeContext,
+    record: &AuditRecord,
+    text: &str,
+) -> Result<(), AuditError> {
+    for part in TextPart::all(text) {
+        let part = AuditRecord {
+            text: Some(part),
+            ..record.clone()
+        };
+        node.audit.record(part).await?;
+    }
+    Ok(())
 }
 
 /// Counts and logs a response by its verb and its reason, which is `OK` for a success.

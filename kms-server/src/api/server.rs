@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use tonic::transport::Server;
 use tonic_health::pb::health_server::HealthServer;
+use ward_proto::admin::v1::backup_service_server::BackupServiceServer;
 use ward_proto::v1::batch_service_server::BatchServiceServer;
 use ward_proto::v1::join_service_server::JoinServiceServer;
 use ward_proto::v1::watch_service_server::WatchServiceServer;
@@ -44,6 +45,9 @@ pub(crate) async fn serve_api(
             WatchServiceServer::new(api.clone())
                 .max_decoding_message_size(REQUEST_BYTES_MAX)
                 .max_encoding_message_size(RESPONSE_BYTES_MAX),
+        )
+        .add_service(
+            BackupServiceServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
         )
         .add_service(HealthServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX));
     verbs::add_services(written_out, &api)

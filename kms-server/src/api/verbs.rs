@@ -1,7 +1,7 @@
 //! Every verb of the API in one table: its messages, its [`Mode`] and its handler.
 //!
 //! A verb is added by a row here and a handler. Services with streams are written out where their
-//! streams are (`crypto::batch`, `cluster::watch`, `health`), and so is Join, whose callers have no
+//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so is Join, whose callers have no
 //! identity. ADR 0049 says why the table is a macro.
 
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use crate::api::approval_draft::ApprovableRequest;
 use crate::api::context::Api;
 use crate::api::request::RequestContext;
 use crate::api::{
-    approvals, audit, cluster, crypto, devices, gateways, identities, keys, policies, quotas,
-    rewraps,
+    approvals, audit, backups, cluster, crypto, destructions, devices, gateways, identities, keys,
+    policies, quotas, rewraps, seals,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -35,7 +35,7 @@ pub(crate) enum Mode {
     /// the caller gives up. Policies may demand that a second operator approves the request. What
     /// `then` names is no part of the task: it ends with the caller's deadline.
     Write,
-    /// As [`Self::Write`], for what changes no record and needs no approval.
+    /// As [`Self::Write`], for what needs no approval.
     Task,
 }
 
@@ -290,6 +290,34 @@ services! {
         cancel_rewrap(CancelRewrapRequest) -> CancelRewrapResponse: Write = rewraps::cancel;
         read_census(ReadCensusRequest) -> ReadCensusResponse: Read = rewraps::census;
     }
+    admin::seal_admin_service_server::{SealAdminService, SealAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        list_seals(ListSealsRequest) -> ListSealsResponse: Read = seals::read::list;
+        add_seal(AddSealRequest) -> AddSealResponse: Write = seals::changes::add;
+        prove_seal(ProveSealRequest) -> ProveSealResponse: Task = seals::changes::prove;
+        remove_seal(RemoveSealRequest) -> RemoveSealResponse: Write = seals::changes::remove;
+        rotate_key_ring(RotateKeyRingRequest) -> RotateKeyRingResponse:
+            Write = seals::changes::rotate;
+        seal_cluster(SealClusterRequest) -> SealClusterResponse: Write = seals::manual::seal;
+        unseal_cluster(UnsealClusterRequest) -> UnsealClusterResponse:
+            Write = seals::manual::unseal;
+    }
+    admin::backup_admin_service_server::{BackupAdminService, BackupAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        list_backups(ListBackupsRequest) -> ListBackupsResponse: Read = backups::list::list;
+        confirm_backup(ConfirmBackupRequest) -> ConfirmBackupResponse:
+            Write = backups::list::confirm;
+        delete_backup(DeleteBackupRequest) -> DeleteBackupResponse: Write = backups::list::delete;
+    }
+    admin::destruction_admin_service_server::
+    {DestructionAdminService, DestructionAdminServiceServer}, Leader, REQUEST_BYTES_MAX {
+        schedule_destruction(ScheduleDestructionRequest) -> ScheduleDestructionResponse:
+            Write = destructions::changes::schedule;
+        cancel_destruction(CancelDestructionRequest) -> CancelDestructionResponse:
+            Write = destructions::changes::cancel;
+        describe_destructions(DescribeDestructionsRequest) -> DescribeDestructionsResponse:
+            Read = destructions::status::describe;
+    }
 }
 
 /// The services that are written out.
@@ -301,6 +329,14 @@ const WRITTEN_OUT: &[Service] = &[
     Service {
         name: v1::watch_service_server::SERVICE_NAME,
         verbs: &[written_out("Watch")],
+    },
+    // A node without a quorum sends what it has; the handler checks the rest.
+    Service {
+        name: admin::backup_service_server::SERVICE_NAME,
+        verbs: &[Verb {
+            served_by: ServedBy::Anywhere,
+            ..written_out("SaveBackup")
+        }],
     },
     Service {
         name: v1::join_service_server::SERVICE_NAME,
@@ -348,6 +384,23 @@ impl Verb {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         let mut verbs = service_of(service)?.verbs.iter();
         verbs.find(|verb| verb.method == method).copied()
+    }
+
+    /// Whether operators may use it while the cluster is sealed by hand: to find out what happened,
+    /// to replace seals, and to unseal with an approval. None of these uses a key.
+    pub(crate) fn is_served_while_sealed(self) -> bool {
+        const SERVED: [&str; 4] = [
+            admin::seal_admin_service_server::SERVICE_NAME,
+            admin::backup_admin_service_server::SERVICE_NAME,
+            admin::approval_admin_service_server::SERVICE_NAME,
+            v1::audit_service_server::SERVICE_NAME,
+        ];
+        let mut services = SERVED.into_iter().filter_map(service_of);
+        services.any(|service| service.verbs.contains(&self))
+            || self.renews_certificates()
+            // Whatever made the operator seal must be removable before keys are used again.
+            || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
+                "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy"].contains(&self.name)
     }
 
     /// Whether a caller whose certificate has expired may use it.

@@ -13,10 +13,12 @@ use tonic::{Code, Status};
 
 use crate::api::error::ApiError;
 use crate::audit::AuditError;
+use crate::backup::BackupError;
 use crate::ca::CaError;
 use crate::crypto::CryptoError;
 use crate::policy::Denied;
 use crate::raft::{BarrierError, ProposeError, RemovalError, TransferError, WaitError};
+use crate::seal::{CollectError, RecordError, SealError, ShareError};
 use crate::state::Refusal;
 
 impl From<ApiError> for Status {
@@ -100,6 +102,11 @@ impl From<Refusal> for ApiError {
             | Refusal::PolicyNotFound
             | Refusal::RewrapNotFound
             | Refusal::RewrapsFull
+            | Refusal::DestructionNotFound
+            | Refusal::PrimaryVersion
+            | Refusal::BackupNotFound
+            | Refusal::BackupsFull
+            | Refusal::KeyRingFull
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit => Reason::Denied,
@@ -107,7 +114,7 @@ impl From<Refusal> for ApiError {
             Refusal::ImportInvalid => Reason::ImportInvalid,
             Refusal::MaterialKnown => Reason::MaterialKnown,
             Refusal::KeyNotFound | Refusal::VersionNotFound => Reason::KeyNotFound,
-            Refusal::KeyDisabled => Reason::KeyDisabled,
+            Refusal::KeyDisabled | Refusal::Destroyed => Reason::KeyDisabled,
             Refusal::DeviceExists => Reason::DeviceExists,
             Refusal::DeviceNotFound => Reason::DeviceNotFound,
             Refusal::Conflict
@@ -223,12 +230,52 @@ impl From<CryptoError> for ApiError {
             | CryptoError::RandomCount { .. }
             | CryptoError::MessageTooLong
             | CryptoError::Kind => Reason::InvalidArgument,
+            // This node has not loaded a new term yet; another one has.
+            CryptoError::Record(RecordError::Term { .. })
+            | CryptoError::Material {
+                source: RecordError::Term { .. },
+                ..
+            } => return CryptoError::Sealed.into(),
             CryptoError::NotAuthorized | CryptoError::Material { .. } | CryptoError::Record(_) => {
                 tracing::error!(%error, "the crypto engine failed");
                 Reason::Internal
             }
         };
         Self::new(reason, error.to_string())
+    }
+}
+
+impl From<BackupError> for ApiError {
+    fn from(error: BackupError) -> Self {
+        Self::new(error.reason(), sys::talk::chain(&error))
+    }
+}
+
+impl From<SealError> for ApiError {
+    fn from(error: SealError) -> Self {
+        Self::invalid(sys::talk::chain(&error))
+    }
+}
+
+impl From<ShareError> for ApiError {
+    fn from(error: ShareError) -> Self {
+        Self::invalid(error.to_string())
+    }
+}
+
+impl From<CollectError> for ApiError {
+    fn from(error: CollectError) -> Self {
+        let reason = match error {
+            CollectError::Share(_) => Reason::InvalidArgument,
+            CollectError::Locked(_) => Reason::Quota,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<RecordError> for ApiError {
+    fn from(error: RecordError) -> Self {
+        CryptoError::Record(error).into()
     }
 }
 

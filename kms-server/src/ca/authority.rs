@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use common::identity::{Incarnation, Role, SpiffeId};
 use envelope::secret::SecretBytes;
+use envelope::signature::{self, Algorithm};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyUsagePurpose, PublicKeyData, SanType, SerialNumber,
@@ -15,7 +16,9 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
 use super::signer::{self, Signer};
-use super::{CaError, CertificateRequest, ServerNames, lifetime};
+use super::{CaError, CertificateRequest, ServerNames, Statement, lifetime};
+use crate::seal::KeyRing;
+use crate::state::{ClusterRecord, RecordPath};
 
 /// The certificate authority. It has the private key: open it for one request, then drop it.
 pub struct Authority {
@@ -101,6 +104,32 @@ impl Authority {
     #[must_use]
     pub fn certificate(&self) -> &CertificateDer<'static> {
         &self.certificate
+    }
+
+    /// The first part of every identity that it certifies.
+    #[must_use]
+    pub fn trust_domain(&self) -> &str {
+        &self.trust_domain
+    }
+
+    /// Signs a statement of the cluster: `purpose`, a zero byte, and `text`. No certificate begins
+    /// like a purpose, so such a signature is never one of a certificate.
+    ///
+    /// # Errors
+    /// A fault of the state or the machine.
+    pub fn sign(&self, purpose: Statement, text: &[u8]) -> Result<Vec<u8>, CaError> {
+        let signed = signature::sign(Algorithm::EcdsaP256, &self.key, &purpose.message(text));
+        signed.map_err(|_| CaError::Damaged)
+    }
+
+    /// Opens the authority of a cluster.
+    ///
+    /// # Errors
+    /// [`CaError::Damaged`] when its record does not open, or is another certificate's.
+    pub fn of_cluster(cluster: &ClusterRecord, ring: &KeyRing) -> Result<Self, CaError> {
+        let key = ring.open(&RecordPath::ca_key(), &cluster.ca_key);
+        let certificate = cluster.ca_certificates.first().ok_or(CaError::Damaged)?;
+        Self::open(certificate, key.map_err(|_| CaError::Damaged)?)
     }
 
     /// The private key as PKCS#8, to be sealed at [`crate::state::RecordPath::ca_key`].

@@ -15,7 +15,9 @@ mod lifetime;
 mod request;
 mod server_names;
 mod signer;
+mod statement;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
 mod wycheproof;
+pub use statement::Statement;

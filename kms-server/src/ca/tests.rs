@@ -182,9 +182,10 @@ fn a_request_without_possession_or_of_another_kind_is_refused() {
 fn the_authority_survives_its_sealed_record_and_refuses_what_is_not_its_own() {
     let dir = tempfile::tempdir().unwrap();
     let seal = FileSeal::create(&dir.path().join("root")).unwrap();
-    let ring = seal::create(&[&seal], ClusterId::from_bytes([1; 16]), NOW)
-        .unwrap()
-        .ring;
+    let ring =
+        seal::NewKeyRing::create(&seal.secret().unwrap(), ClusterId::from_bytes([1; 16]), NOW)
+            .unwrap()
+            .ring;
     let made = Authority::create("hospital.test", NOW).unwrap();
     let record = ring
         .seal(&RecordPath::ca_key(), 1, NOW, made.key().expose())

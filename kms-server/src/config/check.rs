@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use super::{
-    Config, ConfigError, ConfigFile, HostPort, address, optional, promotion_delay, snapshot_entries,
+    BackupSchedule, Config, ConfigError, ConfigFile, HostPort, address, optional, promotion_delay,
+    snapshot_entries,
 };
 
 impl Config {
@@ -59,6 +60,11 @@ impl Config {
         }
         problems.extend(promotion_delay(file.membership.as_ref()).err());
         problems.extend(snapshot_entries(file.log.as_ref()).err());
+        problems.extend(
+            file.backup
+                .as_ref()
+                .and_then(|it| BackupSchedule::of(it).err()),
+        );
         problems
     }
 }

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use archive::reader::StoreSettings;
 use serde::{Deserialize, Serialize};
 
 use super::ConfigError;
+use crate::seal::TokenSettings;
 
 /// The whole file.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -18,7 +20,11 @@ pub struct ConfigFile {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<AdvertiseSection>,
     /// How it gets the root key.
+    #[serde(default)]
     pub seal: SealSection,
+    /// Where backups are written, and when; none without a schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupSection>,
     /// The membership; missing entries have their defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipSection>,
@@ -56,12 +62,34 @@ pub struct AdvertiseSection {
     pub join: Option<String>,
 }
 
-/// How a node gets the root key.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+/// How a node gets the root key. With neither entry it needs shares after each start.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct SealSection {
     /// From a file that only its owner reads.
-    pub file: FileSealSection,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<FileSealSection>,
+    /// From a hardware security module.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pkcs11: Option<TokenSettings>,
+}
+
+/// The schedule of backups; it must be the same on every node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct BackupSection {
+    /// A folder that every node has mounted.
+    pub folder: Option<PathBuf>,
+    /// Hours between two full backups.
+    pub every_hours: Option<u64>,
+    /// The longest wait before changes are written as an increment.
+    pub increment_seconds: Option<u64>,
+    /// Days after which a backup is deleted, unless it is the newest.
+    pub retention_days: Option<u64>,
+    /// Days after which a copy of an audit file is deleted.
+    pub audit_retention_days: Option<u64>,
+    /// Instead of a folder: an S3-compatible store.
+    pub store: Option<StoreSettings>,
 }
 
 /// A seal secret in a file.

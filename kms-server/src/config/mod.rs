@@ -3,22 +3,25 @@
 //! [`ConfigFile`] is the text, [`Config`] the checked values; no port is bound before the whole
 //! of it is checked. `ward up` writes the file with [`ConfigFile::to_toml`].
 
+mod backup;
 mod check;
 mod file;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub use backup::BackupSchedule;
 pub use common::address::{AddressError, HostPort};
 pub use file::{
-    AdvertiseSection, ConfigFile, FileSealSection, ListenSection, LogSection, MembershipSection,
-    PeerSection, SealSection,
+    AdvertiseSection, BackupSection, ConfigFile, FileSealSection, ListenSection, LogSection,
+    MembershipSection, PeerSection, SealSection,
 };
 use thiserror::Error;
 
 use crate::containment::LEASE;
 use crate::raft::limits::{PROMOTION_DELAY, SNAPSHOT_ENTRIES};
-use crate::state::Addresses;
+use crate::seal::SealSettings;
+use crate::state::{Addresses, DESTRUCTION_WAIT_MIN_S};
 
 /// A node's settings, checked.
 #[derive(Clone, Debug)]
@@ -29,8 +32,10 @@ pub struct Config {
     pub listen: Listen,
     /// The addresses for others, where they differ from those that it binds.
     pub advertise: Advertise,
-    /// The file seal's secret; a node whose file is missing is sealed.
-    pub seal_file: PathBuf,
+    /// The seals that it opens by itself; without one it is sealed until people enter shares.
+    pub seals: SealSettings,
+    /// Where backups are written, and when.
+    pub backup: Option<BackupSchedule>,
     /// Where to look for other members first; once known, the membership in Raft counts.
     pub peers: Vec<PeerHint>,
     /// How long a new node must keep up without interruption before it votes.
@@ -39,6 +44,8 @@ pub struct Config {
     pub snapshot_entries: u64,
     /// How long a gateway's lease runs. Not configurable: every node of a cluster grants the same.
     pub lease: Duration,
+    /// The shortest waiting period of a destruction, in seconds. Not configurable.
+    pub destruction_wait_min_s: u32,
 }
 
 /// The four listeners of a node. Port 0 lets the system choose.
@@ -133,6 +140,12 @@ pub enum ConfigError {
         /// The most.
         max: u64,
     },
+    /// The schedule of backups.
+    #[error("[backup]: {detail}")]
+    Backup {
+        /// What is wrong, and what to do.
+        detail: String,
+    },
     /// An address is malformed.
     #[error("the configuration's {field} is not usable")]
     Address {
@@ -172,7 +185,11 @@ impl Config {
                 peer: optional("advertise.peer", advertise.peer.as_deref())?,
                 join: optional("advertise.join", advertise.join.as_deref())?,
             },
-            seal_file: file.seal.file.path,
+            seals: SealSettings {
+                file: file.seal.file.map(|file| file.path),
+                pkcs11: file.seal.pkcs11,
+            },
+            backup: file.backup.as_ref().map(BackupSchedule::of).transpose()?,
             peers: file
                 .peers
                 .iter()
@@ -187,6 +204,7 @@ impl Config {
             promotion_delay: promotion_delay(file.membership.as_ref())?,
             snapshot_entries: snapshot_entries(file.log.as_ref())?,
             lease: LEASE,
+            destruction_wait_min_s: DESTRUCTION_WAIT_MIN_S,
         })
     }
 }

@@ -117,6 +117,7 @@ mod tests {
     fn the_last_lease_of_each_gateway_is_reported_with_its_condition() {
         let (leases, began) = (Leases::default(), sys::clock::monotonic());
         let with_faults = |reasons: &[&str]| GatewayCondition {
+            archive_without_store: false,
             ready: false,
             devices: 2,
             faults: reasons

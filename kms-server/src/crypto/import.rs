@@ -20,9 +20,8 @@ pub struct NewImport {
 pub struct ImportedVersion {
     /// The first version of the key.
     pub version: NewVersion,
-    /// Identifies the material, one value for each term of the key ring; that of the newest is
-    /// stored.
-    pub fingerprints: Vec<[u8; 32]>,
+    /// Identifies the material among all imports.
+    pub fingerprint: [u8; 32],
 }
 
 impl CryptoEngine {
@@ -61,7 +60,7 @@ impl CryptoEngine {
         let material = parse(key_type, opened).map_err(CryptoError::Format)?;
         let path = RecordPath::key_version(key_type, key_id, KeyVersion(1), name);
         Ok(ImportedVersion {
-            fingerprints: ring.fingerprints(key_type, material.plaintext()),
+            fingerprint: ring.fingerprint(key_type, material.plaintext()),
             version: NewVersion {
                 sealed: self.seal_record(&path, 1, created_ms, material.plaintext())?,
                 public_key: material.public_key().map_err(CryptoError::Format)?,

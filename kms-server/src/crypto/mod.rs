@@ -18,6 +18,7 @@ mod mac;
 mod material;
 mod random;
 mod re_encrypt;
+mod recent_uses;
 mod rewrap;
 mod sign;
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub use key::KeyHandle;
 pub use limits::{CACHE_LIMITS, CacheLimits, DATA_KEYS_MAX, MESSAGE_BYTES_MAX, RANDOM_BYTES_MAX};
 pub use material::NewVersion;
 pub use re_encrypt::{Destination, Source};
+pub(crate) use recent_uses::{RecentUses, USE_PRECISION_MS};
 pub use rewrap::Wrapped;
 pub use unaudited::UnauditedSecret;
 
@@ -47,6 +49,8 @@ use crate::state::{RecordPath, Sealed};
 pub struct CryptoEngine {
     ring: ArcSwapOption<KeyRing>,
     cache: Mutex<Cache>,
+    /// The versions that were unwrapped recently.
+    pub(crate) uses: RecentUses,
 }
 
 impl CryptoEngine {
@@ -56,6 +60,7 @@ impl CryptoEngine {
         Self {
             ring: ArcSwapOption::empty(),
             cache: Mutex::new(Cache::new()),
+            uses: RecentUses::default(),
         }
     }
 
@@ -67,6 +72,18 @@ impl CryptoEngine {
     /// Drops the ring and every unwrapped key. Calls already running finish with what they hold.
     pub fn seal(&self) {
         self.ring.store(None);
+        self.cache().clear();
+    }
+
+    /// Seals under this term from now on.
+    pub(crate) fn activate_term(&self, term: u32) {
+        if let Some(ring) = &*self.ring.load() {
+            ring.activate(term);
+        }
+    }
+
+    /// Wipes every unwrapped key.
+    pub(crate) fn clear_cache(&self) {
         self.cache().clear();
     }
 
@@ -116,7 +133,8 @@ impl CryptoEngine {
         self.cache().sweep(sys::clock::boottime());
     }
 
-    fn ring(&self) -> Result<Arc<KeyRing>, CryptoError> {
+    /// The open ring, for rotations and backups.
+    pub(crate) fn ring(&self) -> Result<Arc<KeyRing>, CryptoError> {
         self.ring.load_full().ok_or(CryptoError::Sealed)
     }
 

@@ -9,7 +9,9 @@ use common::identity::{Identity, IdentityDir};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
+use crate::api::node_backups::NodeBackups;
 use crate::api::node_clients::NodeClients;
+use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::write_tasks::WriteTasks;
@@ -32,6 +34,7 @@ use crate::node::listeners::Listeners;
 use crate::policy;
 use crate::quota::Quotas;
 use crate::raft::{Member, OpenError, Replica, ReplicaConfig};
+use crate::seal::EraseKeys;
 use crate::state::{FORMAT_VERSION, Index, NodeId};
 use common::limiter::KeyedLimiter;
 
@@ -91,6 +94,9 @@ pub(super) async fn assemble(
         addresses: listeners.advertised(config),
         replica,
         crypto: CryptoEngine::sealed(),
+        keys: NodeKeys::new(config.seals.clone(), EraseKeys::new(layout.root())),
+        backups: NodeBackups::new(config.backup.clone()),
+        destruction_wait_min_s: config.destruction_wait_min_s,
         policies: policy::Engine::built_in().map_err(NodeError::Policy)?,
         quotas: Quotas::default(),
         audit,
@@ -156,7 +162,7 @@ fn marker(root: PathBuf, file: IdentityFile) -> Arc<dyn Fn() -> std::io::Result<
 }
 
 /// The SubjectPublicKeyInfo of the node's own certificate.
-fn public_key_of(identity: &Identity) -> Result<Vec<u8>, NodeError> {
+pub(super) fn public_key_of(identity: &Identity) -> Result<Vec<u8>, NodeError> {
     use x509_parser::prelude::FromDer;
     let parsed = x509_parser::certificate::X509Certificate::from_der(identity.certificate());
     let (_, certificate) = parsed.map_err(|_| {

@@ -95,6 +95,9 @@ pub enum NodeError {
     /// The seal's secret.
     #[error(transparent)]
     Seal(#[from] crate::seal::SealError),
+    /// The backup that is restored.
+    #[error(transparent)]
+    Backup(#[from] crate::backup::BackupError),
     /// A new record cannot be sealed.
     #[error("a new record cannot be sealed")]
     Record(#[source] crate::seal::RecordError),
@@ -178,6 +181,7 @@ impl NodeError {
             Self::File { .. } | Self::Seal(_) => Reason::Storage,
             Self::Locked { .. } => Reason::Locked,
             Self::Client(error) => error.reason(),
+            Self::Backup(error) => error.reason(),
             Self::Ca(error) => match error {
                 CaError::Malformed
                 | CaError::KeyType

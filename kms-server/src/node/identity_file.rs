@@ -66,6 +66,16 @@ struct Version {
 }
 
 impl IdentityFile {
+    /// That of a node whose log has held nothing yet.
+    pub(crate) fn new(cluster_id: ClusterId, node_id: NodeId) -> Self {
+        Self {
+            cluster_id,
+            node_id,
+            initialised: false,
+            removed: false,
+        }
+    }
+
     /// Reads the file of `data_dir`; none when there is no such file.
     ///
     /// # Errors

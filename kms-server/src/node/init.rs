@@ -12,10 +12,9 @@ use crate::node::error::file_error;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::node::{NodeError, genesis_file};
-use crate::seal;
-use crate::seal::FileSeal;
+use crate::seal::{EraseKeys, FileSeal, NewKeyRing, SealError};
 use crate::state::commands::{FirstIdentity, Genesis};
-use crate::state::{FORMAT_VERSION, NodeId, NodeRecord, RecordPath, SealWrap};
+use crate::state::{FIRST_ERASABLE_TERM, FORMAT_VERSION, NodeId, NodeRecord, RecordPath};
 
 /// The options of a new cluster.
 #[derive(Debug)]
@@ -71,21 +70,15 @@ fn init_blocking(options: &InitOptions) -> Result<Initialized, NodeError> {
     }
     layout.create()?;
     let beginning = InitialCluster::new(options, &layout)?;
-    let genesis = beginning.genesis(options, &request)?;
+    let genesis = beginning.genesis(options)?;
     genesis_file::store(&layout, &genesis)?;
     // The last file: from here on the directory is a node's.
     let (cluster_id, node_id) = (beginning.cluster_id, FIRST);
-    IdentityFile {
-        cluster_id,
-        node_id,
-        initialised: false,
-        removed: false,
-    }
-    .store(layout.root())?;
+    IdentityFile::new(cluster_id, node_id).store(layout.root())?;
     Ok(Initialized {
         cluster_id: cluster_id.to_string(),
         node_id: FIRST.0,
-        operator_certificate_der: beginning.operator.der.to_vec(),
+        operator_certificate_der: beginning.first.operator_der,
         ca_der: vec![beginning.authority.certificate().to_vec()],
     })
 }
@@ -118,9 +111,7 @@ struct InitialCluster {
     cluster_id: ClusterId,
     now_ms: u64,
     authority: Authority,
-    operator: Issued,
-    node: Issued,
-    node_public_key: Vec<u8>,
+    first: FirstIdentities,
 }
 
 impl InitialCluster {
@@ -128,39 +119,29 @@ impl InitialCluster {
     fn new(options: &InitOptions, layout: &Layout) -> Result<Self, NodeError> {
         let now_ms = sys::clock::wall_ms();
         let authority = Authority::create(&options.trust_domain, now_ms)?;
-        let tls = IdentityDir::new(layout.tls());
-        let node_request = CertificateRequest::verify(&tls.create_csr()?)?;
-        let node_id = SpiffeId::new(&options.trust_domain, Role::Node, &FIRST.to_string())?;
-        let marks = Marks {
-            names: ServerNames::of_node(&node_id, &options.config.addresses().api),
-            ..Marks::default()
-        };
-        let node = authority.issue_marked(&node_request, &node_id, &marks, now_ms)?;
-        tls.store_certificate(&node.der, &[authority.certificate().clone()])?;
-        let operator_id =
-            SpiffeId::new(&options.trust_domain, Role::Operator, &options.operator.id)?;
-        let operator_request = CertificateRequest::verify(&options.operator.csr_der)?;
-        let operator = authority.issue(&operator_request, &operator_id, now_ms)?;
+        let node = (FIRST, &options.config);
+        let first = FirstIdentities::issue(&authority, node, &options.operator, now_ms)?;
         let path = layout.first_operator();
-        sys::file::write_atomic(&path, &operator.der, 0o600)
+        sys::file::write_atomic(&path, &first.operator_der, 0o600)
             .map_err(|error| file_error(path, "cannot be written", error))?;
         Ok(Self {
             cluster_id: ClusterId::random(),
             now_ms,
             authority,
-            operator,
-            node,
-            node_public_key: node_request.public_key_der().to_vec(),
+            first,
         })
     }
 
-    fn genesis(
-        &self,
-        options: &InitOptions,
-        operator: &CertificateRequest,
-    ) -> Result<Genesis, NodeError> {
-        let seal = open_or_create(&options.config.seal_file)?;
-        let ring = seal::create(&[&seal], self.cluster_id, self.now_ms)?;
+    fn genesis(&self, options: &InitOptions) -> Result<Genesis, NodeError> {
+        let seal_file = options.config.seals.file.as_ref();
+        let seal = open_or_create(seal_file.ok_or(SealError::NotConfigured)?)?.secret()?;
+        let ring =
+            NewKeyRing::create(&seal, self.cluster_id, self.now_ms).map_err(NodeError::Record)?;
+        store_erase_key(
+            &options.config.data_dir,
+            FIRST_ERASABLE_TERM,
+            &ring.erase_key,
+        )?;
         let ca_key = ring
             .ring
             .seal(
@@ -170,48 +151,70 @@ impl InitialCluster {
                 self.authority.key().expose(),
             )
             .map_err(NodeError::Record)?;
-        let wrap = |wrap: crate::seal::SealWrap| SealWrap {
-            seal: wrap.seal.as_str().to_owned(),
-            record: wrap.record,
-        };
         Ok(Genesis {
             cluster_id: self.cluster_id,
             trust_domain: options.trust_domain.clone(),
             format_version: FORMAT_VERSION,
-            seal_wraps: ring.wraps.into_iter().map(wrap).collect(),
+            seal_wraps: vec![ring.wrap],
             key_ring: ring.record,
             ca_key,
             ca_certificates: vec![self.authority.certificate().to_vec()],
-            node: NodeRecord {
-                node_id: FIRST,
-                addresses: options.config.addresses(),
-                public_key: self.node_public_key.clone(),
-                replaces: None,
-            },
-            identities: vec![
-                first_identity(Role::Node, &FIRST.to_string(), &self.node),
-                FirstIdentity {
-                    spki_sha256: operator.spki_sha256(),
-                    ..first_identity(Role::Operator, &options.operator.id, &self.operator)
-                },
-            ],
+            node: self.first.node.clone(),
+            identities: self.first.identities.clone(),
             // The built-in policies are part of the program; these are the ones added to them.
             policies: Vec::new(),
         })
     }
 }
 
-fn first_identity(role: Role, id: &str, issued: &Issued) -> FirstIdentity {
-    FirstIdentity {
-        role: role.into(),
-        id: id.to_owned(),
-        spki_sha256: issued.spki_sha256,
-        not_after_ms: issued.not_after_ms,
+/// The first node and the first operator of a new cluster, or of a new generation.
+pub(super) struct FirstIdentities {
+    pub(super) node: NodeRecord,
+    pub(super) identities: Vec<FirstIdentity>,
+    pub(super) operator_der: Vec<u8>,
+}
+
+impl FirstIdentities {
+    /// Issues both certificates, and stores the node's.
+    pub(super) fn issue(
+        authority: &Authority,
+        (node_id, config): (NodeId, &Config),
+        operator: &Operator,
+        now_ms: u64,
+    ) -> Result<Self, NodeError> {
+        let tls = IdentityDir::new(Layout::new(&config.data_dir).tls());
+        let request = CertificateRequest::verify(&tls.create_csr()?)?;
+        let id = SpiffeId::new(authority.trust_domain(), Role::Node, &node_id.to_string())?;
+        let marks = Marks {
+            names: ServerNames::of_node(&id, &config.addresses().api),
+            ..Marks::default()
+        };
+        let node = authority.issue_marked(&request, &id, &marks, now_ms)?;
+        tls.store_certificate(&node.der, &[authority.certificate().clone()])?;
+        let operator_id = SpiffeId::new(authority.trust_domain(), Role::Operator, &operator.id)?;
+        let operator_request = CertificateRequest::verify(&operator.csr_der)?;
+        let issued = authority.issue(&operator_request, &operator_id, now_ms)?;
+        let identity = |id: &SpiffeId, issued: &Issued| FirstIdentity {
+            role: id.role().into(),
+            id: id.id().to_owned(),
+            spki_sha256: issued.spki_sha256,
+            not_after_ms: issued.not_after_ms,
+        };
+        Ok(Self {
+            node: NodeRecord {
+                node_id,
+                addresses: config.addresses(),
+                public_key: request.public_key_der().to_vec(),
+                replaces: None,
+            },
+            identities: vec![identity(&id, &node), identity(&operator_id, &issued)],
+            operator_der: issued.der.to_vec(),
+        })
     }
 }
 
 /// An existing seal secret is used: an operator or an interrupted call may have made it.
-fn open_or_create(path: &Path) -> Result<FileSeal, NodeError> {
+pub(super) fn open_or_create(path: &Path) -> Result<FileSeal, NodeError> {
     if path.exists() {
         return Ok(FileSeal::open_new(path)?);
     }
@@ -220,6 +223,11 @@ fn open_or_create(path: &Path) -> Result<FileSeal, NodeError> {
             .map_err(|error| file_error(PathBuf::from(parent), "cannot be made", error))?;
     }
     Ok(FileSeal::create(path)?)
+}
+
+pub(super) fn store_erase_key(data_dir: &Path, term: u32, record: &[u8]) -> Result<(), NodeError> {
+    let stored = EraseKeys::new(data_dir).store(term, record);
+    stored.map_err(|error| file_error(data_dir.to_owned(), "cannot take an erase key", error))
 }
 
 const FIRST: NodeId = NodeId(1);

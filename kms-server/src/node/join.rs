@@ -62,13 +62,7 @@ pub async fn join(
     joined.store(&tls)?;
     // The last file: from here on the directory is a node's.
     let (cluster_id, node_id) = (joined.cluster_id, NodeId(node_id.0));
-    IdentityFile {
-        cluster_id,
-        node_id,
-        initialised: false,
-        removed: false,
-    }
-    .store(layout.root())?;
+    IdentityFile::new(cluster_id, node_id).store(layout.root())?;
     Ok(Joined {
         cluster_id: cluster_id.to_string(),
         node_id: node_id.0,

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use envelope::id::KeyId;
-use futures::future::join_all;
 use tokio::time::MissedTickBehavior;
 
 use crate::api::context::NodeContext;
 use crate::api::keys::scheduled_rotation::{DueRotation, rotate_due};
+use crate::node::periodic::agreed_ms;
 use crate::raft::peer::LeaderFitness;
 
 /// Checks once a second until the node drains.
@@ -28,7 +28,8 @@ pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
             () = node.draining.cancelled() => return,
             _ = tick.tick() => {}
         }
-        let able = node.leads() && node.fitness() >= LeaderFitness::ClockBehind;
+        let able =
+            node.leads() && !node.is_sealed() && node.fitness() >= LeaderFitness::ClockBehind;
         let overdue = match able {
             true => rotate_some(node, &mut failed).await,
             false => 0,
@@ -89,25 +90,6 @@ fn due(node: &NodeContext, now_ms: u64) -> Vec<DueRotation> {
     })
 }
 
-/// The time by most voters' wall clocks; none if fewer than most of them answer.
-async fn agreed_ms(node: &NodeContext) -> Option<u64> {
-    let members = node.replica.status().members;
-    let voters: Vec<_> = members.into_iter().filter(|member| member.voter).collect();
-    let requests = voters.iter().map(async |voter| match voter.node_id {
-        own if own == node.id => Some(sys::clock::wall_ms()),
-        other => node.peers.wall_ms(other, &voter.member).await,
-    });
-    let clocks = join_all(requests).await.into_iter().flatten().collect();
-    agreed(clocks, voters.len())
-}
-
-/// The median clock, or the lower one of two: rotating slightly late does no harm.
-fn agreed(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
-    clocks.sort_unstable();
-    let middle = clocks.len().checked_sub(1)? / 2;
-    (clocks.len() > voters / 2).then(|| clocks[middle])
-}
-
 /// Keys whose rotation failed, and when each may be tried again, with growing pauses. Only keys
 /// that are due, so at most `DUE_KEYS_MAX`.
 #[derive(Default)]
@@ -146,17 +128,6 @@ mod tests {
     const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000;
 
     // Mutation: the greatest of them, as the state's clock is, and one node rotates everything.
-    #[test]
-    fn one_wrong_clock_of_three_changes_nothing() {
-        for wrong in [NOW + YEAR, 0] {
-            let clocks = agreed(vec![NOW, wrong, NOW + 7], 3).unwrap();
-            assert!((NOW..=NOW + 7).contains(&clocks), "{wrong}");
-        }
-        // Of two clocks, either may be wrong: the later one is not used.
-        assert_eq!(agreed(vec![NOW + YEAR, NOW], 3), Some(NOW));
-        assert_eq!(agreed(vec![NOW + YEAR, NOW], 2), Some(NOW));
-        assert_eq!(agreed(vec![NOW], 1), Some(NOW));
-    }
 
     #[test]
     fn fewer_than_most_voters_agree_on_nothing() {

@@ -63,8 +63,24 @@ impl Layout {
         self.root.join("operator.der")
     }
 
-    /// Locked while a node runs in the directory.
-    pub(crate) fn lock(&self) -> PathBuf {
-        self.root.join("node.lock")
+    /// Whether a replica has ever run in the directory.
+    pub(crate) fn has_log(&self) -> bool {
+        self.root.join("log").exists()
+    }
+
+    /// Takes the lock that is held while a node runs in the directory, or is restored into it.
+    ///
+    /// # Errors
+    /// When another process has it.
+    pub(crate) fn acquire_lock(&self) -> Result<sys::file::Lock, NodeError> {
+        let path = self.root.join("node.lock");
+        sys::file::Lock::acquire(&path).map_err(|error| {
+            match error.kind() == std::io::ErrorKind::WouldBlock {
+                true => NodeError::Locked {
+                    path: self.root.clone(),
+                },
+                false => file_error(path, "cannot be locked", error),
+            }
+        })
     }
 }

@@ -1,14 +1,17 @@
-//! A node: [`init`] or [`join`] makes it, then [`run`] starts it each time.
+//! A node: [`init`], [`restore`] or [`join`] makes it, then [`run`] starts it each time.
 
 mod assembly;
 pub(crate) mod audit_anchoring;
+mod backup_job;
 mod certificate_renewal;
 pub(crate) mod containment_job;
+mod destruction_job;
 mod error;
 mod genesis_file;
 pub(crate) mod identity_file;
 mod init;
 mod join;
+mod key_peer_server;
 mod key_rotation;
 mod known_peers;
 mod layout;
@@ -17,9 +20,13 @@ mod listeners;
 pub(crate) mod pages;
 mod peer_handler;
 mod peer_server;
+mod periodic;
 mod removal;
+mod restore;
 pub(crate) mod run;
 mod running_servers;
+mod submit_share;
+mod term_rotation;
 mod unseal;
 
 pub(crate) use containment_job::settle_loop;
@@ -27,5 +34,7 @@ pub use error::NodeError;
 pub use identity_file::{IssuedIdentity, given};
 pub use init::{InitOptions, Initialized, Operator, init};
 pub use join::{Joined, join};
+pub use restore::{RestoreOptions, Restored, restore};
 pub use run::{run, run_until};
 pub use running_servers::STOP_MAX;
+pub use submit_share::{UnsealProgress, submit_share};

@@ -9,14 +9,16 @@ use std::sync::Arc;
 use common::reason::Reason;
 use tonic::service::InterceptorLayer;
 use tonic::{Request, Status};
+use ward_proto::peer::v1::key_peer_service_server::KeyPeerServiceServer;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::server::bounded;
-use crate::limits::PEER_MESSAGE_BYTES_MAX;
+use crate::limits::{PEER_MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX};
 use crate::listener::accept::Incoming;
 use crate::listener::connection::PeerInfo;
 use crate::listener::peer_verifier::{KnownPeers, PeerStatus, node_id};
+use crate::node::key_peer_server::KeyPeer;
 use crate::node::peer_handler::Handler;
 use crate::raft::peer::PeerIdentity;
 
@@ -38,6 +40,9 @@ pub(super) async fn serve_peers(
     bounded()
         .layer(InterceptorLayer::new(identify))
         .add_service(service.max_decoding_message_size(PEER_MESSAGE_BYTES_MAX))
+        .add_service(
+            KeyPeerServiceServer::new(KeyPeer(node)).max_decoding_message_size(REQUEST_BYTES_MAX),
+        )
         .serve_with_incoming_shutdown(incoming, stop)
         .await
 }

@@ -5,7 +5,6 @@
 //!      … stopped ─▶ transfer leadership ─▶ drain clients ─▶ close Raft ─▶ close audit
 //! ```
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,15 +15,14 @@ use tokio_util::sync::CancellationToken;
 use crate::api::context::NodeContext;
 use crate::config::Config;
 use crate::node::assembly::{NodeParts, assemble};
-use crate::node::error::file_error;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::node::listeners::Listeners;
 use crate::node::pages::Ops;
 use crate::node::running_servers::RunningServers;
 use crate::node::{
-    NodeError, audit_anchoring, certificate_renewal, genesis_file, key_rotation, leadership,
-    removal, unseal,
+    NodeError, audit_anchoring, backup_job, certificate_renewal, destruction_job, genesis_file,
+    key_rotation, leadership, removal, term_rotation, unseal,
 };
 
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
@@ -63,23 +61,22 @@ pub async fn run_until(
         // Recorded earlier: the others are not asked again.
         return Err(removal::removed(&layout));
     }
-    let _lock = lock(&layout)?;
+    let _lock = layout.acquire_lock()?;
     let listeners = Listeners::bind(&config)?;
     let assembled = assemble(&config, &layout, &file, &listeners).await?;
     let node = Arc::clone(&assembled.node);
     let ops = Ops::new(Arc::clone(&node));
     let mut serving = RunningServers::start(&assembled, listeners, ops.clone());
-    let seal_file = config.seal_file.clone();
     let anchoring = anchoring(Arc::clone(&node), layout.clone());
     let mut anchoring = sys::task::spawn("anchors", anchoring);
     let jobs = sys::task::spawn(
         "background-jobs",
-        background_jobs(assembled, config, layout.clone()),
+        background_jobs(assembled, layout.clone()),
     );
 
     let outcome = tokio::select! {
         stopped = stop => stopped,
-        started = start(&node, &layout, &ops, &seal_file, file.initialised) => match started {
+        started = start(&node, &layout, &ops, file.initialised) => match started {
             Err(error) => Err(error),
             Ok(never) => match never {},
         },
@@ -110,25 +107,12 @@ pub async fn run_until(
     outcome
 }
 
-fn lock(layout: &Layout) -> Result<sys::file::Lock, NodeError> {
-    let path = layout.lock();
-    sys::file::Lock::acquire(&path).map_err(|error| {
-        let held = error.kind() == std::io::ErrorKind::WouldBlock;
-        if held {
-            let path = layout.root().to_owned();
-            return NodeError::Locked { path };
-        }
-        file_error(path, "cannot be locked", error)
-    })
-}
-
 /// Begins the cluster if this is its first node, and says that the node is ready once it is; then
 /// waits for ever.
 async fn start(
-    node: &NodeContext,
+    node: &Arc<NodeContext>,
     layout: &Layout,
     ops: &Ops,
-    seal_file: &Path,
     initialised: bool,
 ) -> Result<std::convert::Infallible, NodeError> {
     if let Some(genesis) = genesis_file::load(layout)? {
@@ -145,7 +129,9 @@ async fn start(
         tick.tick().await;
     }
     // When the node is ready it is also unsealed, unless its seal is missing.
-    unseal::once(node, seal_file).await;
+    if let Err(why) = crate::api::unseal::refresh(node).await {
+        tracing::debug!(error = %why, "not unsealed at the start");
+    }
     ops.set_ready(true);
     tracing::info!(node = %node.id, api = node.addresses.api, "the node is ready");
     if let Err(error) = sys::notify::ready() {
@@ -160,11 +146,17 @@ async fn anchoring(node: Arc<NodeContext>, layout: Layout) {
 }
 
 /// The background jobs of a node, until it drains.
-async fn background_jobs(assembled: NodeParts, config: Config, layout: Layout) {
+async fn background_jobs(assembled: NodeParts, layout: Layout) {
     let NodeParts { node, configs, .. } = assembled;
     let tls = IdentityDir::new(layout.tls());
     tokio::join!(
-        unseal::unseal(&node, &config.seal_file),
+        unseal::unseal_loop(&node),
+        unseal::erase_loop(&node),
+        term_rotation::rotation_loop(&node),
+        destruction_job::destruction_loop(&node),
+        destruction_job::key_use_loop(&node),
+        backup_job::backup_loop(&node),
+        backup_job::audit_copy_loop(&node, &layout),
         certificate_renewal::renewal_loop(&node, &tls, &configs),
         leadership::step_down_when_unfit(&node),
         crate::node::settle_loop(&node),
@@ -177,7 +169,7 @@ async fn background_jobs(assembled: NodeParts, config: Config, layout: Layout) {
 /// How long the last anchor of the audit logs may keep a node from stopping.
 const LAST_ANCHOR: Duration = Duration::from_millis(500);
 
-/// Wipes expired unwrapped keys, also without requests.
+/// Wipes expired unwrapped keys and shares, also without requests.
 async fn sweep(node: &NodeContext, draining: CancellationToken) {
     let mut tick = tokio::time::interval(SWEEP_INTERVAL);
     loop {
@@ -185,6 +177,7 @@ async fn sweep(node: &NodeContext, draining: CancellationToken) {
             () = draining.cancelled() => return,
             _ = tick.tick() => node.crypto.sweep(),
         }
+        node.keys.memory().sweep();
     }
 }
 

@@ -1,40 +1,94 @@
-//! Unseals the node, once it has the cluster's state and the seal's secret.
+//! A background job of every node: opens the key ring, again after each change of it, and erases
+//! the terms that were retired.
 //!
-//! Without either the node is sealed: it votes, appends and applies, and serves only its status.
+//! A node that cannot open the ring is sealed: it votes, appends and applies, and serves only its
+//! status.
 
-use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use sys::talk::chain;
 
 use crate::api::context::NodeContext;
-use crate::seal;
-use crate::seal::{FileSeal, SealId, SealWrap};
+use crate::api::unseal::refresh;
+use crate::api::write_tasks::blocking;
+use crate::node::periodic::pause;
 
-/// Tries until the crypto engine is unsealed, or the node drains.
-pub(super) async fn unseal(node: &NodeContext, seal_file: &Path) {
-    let mut complained = false;
-    let mut tick = tokio::time::interval(INTERVAL);
-    while node.crypto.is_sealed() {
-        tokio::select! {
-            () = node.draining.cancelled() => return,
-            _ = tick.tick() => {}
+/// Follows the state's key ring until the node drains.
+pub(super) async fn unseal_loop(node: &Arc<NodeContext>) {
+    let (mut is_reported_unsealed, mut is_reported_sealed) = (false, false);
+    let mut interval = Duration::ZERO;
+    while pause(node, interval).await {
+        interval = INTERVAL;
+        match refresh(node).await {
+            Ok(()) if is_reported_unsealed || node.crypto.is_sealed() => {}
+            Ok(()) => {
+                tracing::info!("the node is unsealed");
+                if is_reported_sealed {
+                    notify_supervisor("unsealed");
+                }
+                (is_reported_unsealed, is_reported_sealed) = (true, false);
+            }
+            Err(why) => {
+                if !is_reported_sealed {
+                    let why = chain(&why);
+                    tracing::error!(error = %why, "the node remains sealed; it serves only its status");
+                    notify_supervisor(&format!("sealed, and serves only its status: {why}"));
+                }
+                (is_reported_unsealed, is_reported_sealed) = (false, true);
+                if node.keys.seals.pkcs11.is_some() {
+                    interval = TOKEN_INTERVAL;
+                }
+            }
         }
-        if let Err(why) = attempt(node, seal_file).await
-            && !complained
-        {
-            complained = true;
-            tracing::error!(error = %why, "the node remains sealed; it serves only its status");
-            notify_supervisor(&format!(
-                "sealed, and serves only its status: {}",
-                chain(&*why)
-            ));
+        if node.check_manual_seal().is_err() {
+            node.crypto.clear_cache();
         }
     }
-    tracing::info!("the node is unsealed");
-    if complained {
-        notify_supervisor("unsealed");
+}
+
+/// Erases retired terms until the node drains. A sealed node does that, too.
+pub(super) async fn erase_loop(node: &Arc<NodeContext>) {
+    let mut checked_below = 0;
+    let mut interval = INTERVAL;
+    while pause(node, interval).await {
+        let ring = node.replica.read(|index| {
+            let is_changed = index.key_ring_revision() > 0;
+            is_changed.then(|| index.key_ring()).flatten()
+        });
+        let Some(ring) = ring.filter(|ring| ring.oldest_term > checked_below) else {
+            continue;
+        };
+        match erase(node, ring.oldest_term, ring.erased_below < ring.oldest_term).await {
+            Ok(()) => (checked_below, interval) = (ring.oldest_term, INTERVAL),
+            Err(error) => {
+                tracing::warn!(%error, "retired terms are not erased yet");
+                interval = ERASE_RETRY;
+            }
+        }
     }
+}
+
+/// The log comes first: a restart must not pass through a state that needs an erased key.
+async fn erase(node: &NodeContext, below: u32, is_awaited: bool) -> std::io::Result<()> {
+    let keys = node.keys.erase_keys.clone();
+    let (terms, erased_below) = blocking(move || (keys.terms(), keys.erased_below())).await;
+    let has_former = terms?.iter().any(|term| *term < below);
+    if !has_former && (!is_awaited || erased_below >= below) {
+        return Ok(());
+    }
+    if !node.replica.purge_log().await {
+        return Err(std::io::Error::other("the log could not be purged"));
+    }
+    // Not while the ring is opened for an earlier state, which would fetch those keys again.
+    let _opened = node.keys.opened.lock().await;
+    let keys = node.keys.erase_keys.clone();
+    blocking(move || keys.erase_below(below)).await?;
+    tracing::info!(
+        below,
+        "the log is purged, and the erase keys of retired terms are overwritten"
+    );
+    Ok(())
 }
 
 /// Reports a status to the supervisor, whose users may not read the node's log.
@@ -44,45 +98,7 @@ fn notify_supervisor(line: &str) {
     }
 }
 
-/// Tries once, if the crypto engine is still sealed; [`unseal`] reports failures.
-pub(super) async fn once(node: &NodeContext, seal_file: &Path) {
-    if node.crypto.is_sealed()
-        && let Err(why) = attempt(node, seal_file).await
-    {
-        tracing::debug!(error = %why, "not unsealed at the start");
-    }
-}
-
-/// One attempt; it succeeds if there is no state yet.
-async fn attempt(node: &NodeContext, seal_file: &Path) -> Result<(), Failure> {
-    let stored = node.replica.read(|index| {
-        let cluster = index.cluster()?;
-        Some((cluster.seal_wraps.clone(), cluster.key_ring.clone()))
-    });
-    let Some((wraps, ring)) = stored else {
-        return Ok(());
-    };
-    let wraps: Vec<_> = wraps.into_iter().filter_map(read_wrap).collect();
-    let (seal_file, cluster_id) = (seal_file.to_owned(), node.cluster_id);
-    // The seal's secret is a file, so it is read off the runtime.
-    let unsealing = tokio::task::spawn_blocking(move || {
-        let seal = FileSeal::open(&seal_file)?;
-        Ok::<_, Failure>(seal::unseal(&[&seal], cluster_id, &wraps, &ring)?)
-    });
-    node.crypto.unseal(unsealing.await??);
-    node.replica.set_sealed(false);
-    Ok(())
-}
-
-/// A wrap from the state, for the seals; one of an unknown form belongs to another seal.
-fn read_wrap(stored: crate::state::SealWrap) -> Option<SealWrap> {
-    let (kind, instance) = stored.seal.split_once(':')?;
-    Some(SealWrap {
-        seal: SealId::new(kind, instance),
-        record: stored.record,
-    })
-}
-
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-
 const INTERVAL: Duration = Duration::from_millis(100);
+/// Between two attempts that may log in to a token.
+const TOKEN_INTERVAL: Duration = Duration::from_secs(1);
+const ERASE_RETRY: Duration = Duration::from_secs(5);

@@ -178,6 +178,36 @@ actions! {
     RewrapDataKeys, Other;
     /// Records how far the ledger of a gateway's archive goes.
     AnchorArchive, Other;
+    /// Lists the seals, and the progress of a rotation.
+    ReadSeals, Other;
+    /// Prepares a seal.
+    AddSeal, Change;
+    /// Proves a seal, which makes a prepared one count.
+    ProveSeal, Other;
+    /// Removes a seal.
+    RemoveSeal, Change;
+    /// Rotates the term key, or the root key too.
+    RotateKeyRing, Change;
+    /// Stops all use of keys.
+    SealCluster, Other;
+    /// Lets keys be used again.
+    UnsealCluster, Change;
+    /// Sends a backup.
+    SaveBackup, Other;
+    /// Lists the backups.
+    ReadBackups, Other;
+    /// Records that a backup was verified.
+    ConfirmBackup, Other;
+    /// Deletes a backup.
+    DeleteBackup, Change;
+    /// Schedules the destruction of a key or version.
+    ScheduleDestruction, Change;
+    /// Cancels that.
+    CancelDestruction, Other;
+    /// Reports how far a key is destroyed.
+    ReadDestructions, Other;
+    /// Adopts the orders that a gateway has from before a restore.
+    ReportOrders, Other;
 }
 
 impl Action {

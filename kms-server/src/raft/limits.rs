@@ -227,3 +227,8 @@ pub const QUORUM_RESERVE_BYTES_MAX: u64 = 4 * LOG_RESERVE_BYTES;
 pub const DISK_SPACE_TIMEOUT: Duration = Duration::from_secs(1);
 
 const _: () = assert!(QUORUM_RESERVE_BYTES_MAX < DISK_RESERVE_BYTES_MAX);
+
+/// The most changed records that an increment of a backup has. Apply waits while they are copied.
+pub const JOURNAL_RECORDS_MAX: usize = 20_000;
+/// How long a snapshot and the purge of the log after it may take before they are tried again.
+pub const PURGE_TIMEOUT: Duration = Duration::from_secs(60);

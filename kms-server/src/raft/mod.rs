@@ -8,6 +8,7 @@ mod contact;
 mod disk;
 mod disk_space;
 mod error;
+mod export;
 mod format;
 mod free_space;
 mod leader_transfer;
@@ -20,6 +21,7 @@ mod open;
 pub mod peer;
 mod peers;
 mod propose;
+mod purge;
 mod read_index;
 mod removal;
 mod snapshot;
@@ -40,6 +42,7 @@ pub use config::ReplicaConfig;
 pub use error::{
     BarrierError, OpenError, ProposeError, RemovalError, StopError, TransferError, WaitError,
 };
+pub(crate) use export::{Export, seed};
 pub(crate) use log::shared::Shared as LogShared;
 #[cfg(test)]
 pub(crate) use log::write_format as write_log_format;

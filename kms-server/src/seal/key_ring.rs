@@ -1,44 +1,131 @@
-//! The open key ring: seals records under the newest term, and opens those of any term that it has.
+//! The open key ring: seals records under the active term, and opens those of any term that it has.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use envelope::FormatError;
+use envelope::hierarchy::wrapping_key;
 use envelope::id::ClusterId;
 use envelope::record::{self, RecordHeader};
 use envelope::secret::{SecretBytes, SecretKey};
 use zeroize::Zeroizing;
 
-use crate::seal::RootKey;
-use crate::state::{KeyType, RecordPath, Sealed, sealed_type};
+use super::{RootKey, SealSecret};
+use crate::state::{FIRST_ERASABLE_TERM, KeyType, RecordPath, SealWrap, Sealed, sealed_type};
 
-/// The term keys of one cluster, wiped when dropped.
+/// The keys of one cluster, wiped when dropped.
 pub struct KeyRing {
-    cluster: ClusterId,
-    /// Never empty.
-    terms: BTreeMap<u32, SecretKey>,
+    root: Arc<RootKey>,
+    /// As the ring's record has them; never empty. The first one stays for ever, for fingerprints.
+    term_keys: BTreeMap<u32, SecretKey>,
+    /// What records are sealed under, for the terms that were loaded.
+    wrapping_keys: BTreeMap<u32, SecretKey>,
+    active: AtomicU32,
+}
+
+/// What a new cluster begins with.
+pub struct NewKeyRing {
+    /// The open ring.
+    pub ring: KeyRing,
+    /// The ring, sealed under the root; goes into the replicated state.
+    pub record: Vec<u8>,
+    /// The root under the seal; goes into the replicated state.
+    pub wrap: SealWrap,
+    /// The erase key of its term, a sealed record; stays out of the replicated state.
+    pub erase_key: Vec<u8>,
+}
+
+impl NewKeyRing {
+    /// Makes the root and the ring of a new cluster.
+    ///
+    /// # Errors
+    /// None that a caller could cause.
+    pub fn create(seal: &SealSecret, cluster: ClusterId, now_ms: u64) -> Result<Self, RecordError> {
+        let (root, term_key) = (RootKey::generate(cluster), SecretKey::generate());
+        let erase_key = new_erase_key(cluster, FIRST_ERASABLE_TERM, &term_key)?;
+        let record = seal_ring(&root, [(FIRST_ERASABLE_TERM, &term_key)], 1, now_ms)?;
+        let wrap = SealWrap {
+            seal: seal.name(),
+            record: root.wrap_under(seal, now_ms)?,
+        };
+        let mut ring = KeyRing::unwrap(Arc::new(root), &Sealed::first(&record))?;
+        ring.load_term(FIRST_ERASABLE_TERM, &erase_key)?;
+        Ok(Self {
+            ring,
+            record,
+            wrap,
+            erase_key,
+        })
+    }
 }
 
 impl KeyRing {
-    /// Makes a ring with its first term.
-    pub(crate) fn generate(cluster: ClusterId) -> Self {
-        Self {
-            cluster,
-            terms: BTreeMap::from([(FIRST_TERM, SecretKey::generate())]),
+    /// Opens a ring sealed under the root. It opens no record before [`Self::load_term`].
+    ///
+    /// # Errors
+    /// It is not under this root, or was changed.
+    pub fn unwrap(root: Arc<RootKey>, sealed: &Sealed) -> Result<Self, RecordError> {
+        let plaintext = open(root.secret(), root.cluster(), &RecordPath::ring(), sealed)?;
+        let (entries, rest) = plaintext.expose().as_chunks::<ENTRY_BYTES>();
+        let mut term_keys = BTreeMap::new();
+        for entry in entries {
+            let (term, key) = entry.split_first_chunk::<4>().ok_or(RecordError::Changed)?;
+            let key = SecretKey::from_slice(key).map_err(RecordError::Format)?;
+            term_keys.insert(u32::from_be_bytes(*term), key);
         }
+        let first = term_keys.keys().next().copied();
+        match first.filter(|_| term_keys.len() == entries.len() && rest.is_empty()) {
+            None => Err(RecordError::Changed),
+            Some(first) => Ok(Self {
+                root,
+                term_keys,
+                wrapping_keys: BTreeMap::new(),
+                active: AtomicU32::new(first),
+            }),
+        }
+    }
+
+    /// Makes a term usable with its sealed erase key; term 1 has none.
+    ///
+    /// # Errors
+    /// The ring lacks the term, or the erase key is not that term's.
+    pub fn load_term(&mut self, term: u32, erase_key: &[u8]) -> Result<(), RecordError> {
+        let term_key = self
+            .term_keys
+            .get(&term)
+            .ok_or(RecordError::Term { term })?;
+        let key = match term < FIRST_ERASABLE_TERM {
+            true => SecretKey::from_slice(term_key.expose()),
+            false => {
+                let (path, sealed) = (RecordPath::erase_key(term), Sealed::first(erase_key));
+                let opened = open(term_key, self.cluster(), &path, &sealed)?;
+                SecretKey::from_slice(opened.expose()).map(|it| wrapping_key(term_key, &it))
+            }
+        };
+        self.wrapping_keys
+            .insert(term, key.map_err(RecordError::Format)?);
+        Ok(())
+    }
+
+    /// Seals under this term from now on, unless a later one is active already.
+    pub fn activate(&self, term: u32) {
+        self.active.fetch_max(term, Ordering::AcqRel);
     }
 
     /// The cluster whose records it opens.
     #[must_use]
     pub fn cluster(&self) -> ClusterId {
-        self.cluster
+        self.root.cluster()
     }
 
-    /// The term that new records are sealed under.
+    /// The newest term that it can use; 0 for none.
     #[must_use]
     pub fn newest_term(&self) -> u32 {
-        self.terms
-            .last_key_value()
-            .map_or(FIRST_TERM, |(term, _)| *term)
+        self.wrapping_keys
+            .keys()
+            .next_back()
+            .map_or(0, |term| *term)
     }
 
     /// Seals `plaintext` for `path`. The caller sets `revision` to the former one plus 1.
@@ -52,12 +139,10 @@ impl KeyRing {
         created_ms: u64,
         plaintext: &[u8],
     ) -> Result<Vec<u8>, RecordError> {
-        let (term, key) = self
-            .terms
-            .last_key_value()
-            .ok_or(RecordError::Term { term: 0 })?;
-        let header = header(path, self.cluster, *term, revision, created_ms);
-        record::seal(key, &header, plaintext).map_err(RecordError::Format)
+        self.seal_as(
+            header(path, self.cluster(), revision, created_ms),
+            plaintext,
+        )
     }
 
     /// Opens a record that was sealed for `path` at the revision recorded in the state.
@@ -66,63 +151,108 @@ impl KeyRing {
     /// The record belongs elsewhere, is older or newer than the state says, is of a term that this
     /// ring lacks, or was changed.
     pub fn open(&self, path: &RecordPath, sealed: &Sealed) -> Result<SecretBytes, RecordError> {
-        let term = RecordHeader::parse(&sealed.record)
-            .map_err(RecordError::Format)?
-            .term;
-        let key = self.terms.get(&term).ok_or(RecordError::Term { term })?;
-        open(key, self.cluster, path, sealed)
+        open(self.key_of(sealed)?, self.cluster(), path, sealed)
     }
 
-    /// The fingerprints of material of this type, one for each term, that of the newest first.
-    pub(crate) fn fingerprints(&self, key_type: KeyType, material: &[u8]) -> Vec<[u8; 32]> {
-        let terms = self.terms.values().rev();
-        let key_type = sealed_type(key_type);
-        terms
-            .map(|key| envelope::import::fingerprint(key, key_type, material))
-            .collect()
+    /// Whether a record opens, wherever it belongs.
+    pub(crate) fn opens(&self, sealed: &Sealed) -> bool {
+        self.key_of(sealed)
+            .is_ok_and(|key| record::open(key, &sealed.record).is_ok())
     }
 
-    /// Seals the ring under the root.
-    pub(super) fn wrap(&self, root: &RootKey, revision: u64, created_ms: u64) -> Vec<u8> {
-        let mut plaintext = Zeroizing::new(Vec::with_capacity(self.terms.len() * ENTRY_BYTES));
-        for (term, key) in &self.terms {
-            plaintext.extend_from_slice(&term.to_be_bytes());
-            plaintext.extend_from_slice(key.expose());
-        }
-        let header = header(
-            &RecordPath::ring(),
-            self.cluster,
-            ROOT_TERM,
-            revision,
-            created_ms,
-        );
-        record::seal(root.secret(), &header, &plaintext)
-            .expect("a ring stays far below the record's limit of terms")
+    /// Seals a record again under the active term, for the same path and revision.
+    pub(crate) fn rewrap(&self, sealed: &Sealed) -> Result<Vec<u8>, RecordError> {
+        let opened = record::open(self.key_of(sealed)?, &sealed.record);
+        let (header, plaintext) = opened.map_err(|_| RecordError::Changed)?;
+        self.seal_as(header, plaintext.expose())
     }
 
-    /// Opens a ring sealed under the root.
-    pub(super) fn unwrap(
+    /// The fingerprint of material of this type. It is the same in every term.
+    pub(crate) fn fingerprint(&self, key_type: KeyType, material: &[u8]) -> [u8; 32] {
+        let key = self.term_keys.values().next().expect("a ring has a term");
+        envelope::import::fingerprint(key, sealed_type(key_type), material)
+    }
+
+    /// The root that it was opened with.
+    pub(crate) fn root(&self) -> &Arc<RootKey> {
+        &self.root
+    }
+
+    /// Its record under `root`, with the first term, those from `oldest` on, and perhaps a new one.
+    pub(crate) fn wrap(
+        &self,
         root: &RootKey,
-        cluster: ClusterId,
-        sealed: &Sealed,
-    ) -> Result<Self, RecordError> {
-        let plaintext = open(root.secret(), cluster, &RecordPath::ring(), sealed)?;
-        let (entries, rest) = plaintext.expose().as_chunks::<ENTRY_BYTES>();
-        let mut terms = BTreeMap::new();
-        for entry in entries {
-            let (term, key) = entry.split_first_chunk::<4>().ok_or(RecordError::Changed)?;
-            let key = SecretKey::from_slice(key).map_err(RecordError::Format)?;
-            terms.insert(u32::from_be_bytes(*term), key);
-        }
-        if terms.is_empty() || terms.len() != entries.len() || !rest.is_empty() {
-            return Err(RecordError::Changed);
-        }
-        Ok(Self { cluster, terms })
+        (oldest, new): (u32, Option<(u32, &SecretKey)>),
+        revision: u64,
+        now_ms: u64,
+    ) -> Result<Vec<u8>, RecordError> {
+        let terms = self.term_keys.iter().enumerate();
+        let retained = terms.filter(|(at, (term, _))| *at == 0 || **term >= oldest);
+        let retained = retained.map(|(_, (term, key))| (*term, key));
+        seal_ring(root, retained.chain(new), revision, now_ms)
+    }
+
+    fn key_of(&self, sealed: &Sealed) -> Result<&SecretKey, RecordError> {
+        let header = RecordHeader::parse(&sealed.record).map_err(RecordError::Format)?;
+        let term = header.term;
+        self.wrapping_keys
+            .get(&term)
+            .ok_or(RecordError::Term { term })
+    }
+
+    fn seal_as(&self, mut header: RecordHeader, plaintext: &[u8]) -> Result<Vec<u8>, RecordError> {
+        let term = self.active.load(Ordering::Acquire);
+        let key = self
+            .wrapping_keys
+            .get(&term)
+            .ok_or(RecordError::Term { term })?;
+        header.term = term;
+        header.erase_epoch = if term < FIRST_ERASABLE_TERM {
+            0
+        } else {
+            term.into()
+        };
+        seal(key, &header, plaintext)
     }
 }
 
+/// Makes the erase key of a term, and returns only its sealed record.
+pub(super) fn new_erase_key(
+    cluster: ClusterId,
+    term: u32,
+    term_key: &SecretKey,
+) -> Result<Vec<u8>, RecordError> {
+    let header = header(&RecordPath::erase_key(term), cluster, 1, 0);
+    let header = RecordHeader { term, ..header };
+    seal(term_key, &header, SecretKey::generate().expose())
+}
+
+fn seal_ring<'a>(
+    root: &RootKey,
+    terms: impl IntoIterator<Item = (u32, &'a SecretKey)>,
+    revision: u64,
+    now_ms: u64,
+) -> Result<Vec<u8>, RecordError> {
+    let terms: Vec<_> = terms.into_iter().collect();
+    let mut plaintext = Zeroizing::new(Vec::with_capacity(terms.len() * ENTRY_BYTES));
+    for (term, key) in terms {
+        plaintext.extend_from_slice(&term.to_be_bytes());
+        plaintext.extend_from_slice(key.expose());
+    }
+    let header = header(&RecordPath::ring(), root.cluster(), revision, now_ms);
+    seal(root.secret(), &header, &plaintext)
+}
+
+pub(super) fn seal(
+    key: &SecretKey,
+    header: &RecordHeader,
+    plaintext: &[u8],
+) -> Result<Vec<u8>, RecordError> {
+    record::seal(key, header, plaintext).map_err(RecordError::Format)
+}
+
 /// Opens under `key` what must be this cluster's, of this place and of this revision.
-fn open(
+pub(super) fn open(
     key: &SecretKey,
     cluster: ClusterId,
     path: &RecordPath,
@@ -142,10 +272,10 @@ fn open(
     Ok(plaintext)
 }
 
-fn header(
+/// The header of a record that is under no term.
+pub(super) fn header(
     path: &RecordPath,
     cluster_id: ClusterId,
-    term: u32,
     revision: u64,
     created_ms: u64,
 ) -> RecordHeader {
@@ -155,7 +285,7 @@ fn header(
         cluster_id,
         key_id: path.key_id,
         key_version: path.key_version,
-        term,
+        term: 0,
         erase_epoch: 0,
         revision,
         created_ms,
@@ -193,19 +323,23 @@ pub enum RecordError {
     },
 }
 
-/// The term a new cluster begins with.
-const FIRST_TERM: u32 = 1;
-/// What records directly under the root carry as their term.
-const ROOT_TERM: u32 = 0;
 /// A term and its key.
 const ENTRY_BYTES: usize = 4 + SecretKey::BYTES;
+
+#[cfg(test)]
+impl KeyRing {
+    /// The ring of a new cluster, under a seal that nobody has.
+    pub(crate) fn generate(cluster: ClusterId) -> Self {
+        let seal = SealSecret::of_file(SecretKey::generate());
+        NewKeyRing::create(&seal, cluster, 0).unwrap().ring
+    }
+}
 
 #[cfg(test)]
 mod tests {
     use envelope::id::{KeyId, KeyVersion};
 
     use super::*;
-    use crate::state::KeyType;
 
     fn ring(cluster: u8) -> KeyRing {
         KeyRing::generate(ClusterId::from_bytes([cluster; 16]))
@@ -265,20 +399,11 @@ mod tests {
             let refused = Some(RecordError::Revision { found, expected });
             assert_eq!(ring.open(&path, &record).err(), refused);
         }
-        let root = RootKey::generate();
-        let record = ring.wrap(&root, 1, 0);
-        let later = Sealed {
-            revision: 2,
-            record,
-        };
-        let refused = KeyRing::unwrap(&root, ring.cluster(), &later).err();
-        let (found, expected) = (1, 2);
-        assert_eq!(refused, Some(RecordError::Revision { found, expected }));
     }
 
     #[test]
     fn another_ring_a_missing_term_and_any_changed_byte_are_refused() {
-        let one = ring(1);
+        let mut one = ring(1);
         let path = RecordPath::device("mon-1", KeyId::from_bytes([3; 16]));
         let record = seal(&one, &path, 1, b"inventory");
         assert_eq!(
@@ -293,48 +418,41 @@ mod tests {
                 "byte {byte} was changed unnoticed"
             );
         }
-        let mut later = ring(1);
-        later.terms = BTreeMap::from([(2, SecretKey::generate())]);
+        one.wrapping_keys.clear();
         assert_eq!(
-            later.open(&path, &record).err(),
-            Some(RecordError::Term { term: 1 })
+            one.open(&path, &record).err(),
+            Some(RecordError::Term { term: 2 })
         );
     }
 
     #[test]
-    fn records_of_former_terms_still_open_and_new_ones_use_the_newest() {
-        let mut ring = ring(1);
-        let path = RecordPath::policy("p");
-        let old = seal(&ring, &path, 1, b"old");
-        ring.terms.insert(2, SecretKey::generate());
-        let new = seal(&ring, &path, 2, b"new");
-        assert_eq!(RecordHeader::parse(&new.record).unwrap().term, 2);
-        assert_eq!(ring.open(&path, &old).unwrap().expose(), b"old");
-
-        let root = RootKey::generate();
-        let wrapped = Sealed {
-            revision: 2,
-            record: ring.wrap(&root, 2, 0),
-        };
-        let reopened = KeyRing::unwrap(&root, ring.cluster(), &wrapped).unwrap();
-        assert_eq!(reopened.newest_term(), 2);
-        assert_eq!(reopened.open(&path, &old).unwrap().expose(), b"old");
-        assert_eq!(reopened.open(&path, &new).unwrap().expose(), b"new");
+    fn the_term_key_opens_no_record_without_the_erase_key() {
+        let ring = ring(1);
+        let record = seal(&ring, &RecordPath::policy("p"), 1, b"text");
+        assert!(record::open(&ring.term_keys[&2], &record.record).is_err());
+        assert!(record::open(&ring.wrapping_keys[&2], &record.record).is_ok());
     }
 
     #[test]
-    fn a_ring_opens_only_with_its_root_and_for_its_cluster() {
+    fn a_ring_opens_only_with_its_root_for_its_cluster_and_at_its_revision() {
         let ring = ring(1);
-        let root = RootKey::generate();
-        let wrapped = Sealed {
-            revision: 1,
-            record: ring.wrap(&root, 1, 0),
+        let record = ring.wrap(ring.root(), (0, None), 1, 0).unwrap();
+        let unwrap = |key: &SecretKey, cluster: u8, revision| {
+            let root = RootKey::from_slice(ClusterId::from_bytes([cluster; 16]), key.expose());
+            let record = record.clone();
+            KeyRing::unwrap(Arc::new(root.unwrap()), &Sealed { revision, record }).err()
         };
-        let unwrap = |root: &RootKey, cluster: u8| {
-            KeyRing::unwrap(root, ClusterId::from_bytes([cluster; 16]), &wrapped).err()
-        };
-        assert_eq!(unwrap(&root, 1), None);
-        assert_eq!(unwrap(&root, 2), Some(RecordError::Misplaced));
-        assert_eq!(unwrap(&RootKey::generate(), 1), Some(RecordError::Changed));
+        let own = ring.root().secret();
+        assert_eq!(unwrap(own, 1, 1), None);
+        assert_eq!(unwrap(own, 2, 1), Some(RecordError::Misplaced));
+        assert_eq!(
+            unwrap(&SecretKey::generate(), 1, 1),
+            Some(RecordError::Changed)
+        );
+        let (found, expected) = (1, 2);
+        assert_eq!(
+            unwrap(own, 1, 2),
+            Some(RecordError::Revision { found, expected })
+        );
     }
 }

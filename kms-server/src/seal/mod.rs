@@ -1,82 +1,38 @@
-//! Seals: they keep the cluster's root key encrypted while no node runs.
+//! The key hierarchy at rest, and the seals that open it.
 //!
-//! Several seals may wrap the same root at once, and any one of them opens it; the wraps are part
-//! of the replicated state, the seals' own secrets never are. `unseal` uses them to create and to
-//! open the key ring, and drops the root key before it returns.
+//! ```text
+//! seal (file, shares, PKCS#11) ─▶ root key ─▶ term key ─┬─▶ records
+//!                                                └─▶ erase key (outside the replicated state)
+//! ```
+//!
+//! Several seals may wrap the same root at once, and any one of them opens it. The wraps are part
+//! of the replicated state; the seals' secrets never are.
 
+mod change;
+mod collector;
+mod erase_keys;
 mod file;
 mod key_ring;
+mod pkcs11;
 mod root;
-mod unseal;
+mod secret;
+mod settings;
+mod shares;
+#[cfg(test)]
+mod tests;
 #[cfg(test)]
 mod wycheproof;
 
-use envelope::id::ClusterId;
+pub(crate) use change::KeyRingChange;
+pub(crate) use collector::{CollectError, Collected, ShareCollector};
+pub use erase_keys::EraseKeys;
 pub use file::FileSeal;
-pub use key_ring::{KeyRing, RecordError};
+pub use key_ring::{KeyRing, NewKeyRing, RecordError};
+pub use pkcs11::{TokenError, TokenSettings};
 pub use root::RootKey;
-pub use unseal::{NewKeyRing, UnsealError, create, unseal};
-
-/// Wraps and unwraps the root key. May block: on a disk, a chip or a custodian.
-pub trait Seal: Send + Sync {
-    /// Names this seal among others; the same secret has the same name on every node.
-    ///
-    /// # Errors
-    /// The seal cannot be reached.
-    fn id(&self) -> Result<SealId, SealError>;
-
-    /// Wraps `root` for `cluster`.
-    ///
-    /// # Errors
-    /// The seal cannot be reached.
-    fn wrap(
-        &self,
-        root: &RootKey,
-        cluster: ClusterId,
-        created_ms: u64,
-    ) -> Result<SealWrap, SealError>;
-
-    /// Opens a wrap that this seal made for `cluster`.
-    ///
-    /// # Errors
-    /// The seal cannot be reached, or the wrap is not its own or was changed.
-    fn unwrap(&self, wrap: &SealWrap, cluster: ClusterId) -> Result<RootKey, SealError>;
-}
-
-/// The name of a seal: its kind and what distinguishes it from others of that kind. Not secret.
-#[derive(
-    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
-pub struct SealId(String);
-
-impl SealId {
-    /// Names a seal of `kind`.
-    #[must_use]
-    pub fn new(kind: &str, instance: &str) -> Self {
-        Self(format!("{kind}:{instance}"))
-    }
-
-    /// The name.
-    #[must_use]
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl std::fmt::Display for SealId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-/// The root key, wrapped by one seal: ciphertext, kept in the replicated state.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct SealWrap {
-    /// Which seal opens it.
-    pub seal: SealId,
-    /// A sealed record of purpose `RootWrap` (docs/format.md).
-    pub record: Vec<u8>,
-}
+pub use secret::SealSecret;
+pub use settings::SealSettings;
+pub use shares::{SHARES_MAX, Share, ShareError, ShareSet};
 
 /// Why a seal did not wrap or unwrap.
 #[derive(Debug, thiserror::Error)]
@@ -131,7 +87,7 @@ pub enum SealError {
     )]
     NotOurs {
         /// The seal that tried.
-        seal: SealId,
+        seal: String,
     },
     /// No seal of this node opens any wrap.
     #[error(
@@ -144,7 +100,22 @@ pub enum SealError {
         /// How many wraps there are.
         wraps: usize,
     },
-    /// A new cluster without any seal would be lost at the first stop.
-    #[error("no seal is configured; name at least one")]
-    NoSeal,
+    /// The node has no seal that opens without a person.
+    #[error("node.toml has no [seal.file] or [seal.pkcs11] for this; add the section")]
+    NotConfigured,
+    /// The PKCS#11 token.
+    #[error(transparent)]
+    Token(#[from] TokenError),
+    /// The root cannot be wrapped for a seal whose secret is not at hand.
+    #[error(
+        "the root key cannot be rotated without the secret of seal {seal}: put its file on the \
+         leader, or remove that seal first"
+    )]
+    SecretNeeded {
+        /// That seal.
+        seal: String,
+    },
+    /// A sealed record of the seals or the ring.
+    #[error("a record of the key ring is damaged; restore the state")]
+    Record(#[from] RecordError),
 }

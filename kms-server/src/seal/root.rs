@@ -1,76 +1,151 @@
 //! The root key: the one secret that everything else in the cluster is sealed below.
 
-use envelope::id::{ClusterId, KeyId, KeyVersion};
-use envelope::record::{self, KeyType, RecordHeader, RecordPurpose};
-use envelope::secret::SecretKey;
+use envelope::hierarchy::seal_private_key;
+use envelope::hpke;
+use envelope::id::ClusterId;
+use envelope::secret::{SecretBytes, SecretKey};
+use subtle::ConstantTimeEq;
 
-use super::{SealError, SealId, SealWrap};
+use super::key_ring::{self, RecordError};
+use super::{SealError, SealSecret};
+use crate::state::{RecordPath, RootWrap, SealRecord, Sealed};
 
-/// The cluster's root key. It exists only while a key ring is made, opened or rewrapped.
-pub struct RootKey(SecretKey);
+/// The root key of one cluster.
+pub struct RootKey {
+    cluster: ClusterId,
+    key: SecretKey,
+}
 
 impl RootKey {
-    /// Makes the root of a new cluster.
+    /// Makes a new one.
     #[must_use]
-    pub fn generate() -> Self {
-        Self(SecretKey::generate())
+    pub fn generate(cluster: ClusterId) -> Self {
+        let key = SecretKey::generate();
+        Self { cluster, key }
     }
 
-    /// The secret, for the key ring's record alone.
-    pub(crate) fn secret(&self) -> &SecretKey {
-        &self.0
+    /// Takes bytes that may be the root key; only opening the key ring shows that they are.
+    ///
+    /// # Errors
+    /// For anything but 32 bytes.
+    pub fn from_slice(cluster: ClusterId, bytes: &[u8]) -> Result<Self, RecordError> {
+        let key = SecretKey::from_slice(bytes).map_err(RecordError::Format)?;
+        Ok(Self { cluster, key })
     }
 
-    /// Wraps the root under a seal's own 32-byte secret.
-    pub(super) fn wrap(
-        &self,
-        seal: SealId,
-        secret: &SecretKey,
+    /// Opens the wrap of the seal that `secret` belongs to.
+    ///
+    /// # Errors
+    /// None of `seals` is that seal, or its wrap is another cluster's or was changed.
+    pub fn unwrap(
         cluster: ClusterId,
-        created_ms: u64,
-    ) -> SealWrap {
-        let header = RecordHeader {
-            purpose: RecordPurpose::RootWrap,
-            key_type: KeyType::NotAKey,
-            cluster_id: cluster,
-            key_id: KeyId::from_bytes([0; 16]),
-            key_version: KeyVersion(0),
-            term: 0,
-            erase_epoch: 0,
-            revision: FIRST_REVISION,
-            created_ms,
-            tree: TREE.to_owned(),
-            record_id: seal.as_str().to_owned(),
-            attributes: Vec::new(),
-        };
-        let record = record::seal(secret, &header, self.0.expose())
-            .expect("a 32-byte key and a short name are within every limit");
-        SealWrap { seal, record }
-    }
-
-    /// Opens what [`wrap`](Self::wrap) made, for the same seal and cluster alone.
-    pub(super) fn unwrap(
-        seal: &SealId,
-        secret: &SecretKey,
-        wrap: &SealWrap,
-        cluster: ClusterId,
+        seals: &[SealRecord],
+        secret: &SealSecret,
     ) -> Result<Self, SealError> {
-        let not_ours = || SealError::NotOurs { seal: seal.clone() };
-        let (header, root) = record::open(secret, &wrap.record).map_err(|_| not_ours())?;
-        let fits = header.purpose == RecordPurpose::RootWrap
-            && header.revision == FIRST_REVISION
-            && header.cluster_id == cluster
-            && header.tree == TREE
-            && header.record_id == seal.as_str();
-        if !fits {
-            return Err(not_ours());
-        }
-        SecretKey::from_slice(root.expose())
-            .map(Self)
-            .map_err(|_| not_ours())
+        let name = secret.name();
+        let seal = seals.iter().find(|seal| seal.name == name);
+        let seal = seal.ok_or(SealError::NoneFits {
+            tried: 1,
+            wraps: seals.len(),
+        })?;
+        let opened = match &seal.wrap {
+            RootWrap::UnderSecret(record) => {
+                let path = RecordPath::root_wrap(&name);
+                key_ring::open(secret.key(), cluster, &path, &Sealed::first(record)).ok()
+            }
+            RootWrap::ToPublicKey { root, .. } => {
+                hpke::open(&seal_private_key(secret.key()), &info(cluster, &name), root).ok()
+            }
+        };
+        let root = opened.and_then(|bytes| Self::from_slice(cluster, bytes.expose()).ok());
+        root.ok_or(SealError::NotOurs { seal: name })
+    }
+
+    /// Wraps it for a seal, so that later roots can be wrapped without that seal's secret.
+    pub(crate) fn wrap(&self, secret: &SealSecret) -> Result<RootWrap, RecordError> {
+        let public_key = hpke::public_key(&seal_private_key(secret.key()));
+        self.wrap_to(&secret.name(), &public_key)
+    }
+
+    /// Wraps it for a seal that wraps `former`.
+    pub(super) fn wrap_as(&self, former: &Self, seal: &SealRecord) -> Result<RootWrap, SealError> {
+        let RootWrap::ToPublicKey { public_key, .. } = &seal.wrap else {
+            let seal = seal.name.clone();
+            return Err(SealError::SecretNeeded { seal });
+        };
+        let public_key = former.open(&RecordPath::seal_key(&seal.name), public_key)?;
+        let public_key = public_key.expose().try_into();
+        let public_key = public_key.map_err(|_| RecordError::Changed)?;
+        Ok(self.wrap_to(&seal.name, public_key)?)
+    }
+
+    /// Seals it under a seal's secret, for the first command of a cluster.
+    pub(super) fn wrap_under(
+        &self,
+        secret: &SealSecret,
+        now_ms: u64,
+    ) -> Result<Vec<u8>, RecordError> {
+        let path = RecordPath::root_wrap(&secret.name());
+        let header = key_ring::header(&path, self.cluster, 1, now_ms);
+        key_ring::seal(secret.key(), &header, self.key.expose())
+    }
+
+    /// Seals the root that follows this one, for members that are unsealed.
+    pub(crate) fn seal_next(&self, next: &Self) -> Result<Vec<u8>, RecordError> {
+        self.seal(&RecordPath::root_wrap(NEXT), next.key.expose())
+    }
+
+    /// Opens what [`Self::seal_next`] made.
+    pub(crate) fn open_next(&self, record: &[u8]) -> Result<Self, RecordError> {
+        let opened = self.open(&RecordPath::root_wrap(NEXT), record)?;
+        Self::from_slice(self.cluster, opened.expose())
+    }
+
+    /// Seals a record that has one revision only, directly under the root.
+    pub(crate) fn seal(&self, path: &RecordPath, plaintext: &[u8]) -> Result<Vec<u8>, RecordError> {
+        key_ring::seal(
+            &self.key,
+            &key_ring::header(path, self.cluster, 1, 0),
+            plaintext,
+        )
+    }
+
+    /// Opens what [`Self::seal`] made.
+    pub(crate) fn open(
+        &self,
+        path: &RecordPath,
+        record: &[u8],
+    ) -> Result<SecretBytes, RecordError> {
+        key_ring::open(&self.key, self.cluster, path, &Sealed::first(record))
+    }
+
+    /// Whether both are the same key.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.key.expose().ct_eq(other.key.expose()).into()
+    }
+
+    /// The cluster.
+    pub(crate) fn cluster(&self) -> ClusterId {
+        self.cluster
+    }
+
+    /// The secret: for the key ring's record, and for members after shares were combined.
+    pub(crate) fn secret(&self) -> &SecretKey {
+        &self.key
+    }
+
+    fn wrap_to(&self, seal: &str, public_key: &[u8; 32]) -> Result<RootWrap, RecordError> {
+        let root = hpke::seal(public_key, &info(self.cluster, seal), self.key.expose());
+        Ok(RootWrap::ToPublicKey {
+            root: root.map_err(RecordError::Format)?,
+            public_key: self.seal(&RecordPath::seal_key(seal), public_key)?,
+        })
     }
 }
 
-const TREE: &str = "seal";
-/// A root is wrapped once by each seal; a new root has new wraps.
-const FIRST_REVISION: u64 = 1;
+fn info(cluster: ClusterId, seal: &str) -> Vec<u8> {
+    [b"ward/root/v1\0", &cluster.as_bytes()[..], seal.as_bytes()].concat()
+}
+
+/// No seal has this name: theirs have a colon.
+const NEXT: &str = "next";

@@ -8,7 +8,8 @@ use super::{Idempotency, Outcome, Proposal, Refusal, Writes};
 use crate::state::context::ApplyContext;
 use crate::state::limits::IDEMPOTENCY_SWEEP_MAX;
 use crate::state::{
-    Counters, FORMAT_FIRST, IDEMPOTENCY_RETENTION_MS, IdempotencyRecord, Index, Record, RecordId,
+    Counters, FORMAT_BACKUPS, FORMAT_FIRST, IDEMPOTENCY_RETENTION_MS, IdempotencyRecord, Index,
+    Record, RecordId,
 };
 
 /// What an entry did: its answer, and the records it changes.
@@ -92,7 +93,31 @@ fn attempt<'a>(
         writes: Writes::default(),
     };
     let outcome = proposal.command.apply(&mut context)?;
+    check_terms(index, &context.writes)?;
+    if index.format_version() >= FORMAT_BACKUPS && proposal.command.needs_backup() {
+        let changes = Record::Changes(index.changes() + 1);
+        context.writes.put_new(RecordId::Changes, changes);
+    }
     Ok((outcome, context))
+}
+
+/// Refuses a new sealed record that is not under the active term: a rotation may have passed its
+/// position, and it would be lost with its term. The leader seals it again.
+fn check_terms(index: &Index, writes: &Writes) -> Result<(), Refusal> {
+    for (id, record) in writes.records() {
+        let Some(sealed) = record.sealed() else {
+            continue;
+        };
+        let is_new = index.get(id).and_then(Record::sealed) != Some(sealed);
+        if is_new
+            && index
+                .active_term()
+                .is_some_and(|term| sealed.term() != Some(term))
+        {
+            return Err(Refusal::StaleGuard);
+        }
+    }
+    Ok(())
 }
 
 /// Genesis comes first and only once; all other commands are for the cluster that it began.

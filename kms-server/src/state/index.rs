@@ -3,7 +3,10 @@
 //! Handlers read it through `Replica::read`; apply is the only writer.
 
 pub(crate) mod archives;
+mod backups;
+mod destructions;
 pub(crate) mod incarnations;
+mod key_ring;
 pub(crate) mod keys;
 pub(crate) mod policies;
 
@@ -354,6 +357,25 @@ impl Index {
         Self {
             records: records.into_iter().collect(),
         }
+    }
+
+    /// The state after these writes. Those at the beginning that are in the order of their ids are
+    /// taken at once.
+    pub(crate) fn of_writes(mut writes: Vec<(RecordId, Option<Record>)>) -> Self {
+        let is_ordered = |pair: &[(RecordId, _)]| pair[0].0 < pair[1].0;
+        let ordered = writes
+            .windows(2)
+            .take_while(|pair| is_ordered(pair))
+            .count();
+        let later = writes.split_off(ordered);
+        let records = writes
+            .into_iter()
+            .filter_map(|(id, record)| Some((id, record?)));
+        let mut index = Self {
+            records: records.collect(),
+        };
+        index.put_all(later);
+        index
     }
 
     /// Puts or removes records, in order.

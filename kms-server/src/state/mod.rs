@@ -11,6 +11,7 @@ pub(crate) mod proposal;
 pub(crate) mod record_path;
 mod records;
 pub(crate) mod refusal;
+pub(crate) mod restore;
 pub(crate) mod wire;
 pub(crate) mod writes;
 
@@ -30,9 +31,13 @@ pub use records::archives::{
     REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
 };
 pub use records::audit::{Anchor, AuditAnchors, AuditKey};
+pub use records::backups::{BackupId, BackupPoint, BackupRecord};
 pub use records::cluster::{ClusterRecord, Counters, SealWrap};
 pub use records::containment::{
     ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, RevokedGateway,
+};
+pub use records::destructions::{
+    DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, Deletion, DestructionRecord,
 };
 pub use records::id::{Addresses, GatewayRole, NodeId, Role};
 pub use records::idempotency::{IdempotencyRecord, RETENTION_MS as IDEMPOTENCY_RETENTION_MS};
@@ -42,6 +47,10 @@ pub use records::identities::{
 };
 pub use records::imports::{IMPORT_TTL_MAX_MS, ImportId, ImportRecord};
 pub use records::incarnations::{HeldKey, IncarnationRecord};
+pub use records::key_ring::{
+    DepartedNode, FIRST_ERASABLE_TERM, KeyRingRecord, ManualSeal, PendingSeal, RootWrap, SealKind,
+    SealRecord,
+};
 pub use records::keys::{
     AliasRecord, EARLY_DIVISOR, KeyRecord, KeyRotation, KeyState, KeyTraits, KeyType, KeyUsage,
     Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
@@ -58,7 +67,9 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 6;
+const NEWEST: u32 = 7;
+/// The version that brought seals, backups and destruction.
+pub(crate) const FORMAT_BACKUPS: u32 = 7;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

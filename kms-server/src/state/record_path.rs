@@ -88,6 +88,22 @@ impl RecordPath {
         Self::named(RecordPurpose::KeyRing, "ring", "1")
     }
 
+    /// The erase key of a term, sealed under that term's key.
+    pub(crate) fn erase_key(term: u32) -> Self {
+        Self::named(RecordPurpose::EraseKey, "erase-keys", &term.to_string())
+    }
+
+    /// The public key of the seal of this name, sealed under the root.
+    pub(crate) fn seal_key(seal: &str) -> Self {
+        Self::named(RecordPurpose::SealKey, "seal", seal)
+    }
+
+    /// The key of a backup's file or of one of its increments, sealed under the root.
+    pub(crate) fn backup_key(backup_id: &str, index: u64) -> Self {
+        let id = format!("{backup_id}/{index}");
+        Self::named(RecordPurpose::BackupKey, "backups", &id)
+    }
+
     fn named(purpose: RecordPurpose, tree: &'static str, record_id: &str) -> Self {
         Self {
             purpose,

@@ -164,4 +164,22 @@ pub enum Refusal {
          ask for a certificate for a new key"
     )]
     KeyHeldByFormer,
+    /// The key or version is destroyed, or will be.
+    #[error("it is destroyed or scheduled for destruction; `ward key destruction` shows which")]
+    Destroyed,
+    /// No destruction of this key or version is in its waiting period.
+    #[error("no such destruction is waiting; `ward key destruction` shows those of a key")]
+    DestructionNotFound,
+    /// The primary version alone.
+    #[error("the primary version cannot be destroyed alone; rotate the key, or destroy all of it")]
+    PrimaryVersion,
+    /// No such backup in the list.
+    #[error("no such backup; `ward backup list` shows them")]
+    BackupNotFound,
+    /// The list has as many backups as it may.
+    #[error("the list has 4 096 backups; remove old ones with `ward backup delete`")]
+    BackupsFull,
+    /// As many seals or unfinished rotations as there may be.
+    #[error("a cluster has at most 8 seals and 64 unfinished rotations; remove a seal, or wait")]
+    KeyRingFull,
 }

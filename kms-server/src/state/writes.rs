@@ -15,6 +15,17 @@ impl Writes {
         self.set(id, Some(record));
     }
 
+    /// As [`Self::put`], in constant time, for an id that is known not to be changed yet.
+    pub(crate) fn put_new(&mut self, id: RecordId, record: Record) {
+        self.0.push((id, Some(record)));
+    }
+
+    /// The records that are put.
+    pub(crate) fn records(&self) -> impl Iterator<Item = (&RecordId, &Record)> {
+        let writes = self.0.iter();
+        writes.filter_map(|(id, record)| Some((id, record.as_ref()?)))
+    }
+
     /// Removes a record.
     pub(crate) fn remove(&mut self, id: RecordId) {
         self.set(id, None);

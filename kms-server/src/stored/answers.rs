@@ -82,6 +82,7 @@ fn later_outcomes() -> Vec<Outcome> {
         Outcome::ArchiveReported,
         Outcome::ArchiveAnchored,
         Outcome::DeviceMoved,
+        Outcome::Stored,
     ]
 }
 
@@ -136,6 +137,12 @@ fn refusals_keep_their_bytes() {
         Refusal::ArchiveForeign,
         Refusal::ArchivesFull,
         Refusal::KeyHeldByFormer,
+        Refusal::Destroyed,
+        Refusal::DestructionNotFound,
+        Refusal::PrimaryVersion,
+        Refusal::BackupNotFound,
+        Refusal::BackupsFull,
+        Refusal::KeyRingFull,
     ];
     check("Refusal", &refusals);
 }

@@ -18,6 +18,7 @@ fn commands_keep_their_bytes() {
     commands.extend(approvals());
     commands.extend(archives());
     commands.extend(moves());
+    commands.extend(super::recovery::commands());
     check("Command", &commands);
 }
 

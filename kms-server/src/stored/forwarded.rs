@@ -48,6 +48,7 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement),
         ForwardedWrite::ReportArchive(caller(), Report(report())),
         ForwardedWrite::AnchorArchive(caller(), anchored),
+        ForwardedWrite::ReportOrders(caller(), super::recovery::orders()),
     ];
     check("Handed", &handed);
 }

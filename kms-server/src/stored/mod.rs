@@ -13,6 +13,7 @@ mod commands;
 mod forwarded;
 mod raft;
 mod records;
+mod recovery;
 
 use envelope::id::KeyId;
 use serde::de::value::Error;

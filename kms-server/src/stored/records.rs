@@ -61,7 +61,7 @@ fn record_ids_keep_their_bytes() {
         RecordId::Incarnation(Role::Gateway, text("edge")),
         RecordId::HeldKeys(text("mon-1")),
     ];
-    check("RecordId", &ids);
+    check("RecordId", &[&ids[..], &super::recovery::ids()].concat());
 }
 
 // What only fields have: one value of each.
@@ -92,6 +92,7 @@ fn records_keep_their_bytes() {
     records.extend(policies());
     records.extend(containment());
     records.extend(archives());
+    records.extend(super::recovery::records());
     check("Record", &records);
 }
 

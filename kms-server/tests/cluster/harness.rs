@@ -247,8 +247,10 @@ pub(crate) fn config_file(dir: &Path, n: u64) -> ConfigFile {
         },
         advertise: None,
         seal: SealSection {
-            file: FileSealSection { path: seal(dir) },
+            file: Some(FileSealSection { path: seal(dir) }),
+            pkcs11: None,
         },
+        backup: None,
         membership: None,
         log: None,
         peers: Vec::new(),

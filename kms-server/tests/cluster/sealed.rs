@@ -10,8 +10,8 @@ use crate::harness::{Cluster, RunningNode, eventually, seal};
 /// Starts node `n` again as if its seal's secret were lost; answers where it is looked for.
 async fn restart_sealed(cluster: &mut Cluster, n: usize) -> PathBuf {
     let mut file = cluster.nodes[n - 1].file.clone();
-    file.seal.file.path = file.data_dir.join("seal-away");
-    let path = file.seal.file.path.clone();
+    let path = file.data_dir.join("seal-away");
+    file.seal.file.as_mut().unwrap().path = path.clone();
     cluster.nodes[n - 1] = RunningNode::start(file).await;
     path
 }

@@ -212,7 +212,7 @@ async fn who_cannot_lead_is_refused_and_the_leader_stays() {
     let others: Vec<_> = (1..=3).map(NodeId).filter(|node| *node != leads).collect();
     cluster.nodes[at(others[0])].stop().await;
     let mut file = cluster.nodes[at(others[0])].file.clone();
-    file.seal.file.path = file.data_dir.join("seal-away");
+    file.seal.file.as_mut().unwrap().path = file.data_dir.join("seal-away");
     cluster.nodes[at(others[0])] = RunningNode::start(file).await;
     let sealed = client.transfer_leadership(Some(others[0])).await;
     refused(sealed.unwrap_err(), "sealed");

@@ -60,10 +60,12 @@ impl Settings<'_> {
             },
             advertise: None,
             seal: SealSection {
-                file: FileSealSection {
+                file: Some(FileSealSection {
                     path: self.layout.seal(),
-                },
+                }),
+                pkcs11: None,
             },
+            backup: None,
             membership: None,
             log: None,
             peers: others.map(peer).collect(),

@@ -3,6 +3,7 @@
 use ward_proto::v1::{Ailment, NodeRole, NodeStatus};
 
 use crate::api::context::NodeContext;
+use crate::api::unseal;
 use crate::raft::ReplicaRole;
 
 /// This node's status, without what only the membership and the leader know.
@@ -12,11 +13,17 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         node_id: node.id.0,
         api_address: node.addresses.api.clone(),
         role: role(status.role).into(),
-        sealed: node.crypto.is_sealed(),
+        sealed: node.is_sealed(),
         applied_index: status.applied_index,
         pid: std::process::id(),
         join_address: node.addresses.join.clone(),
         format_known: node.replica.format_known(),
+        backup_failure: node.backups.failure(),
+        seal_hint: match (node.crypto.is_sealed(), node.check_manual_seal()) {
+            (true, _) => unseal::hint(node),
+            (false, Err(sealed)) => sealed.message,
+            (false, Ok(())) => String::new(),
+        },
         ailments: ailments(node).into_iter().map(i32::from).collect(),
         ..NodeStatus::default()
     }
@@ -25,7 +32,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
 /// What is wrong with this node, as far as it knows.
 fn ailments(node: &NodeContext) -> Vec<Ailment> {
     let checks = [
-        (node.crypto.is_sealed(), Ailment::Sealed),
+        (node.is_sealed(), Ailment::Sealed),
         (!node.audit.is_available(), Ailment::AuditUnavailable),
         (!node.replica.has_space(), Ailment::StorageFull),
         (node.is_clock_behind(), Ailment::ClockBehind),

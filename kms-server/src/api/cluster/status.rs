@@ -10,14 +10,14 @@ use futures::future::join_all;
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
-    NodeRole, NodeStatus,
+    ManualSeal, NodeRole, NodeStatus,
 };
 
 use super::{health, node_status};
 use crate::api::context::NodeContext;
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
+use crate::api::{backups, convert};
 use crate::containment::Leases;
 use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::{Action, RequestAttributes, Resource};
@@ -47,28 +47,37 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     let queries = known.members.iter().map(|member| query(node, member));
     let reports = join_all(queries).await;
     let leader = known.leader.map_or(0, |leader| leader.0);
-    let mut view = None;
+    let (mut view, mut backup_failure) = (None, String::new());
     let (mut nodes, mut gateway_reports) = (Vec::new(), Vec::new());
     for member in reports {
         if member.status.node_id == leader {
-            view = member.leader_view;
+            (view, backup_failure) = (member.leader_view, member.status.backup_failure.clone());
         }
         nodes.push(member.status);
         gateway_reports.extend(member.gateways);
     }
     let health = health::compute_health(&mut nodes, leader, view.as_ref());
+    let gateways = gateways(node, newest(gateway_reports));
+    let mut backups = backups::list::status(node, &gateways);
+    if !backup_failure.is_empty() {
+        backups.failure = backup_failure;
+    }
     GetClusterStatusResponse {
         cluster_id: Bytes::copy_from_slice(node.cluster_id.as_bytes()),
         leader,
         nodes,
-        gateways: gateways(node, newest(gateway_reports)),
+        backups: Some(backups),
+        gateways,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
         health: Some(health),
         format_version: node.replica.format_version(),
-        generation: 1,
-        backups: None,
-        manual_seal: None,
+        generation: node.generation().number(),
+        manual_seal: node.replica.read(|index| {
+            let seal = index.manual_seal()?;
+            let (by, sealed_ms) = (seal.by.clone(), seal.sealed_ms);
+            Some(ManualSeal { by, sealed_ms })
+        }),
     }
 }
 

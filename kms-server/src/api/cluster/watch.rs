@@ -142,7 +142,11 @@ impl Watcher {
         }
         let message = self.next_message().await;
         // Checked for every message, not only for the first.
-        let accepted = check_caller(&self.node, &self.caller);
+        let mut accepted = check_caller(&self.node, &self.caller);
+        // The resync that sealing causes is still sent: it makes caches drop their keys.
+        if !matches!(message, Ok(Message::Resync(_))) {
+            accepted = accepted.and_then(|()| self.node.check_manual_seal());
+        }
         let message = message.and_then(|message| accepted.map(|()| message));
         // A change is sent right before its index is published.
         let applied_index = self.node.replica.applied_index().max(self.sent_index);

@@ -245,6 +245,7 @@ async fn serve_in_limits(call: &RequestContext, item: BatchItem) -> Result<Made,
         ));
     }
     let _permit = call.node.permits.take()?;
+    call.node.check_manual_seal()?;
     if call.node.crypto.is_sealed() {
         let message = "this node is sealed: it lacks the root key; ask another node";
         return Err(ApiError::new(Reason::Sealed, message));

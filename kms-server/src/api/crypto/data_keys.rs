@@ -242,6 +242,7 @@ async fn move_all(
     record.key_version = Some(used.key.version);
     // The key of a revoked device can still rewrap: it protects nothing new.
     used.key.usable(KeyUsage::EncryptDecrypt)?;
+    check_saved(call, &used.key)?;
     let moved = request.items.iter().map(|item| {
         move_one(call, &barrier, &used, item).unwrap_or_else(|refused| RewrapResult {
             reason: refused.reason.to_string(),
@@ -250,6 +251,20 @@ async fn move_all(
         })
     });
     Ok((moved.collect(), used))
+}
+
+/// With scheduled backups, data keys move only to a version that a backup has: a restore would
+/// otherwise lose old archives too.
+fn check_saved(call: &RequestContext, key: &ResolvedKey) -> Result<(), ApiError> {
+    let is_saved = call.node.backups.schedule.is_none()
+        || call.node.replica.read(|index| {
+            let version = index.key_version(&key.key_id, key.version);
+            version.is_some_and(|version| index.is_saved(version.created_ms))
+        });
+    let message = "no backup has the key's newest version yet; try again";
+    is_saved
+        .then_some(())
+        .ok_or_else(|| ApiError::new(Reason::Unavailable, message))
 }
 
 fn move_one(

@@ -364,6 +364,7 @@ impl<T> PendingResponse<T> {
     /// When any of them has changed since the decision.
     pub(crate) fn release(self, call: &RequestContext) -> Result<T, ApiError> {
         call.check_caller()?;
+        call.node.check_manual_seal()?;
         for grant in &self.grants {
             match grant {
                 ResponseGrant::Key(used) => {

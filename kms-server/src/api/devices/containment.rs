@@ -276,7 +276,7 @@ pub(super) fn check_allowance(allowance_s: u32) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn ordered_level(level: i32) -> Result<ContainLevel, ApiError> {
+pub(crate) fn ordered_level(level: i32) -> Result<ContainLevel, ApiError> {
     match proto::ContainLevel::try_from(level) {
         Ok(proto::ContainLevel::Observe) => Ok(ContainLevel::Observe),
         Ok(proto::ContainLevel::Restrict) => Ok(ContainLevel::Restrict),
@@ -290,7 +290,10 @@ fn ordered_level(level: i32) -> Result<ContainLevel, ApiError> {
 }
 
 /// Sorted and without duplicates, so that the same order is recognized.
-fn checked_services(level: ContainLevel, services: &[String]) -> Result<Vec<String>, ApiError> {
+pub(crate) fn checked_services(
+    level: ContainLevel,
+    services: &[String],
+) -> Result<Vec<String>, ApiError> {
     let mut services = services.to_vec();
     services.sort();
     services.dedup();
@@ -310,7 +313,7 @@ fn checked_services(level: ContainLevel, services: &[String]) -> Result<Vec<Stri
     Ok(services)
 }
 
-fn level_name(level: ContainLevel) -> &'static str {
+pub(crate) fn level_name(level: ContainLevel) -> &'static str {
     match level {
         ContainLevel::None => "release",
         ContainLevel::Observe => "observe",

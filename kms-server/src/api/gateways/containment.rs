@@ -1,6 +1,8 @@
 //! AcknowledgeContainment: a gateway confirms that it enforces an order. RenewLease: it may forward
 //! for devices for some more seconds.
 
+use common::generation::Generation;
+use common::reason::Reason;
 use ward_proto::v1::{
     AcknowledgeContainmentRequest, AcknowledgeContainmentResponse, RenewLeaseRequest,
     RenewLeaseResponse,
@@ -23,6 +25,10 @@ pub(crate) async fn acknowledge(
 ) -> Result<AcknowledgeContainmentResponse, ApiError> {
     if !is_id(&request.device_id) {
         return Err(ApiError::invalid("acknowledge for a device, by its id"));
+    }
+    if Generation::new(request.generation) != call.node.generation() {
+        let message = "this order is of another generation; read the devices again";
+        return Err(ApiError::new(Reason::Conflict, message));
     }
     let acknowledgement = Acknowledgement {
         device_id: request.device_id,
@@ -102,6 +108,11 @@ async fn grant(
         RequestAttributes::None,
     )
     .map(drop)?;
+    if request.generation == 0 && call.node.generation() > Generation::FIRST {
+        let message =
+            "the cluster was restored, and this gateway would ignore its orders; upgrade it";
+        return Err(ApiError::new(Reason::VersionNewer, message));
+    }
     let duration = call.node.waits.lease();
     let (gateway, now) = (call.caller.id.id(), sys::clock::monotonic());
     let leases = &call.node.leases;

@@ -29,17 +29,17 @@ use crate::state::{
 };
 
 /// A requested change of one key.
-pub(super) struct KeyChange<'a, F> {
-    pub(super) action: Action,
-    pub(super) key: Option<&'a KeyRef>,
+pub(crate) struct KeyChange<'a, F> {
+    pub(crate) action: Action,
+    pub(crate) key: Option<&'a KeyRef>,
     /// The version that it changes, for the audit record.
-    pub(super) version: Option<KeyVersion>,
-    pub(super) on_conflict: OnConflict,
+    pub(crate) version: Option<KeyVersion>,
+    pub(crate) on_conflict: OnConflict,
     /// Whether it only takes rights away. Then it succeeds also when the audit log cannot be
     /// written.
-    pub(super) revokes: bool,
+    pub(crate) revokes: bool,
     /// Makes the command for the key that was found and authorized.
-    pub(super) command: F,
+    pub(crate) command: F,
 }
 
 impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChange<'_, F> {
@@ -47,7 +47,7 @@ impl<F: Fn(&RequestContext, &ResolvedKey) -> Result<Command, ApiError>> KeyChang
     ///
     /// # Errors
     /// DENIED, KEY_NOT_FOUND, and the refusals of the command.
-    pub(super) async fn execute<M: ApprovableRequest>(
+    pub(crate) async fn execute<M: ApprovableRequest>(
         &self,
         call: &RequestContext,
         request: &M,

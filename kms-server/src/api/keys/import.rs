@@ -120,12 +120,14 @@ fn decide(
     let import = import.ok_or(Refusal::ImportInvalid)?;
     let wall_ms = sys::clock::wall_ms();
     let opened = call.node.crypto.import(&import, wrapped, key_id, wall_ms)?;
-    let known = call.node.replica.read(|index| {
-        let mut fingerprints = opened.fingerprints.iter();
-        fingerprints.any(|it| index.is_known_material(it))
-    });
-    let newest = opened.fingerprints.first().filter(|_| !known);
-    let fingerprint = *newest.ok_or(Refusal::MaterialKnown)?;
+    let fingerprint = opened.fingerprint;
+    if call
+        .node
+        .replica
+        .read(|index| index.is_known_material(&fingerprint))
+    {
+        return Err(Refusal::MaterialKnown.into());
+    }
     let command = ImportKey {
         import_id: *import_id,
         key: CreateTypedKey {

@@ -9,7 +9,6 @@ use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::ResolvedKey;
 use crate::api::request::finish;
-use crate::audit::AuditRecord;
 use crate::policy::Action;
 use crate::raft::ProposeError;
 use crate::state::{Idempotency, KeyState, Outcome, Proposal, Refusal};
@@ -38,12 +37,9 @@ pub(crate) async fn rotate_due(
     let Some(found) = still_due(node, due) else {
         return Ok(false);
     };
-    let own = node.identity.load().id().to_string();
-    let wall_ms = sys::clock::wall_ms();
-    let mut record = AuditRecord::new(wall_ms, &own, Action::RotateKey.name(), &found.name);
+    let mut record = node.own_record(Action::RotateKey.name(), &found.name);
     record.key_id = Some(found.key_id);
     record.order = Some("by=period".to_owned());
-    record.applied_index = node.replica.applied_index();
     let made = match next_version(&node.crypto, &found, now_ms) {
         Err(failure) => Err(failure),
         Ok(command) => {

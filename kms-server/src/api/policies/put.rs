@@ -34,7 +34,7 @@ pub(crate) async fn put(
     let made = propose(call, &intent, OnConflict::Retry, &mut record, decide).await;
     // The audit log keeps the text, since the policy may be replaced or deleted later.
     let text_recorded = if made.is_ok() {
-        call.record_text(&record, &request.text).await
+        crate::api::request::record_text(&call.node, &record, &request.text).await
     } else {
         Ok(())
     };

@@ -59,7 +59,7 @@ fn the_records_of_an_import_do_not_reveal_its_secrets() {
     let mut hay = format!("{refused:?} {record:?} {wrapped:?} {sealed:?}").into_bytes();
     hay.extend_from_slice(&sealed.record);
     hay.extend_from_slice(&wrapped);
-    hay.extend_from_slice(&imported.fingerprints.concat());
+    hay.extend_from_slice(&imported.fingerprint);
     for needle in [&b"canary"[..], b"Mustermann", b"99, 97, 110, 97, 114, 121"] {
         let leaks = hay.windows(needle.len()).any(|it| it == needle);
         assert!(!leaks, "{}", String::from_utf8_lossy(needle));

@@ -40,7 +40,9 @@ impl Fixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let seal = FileSeal::create(&dir.path().join("root")).unwrap();
-        let new = seal::create(&[&seal], ClusterId::from_bytes([1; 16]), 1).unwrap();
+        let new =
+            seal::NewKeyRing::create(&seal.secret().unwrap(), ClusterId::from_bytes([1; 16]), 1)
+                .unwrap();
         let crypto = CryptoEngine::sealed();
         crypto.unseal(new.ring);
         let config = AuditConfig {

@@ -34,6 +34,7 @@ pub(super) fn install() {
 pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
     health(&status);
+    backups(&status);
     let status = node.replica.status();
     for known in ROLES {
         gauge!("ward_raft_role", "role" => role(known)).set(flag(known == status.role));
@@ -42,7 +43,7 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     gauge!("ward_raft_last_log_index").set(count(status.last_log_index));
     gauge!("ward_raft_applied_index").set(count(status.applied_index));
     gauge!("ward_raft_snapshot_index").set(count(status.snapshot_index));
-    gauge!("ward_sealed").set(flag(node.crypto.is_sealed()));
+    gauge!("ward_sealed").set(flag(node.is_sealed()));
     gauge!("ward_audit_available").set(flag(node.audit.is_available()));
     gauge!("ward_quota_identities").set(count(node.quotas.len() as u64));
     audit(node);
@@ -71,6 +72,19 @@ fn health(status: &GetClusterStatusResponse) {
         let contact = node.last_contact_ms.map_or(f64::NAN, count) / 1_000.0;
         gauge!("ward_node_last_contact_seconds", "node" => id()).set(contact);
     }
+}
+
+/// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.
+fn backups(status: &GetClusterStatusResponse) {
+    gauge!("ward_cluster_generation").set(f64::from(status.generation));
+    let backups = status.backups.clone().unwrap_or_default();
+    let age_s = match backups.verified_through_ms {
+        0 => f64::INFINITY,
+        through_ms => count(sys::clock::wall_ms().saturating_sub(through_ms)) / 1_000.0,
+    };
+    gauge!("ward_backup_verified_age_seconds").set(age_s);
+    gauge!("ward_backup_unsaved_changes").set(count(backups.unsaved_changes));
+    gauge!("ward_backup_failing").set(flag(!backups.failure.is_empty()));
 }
 
 fn flag(holds: bool) -> f64 {

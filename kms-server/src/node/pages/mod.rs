@@ -54,7 +54,7 @@ impl Ops {
 
     /// Since when this node lacks the root key, in RFC 3339; none when it has it.
     fn sealed_since(&self) -> Option<String> {
-        let sealed = self.node.crypto.is_sealed();
+        let sealed = self.node.is_sealed();
         sealed.then(|| rfc3339(self.began_ms).unwrap_or_default())
     }
 
@@ -99,6 +99,9 @@ async fn ready(State(ops): State<Ops>) -> (StatusCode, String) {
     if !ops.ready.load(Ordering::Acquire) || ops.has_stopped() {
         return (unavailable, "not ready\n".to_owned());
     }
+    if let Err(sealed) = ops.node.check_manual_seal() {
+        return (unavailable, format!("not ready: {sealed}\n"));
+    }
     match ops.sealed_since() {
         Some(since) => (unavailable, format!("not ready: {}\n", sealed(&since))),
         None => (StatusCode::OK, "ready\n".to_owned()),
@@ -118,7 +121,7 @@ async fn health(State(ops): State<Ops>) -> ([(HeaderName, &'static str); 1], Str
         "node": ops.node.id.0,
         "role": role(status.role),
         "leader": status.leader.map(|leader| leader.0),
-        "sealed": ops.node.crypto.is_sealed(),
+        "sealed": ops.node.is_sealed(),
         "sealed_since": ops.sealed_since(),
         "audit_available": ops.node.audit.is_available(),
         "applied_index": status.applied_index,

@@ -80,3 +80,12 @@ permit (
 ) when {
   principal has role && principal.role == "core"
 };
+
+@id("ward:gateway-reports-orders")
+permit (
+  principal is Ward::Gateway,
+  action in [
+    Ward::Action::"ReportOrders"
+  ],
+  resource
+);

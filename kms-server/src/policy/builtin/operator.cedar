@@ -213,3 +213,49 @@ permit (
   ],
   resource
 );
+
+@id("ward:operator-manages-seals")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"ReadSeals",
+    Ward::Action::"AddSeal",
+    Ward::Action::"ProveSeal",
+    Ward::Action::"RemoveSeal",
+    Ward::Action::"RotateKeyRing"
+  ],
+  resource
+);
+
+@id("ward:operator-seals-the-cluster")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"SealCluster",
+    Ward::Action::"UnsealCluster"
+  ],
+  resource
+);
+
+@id("ward:operator-manages-backups")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"SaveBackup",
+    Ward::Action::"ReadBackups",
+    Ward::Action::"ConfirmBackup",
+    Ward::Action::"DeleteBackup"
+  ],
+  resource
+);
+
+@id("ward:operator-destroys-keys")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"ScheduleDestruction",
+    Ward::Action::"CancelDestruction",
+    Ward::Action::"ReadDestructions"
+  ],
+  resource
+);

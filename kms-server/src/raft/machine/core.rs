@@ -100,6 +100,11 @@ impl AppliedState {
         self.state.pin(applied)
     }
 
+    /// Calls `read` between two entries, with the position of the first. Apply waits meanwhile.
+    pub(crate) fn between_entries<T>(&self, read: impl FnOnce(&AppliedPosition) -> T) -> T {
+        read(self.store().applied())
+    }
+
     /// Applies entries in order: each to the index in memory, then all of them to sled. Then they
     /// are published and answered.
     ///

@@ -6,6 +6,7 @@
 
 mod builder;
 mod core;
+mod journal;
 #[cfg(test)]
 mod measure;
 pub(crate) mod pin;

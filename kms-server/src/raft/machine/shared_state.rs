@@ -10,6 +10,7 @@ use std::sync::{
 
 use tokio::sync::{broadcast, watch};
 
+use super::journal::Journal;
 use super::pin::SnapshotPin;
 use crate::raft::AppliedPosition;
 use crate::raft::limits::CHANGES_MAX;
@@ -24,6 +25,8 @@ pub(crate) struct SharedState {
     devices_index: AtomicU64,
     changes: broadcast::Sender<Change>,
     pins: Mutex<Vec<Weak<SnapshotPin>>>,
+    /// What the next increment of a backup must have.
+    pub(crate) journal: Journal,
 }
 
 impl SharedState {
@@ -35,6 +38,7 @@ impl SharedState {
             devices_index: AtomicU64::new(applied.index()),
             changes: broadcast::Sender::new(CHANGES_MAX),
             pins: Mutex::default(),
+            journal: Journal::default(),
         }
     }
 
@@ -74,6 +78,7 @@ impl SharedState {
         if events.iter().any(is_waited_for) {
             self.devices_index.store(log_index, Ordering::Release);
         }
+        self.journal.note(&writes, log_index);
         // Points are pinned in order with this. The last handle of a pin may be dropped here: after
         // the lock, because it may have to free a whole index.
         let pins = self.live_pins();
@@ -103,6 +108,7 @@ impl SharedState {
 
     /// Replaces the whole state by a snapshot's.
     pub(crate) fn replace(&self, new: Index, applied: &AppliedPosition) {
+        self.journal.forget_through(applied.index());
         let old = {
             let mut index = self.index_mut();
             let old = Arc::new(std::mem::replace(&mut *index, new));
@@ -163,6 +169,8 @@ fn event_of(id: &RecordId) -> Option<Event> {
         RecordId::Acknowledgement(device_id, _) => Some(Event::Acknowledged(device_id.clone())),
         RecordId::FormerGateway(gateway_id) => Some(Event::FormerGateway(gateway_id.clone())),
         RecordId::Policy(_) => Some(Event::Policy),
+        // Caches must drop every key.
+        RecordId::ManualSeal => Some(Event::Everything),
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
         RecordId::Identity(role, id) | RecordId::Incarnation(role, id) => {
             Some(Event::Identity(*role, id.clone()))
@@ -201,6 +209,15 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::ArchiveReport(_)
         | RecordId::KeyCensus(..)
         | RecordId::AnchoredArchives(_)
-        | RecordId::HeldKeys(_) => None,
+        | RecordId::HeldKeys(_)
+        | RecordId::KeyRing
+        | RecordId::DepartedNode(_)
+        | RecordId::Changes
+        | RecordId::Backup(_)
+        | RecordId::Destruction(..)
+        | RecordId::DestructionDue(..)
+        | RecordId::UncertifiedDestruction(..)
+        | RecordId::LastUse(..)
+        | RecordId::AwaitedOrders(_) => None,
     }
 }

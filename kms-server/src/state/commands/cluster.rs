@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::{PutPolicy, sealed};
 use crate::state::context::ApplyContext;
 use crate::state::{
-    ClusterRecord, IdentityKey, IdentityRecord, IdentityState, NodeId, NodeRecord, Outcome, Record,
-    RecordId, RecordPath, Refusal, Role, SealWrap, SpkiHash,
+    ClusterRecord, DepartedNode, FORMAT_BACKUPS, IdentityKey, IdentityRecord, IdentityState,
+    NodeId, NodeRecord, Outcome, Record, RecordId, RecordPath, Refusal, Role, SealWrap, SpkiHash,
 };
 
 /// Everything a new cluster starts from.
@@ -99,7 +99,7 @@ impl Genesis {
 }
 
 impl FirstIdentity {
-    fn to_record(&self) -> IdentityRecord {
+    pub(in crate::state) fn to_record(&self) -> IdentityRecord {
         IdentityRecord {
             role: self.role,
             id: self.id.clone(),
@@ -201,6 +201,18 @@ impl RemoveNode {
             return Err(Refusal::LastNode);
         }
         context.writes.remove(RecordId::Node(self.node_id));
+        if context.index.format_version() >= FORMAT_BACKUPS
+            && let Some(ring) = context.index.key_ring()
+        {
+            let departed = Record::DepartedNode(DepartedNode {
+                node_id: self.node_id,
+                departed_ms: context.now_ms,
+                erased_below: ring.erased_below_at(self.node_id),
+            });
+            context
+                .writes
+                .put(RecordId::DepartedNode(self.node_id), departed);
+        }
         // The revoked identity stays for ever: it is how others know that this node was one. Its
         // id is never given again, for ids are counted upwards.
         let id = self.node_id.to_string();

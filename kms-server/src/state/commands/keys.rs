@@ -378,6 +378,9 @@ impl SetKeyState {
             .index
             .key(&self.key_id)
             .ok_or(Refusal::KeyNotFound)?;
+        if self.state == KeyState::Enabled && context.index.destruction(self.key_id, 0).is_some() {
+            return Err(Refusal::Destroyed);
+        }
         if key.state != self.state {
             let mut key = key.clone();
             key.state = self.state;
@@ -417,6 +420,11 @@ impl SetVersionState {
         let key = index.key(&self.key_id).ok_or(Refusal::KeyNotFound)?;
         let version = index.key_version(&self.key_id, number);
         let version = version.ok_or(Refusal::VersionNotFound)?;
+        let destruction = |version| index.destruction(self.key_id, version);
+        if self.state == KeyState::Enabled && destruction(0).or(destruction(self.version)).is_some()
+        {
+            return Err(Refusal::Destroyed);
+        }
         if version.state != self.state {
             let (mut key, mut version) = (key.clone(), version.clone());
             version.state = self.state;

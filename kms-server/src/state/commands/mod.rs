@@ -12,15 +12,19 @@
 pub(crate) mod approvals;
 mod archives;
 mod audit;
+mod backups;
 mod cluster;
 mod containment;
+mod destructions;
 mod devices;
 mod gateways;
 mod identities;
 pub(crate) mod imports;
 mod incarnations;
 mod key_names;
+mod key_ring;
 mod keys;
+mod orders;
 pub(crate) mod policies;
 mod quotas;
 mod revision;
@@ -39,12 +43,16 @@ pub use archives::{
 };
 pub(crate) use archives::{REPORT_KEYS_MAX, REPORT_RANGES_MAX};
 pub use audit::{AnchorAudit, AuditHead};
+pub use backups::ChangeBackups;
 #[cfg(feature = "rehearse-upgrade")]
 pub use cluster::Rehearsal;
 pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode};
 pub(crate) use containment::SERVICES_MAX;
 pub use containment::{
     AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
+};
+pub use destructions::{
+    AdvanceDestruction, DestructionStep, KeyUse, RecordKeyUses, ScheduleDestruction,
 };
 pub use devices::{EnrollDevice, MoveDevice, ReenrollDevice};
 pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
@@ -53,10 +61,12 @@ pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertific
 pub use imports::{CreateImport, ImportKey};
 pub use key_names::{DeleteAlias, PutAlias, SetKeyLabels};
 pub(crate) use key_names::{check_delete, check_put};
+pub use key_ring::{AdvanceRotation, ChangeKeyRing, Rewrapped, SetManualSeal, StagedTerm};
 pub use keys::{
     CreateKey, CreateTypedKey, RotateKey, RotateSigningKey, SetKeyMinimum, SetKeyRotation,
     SetKeyState, SetVersionState,
 };
+pub use orders::{AdoptOrders, EndedGateway};
 pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
 use table::{none, urgent, waits};
@@ -174,7 +184,51 @@ commands! {
     /// Enrols a revoked device again.
     42 enroll_device_anew: ReenrollDevice(Box<ReenrollDevice>), 6, waits,
         |it, index| revision::device(index, &it.device_id);
+    /// Changes the seals, and may stage a term under a new root key.
+    43 change_key_ring: ChangeKeyRing(Box<ChangeKeyRing>), 7, waits, none;
+    /// Takes the next step of a rotation of terms.
+    44 advance_rotation: AdvanceRotation(AdvanceRotation), 7, waits, none;
+    /// Seals the cluster by hand, or undoes that.
+    45 set_manual_seal: SetManualSeal(SetManualSeal), 7, urgent, none;
+    /// Changes the list of backups.
+    46 change_backups: ChangeBackups(ChangeBackups), 7, waits, none;
+    /// Disables a key or version, and schedules its destruction.
+    47 schedule_destruction: ScheduleDestruction(ScheduleDestruction), 7, waits,
+        |it, index| revision::key(index, &it.key_id);
+    /// Cancels, executes or certifies a destruction.
+    48 advance_destruction: AdvanceDestruction(AdvanceDestruction), 7, |it| it.is_cancellation(),
+        |it, index| revision::key(index, &it.key_id);
+    /// Records when key versions were last used.
+    49 record_key_uses: RecordKeyUses(RecordKeyUses), 7, waits, none;
+    /// Adopts what a gateway knows from a former generation.
+    50 adopt_orders: AdoptOrders(AdoptOrders), 7, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    43 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    51 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+}
+
+impl Command {
+    /// Whether a backup is incomplete without it. The others record progress that is reported
+    /// again after a restore, or what no backup has.
+    pub(crate) fn needs_backup(&self) -> bool {
+        !matches!(
+            self.effective(),
+            Self::CreateJoinToken(_)
+                | Self::RecordCertificate(_)
+                | Self::AnnounceGateway(_)
+                | Self::AcknowledgeContainment(_)
+                | Self::SettleContainment(_)
+                | Self::ForgetGateway(_)
+                | Self::AnchorAudit(_)
+                | Self::CreateImport(_)
+                | Self::RequestApproval(_)
+                | Self::ApproveRequest(_)
+                | Self::RejectRequest(_)
+                | Self::ReportArchive(_)
+                | Self::AnchorArchive(_)
+                | Self::AdvanceRotation(_)
+                | Self::ChangeBackups(_)
+                | Self::RecordKeyUses(_)
+        )
+    }
 }

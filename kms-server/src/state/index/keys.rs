@@ -17,6 +17,13 @@ impl Index {
             .or_else(|| self.key(&self.alias(name)?.key_id?))
     }
 
+    /// How many keys there are.
+    pub fn keys_count(&self) -> usize {
+        let first = Bound::Included(RecordId::Key(KeyId::from_bytes([0; 16])));
+        let last = Bound::Included(RecordId::Key(KeyId::from_bytes([0xff; 16])));
+        self.range((first, last)).count()
+    }
+
     /// An alias, or what a deleted one left.
     pub fn alias(&self, name: &str) -> Option<&AliasRecord> {
         let Record::Alias(found) = self.get(&RecordId::Alias(name.to_owned()))? else {

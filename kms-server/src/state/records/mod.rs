@@ -6,13 +6,16 @@
 pub(crate) mod approvals;
 pub(crate) mod archives;
 pub(crate) mod audit;
+pub(crate) mod backups;
 pub(crate) mod cluster;
 pub(crate) mod containment;
+pub(crate) mod destructions;
 pub(crate) mod id;
 pub(crate) mod idempotency;
 pub(crate) mod identities;
 pub(crate) mod imports;
 pub(crate) mod incarnations;
+pub(crate) mod key_ring;
 pub(crate) mod keys;
 pub(crate) mod outcome;
 pub(crate) mod policies;
@@ -24,10 +27,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     AliasRecord, AnchoredArchives, ApprovalId, ApprovalRecord, ArchiveReport, AuditAnchors,
-    ClusterRecord, ContainmentRecord, Counters, DeviceRecord, GatewayRecord, HeldKey,
-    IdempotencyRecord, IdentityRecord, ImportId, ImportRecord, IncarnationRecord, KeyCensus,
-    KeyRecord, KeyRotation, KeyTraits, Labels, NodeId, NodeRecord, Operators, PolicyRecord,
-    QuotaRecord, RevokedGateway, RewrapProgress, RewrapRecord, Role, TokenRecord, VersionRecord,
+    BackupId, BackupRecord, ClusterRecord, ContainmentRecord, Counters, DepartedNode,
+    DestructionRecord, DeviceRecord, GatewayRecord, HeldKey, IdempotencyRecord, IdentityRecord,
+    ImportId, ImportRecord, IncarnationRecord, KeyCensus, KeyRecord, KeyRingRecord, KeyRotation,
+    KeyTraits, Labels, ManualSeal, NodeId, NodeRecord, Operators, PolicyRecord, QuotaRecord,
+    RevokedGateway, RewrapProgress, RewrapRecord, Role, Sealed, TokenRecord, VersionRecord,
 };
 
 /// Where a record is found. The order of the variants is the order of a snapshot.
@@ -121,6 +125,26 @@ pub enum RecordId {
     Incarnation(Role, String),
     /// The keys that gateways have for a device.
     HeldKeys(String),
+    /// The seals and terms; none while they are as the cluster began.
+    KeyRing,
+    /// That the cluster is sealed by hand.
+    ManualSeal,
+    /// A node that was removed or lost.
+    DepartedNode(NodeId),
+    /// How many changes there were that a backup must have.
+    Changes,
+    /// A backup.
+    Backup(BackupId),
+    /// The destruction of a version; with version 0, of a whole key.
+    Destruction(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// When the material of such a destruction is deleted.
+    DestructionDue(u64, #[serde(with = "super::wire::id16")] KeyId, u32),
+    /// That its material is deleted and it has no certificate yet.
+    UncertifiedDestruction(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// When a version was last used.
+    LastUse(#[serde(with = "super::wire::id16")] KeyId, u32),
+    /// That a gateway has not reported its orders since the restore.
+    AwaitedOrders(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -215,4 +239,84 @@ pub enum Record {
     Incarnation(IncarnationRecord),
     /// The keys that gateways have for a device, newest last.
     HeldKeys(Vec<HeldKey>),
+    /// The seals and terms.
+    KeyRing(Box<KeyRingRecord>),
+    /// Who sealed the cluster by hand.
+    ManualSeal(ManualSeal),
+    /// A node that was removed or lost.
+    DepartedNode(DepartedNode),
+    /// The count.
+    Changes(u64),
+    /// A backup.
+    Backup(Box<BackupRecord>),
+    /// A destruction.
+    Destruction(Box<DestructionRecord>),
+    /// Nothing but its id.
+    DestructionDue,
+    /// Nothing but its id.
+    UncertifiedDestruction,
+    /// Milliseconds since 1970-01-01 UTC.
+    LastUse(u64),
+    /// Nothing but its id.
+    AwaitedOrders,
+}
+
+impl RecordId {
+    /// Whether backups have this record. Tokens, approvals, imports and stored answers are valid
+    /// for a short time and in one generation only.
+    pub(crate) fn is_backed_up(&self) -> bool {
+        !matches!(
+            self,
+            Self::Idempotency(_)
+                | Self::IdempotencyExpiry(..)
+                | Self::Token(_)
+                | Self::TokenMakers(_)
+                | Self::Import(_)
+                | Self::ImportExpiry(..)
+                | Self::Approval(_)
+                | Self::ApprovalExpiry(..)
+        )
+    }
+}
+
+/// The field of a record that is sealed under a term, by reference or by mutable reference.
+macro_rules! sealed_field {
+    ($record:expr, $($borrow:tt)+) => {
+        match $record {
+            Record::Cluster(cluster) => Some($($borrow)+ cluster.ca_key),
+            Record::KeyVersion(version) => Some($($borrow)+ version.sealed),
+            Record::Device(device) => Some($($borrow)+ device.sealed),
+            Record::Policy(policy) => Some($($borrow)+ policy.sealed),
+            Record::Import(import) => Some($($borrow)+ import.sealed),
+            Record::Approval(approval) => Some($($borrow)+ approval.sealed),
+            // No wildcard: a new kind of sealed record that rotations miss would be lost.
+            Record::Counters(_) | Record::Key(_) | Record::KeyName(_) | Record::Identity(_)
+            | Record::Node(_) | Record::Token(_) | Record::Gateway(_) | Record::Idempotency(_)
+            | Record::IdempotencyExpiry | Record::Containment(_) | Record::Acknowledgement(_)
+            | Record::FormerGateway(_) | Record::AuditTrail(_) | Record::KeyTraits(_)
+            | Record::PublicKey(_) | Record::KeyLabels(_) | Record::Alias(_) | Record::KeyAlias
+            | Record::KeyRotation(_) | Record::RotationDue | Record::ImportExpiry
+            | Record::KeyOrigin | Record::ImportedMaterial(_) | Record::Quota(_)
+            | Record::ApprovalExpiry | Record::TokenMakers(_) | Record::Inviters(_)
+            | Record::PolicyEnd(_) | Record::PolicyEnding | Record::DeletedPolicy(_)
+            | Record::Rewrap(_) | Record::RunningRewrap | Record::RewrapProgress(_)
+            | Record::ArchiveReport(_) | Record::KeyCensus(_) | Record::AnchoredArchives(_)
+            | Record::Incarnation(_) | Record::HeldKeys(_) | Record::KeyRing(_)
+            | Record::ManualSeal(_) | Record::DepartedNode(_) | Record::Changes(_)
+            | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
+            | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders => None,
+        }
+    };
+}
+
+impl Record {
+    /// What it has that is sealed under a term; none for a destroyed version.
+    pub(crate) fn sealed(&self) -> Option<&Sealed> {
+        sealed_field!(self, &).filter(|sealed| !sealed.is_destroyed())
+    }
+
+    /// The same field, to replace it.
+    pub(crate) fn sealed_mut(&mut self) -> Option<&mut Sealed> {
+        sealed_field!(self, &mut)
+    }
 }

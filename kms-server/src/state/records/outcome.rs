@@ -144,4 +144,6 @@ pub enum Outcome {
     ArchiveAnchored,
     /// The device is assigned to the gateway.
     DeviceMoved,
+    /// The change is stored; the state has its result.
+    Stored,
 }

@@ -9,9 +9,10 @@ use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
 use kms_server::ca::CertificateRequest;
 use kms_server::config::ListenSection;
-use kms_server::seal::{FileSeal, SealId, SealWrap};
+use kms_server::seal::{EraseKeys, FileSeal, KeyRing, RootKey};
 use kms_server::state::commands::Genesis;
 use kms_server::state::{RecordPath, Sealed};
+use kms_server::state::{RootWrap, SealKind, SealRecord};
 use kms_server::{Config, seal};
 use tonic::transport::Channel;
 
@@ -290,23 +291,20 @@ pub(crate) struct ClustersOwn(pub(crate) kms_server::ca::Authority);
 impl ClustersOwn {
     pub(crate) fn open(cluster: &Cluster) -> Self {
         let begun: Genesis = postcard::from_bytes(&cluster.genesis).unwrap();
-        let first = |record: &[u8]| Sealed {
-            revision: 1,
-            record: record.to_vec(),
-        };
-        let wraps = begun.seal_wraps.iter().map(|wrap| {
-            let (kind, instance) = wrap.seal.split_once(':').unwrap();
-            SealWrap {
-                seal: SealId::new(kind, instance),
-                record: wrap.record.clone(),
-            }
-        });
-        let wraps: Vec<_> = wraps.collect();
         let file = FileSeal::open(&seal(cluster.dir.path())).unwrap();
-        let ring =
-            seal::unseal(&[&file], begun.cluster_id, &wraps, &first(&begun.key_ring)).unwrap();
+        let seals = [SealRecord {
+            name: begun.seal_wraps[0].seal.clone(),
+            kind: SealKind::File,
+            wrap: RootWrap::UnderSecret(begun.seal_wraps[0].record.clone()),
+            added_ms: 0,
+            proved_ms: 0,
+        }];
+        let root = RootKey::unwrap(begun.cluster_id, &seals, &file.secret().unwrap()).unwrap();
+        let mut ring = KeyRing::unwrap(root.into(), &Sealed::first(&begun.key_ring)).unwrap();
+        let erase_key = EraseKeys::new(&cluster.nodes[0].file.data_dir).load(2);
+        ring.load_term(2, &erase_key.unwrap().unwrap()).unwrap();
         let key = ring
-            .open(&RecordPath::ca_key(), &first(&begun.ca_key))
+            .open(&RecordPath::ca_key(), &Sealed::first(&begun.ca_key))
             .unwrap();
         Self(kms_server::ca::Authority::open(&begun.ca_certificates[0], key).unwrap())
     }

@@ -6,6 +6,7 @@
 
 mod callers;
 mod keys;
+mod recovery;
 mod requests;
 mod table;
 mod wire;

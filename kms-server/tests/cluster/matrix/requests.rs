@@ -11,6 +11,7 @@ use ward_proto::v1::{self, KeyRef};
 
 use super::callers::{Holder, Who};
 use super::keys::{MESSAGE, Made, Target};
+use super::recovery;
 use super::table::Row;
 
 /// What kind of key an RPC is for.
@@ -43,7 +44,10 @@ pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
         (None, "ward.admin.v1.DeviceAdminService") => device(row),
         (None, "ward.admin.v1.QuotaAdminService") => quota(row),
         (None, "ward.admin.v1.ApprovalAdminService") => approval(row),
-        (None, "ward.peer.v1.PeerService") => Vec::new(),
+        (None, "ward.peer.v1.PeerService" | "ward.peer.v1.KeyPeerService") => Vec::new(),
+        (None, service) if recovery::SERVICES.iter().any(|it| service.contains(it)) => {
+            recovery::request(method(row.path)).unwrap_or_else(|| unknown(row))
+        }
         (None, service) if service.starts_with("ward.admin.") => administration(row),
         (None, _) => other(row, holder),
     };
@@ -496,6 +500,7 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
         ("AcknowledgeContainment", _) => v1::AcknowledgeContainmentRequest {
             device_id: known,
             epoch: 7,
+            generation: 1,
         }
         .encode_to_vec(),
         ("ReportArchive", _) => {
@@ -520,7 +525,8 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
         .encode_to_vec(),
         (
             "ListKeys" | "ListAliases" | "ListDevices" | "GetClusterStatus" | "Watch"
-            | "RenewLease" | "ListAuditFiles" | "ReadAuditAnchors" | "ReadArchiveAnchors",
+            | "RenewLease" | "ReportOrders" | "ListAuditFiles" | "ReadAuditAnchors"
+            | "ReadArchiveAnchors",
             _,
         ) => Vec::new(),
         _ => unknown(row),

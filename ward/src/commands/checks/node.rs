@@ -28,7 +28,9 @@ pub(crate) fn report(path: &Path) -> Report {
         report.error("settings", problem);
     }
     data(&mut report, &file.data_dir);
-    seal(&mut report, &file.seal.file.path);
+    if let Some(section) = &file.seal.file {
+        seal(&mut report, &section.path);
+    }
     let listeners = [
         ("listen.api", &file.listen.api),
         ("listen.peer", &file.listen.peer),

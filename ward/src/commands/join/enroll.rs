@@ -103,7 +103,7 @@ async fn node(home: &ProcessFolder, arguments: &EnrollArguments) -> Result<Enrol
         return Err(no_host(home));
     }
     let config = Config::load(&settings).map_err(NodeError::from)?;
-    let seal = config.seal_file.clone();
+    let seal = config.seals.file.clone().unwrap_or_default();
     let joined = join_node(config, &arguments.endpoint, &arguments.token).await?;
     if let Some(file) = file {
         let members = &joined.members;

@@ -30,7 +30,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: InitArguments) -> Res
         );
         return Err(Failure::new(Reason::ALREADY_INITIALISED, sentence));
     }
-    let seal = config.seal_file.clone();
+    let seal = config.seals.file.clone().unwrap_or_default();
     let endpoint = endpoint(&config);
     let made = kms_server::init(InitOptions {
         config,

@@ -1,0 +1,162 @@
+//! ListBackups, ConfirmBackup and DeleteBackup, and what the cluster's status says of backups.
+
+use std::sync::Arc;
+
+use common::reason::Reason;
+use ward_proto::admin::v1::{
+    Backup, ConfirmBackupRequest, ConfirmBackupResponse, DeleteBackupRequest, DeleteBackupResponse,
+    ListBackupsRequest, ListBackupsResponse,
+};
+use ward_proto::v1::{BackupStatus, GatewayStatus};
+
+use crate::api::context::NodeContext;
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::request::RequestContext;
+use crate::api::write_tasks::blocking;
+use crate::backup::{self, BackupError};
+use crate::policy::Action;
+use crate::raft::ProposeError;
+use crate::state::commands::{ChangeBackups, Command};
+use crate::state::{BackupId, BackupRecord, Proposal, Refusal};
+
+/// Serves ListBackups.
+pub(crate) async fn list(
+    call: &RequestContext,
+    _: ListBackupsRequest,
+) -> Result<ListBackupsResponse, ApiError> {
+    let (replica, action) = (&call.node.replica, Action::ReadBackups);
+    call.authorize_read(call.record(action.name(), "cluster"), action)
+        .await?;
+    let mut backups: Vec<_> = replica.read(|index| index.backups().map(message).collect());
+    backups.sort_by_key(|backup| backup.index);
+    let applied = convert::applied(replica.applied_index());
+    Ok(ListBackupsResponse { backups, applied })
+}
+
+/// Serves ConfirmBackup.
+pub(crate) async fn confirm(
+    call: &RequestContext,
+    request: ConfirmBackupRequest,
+) -> Result<ConfirmBackupResponse, ApiError> {
+    let (action, id) = (Action::ConfirmBackup, parse_id(&request.backup_id)?);
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), &request.backup_id);
+    let command = Ok(Command::ChangeBackups(ChangeBackups::Verify(id)));
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let applied = convert::applied(call.finish(record, made).await?.0.index);
+    Ok(ConfirmBackupResponse { applied })
+}
+
+/// Serves DeleteBackup. A backup in the target is marked as incomplete first, and leaves the list
+/// only after its files are gone.
+pub(crate) async fn delete(
+    call: &RequestContext,
+    request: DeleteBackupRequest,
+) -> Result<DeleteBackupResponse, ApiError> {
+    let (node, action) = (&call.node, Action::DeleteBackup);
+    let backup_id = parse_id(&request.backup_id)?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), &request.backup_id);
+    record.order = request.forget.then(|| "forget".to_owned());
+    let stored = node.replica.read(|index| index.backup(&backup_id).cloned());
+    let name = stored
+        .as_ref()
+        .and_then(|stored| node.backups.name_in_target(stored));
+    let name = name.filter(|_| !request.forget);
+    let command = match name {
+        Some(_) => Ok(mark_incomplete(backup_id)),
+        None if request.forget || stored.is_none() => {
+            Ok(Command::ChangeBackups(ChangeBackups::Remove(backup_id)))
+        }
+        None => Err(ApiError::invalid(NOT_IN_TARGET)),
+    };
+    let mut made = propose_for_cluster(call, &intent, action, &mut record, command)
+        .await
+        .map(drop);
+    if let (Ok(()), Some(name)) = (&made, name) {
+        made = remove_files(node, backup_id, name).await;
+    }
+    call.finish(record, made).await?;
+    let applied = convert::applied(node.replica.applied_index());
+    Ok(DeleteBackupResponse { applied })
+}
+
+/// After this command nothing counts on the backup, and the leader deletes what is left of it.
+pub(crate) fn mark_incomplete(backup_id: BackupId) -> Command {
+    Command::ChangeBackups(ChangeBackups::Complete {
+        backup_id,
+        bytes: 0,
+        verified: false,
+    })
+}
+
+/// Deletes a backup from the target, then from the list.
+///
+/// # Errors
+/// When the target refuses, or as any write.
+pub(crate) async fn remove_files(
+    node: &Arc<NodeContext>,
+    id: BackupId,
+    name: &str,
+) -> Result<(), ApiError> {
+    let (own, name) = (Arc::clone(node), name.to_owned());
+    let removed = blocking(move || backup::remove(&own.backups.open_target()?, &name)).await;
+    removed.map_err(BackupError::Io)?;
+    let command = Command::ChangeBackups(ChangeBackups::Remove(id));
+    match node
+        .replica
+        .propose(Proposal::internal(sys::clock::wall_ms(), command))
+        .await
+    {
+        Ok(_) | Err(ProposeError::Refused(Refusal::BackupNotFound)) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// What the backups cover, as this node knows it.
+pub(crate) fn status(node: &NodeContext, gateways: &[GatewayStatus]) -> BackupStatus {
+    let (verified_through_ms, unsaved_changes) = node.replica.read(|index| {
+        let verified = index.backups().filter(|backup| backup.verified_ms > 0);
+        let through_ms = verified.map(|backup| backup.through.time_ms).max();
+        (through_ms.unwrap_or_default(), index.unsaved_changes())
+    });
+    let without_store = gateways.iter().filter(|gateway| {
+        let condition = gateway.health.as_ref().and_then(|it| it.condition.as_ref());
+        condition.is_some_and(|condition| condition.archive_without_store)
+    });
+    BackupStatus {
+        verified_through_ms,
+        unsaved_changes,
+        target: node.backups.target(),
+        failure: node.backups.failure(),
+        archives_without_store: without_store.map(|it| it.gateway_id.clone()).collect(),
+    }
+}
+
+fn message(backup: &BackupRecord) -> Backup {
+    Backup {
+        backup_id: hex::encode(backup.backup_id),
+        index: backup.snapshot.index,
+        created_ms: backup.snapshot.time_ms,
+        location: backup.location.clone(),
+        scheduled: backup.name.is_some(),
+        bytes: backup.bytes,
+        seals: backup.seals.clone(),
+        verified_ms: backup.verified_ms,
+        increments: backup.increments,
+        through_index: backup.through.index,
+    }
+}
+
+fn parse_id(text: &str) -> Result<BackupId, ApiError> {
+    let id = hex::decode(text)
+        .ok()
+        .and_then(|bytes| bytes.try_into().ok());
+    let message = "a backup's id has 16 hexadecimal digits; `ward backup list` shows them";
+    id.ok_or_else(|| ApiError::new(Reason::InvalidArgument, message))
+}
+
+const NOT_IN_TARGET: &str = "this backup is not in the leader's target; delete its file and all \
+                             copies yourself, then repeat with --forget";

@@ -1,0 +1,4 @@
+//! The verbs of backups.
+
+pub(crate) mod list;
+mod save;

@@ -1,0 +1,4 @@
+//! The verbs that destroy keys.
+
+pub(crate) mod changes;
+pub(crate) mod status;

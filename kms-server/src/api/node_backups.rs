@@ -1,0 +1,71 @@
+//! What a node knows of backups outside the replicated state.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use tokio::sync::Semaphore;
+
+use crate::backup::{Target, TargetSettings, full_name};
+use crate::config::BackupSchedule;
+use crate::state::BackupRecord;
+
+/// The schedule in its settings, and how the last attempt ended.
+pub(crate) struct NodeBackups {
+    pub(crate) schedule: Option<BackupSchedule>,
+    /// Backups that are being sent to operators; each pins the state in memory.
+    pub(crate) streams: Arc<Semaphore>,
+    failure: Mutex<String>,
+}
+
+impl NodeBackups {
+    pub(crate) fn new(schedule: Option<BackupSchedule>) -> Self {
+        Self {
+            schedule,
+            streams: Arc::new(Semaphore::new(STREAMS_MAX)),
+            failure: Mutex::default(),
+        }
+    }
+
+    /// The folder or URL of the target; empty without one.
+    pub(crate) fn target(&self) -> String {
+        match self.schedule.as_ref().map(|schedule| &schedule.target) {
+            Some(TargetSettings::Folder(dir)) => dir.display().to_string(),
+            Some(TargetSettings::Store(store)) => store.url.clone(),
+            None => String::new(),
+        }
+    }
+
+    /// Opens the target. Blocking.
+    pub(crate) fn open_target(&self) -> std::io::Result<Target> {
+        let schedule = self.schedule.as_ref();
+        Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)
+    }
+
+    /// The location of a scheduled backup with this name.
+    pub(crate) fn location(&self, name: &str) -> String {
+        format!(
+            "{}/{}",
+            self.target().trim_end_matches('/'),
+            full_name(name)
+        )
+    }
+
+    /// The name of a backup that is in this node's target.
+    pub(crate) fn name_in_target<'a>(&self, backup: &'a BackupRecord) -> Option<&'a str> {
+        let name = backup.name.as_deref();
+        name.filter(|name| self.location(name) == backup.location)
+    }
+
+    /// Why the last attempt to write to the target failed; empty if it succeeded.
+    pub(crate) fn failure(&self) -> String {
+        self.failure
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    pub(crate) fn set_failure(&self, failure: String) {
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+    }
+}
+
+const STREAMS_MAX: usize = 2;

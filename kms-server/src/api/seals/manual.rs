@@ -1,0 +1,40 @@
+//! SealCluster and UnsealCluster.
+
+use ward_proto::admin::v1::{
+    SealClusterRequest, SealClusterResponse, UnsealClusterRequest, UnsealClusterResponse,
+};
+
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::request::{RequestContext, finish_revocation};
+use crate::policy::Action;
+use crate::state::commands::{Command, SetManualSeal};
+
+/// Serves SealCluster. It succeeds also when the audit log cannot be written.
+pub(crate) async fn seal(
+    call: &RequestContext,
+    request: SealClusterRequest,
+) -> Result<SealClusterResponse, ApiError> {
+    let action = Action::SealCluster;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), "cluster");
+    let command = Ok(Command::SetManualSeal(SetManualSeal { sealed: true }));
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let applied = convert::applied(finish_revocation(&call.node, record, made).await?.index);
+    Ok(SealClusterResponse { applied })
+}
+
+/// Serves UnsealCluster.
+pub(crate) async fn unseal(
+    call: &RequestContext,
+    request: UnsealClusterRequest,
+) -> Result<UnsealClusterResponse, ApiError> {
+    let action = Action::UnsealCluster;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), "cluster");
+    let command = Ok(Command::SetManualSeal(SetManualSeal { sealed: false }));
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let applied = convert::applied(call.finish(record, made).await?.0.index);
+    Ok(UnsealClusterResponse { applied })
+}

@@ -1,0 +1,97 @@
+//! Why a backup cannot be written or read.
+
+use std::io;
+use std::path::PathBuf;
+
+use common::reason::Reason;
+
+use crate::seal::SealError;
+
+/// Why a backup cannot be written or read.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// It does not begin as one.
+    #[error("this is no backup of Ward; name a .wbk file, or a folder that has one")]
+    NotABackup,
+    /// It ends too early.
+    #[error("the backup is cut off; copy it again, or use another one")]
+    Cut,
+    /// A digest, the signature or the encryption does not match.
+    #[error("the backup is damaged or was changed: {0}; use another copy")]
+    Damaged(&'static str),
+    /// A newer program wrote it.
+    #[error(
+        "the backup has format {found}, this program knows up to {known}: run the newer version"
+    )]
+    Newer {
+        /// What it says.
+        found: u32,
+        /// What is understood.
+        known: u32,
+    },
+    /// An increment was named instead of its backup.
+    #[error("this is an increment; name the .wbk file next to it, or the folder")]
+    Increment,
+    /// A folder with backups of several clusters.
+    #[error("{0} has backups of several clusters; name one .wbk file")]
+    Ambiguous(PathBuf),
+    /// Something newer is known than what can be restored.
+    #[error(
+        "this backup reaches index {reaches}, and {newer} has index {known}: restore that or a \
+         whole copy of it, or accept the loss of what came later with --allow-older"
+    )]
+    Older {
+        /// The last index that it has.
+        reaches: u64,
+        /// The highest that is known.
+        known: u64,
+        /// The file that has it.
+        newer: PathBuf,
+    },
+    /// An increment is damaged or missing.
+    #[error(
+        "the backup is whole up to index {reaches}; {increment} is damaged, or an increment before \
+         it is missing: copy the increments again"
+    )]
+    Gap {
+        /// The last index that it has.
+        reaches: u64,
+        /// The first increment that cannot be used.
+        increment: PathBuf,
+    },
+    /// The seal is none of the backup's, or cannot be read.
+    #[error("the backup does not open with this seal; `ward backup inspect` lists its seals")]
+    Seal(#[source] SealError),
+    /// The node has not caught up with a rotation.
+    #[error("the key ring is being rotated; try again")]
+    Rotating,
+    /// The file system or the store.
+    #[error("the backup cannot be read or written")]
+    Io(#[source] io::Error),
+}
+
+impl BackupError {
+    /// The machine-readable reason.
+    #[must_use]
+    pub fn reason(&self) -> Reason {
+        match self {
+            Self::NotABackup | Self::Increment | Self::Ambiguous(_) => Reason::InvalidArgument,
+            Self::Cut | Self::Damaged(_) | Self::Gap { .. } => Reason::VerifyFailed,
+            Self::Newer { .. } => Reason::VersionNewer,
+            Self::Older { .. } => Reason::Conflict,
+            Self::Seal(_) => Reason::OpenFailed,
+            Self::Rotating => Reason::Unavailable,
+            Self::Io(error) if sys::file::is_full(error) => Reason::StorageFull,
+            Self::Io(_) => Reason::Storage,
+        }
+    }
+}
+
+impl From<io::Error> for BackupError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() == io::ErrorKind::UnexpectedEof {
+            true => Self::Cut,
+            false => Self::Io(error),
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! Backups: their files, and where they are stored. The node's jobs decide when one is written.
+//!
+//! A full backup is a snapshot at one index. Each increment has the records that changed since an
+//! earlier index, and needs the full backup that it belongs to.
+
+pub(crate) mod audit_files;
+mod chain;
+mod error;
+mod format;
+mod read;
+mod target;
+#[cfg(test)]
+mod target_tests;
+mod verify;
+mod write;
+
+pub use chain::{Backup, download};
+pub(crate) use chain::{full_name, increment_name, remove, scheduled_name};
+pub use error::BackupError;
+pub(crate) use format::Entry;
+pub use format::{Header, Manifest, SealSummary};
+pub use read::Inspected;
+pub use target::{Target, TargetSettings, Upload};
+pub use verify::Verified;
+pub(crate) use verify::{Contents, verify_written};
+pub(crate) use write::{Prepared, Source};

@@ -1,0 +1,58 @@
+//! What background jobs share: their pauses, and a time that one wrong clock does not change.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use crate::api::context::NodeContext;
+use crate::state::FORMAT_BACKUPS;
+
+/// Waits; returns false at once when the node drains.
+pub(super) async fn pause(node: &NodeContext, time: Duration) -> bool {
+    tokio::select! {
+        biased;
+        () = node.draining.cancelled() => false,
+        () = tokio::time::sleep(time) => true,
+    }
+}
+
+/// Whether this node leads with an open key ring, and all members know backups and rotations.
+pub(super) fn leads_unsealed(node: &NodeContext) -> bool {
+    !node.crypto.is_sealed() && node.replica.format_version() >= FORMAT_BACKUPS && node.leads()
+}
+
+/// The time by most voters' wall clocks; none if fewer than most of them answer.
+pub(super) async fn agreed_ms(node: &NodeContext) -> Option<u64> {
+    let members = node.replica.status().members;
+    let voters: Vec<_> = members.into_iter().filter(|member| member.voter).collect();
+    let requests = voters.iter().map(async |voter| match voter.node_id {
+        own if own == node.id => Some(sys::clock::wall_ms()),
+        other => node.peers.wall_ms(other, &voter.member).await,
+    });
+    let clocks = join_all(requests).await.into_iter().flatten().collect();
+    agreed(clocks, voters.len())
+}
+
+/// The median clock, or the lower one of two: rotating slightly late does no harm.
+fn agreed(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
+    clocks.sort_unstable();
+    let middle = clocks.len().checked_sub(1)? / 2;
+    (clocks.len() > voters / 2).then(|| clocks[middle])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::agreed;
+
+    #[test]
+    fn one_wrong_clock_of_three_changes_nothing() {
+        for wrong in [NOW + YEAR, 0] {
+            let clocks = agreed(vec![NOW, wrong, NOW + 7], 3).unwrap();
+            assert!((NOW..=NOW + 7).contains(&clocks), "{wrong}");
+        }
+        // Of two clocks, either may be wrong: the later one is not used.
+        assert_eq!(agreed(vec![NOW + YEAR, NOW], 3), Some(NOW));
+        assert_eq!(agreed(vec![NOW + YEAR, NOW], 2), Some(NOW));
+        assert_eq!(agreed(vec![NOW], 1), Some(NOW));
+    }
+}

@@ -1,0 +1,178 @@
+//! Makes the first node of a new generation from a backup, without any network.
+//!
+//! The identity file is written last. Until then the directory is no node's, and the restore can be
+//! repeated, wherever it was interrupted.
+
+use common::generation::Generation;
+
+use crate::backup::{Backup, BackupError};
+use crate::config::Config;
+use crate::node::error::file_error;
+use crate::node::identity_file::IdentityFile;
+use crate::node::init::{FirstIdentities, open_or_create, store_erase_key};
+use crate::node::layout::Layout;
+use crate::node::{Initialized, NodeError, Operator};
+use crate::raft::{self, Member};
+use crate::seal::{RootKey, SealSecret, SealSettings};
+use crate::state::restore::NewGeneration;
+use crate::state::{Index, KeyRingRecord, NodeId, SealKind, SealRecord};
+
+/// What is restored, and where.
+pub struct RestoreOptions {
+    /// The settings of the first node. If they name a file seal and no seal of the backup opens
+    /// here, that file becomes a seal; it is made when it does not exist.
+    pub config: Config,
+    /// The backup.
+    pub backup: Backup,
+    /// The secret of one of its seals.
+    pub secret: SealSecret,
+    /// An operator who gets a new key, or is new.
+    pub operator: Operator,
+    /// Whether it is restored although something newer is next to it.
+    pub allow_older: bool,
+    /// The lowest number of the new generation, for when the folder does not show all former ones.
+    pub generation_min: Generation,
+}
+
+/// What [`restore`] made.
+#[derive(Debug)]
+pub struct Restored {
+    /// The cluster, its node and its operator.
+    pub initialized: Initialized,
+    /// The new generation.
+    pub generation: Generation,
+    /// The last index that the backup had. Later writes are lost.
+    pub index: u64,
+    /// The time of that index, milliseconds since 1970-01-01 UTC.
+    pub time_ms: u64,
+    /// How many keys it has.
+    pub keys: u64,
+    /// How many devices.
+    pub devices: u64,
+    /// The name of the file seal that was added, if one was.
+    pub added_seal: Option<String>,
+    /// Whether the folder of the backup now shows this generation. If not, a second restore from it
+    /// needs a higher `generation_min`.
+    pub is_marked: bool,
+    /// Whether the cluster was sealed by hand, and still is.
+    pub sealed_by_hand: bool,
+}
+
+/// Restores a backup into a directory that is no node's. [`crate::run`] then serves it, and the
+/// other nodes join as usual.
+///
+/// # Errors
+/// When the directory belongs to a cluster, the backup does not open or is older than a known one,
+/// or a file cannot be written.
+pub async fn restore(options: RestoreOptions) -> Result<Restored, NodeError> {
+    let made = tokio::task::spawn_blocking(move || restore_blocking(&options)).await;
+    made.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
+}
+
+fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
+    let (backup, layout) = (&options.backup, Layout::new(&options.config.data_dir));
+    let generation = check(options, &layout)?;
+    let (opened, mut state) = backup.load(&options.secret)?;
+    layout.create()?;
+    let _lock = layout.acquire_lock()?;
+    let now_ms = sys::clock::wall_ms();
+    let node_id = first_node_id(&state, generation);
+    let node = (node_id, &options.config);
+    let first = FirstIdentities::issue(&opened.authority, node, &options.operator, now_ms)?;
+    let mut key_ring = state
+        .key_ring()
+        .ok_or(BackupError::Damaged("it has no cluster"))?;
+    let added_seal = add_file_seal(&options.config.seals, &opened.root, &mut key_ring, now_ms)?;
+    let member = Member {
+        addresses: first.node.addresses.clone(),
+        public_key: first.node.public_key.clone(),
+    };
+    let new = NewGeneration {
+        node: first.node,
+        identities: first.identities,
+        key_ring,
+        backups: backup.records(now_ms)?,
+        now_ms,
+    };
+    new.apply(&mut state);
+    for (term, record) in &opened.erase_keys {
+        store_erase_key(layout.root(), *term, record)?;
+    }
+    raft::seed(
+        layout.root(),
+        (node_id, member),
+        generation.first_index(),
+        &state,
+    )
+    .map_err(|error| file_error(layout.root().to_owned(), "cannot take the state", error))?;
+    let is_marked = backup.mark_restored(generation).is_ok();
+    let cluster_id = opened.root.cluster();
+    IdentityFile::new(cluster_id, node_id).store(layout.root())?;
+    Ok(Restored {
+        initialized: Initialized {
+            cluster_id: cluster_id.to_string(),
+            node_id: node_id.0,
+            operator_certificate_der: first.operator_der,
+            ca_der: vec![opened.authority.certificate().to_vec()],
+        },
+        generation,
+        index: backup.last().index,
+        time_ms: backup.last().created_ms,
+        keys: state.keys_count() as u64,
+        devices: state.devices("").count() as u64,
+        added_seal,
+        is_marked,
+        sealed_by_hand: state.manual_seal().is_some(),
+    })
+}
+
+/// Refuses before anything is written, and returns the new generation.
+fn check(options: &RestoreOptions, layout: &Layout) -> Result<Generation, NodeError> {
+    if IdentityFile::load(layout.root())?.is_some() || layout.has_log() {
+        let path = layout.root().to_owned();
+        return Err(NodeError::AlreadyInitialised { path });
+    }
+    options.config.check_advertised()?;
+    let reaches = options.backup.last().index;
+    if let Some((known, newer)) = options.backup.newer().filter(|_| !options.allow_older) {
+        let newer = newer.to_owned();
+        return Err(BackupError::Older {
+            reaches,
+            known,
+            newer,
+        }
+        .into());
+    }
+    Ok(options.backup.next_generation().max(options.generation_min))
+}
+
+/// Generation 2 begins with node 101: nodes may have joined after the backup, and ids are never
+/// given twice.
+fn first_node_id(state: &Index, generation: Generation) -> NodeId {
+    let after_backup = (state.counters().next_node_id / NODE_IDS + 1) * NODE_IDS;
+    NodeId(after_backup.max(u64::from(generation.number() - 1) * NODE_IDS) + 1)
+}
+
+/// Lets the node start without a person, if its settings name a file for that.
+fn add_file_seal(
+    settings: &SealSettings,
+    root: &RootKey,
+    ring: &mut KeyRingRecord,
+    now_ms: u64,
+) -> Result<Option<String>, NodeError> {
+    let opens = settings.first_secret(&ring.seal_kinds()).is_ok();
+    let Some(path) = settings.file.as_ref().filter(|_| !opens) else {
+        return Ok(None);
+    };
+    let secret = open_or_create(path)?.secret()?;
+    ring.seals.push(SealRecord {
+        name: secret.name(),
+        kind: SealKind::File,
+        wrap: root.wrap(&secret).map_err(NodeError::Record)?,
+        added_ms: now_ms,
+        proved_ms: 0,
+    });
+    Ok(Some(secret.name()))
+}
+
+const NODE_IDS: u64 = 100;

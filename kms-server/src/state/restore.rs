@@ -1,0 +1,122 @@
+//! Turns the state of a backup into the first state of a new generation.
+
+use crate::state::commands::FirstIdentity;
+use crate::state::{
+    BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
+    IdentityState, Index, KeyRingRecord, NodeRecord, Record, RecordId, Role,
+};
+
+/// What the new generation has that the backup had not.
+pub(crate) struct NewGeneration {
+    /// Its only node.
+    pub(crate) node: NodeRecord,
+    /// That node's identity, and an operator's.
+    pub(crate) identities: Vec<FirstIdentity>,
+    /// The backup's, perhaps with one more seal.
+    pub(crate) key_ring: KeyRingRecord,
+    /// The backups that were found, the restored one among them.
+    pub(crate) backups: Vec<BackupRecord>,
+    /// Milliseconds since 1970-01-01 UTC.
+    pub(crate) now_ms: u64,
+}
+
+impl NewGeneration {
+    /// Changes the state of a backup.
+    pub(crate) fn apply(mut self, index: &mut Index) {
+        let mut counters = index.counters();
+        counters.time_ms = counters.time_ms.max(self.now_ms);
+        counters.identity_epoch += 1;
+        counters.next_node_id = self.node.node_id.0 + 1;
+        remove_nodes(index, &self.key_ring, counters.time_ms);
+        postpone_destructions(index, counters.time_ms);
+        await_orders(index);
+        if let Some(mut cluster) = index.cluster().cloned() {
+            cluster.format_version = FORMAT_VERSION;
+            index.put(RecordId::Cluster, Some(Record::Cluster(Box::new(cluster))));
+        }
+        // The restore is a change that no backup has, and increments must not follow the old one.
+        let changes = self.backups.iter().map(|backup| backup.through.changes);
+        let changes = changes.fold(index.changes(), u64::max) + 1;
+        self.key_ring.revision += 1;
+        self.key_ring.erased_by.clear();
+        let mut put = |id, record| drop(index.put(id, Some(record)));
+        put(RecordId::Counters, Record::Counters(counters));
+        put(RecordId::Changes, Record::Changes(changes));
+        put(RecordId::KeyRing, Record::KeyRing(Box::new(self.key_ring)));
+        put(
+            RecordId::Node(self.node.node_id),
+            Record::Node(Box::new(self.node)),
+        );
+        for identity in &self.identities {
+            let id = RecordId::Identity(identity.role, identity.id.clone());
+            put(id, Record::Identity(identity.to_record()));
+        }
+        for backup in self.backups {
+            put(
+                RecordId::Backup(backup.backup_id),
+                Record::Backup(Box::new(backup)),
+            );
+        }
+    }
+}
+
+/// Removes all nodes, as `RemoveNode` does.
+fn remove_nodes(index: &mut Index, ring: &KeyRingRecord, departed_ms: u64) {
+    let nodes: Vec<_> = index.nodes().map(|node| node.node_id).collect();
+    for node_id in nodes {
+        let id = node_id.to_string();
+        let identity = IdentityRecord {
+            role: Role::Node,
+            id: id.clone(),
+            state: IdentityState::Revoked,
+            keys: Vec::new(),
+        };
+        let departed = DepartedNode {
+            node_id,
+            departed_ms,
+            erased_below: ring.erased_below_at(node_id),
+        };
+        index.put_all(vec![
+            (RecordId::Node(node_id), None),
+            (
+                RecordId::Identity(Role::Node, id),
+                Some(Record::Identity(identity)),
+            ),
+            (
+                RecordId::DepartedNode(node_id),
+                Some(Record::DepartedNode(departed)),
+            ),
+        ]);
+    }
+}
+
+/// Gives every waiting destruction at least the shortest waiting period again: its cancellation may
+/// be among the writes that were lost.
+fn postpone_destructions(index: &mut Index, now_ms: u64) {
+    let earliest_ms = now_ms.saturating_add(u64::from(DESTRUCTION_WAIT_MIN_S) * 1_000);
+    let waiting = index.destructions().filter(|it| it.deletion.is_none());
+    let early: Vec<_> = waiting
+        .filter(|it| it.due_ms < earliest_ms)
+        .cloned()
+        .collect();
+    for mut destruction in early {
+        let (key_id, version) = (destruction.key_id, destruction.version);
+        let due = |due_ms| RecordId::DestructionDue(due_ms, key_id, version);
+        index.put(due(destruction.due_ms), None);
+        index.put(due(earliest_ms), Some(Record::DestructionDue));
+        destruction.due_ms = earliest_ms;
+        let record = Record::Destruction(Box::new(destruction));
+        index.put(RecordId::Destruction(key_id, version), Some(record));
+    }
+}
+
+/// Lets each accepted gateway report its orders once.
+fn await_orders(index: &mut Index) {
+    let gateways = index.identities(Role::Gateway);
+    let accepted = gateways.filter(|gateway| gateway.state == IdentityState::Active);
+    let awaited = accepted.map(|gateway| RecordId::AwaitedOrders(gateway.id.clone()));
+    let writes = awaited
+        .map(|id| (id, Some(Record::AwaitedOrders)))
+        .collect();
+    index.put_all(writes);
+}

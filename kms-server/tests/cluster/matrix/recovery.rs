@@ -1,0 +1,59 @@
+//! A request for each RPC of seals, backups and destruction.
+
+use prost::Message;
+use ward_proto::admin::v1 as admin;
+use ward_proto::v1::KeyRef;
+use ward_proto::v1::key_ref::By;
+
+/// Parts of the names of their services.
+pub(super) const SERVICES: [&str; 3] = ["Seal", "Backup", "Destruction"];
+
+pub(super) fn request(method: &str) -> Option<Vec<u8>> {
+    let (name, backup_id) = ("shares:0707070707070707".to_owned(), "07".repeat(8));
+    let by = Some(By::Name("device/mon-spare".to_owned()));
+    let (key, write) = (Some(KeyRef { by }), None);
+    Some(match method {
+        "AddSeal" => admin::AddSealRequest {
+            kind: admin::SealKind::Shares.into(),
+            threshold: 2,
+            count: 3,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "ProveSeal" => admin::ProveSealRequest {
+            name,
+            shares: Vec::new(),
+        }
+        .encode_to_vec(),
+        "RemoveSeal" => admin::RemoveSealRequest {
+            name,
+            force: true,
+            write,
+        }
+        .encode_to_vec(),
+        "ConfirmBackup" => admin::ConfirmBackupRequest { backup_id, write }.encode_to_vec(),
+        "DeleteBackup" => admin::DeleteBackupRequest {
+            backup_id,
+            forget: true,
+            write,
+        }
+        .encode_to_vec(),
+        "ScheduleDestruction" => admin::ScheduleDestructionRequest {
+            key,
+            wait_s: 30 * 86_400,
+            force: true,
+            ..Default::default()
+        }
+        .encode_to_vec(),
+        "CancelDestruction" => admin::CancelDestructionRequest {
+            key,
+            key_version: 0,
+            write,
+        }
+        .encode_to_vec(),
+        "DescribeDestructions" => admin::DescribeDestructionsRequest { key }.encode_to_vec(),
+        "ListSeals" | "RotateKeyRing" | "SealCluster" | "UnsealCluster" | "SaveBackup"
+        | "ListBackups" => Vec::new(),
+        _ => return None,
+    })
+}
