@@ -4,6 +4,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use common::identity::IdentityDir;
 use kms_client::Client;
 
 use crate::arguments::GlobalOptions;
@@ -13,18 +14,22 @@ use crate::node_names::NodeNames;
 /// Opens the client of the data directory, bound to `--node` where that was given.
 pub(crate) fn client(global: &GlobalOptions) -> Result<Client, Failure> {
     let dir = &global.data_dir;
-    let mut identity = false;
-    for key in ["key.pem", "operator/key.pem", "tls/key.pem"] {
-        identity |= is_there(&dir.join(key))?;
-    }
-    if !identity {
-        return Err(no_cluster(dir, "no identity"));
-    }
-    let mut builder = Client::builder().dir(dir);
+    let mut builder = Client::builder().dir(identity_dir(global)?.path());
     if let Some(node) = global.node {
         builder = builder.only_node(NodeNames::load(dir)?.id_of(node)?);
     }
     Ok(builder.open()?)
+}
+
+/// The identity folder in the data directory.
+pub(crate) fn identity_dir(global: &GlobalOptions) -> Result<IdentityDir, Failure> {
+    let dir = &global.data_dir;
+    for folder in [dir.clone(), dir.join("operator"), dir.join("tls")] {
+        if is_there(&folder.join("key.pem"))? {
+            return Ok(IdentityDir::new(folder));
+        }
+    }
+    Err(no_cluster(dir, "no identity"))
 }
 
 /// Whether a file exists; an error where this user may not read the folder.

@@ -22,6 +22,15 @@ pub(crate) fn written(duration: Duration, units: &str) -> String {
     }
 }
 
+/// Writes a duration in days, hours, minutes or seconds, rounded down to at least 2 of the unit.
+pub(crate) fn approximate(duration: Duration) -> String {
+    let seconds = duration.as_secs();
+    match UNITS[1..].iter().find(|(_, unit_s)| seconds >= 2 * unit_s) {
+        Some((unit, unit_s)) => format!("{}{unit}", seconds / unit_s),
+        None => format!("{seconds}s"),
+    }
+}
+
 /// A year is 365 days.
 const UNITS: [(char, u64); 5] = [
     ('y', 365 * 24 * 60 * 60),
@@ -64,6 +73,12 @@ mod tests {
         ] {
             assert_eq!(read(text, "smhd", DAY), None, "{text}");
         }
+    }
+
+    #[test]
+    fn an_age_is_rounded_down() {
+        let all = [0, 119, 120, 7_199, 172_800].map(|it| approximate(Duration::from_secs(it)));
+        assert_eq!(all, ["0s", "119s", "2m", "119m", "2d"]);
     }
 
     #[test]

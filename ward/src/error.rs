@@ -190,6 +190,12 @@ impl From<kms_server::NodeError> for Failure {
     }
 }
 
+impl From<kms_server::backup::BackupError> for Failure {
+    fn from(error: kms_server::backup::BackupError) -> Self {
+        Self::with_reason(&error.reason().to_string(), &error)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

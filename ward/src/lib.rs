@@ -23,6 +23,7 @@ pub(crate) mod ports;
 mod report;
 mod route;
 mod runtime;
+mod shares;
 mod stack;
 mod terminal;
 mod text;

@@ -5,6 +5,8 @@
 
 use std::path::Path;
 
+use common::identity::NodeId;
+
 use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};
 
@@ -38,6 +40,15 @@ impl NodeNames {
             Some(file) => file.number_of(id),
             None => Some(id),
         }
+    }
+
+    /// The names of these members, separated by commas.
+    pub(crate) fn list(&self, ids: &[NodeId]) -> String {
+        let name = |id: &NodeId| match self.number_of(id.0) {
+            Some(number) => format!("node-{number}"),
+            None => format!("member {}", id.0),
+        };
+        ids.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 }
 

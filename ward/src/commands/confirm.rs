@@ -72,7 +72,8 @@ pub(super) async fn confirm_gateway(
     confirm(id)
 }
 
-fn is_at_terminal() -> bool {
+/// Whether a person can be asked.
+pub(super) fn is_at_terminal() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 

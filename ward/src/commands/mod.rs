@@ -4,11 +4,13 @@
 mod approvals;
 mod archives;
 mod audit;
+mod backups;
 pub(crate) mod checks;
 mod cluster;
 mod confirm;
 mod crypto;
 mod devices;
+mod endpoints;
 pub(crate) mod gateway_socket;
 mod gateways;
 mod hints;
@@ -19,6 +21,7 @@ mod nodes;
 mod policies;
 mod quotas;
 mod redact;
+mod seals;
 mod serve;
 #[cfg(test)]
 mod tests;
@@ -63,6 +66,10 @@ pub(crate) use policies::{
 pub(crate) use quotas::QuotaVerb;
 pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
+use self::backups::BackupVerb;
+use self::endpoints::EndpointsVerb;
+use self::seals::SealArguments;
+use self::seals::unseal::UnsealArguments;
 use crate::arguments::GlobalOptions;
 use crate::client::{client, no_cluster};
 use crate::context::gather;
@@ -99,7 +106,7 @@ pub(crate) enum Verb {
     Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
     /// Check that this host can run Ward; exits with 1 when a check fails.
     Doctor(DoctorArguments),
-    /// Create a new cluster and its first node on this host.
+    /// Create a new cluster and its first node on this host, or restore one from a backup.
     Init(InitArguments),
     /// Invite hosts, applications and people into the cluster.
     #[command(subcommand)]
@@ -142,6 +149,19 @@ pub(crate) enum Verb {
     /// Show the cluster, change its leader, revoke gateways.
     #[command(subcommand)]
     Cluster(ClusterVerb),
+    /// Save, check, list and restore backups of the cluster.
+    #[command(subcommand)]
+    Backup(BackupVerb),
+    /// Manage the seals of the root key. Without a command: stop all use of keys at once.
+    ///
+    /// `ward seal` alone is for emergencies. It stops all use of keys on all nodes, also across
+    /// restarts, until `ward unseal`. Gateways follow their fail mode meanwhile.
+    Seal(SealArguments),
+    /// Undo `ward seal`; or with --shares, enter a share for nodes that started sealed.
+    Unseal(UnsealArguments),
+    /// Point an identity or a gateway at other nodes, as after a restore.
+    #[command(subcommand)]
+    Endpoints(EndpointsVerb),
     /// Read what the gateways archived.
     #[command(subcommand)]
     Archive(ArchiveVerb),
@@ -191,6 +211,7 @@ impl Cli {
             Verb::Up(arguments) => arguments.conflict(),
             Verb::Device(verb) => verb.conflict(),
             Verb::Key(verb) => verb.conflict(),
+            Verb::Seal(arguments) => arguments.conflict(),
             Verb::Encrypt(EncryptArguments { context, .. })
             | Verb::Decrypt(DecryptArguments { context }) => gather(context).err(),
             #[cfg(feature = "demo")]
@@ -211,6 +232,9 @@ impl Cli {
             | Verb::Approval(_)
             | Verb::Quota(_)
             | Verb::Cluster(_)
+            | Verb::Backup(_)
+            | Verb::Unseal(_)
+            | Verb::Endpoints(_)
             | Verb::Archive(_)
             | Verb::Audit(_)
             | Verb::Completions(_)
@@ -257,7 +281,10 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Doctor(arguments) => {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }
-        Verb::Init(arguments) => runtime::block_on(join::init::run(&global, arguments)),
+        Verb::Init(arguments) => match arguments.as_restore() {
+            Some(arguments) => runtime::block_on(join::restore::run(&global, arguments)),
+            None => runtime::block_on(join::init::run(&global, arguments)),
+        },
         Verb::Token(TokenVerb::Create(arguments)) => {
             call_kms(&global, join::token::create(&global, arguments))
         }
@@ -282,6 +309,15 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Cluster(ClusterVerb::RevokeGateway(gateway)) => {
             call_kms(&global, gateways::revoke::run(&global, &gateway))
         }
+        Verb::Backup(verb) => run_backup(&global, verb),
+        Verb::Seal(arguments) => call_kms(&global, seals::run(&global, arguments)),
+        Verb::Unseal(arguments) => match &arguments.config {
+            Some(config) => seals::unseal::with_share(&global, config, arguments.at),
+            None => call_kms(&global, seals::unseal::by_hand(&global)),
+        },
+        Verb::Endpoints(EndpointsVerb::Set(arguments)) => {
+            runtime::block_on(endpoints::set(&global, arguments))
+        }
         Verb::Archive(verb) => run_archive(&global, verb),
         Verb::Audit(verb) => run_audit(&global, verb),
         Verb::Completions(arguments) => manual::completions(&arguments),
@@ -298,6 +334,19 @@ fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
         GatewayVerb::Drain(arguments) => gateways::admin::drain(arguments),
         GatewayVerb::Upgrade(arguments) => gateways::admin::upgrade(arguments),
         GatewayVerb::FirewallRules(arguments) => gateways::serve::rules(arguments),
+    }
+}
+
+fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
+    match verb {
+        BackupVerb::Save(arguments) => call_kms(global, backups::save::run(global, arguments)),
+        BackupVerb::List => call_kms(global, backups::list::run(global)),
+        BackupVerb::Delete(arguments) => call_kms(global, backups::delete::run(global, arguments)),
+        // These work without a cluster.
+        BackupVerb::Inspect { file } => backups::inspect::run(global, &file),
+        BackupVerb::Verify(arguments) => backups::verify::run(global, arguments),
+        BackupVerb::Download(arguments) => backups::download::run(global, arguments),
+        BackupVerb::Restore(arguments) => runtime::block_on(join::restore::run(global, arguments)),
     }
 }
 

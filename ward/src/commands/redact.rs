@@ -3,7 +3,7 @@
 
 use std::ffi::OsString;
 
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, CommandFactory};
 use envelope::token::PREFIX;
 
@@ -34,6 +34,11 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
             refusal.remove(ContextKind::Suggested);
         }
     }
+    if refusal.use_stderr() && args.iter().any(|arg| has_share(arg)) {
+        // Its groups may be arguments of their own.
+        let problem = "a share is never an argument: the command reads it from standard input";
+        return Cli::command().error(ErrorKind::InvalidValue, problem);
+    }
     match refusal.to_string().contains(PREFIX) {
         true => Cli::command().error(
             refusal.kind(),
@@ -42,6 +47,13 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
         ),
         false => refusal,
     }
+}
+
+/// Whether an argument has the beginning of a share, with its first group or alone.
+fn has_share(arg: &str) -> bool {
+    let value = arg.rsplit('=').next().unwrap_or(arg).to_ascii_uppercase();
+    let mut groups = value.split(['-', ' ']);
+    groups.next() == Some("WARD1") && groups.next().is_none_or(|group| group.len() == 5)
 }
 
 /// The word in the verb's place: the first that is neither an option of the whole tool nor the
@@ -101,6 +113,8 @@ mod tests {
             "ward enroll --endpoint wardj1.SECRET",
             "ward enroll --ca-sha256 wardj1.SECRET",
             "ward wardj1.SECRET",
+            "ward unseal --shares WARD1-ABCDE-SECRET",
+            "ward backup verify f --shares=ward1-abcde-SECRET",
             "ward encrypt --key k SECRET",
             "ward encrypt --key k --context SECRET",
             "ward encrypt --key k --context ward:dk=SECRET",

@@ -49,6 +49,30 @@ data_dir = {data_dir}
 [seal.file]
 path = {seal}
 
+# A seal in a hardware security module, with or instead of the file; then: ward seal add pkcs11
+# With neither, the node starts sealed until `ward unseal --shares`, or until a member unseals it.
+# [seal.pkcs11]
+# module = \"/usr/lib/softhsm/libsofthsm2.so\"
+# token = \"ward\"
+# pin_file = \"/etc/ward/seal/pin\"
+
+# Scheduled backups, which the leader writes: give every node the same target, on another machine.
+# Changes between two full backups follow as increments. Archive segments are not included.
+# [backup]
+# folder = \"/mnt/nas/ward\"
+# every_hours = 24
+# increment_seconds = 10
+# retention_days = 30
+# audit_retention_days = 2555
+#
+# An S3-compatible store instead of the folder.
+# [backup.store]
+# url = \"s3://backups/ward\"
+# endpoint = \"https://s3.hospital.example\"
+# region = \"us-east-1\"
+# ca = \"/etc/ward/store-ca.pem\"
+# credentials = \"/etc/ward/store-credentials\"
+
 # For how many seconds a new node must keep up without a break before it votes.
 # [membership]
 # steady_s = 5

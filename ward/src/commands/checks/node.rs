@@ -1,11 +1,12 @@
 //! `ward node --check`: all problems that prevent a node from running on this host.
 
 use std::net::TcpListener;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use kms_server::Config;
-use kms_server::config::ConfigFile;
-use kms_server::seal::FileSeal;
+use kms_server::config::{ConfigFile, SealSection};
+use kms_server::seal::{FileSeal, TokenSettings};
 
 use crate::host::checks;
 use crate::report::Report;
@@ -28,8 +29,9 @@ pub(crate) fn report(path: &Path) -> Report {
         report.error("settings", problem);
     }
     data(&mut report, &file.data_dir);
-    if let Some(section) = &file.seal.file {
-        seal(&mut report, &section.path);
+    seals(&mut report, &file.seal);
+    if let Some(folder) = file.backup.as_ref().and_then(|it| it.folder.as_ref()) {
+        backup_folder(&mut report, folder);
     }
     let listeners = [
         ("listen.api", &file.listen.api),
@@ -67,7 +69,62 @@ fn data(report: &mut Report, dir: &Path) {
     checks::identity(report, &dir.join("tls"));
 }
 
-fn seal(report: &mut Report, path: &Path) {
+fn seals(report: &mut Report, seals: &SealSection) {
+    if let Some(file) = &seals.file {
+        seal_file(report, &file.path);
+    }
+    if let Some(settings) = &seals.pkcs11 {
+        token(report, settings);
+    }
+    if seals.file.is_none() && seals.pkcs11.is_none() {
+        report.warn(
+            "root seal",
+            "none is set: when all nodes have stopped, people must run `ward unseal --shares`",
+            "for a start without people, set [seal.file] or [seal.pkcs11]",
+        );
+    }
+}
+
+/// Does not log in: a wrong PIN counts towards locking the token.
+fn token(report: &mut Report, settings: &TokenSettings) {
+    let (module, pin_file) = (settings.module.display(), settings.pin_file.display());
+    // The loader searches for a name without a folder.
+    if settings.module.is_absolute() && !settings.module.is_file() {
+        let remedy = "install the PKCS#11 module, or correct `module`";
+        return report.fail("seal.pkcs11", format!("{module} is missing"), remedy);
+    }
+    match std::fs::File::open(&settings.pin_file).and_then(|file| file.metadata()) {
+        Ok(file) if file.mode() & 0o077 == 0 => report.ok(
+            "seal.pkcs11",
+            format!("{pin_file} is readable to its owner only; the token was not contacted"),
+        ),
+        Ok(_) => report.fail(
+            "seal.pkcs11",
+            format!("others may read {pin_file}"),
+            "chmod 600 it, and change the PIN",
+        ),
+        Err(error) => report.fail(
+            "seal.pkcs11",
+            format!("{pin_file}: {error}"),
+            "store the user's PIN there, mode 600, owned by the node's user",
+        ),
+    }
+}
+
+/// The node runs without its target, so this is no failure.
+fn backup_folder(report: &mut Report, folder: &Path) {
+    let shown = folder.display();
+    match rustix::fs::access(folder, rustix::fs::Access::WRITE_OK) {
+        Ok(()) => report.ok("backup.folder", format!("{shown} is writable")),
+        Err(error) => report.warn(
+            "backup.folder",
+            format!("{shown}: {error}; no backup would be written"),
+            "mount it, writable for the node's user",
+        ),
+    }
+}
+
+fn seal_file(report: &mut Report, path: &Path) {
     if matches!(path.try_exists(), Ok(false)) {
         let remedy = "copy the root seal of another node there, mode 600, owned by the node's user";
         let finding = format!("{} is missing; the node would stay sealed", path.display());

@@ -1,6 +1,7 @@
 //! `ward cluster …`.
 
-pub(crate) mod health;
+pub(crate) mod backups;
+mod health;
 pub(crate) mod status;
 pub(crate) mod transfer;
 

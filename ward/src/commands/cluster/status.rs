@@ -1,8 +1,11 @@
 //! `ward cluster status`.
 
-use kms_client::model::{ClusterStatus, GatewayHealth, GatewayStatus, NodeStatus};
+use kms_client::model::{
+    BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
+};
 use serde::Serialize;
 
+use super::backups;
 use super::health::{self, State};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -10,13 +13,13 @@ use crate::commands::gateways::health as gateway_health;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
-use crate::text::Table;
+use crate::text::{Table, time};
 
 /// Shows leader, health, nodes and gateways.
 pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
-    let (status, gateways) = client(global)?.cluster_and_gateways().await?;
+    let report = client(global)?.cluster_report().await?;
     let names = NodeNames::load(&global.data_dir)?;
-    print(global.format(), &StatusView::new(status, &gateways, &names))
+    print(global.format(), &StatusView::new(report, &names))
 }
 
 /// The cluster, as shown.
@@ -36,6 +39,12 @@ struct StatusView {
     format_version: Option<u32>,
     nodes: Vec<NodeView>,
     gateways: Vec<GatewayView>,
+    /// 1, and more after each restore.
+    generation: u32,
+    /// Null when an older node answered.
+    backups: Option<BackupStatus>,
+    /// Null unless the cluster is sealed by hand.
+    manual_seal: Option<ManualSeal>,
     #[serde(skip)]
     summary: String,
 }
@@ -65,6 +74,8 @@ struct NodeView {
     caught_up_ms: Option<u128>,
     /// The newest format that its program supports; null when it is not reported.
     format_known: Option<u32>,
+    /// Why it is sealed, and what a person has to do; null unless it is sealed.
+    seal_hint: Option<String>,
     #[serde(skip)]
     state: String,
 }
@@ -100,7 +111,8 @@ struct FaultView {
 }
 
 impl StatusView {
-    fn new(status: ClusterStatus, gateways: &[GatewayHealth], names: &NodeNames) -> Self {
+    fn new(report: ClusterReport, names: &NodeNames) -> Self {
+        let (status, mut seal_hints) = (report.status, report.seal_hints);
         let health = status.health;
         let name = |node: &NodeStatus| name(names.number_of(node.id.0), node.id.0);
         let states: Vec<_> = status
@@ -111,7 +123,7 @@ impl StatusView {
         let named = status.nodes.iter().map(name).zip(&states);
         let summary = health::summary(health.as_ref(), named);
         let nodes = status.nodes.into_iter().zip(states);
-        let gateway = |gateway| GatewayView::new(gateway, gateways);
+        let gateway = |gateway| GatewayView::new(gateway, &report.gateways);
         Self {
             cluster_id: status.cluster_id.to_string(),
             leader: status.leader.and_then(|leader| names.number_of(leader.0)),
@@ -121,9 +133,14 @@ impl StatusView {
             failure_tolerance: health.map(|health| health.failure_tolerance),
             format_version: status.format_version,
             nodes: nodes
-                .map(|(node, state)| NodeView::new(node, &state, names))
+                .map(|(node, state)| {
+                    NodeView::new(seal_hints.remove(&node.id), node, &state, names)
+                })
                 .collect(),
             gateways: status.gateways.into_iter().map(gateway).collect(),
+            generation: report.generation.number(),
+            backups: report.backups,
+            manual_seal: report.manual_seal,
             summary,
         }
     }
@@ -157,7 +174,7 @@ impl GatewayView {
 }
 
 impl NodeView {
-    fn new(node: NodeStatus, state: &State, names: &NodeNames) -> Self {
+    fn new(seal_hint: Option<String>, node: NodeStatus, state: &State, names: &NodeNames) -> Self {
         Self {
             id: names.number_of(node.id.0),
             node_id: node.id.0,
@@ -173,6 +190,7 @@ impl NodeView {
             lag_entries: node.lag_entries,
             caught_up_ms: node.steady.map(|it| it.as_millis()),
             format_known: node.format_known,
+            seal_hint,
             state: state.to_string(),
         }
     }
@@ -202,6 +220,22 @@ impl StatusView {
             }
             (Some(_) | None, _) => String::new(),
         }
+    }
+
+    /// A line for each thing that is sealed.
+    fn seals(&self) -> String {
+        let mut text = String::new();
+        if let Some(seal) = &self.manual_seal {
+            let (by, at) = (&seal.by, time(seal.sealed_ms));
+            text +=
+                &format!("sealed by hand by {by} at {at}: no key is used until `ward unseal`\n");
+        }
+        for node in &self.nodes {
+            if let Some(hint) = &node.seal_hint {
+                text += &format!("{} is sealed: {hint}\n", name(node.id, node.node_id));
+            }
+        }
+        text
     }
 }
 
@@ -236,6 +270,16 @@ impl Output for StatusView {
         }
         let (id, nodes, gateways) = (&self.cluster_id, nodes.text(), gateways.text());
         let (summary, format) = (&self.summary, self.upgrade());
-        format!("cluster {id}, leader {leader}\n{summary}{format}\n{nodes}\n{gateways}")
+        let generation = match self.generation {
+            1 => String::new(),
+            later => format!(", generation {later}"),
+        };
+        let backups = self.backups.as_ref();
+        let backups = backups.map(|status| backups::summary(status, sys::clock::wall_ms()));
+        let (seals, backups) = (self.seals(), backups.unwrap_or_default());
+        format!(
+            "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\n\
+             {nodes}\n{gateways}"
+        )
     }
 }

@@ -103,7 +103,7 @@ async fn node(home: &ProcessFolder, arguments: &EnrollArguments) -> Result<Enrol
         return Err(no_host(home));
     }
     let config = Config::load(&settings).map_err(NodeError::from)?;
-    let seal = config.seals.file.clone().unwrap_or_default();
+    let seal = config.seals.file.clone();
     let joined = join_node(config, &arguments.endpoint, &arguments.token).await?;
     if let Some(file) = file {
         let members = &joined.members;
@@ -114,7 +114,7 @@ async fn node(home: &ProcessFolder, arguments: &EnrollArguments) -> Result<Enrol
         identity: format!("node-{}", joined.node_id),
         out: home.root().to_owned(),
         config: Some(settings),
-        seal: Some(seal),
+        seal,
     })
 }
 
@@ -174,7 +174,7 @@ struct EnrollView {
     out: PathBuf,
     /// The settings file, for a node and a gateway.
     config: Option<PathBuf>,
-    /// Where a node looks for the root seal.
+    /// Where a node looks for the root seal; null for one without a seal file.
     seal: Option<PathBuf>,
 }
 
@@ -188,7 +188,7 @@ impl Output for EnrollView {
                 seal.display()
             );
         }
-        let process = if self.seal.is_some() {
+        let process = if self.role == "node" {
             "node"
         } else {
             "gateway"

@@ -2,6 +2,7 @@
 
 pub(crate) mod enroll;
 pub(crate) mod init;
+pub(crate) mod restore;
 pub(crate) mod token;
 
 use std::path::PathBuf;
@@ -15,9 +16,69 @@ use zeroize::Zeroizing;
 use super::keys::sha256::Sha256;
 use crate::duration::join_ttl;
 
-/// The first node of a new cluster.
+/// A new cluster, or a restored one.
 #[derive(Args, Debug)]
 pub(crate) struct InitArguments {
+    #[command(flatten)]
+    pub(crate) node: FirstNodeArguments,
+    /// The first part of every identity, spiffe://NAME/…; never changes.
+    #[arg(long, value_name = "NAME", default_value = "ward.local")]
+    pub(crate) trust_domain: String,
+    /// Restore this backup with the increments next to it, or the newest backup in this folder.
+    ///
+    /// It is opened with --shares, with the file of --seal, or with the seals of DIR/node.toml. If
+    /// no seal of the backup opens on this host, the root seal is created and added to the cluster.
+    #[arg(long, value_name = "FILE", conflicts_with = "trust_domain")]
+    restore: Option<PathBuf>,
+    /// With --restore: open the backup with shares, typed without echo.
+    #[arg(long, requires = "restore")]
+    shares: bool,
+    /// With --restore: restore it although its folder has a newer backup, whose changes are lost.
+    #[arg(long, requires = "restore")]
+    allow_older: bool,
+    /// With --restore: the lowest new generation, if the backup's folder lacks an earlier restore.
+    #[arg(long, value_name = "N", requires = "restore", value_parser = generation())]
+    generation: Option<u32>,
+}
+
+/// Which backup to restore, and where.
+#[derive(Args, Debug)]
+pub(crate) struct RestoreArguments {
+    /// The backup, with the increments next to it; or a folder, for its newest backup.
+    ///
+    /// It is opened with --shares, with the file of --seal, or with the seals of DIR/node.toml. If
+    /// no seal of the backup opens on this host, the root seal is created and added to the cluster.
+    #[arg(value_name = "FILE")]
+    backup: PathBuf,
+    #[command(flatten)]
+    node: FirstNodeArguments,
+    /// Open the backup with shares, typed without echo.
+    #[arg(long)]
+    shares: bool,
+    /// Restore it although its folder has a newer backup, whose changes are lost.
+    #[arg(long)]
+    allow_older: bool,
+    /// The lowest new generation, if the backup's folder lacks an earlier restore.
+    #[arg(long, value_name = "N", value_parser = generation())]
+    generation: Option<u32>,
+}
+
+impl InitArguments {
+    /// What `--restore` and its options mean; `None` without it.
+    pub(crate) fn as_restore(&self) -> Option<RestoreArguments> {
+        Some(RestoreArguments {
+            backup: self.restore.clone()?,
+            node: self.node.clone(),
+            shares: self.shares,
+            allow_older: self.allow_older,
+            generation: self.generation,
+        })
+    }
+}
+
+/// The first node of a cluster, and its operator.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct FirstNodeArguments {
     /// The node's folder, created if it is missing; it holds its data and node.toml.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
@@ -30,15 +91,13 @@ pub(crate) struct InitArguments {
     /// The path of the root seal, created if it is missing [default: DIR/seal/root].
     #[arg(long, value_name = "FILE")]
     pub(crate) seal: Option<PathBuf>,
-    /// The first operator's id.
+    /// The first operator's id. In a restore, the former key of an operator with this id is
+    /// replaced.
     #[arg(long, value_name = "ID", default_value = "operator")]
     pub(crate) operator: String,
     /// The folder of the operator's identity [default: DIR/operator].
     #[arg(long, value_name = "DIR")]
     pub(crate) operator_out: Option<PathBuf>,
-    /// The first part of every identity, spiffe://NAME/…; never changes.
-    #[arg(long, value_name = "NAME", default_value = "ward.local")]
-    pub(crate) trust_domain: String,
 }
 
 /// What to do with join tokens.
@@ -148,6 +207,10 @@ fn first_port() -> clap::builder::RangedI64ValueParser<u16> {
     clap::value_parser!(u16).range(1..=i64::from(u16::MAX) - 3)
 }
 
+fn generation() -> clap::builder::RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(2..=GENERATION_MAX)
+}
+
 fn token(text: &str) -> Result<Zeroizing<String>, std::convert::Infallible> {
     Ok(Zeroizing::new(text.to_owned()))
 }
@@ -178,6 +241,8 @@ fn host(text: &str) -> Result<String, String> {
 pub(crate) const NODE_PORT: u16 = 7100;
 /// The default for the first of a gateway's ports.
 pub(crate) const GATEWAY_PORT: u16 = 7200;
+/// Leaves log indexes exact in programs that read JSON numbers as floating point.
+const GENERATION_MAX: i64 = 9_000;
 /// RFC 1035: a host name has at most 255 octets.
 const HOST_BYTES_MAX: usize = 255;
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod aliases;
 pub(crate) mod census;
+mod destruction;
 pub(crate) mod import;
 pub(crate) mod public_key;
 pub(crate) mod rewrap;
@@ -17,6 +18,7 @@ use envelope::id::KeyVersion;
 use kms_client::model::{Key, Labels, NewKey};
 
 use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
+use self::destruction::{DestroyArguments, DestructionArguments};
 use self::import::{ImportArguments, ParametersArguments, WrappedArguments};
 use self::rewrap::{CensusArguments, RewrapArguments};
 use self::rotation::{RotationArguments, period};
@@ -61,6 +63,14 @@ pub(crate) enum KeyVerb {
     Census(CensusArguments),
     /// Rewrap archived data keys under the newest version of their key, at all gateways.
     Rewrap(RewrapArguments),
+    /// Disable a key or version now, and destroy its material after a waiting period.
+    ///
+    /// Everything that it encrypted is then unreadable for ever, in archives, stores and copies
+    /// alike, once no backup has the key. `ward key destruction` shows how far that is.
+    #[command(disable_version_flag = true)]
+    Destroy(DestroyArguments),
+    /// Show how far a key and its versions are destroyed, or the certificates of that.
+    Destruction(DestructionArguments),
     /// Set and remove labels, by which `ward key list --label` finds keys.
     Label(LabelArguments),
     /// Manage aliases: names of keys, `alias/NAME`, that can be moved from key to key.
@@ -84,6 +94,8 @@ impl KeyVerb {
             | Self::SetRotation(_)
             | Self::Census(_)
             | Self::Rewrap(_)
+            | Self::Destroy(_)
+            | Self::Destruction(_)
             | Self::Import(_)
             | Self::ImportParameters(_)
             | Self::ImportWrapped(_)
@@ -118,6 +130,8 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         KeyVerb::Rewrap(arguments) => {
             return rewrap::run(&client, global.format(), arguments).await;
         }
+        KeyVerb::Destroy(what) => return destruction::destroy(global, &client, what).await,
+        KeyVerb::Destruction(key) => return destruction::describe(global, &client, key).await,
         KeyVerb::Create(key) => {
             let (key_type, labels) = (key.key_type.0, labels(&key.label)?);
             let every = key.rotate_every;
@@ -360,6 +374,10 @@ mod tests {
             "ward key create k --label site",
             "ward key create k --label a=1 --label a=2",
             "ward key list --label =x",
+            "ward key destroy k",
+            "ward key destroy k --in 30",
+            "ward key destroy k --in 30d --cancel",
+            "ward key destroy k --cancel --force",
             "ward key label k",
             "ward key label k --set a=1 --set a=2",
             "ward key alias",

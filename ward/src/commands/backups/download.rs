@@ -1,0 +1,54 @@
+//! `ward backup download`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use kms_server::{Config, NodeError};
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+use crate::text::counted;
+
+/// From where, and to where.
+#[derive(Args, Debug)]
+pub(crate) struct DownloadArguments {
+    /// A node.toml whose [backup] names the target; no node needs to run.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// The folder for the copies, created if it is missing. Files that it has are not copied again.
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+}
+
+/// Copies backups and increments from the target.
+pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Result<(), Failure> {
+    let DownloadArguments { config, out } = arguments;
+    let Some(schedule) = Config::load(&config).map_err(NodeError::from)?.backup else {
+        let sentence = format!(
+            "{} names no target: add the [backup] section that the cluster's nodes have",
+            config.display()
+        );
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    };
+    let files = kms_server::backup::download(&schedule.target, &out)?;
+    print(global.format(), &DownloadView { out, files })
+}
+
+/// What was copied.
+#[derive(Serialize)]
+struct DownloadView {
+    out: PathBuf,
+    files: Vec<String>,
+}
+
+impl Output for DownloadView {
+    fn text(&self) -> String {
+        let (files, out) = (counted(self.files.len() as u64, "file"), self.out.display());
+        format!(
+            "copied {files} to {out}; the cluster does not know these copies, so delete them after \
+             use\nTo restore the newest backup: ward init --restore {out} --out DIR --host HOST\n"
+        )
+    }
+}

@@ -1,0 +1,49 @@
+//! `ward backup list`.
+
+use kms_client::model::Backup;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::Failure;
+use crate::output::{Output, print};
+use crate::text::{Table, size, time};
+
+/// Shows the backups that the cluster lists.
+pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
+    print(global.format(), &client(global)?.list_backups().await?)
+}
+
+impl Output for Vec<Backup> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&[
+            "ID",
+            "CREATED",
+            "INDEX",
+            "INCREMENTS",
+            "SIZE",
+            "VERIFIED",
+            "MADE",
+            "SEALS",
+            "LOCATION",
+        ]);
+        for backup in self {
+            let made = if backup.scheduled {
+                "by schedule"
+            } else {
+                "by hand"
+            };
+            table.row([
+                backup.id.clone(),
+                time(backup.created_ms),
+                backup.through_index.to_string(),
+                backup.increments.to_string(),
+                backup.bytes.map_or_else(|| "incomplete".to_owned(), size),
+                backup.verified_ms.map_or_else(|| "never".to_owned(), time),
+                made.to_owned(),
+                backup.seals.join(" "),
+                backup.location.clone(),
+            ]);
+        }
+        table.text()
+    }
+}

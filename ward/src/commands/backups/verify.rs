@@ -1,0 +1,122 @@
+//! `ward backup verify`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use kms_client::Client;
+use kms_server::backup::Backup;
+use kms_server::seal::{SealSecret, SealSettings};
+use kms_server::{Config, NodeError};
+use serde::Serialize;
+
+use super::inspect::{FileView, foreign, is_same_cluster, read};
+use crate::arguments::GlobalOptions;
+use crate::client::identity_dir;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+use crate::{runtime, shares};
+
+/// Which backup, and with which seal.
+#[derive(Args, Debug)]
+pub(crate) struct VerifyArguments {
+    /// The backup, NAME.wbk, with its increments next to it; or a folder, for its newest backup.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    #[command(flatten)]
+    seal: SealChoice,
+}
+
+/// What opens the backup.
+#[derive(Args, Debug)]
+#[group(required = true, multiple = false)]
+struct SealChoice {
+    /// With shares, typed without echo; if standard input is no terminal, one a line from it.
+    #[arg(long)]
+    shares: bool,
+    /// With this seal file.
+    #[arg(long, value_name = "FILE")]
+    seal: Option<PathBuf>,
+    /// With the seal file or the PKCS#11 token of this node.toml.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+/// Verifies a backup, and reports that to its cluster if that answers.
+pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<(), Failure> {
+    let backup = read(&arguments.file)?;
+    let same_cluster = is_same_cluster(global, &backup)?;
+    if same_cluster == Some(false) {
+        return Err(foreign(global, &backup));
+    }
+    let secret = match (arguments.seal.seal, arguments.seal.config) {
+        (None, None) => secret_of_shares(&backup)?,
+        (_, Some(config)) => {
+            backup.secret(&Config::load(&config).map_err(NodeError::from)?.seals)?
+        }
+        (file, None) => backup.secret(&SealSettings { file, pkcs11: None })?,
+    };
+    let sample_keys = backup.verify(&secret)?.sample_keys;
+    drop(secret);
+    let file = FileView::of(&backup)?;
+    let recorded = runtime::block_on(record(global, &file.backup_id));
+    let view = VerifiedView {
+        file,
+        same_cluster,
+        sample_keys,
+        recorded: recorded.is_ok(),
+        not_recorded: recorded.err().map(|failure| match same_cluster {
+            Some(_) => failure.sentence().to_owned(),
+            None => "name an operator's identity with --data-dir for that".to_owned(),
+        }),
+    };
+    print(global.format(), &view)
+}
+
+/// Reads shares until they yield the secret of one of the backup's seals.
+pub(crate) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
+    let header = &backup.full.header;
+    let seals = header.seals.iter().filter(|seal| seal.shares.is_some());
+    let seals: Vec<_> = seals.map(|seal| seal.name.as_str()).collect();
+    if seals.is_empty() {
+        let sentence = "no shares open this backup: `ward backup inspect` lists its seals";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok(shares::read_set(header.cluster()?, &seals, None)?.combine()?)
+}
+
+async fn record(global: &GlobalOptions, backup_id: &str) -> Result<(), Failure> {
+    let builder = Client::builder().dir(identity_dir(global)?.path());
+    let client = builder.deadline(RECORD_DEADLINE).open()?;
+    Ok(client.confirm_backup(backup_id).await?)
+}
+
+/// A backup that was verified.
+#[derive(Serialize)]
+struct VerifiedView {
+    #[serde(flatten)]
+    file: FileView,
+    /// Null without an identity to compare with.
+    same_cluster: Option<bool>,
+    /// How many key versions were tried; all of them have opened.
+    sample_keys: usize,
+    /// Whether the cluster has recorded the verification.
+    recorded: bool,
+    /// Why it has not.
+    not_recorded: Option<String>,
+}
+
+impl Output for VerifiedView {
+    fn text(&self) -> String {
+        let (signer, keys) = (self.file.signer(self.same_cluster), self.sample_keys);
+        let mut text = format!("{signer}, whole; {keys} of {keys} sample keys open\n");
+        text += &self.file.increments();
+        if let Some(why) = &self.not_recorded {
+            text += &format!("The verification is not recorded in the cluster: {why}\n");
+        }
+        text
+    }
+}
+
+/// Short, since a backup is often verified because its cluster is lost.
+const RECORD_DEADLINE: Duration = Duration::from_secs(3);

@@ -1,0 +1,26 @@
+//! The state of the backups, as `ward cluster status` words it.
+
+use kms_client::model::BackupStatus;
+
+use crate::duration::approximate;
+use crate::text::counted;
+
+/// One line, and a second one while writing to the target fails.
+pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
+    let unsaved = counted(status.unsaved_changes, "change");
+    let mut text = match status.verified_age(now_ms) {
+        Some(age) => format!(
+            "backup: the newest verified one is {} old; {unsaved} in no backup\n",
+            approximate(age)
+        ),
+        None => format!(
+            "backup: warning: none is verified; {unsaved} in no backup; run `ward backup save` and \
+             `ward backup verify`\n"
+        ),
+    };
+    if let Some(failure) = &status.failure {
+        let target = status.target.as_deref().unwrap_or("the target");
+        text += &format!("backup: warning: cannot write to {target}: {failure}\n");
+    }
+    text
+}

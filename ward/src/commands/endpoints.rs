@@ -1,0 +1,133 @@
+//! `ward endpoints set`: points an identity at other nodes, as after a restore.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::{Args, Subcommand};
+use common::identity::{Endpoint, Identity, IdentityDir, NodeId};
+use kms_client::client::identify_node;
+use serde::Serialize;
+
+use super::gateways;
+use crate::arguments::GlobalOptions;
+use crate::client::identity_dir;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note};
+
+/// What to do with the list of nodes in an identity folder.
+#[derive(Debug, Subcommand)]
+pub(crate) enum EndpointsVerb {
+    /// Replace the nodes that an operator, application or gateway calls; its identity stays.
+    ///
+    /// A running gateway or application reads the new list when its former nodes do not answer, and
+    /// learns the other members from the first node that does.
+    Set(SetArguments),
+}
+
+/// Which nodes, for whom.
+#[derive(Args, Debug)]
+pub(crate) struct SetArguments {
+    /// The api address of a running node. N=HOST:PORT names node-N without connecting to it.
+    #[arg(value_name = "HOST:PORT", required = true)]
+    nodes: Vec<NodeAddress>,
+    /// For the gateway with these settings, instead of the identity in --data-dir.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+/// `HOST:PORT` or `N=HOST:PORT`.
+#[derive(Clone, Debug)]
+struct NodeAddress {
+    id: Option<NodeId>,
+    address: String,
+}
+
+impl FromStr for NodeAddress {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (id, address) = match text.split_once('=') {
+            Some((number, address)) => {
+                let number = number.parse().ok().filter(|number| *number > 0);
+                let number = number.ok_or("write N=HOST:PORT, with the N of node-N")?;
+                (Some(NodeId(number)), address)
+            }
+            None => (None, text),
+        };
+        let address = crate::address::parse(address)?;
+        match address.port() {
+            0 => Err("the port cannot be 0".to_owned()),
+            _ => Ok(Self {
+                id,
+                address: address.to_string(),
+            }),
+        }
+    }
+}
+
+/// Writes `endpoints.toml`.
+pub(super) async fn set(global: &GlobalOptions, arguments: SetArguments) -> Result<(), Failure> {
+    let dir = match &arguments.config {
+        Some(config) => IdentityDir::new(gateways::serve::load(config)?.meant.identity_dir),
+        None => identity_dir(global)?,
+    };
+    let endpoints = identify(&dir.load()?, arguments.nodes).await?;
+    dir.store_endpoints(&endpoints)?;
+    let view = EndpointsView {
+        identity_dir: dir.path().to_owned(),
+        endpoints,
+    };
+    print(global.format(), &view)
+}
+
+/// Leaves out nodes that do not answer, unless none does: clients learn them from the others.
+async fn identify(identity: &Identity, nodes: Vec<NodeAddress>) -> Result<Vec<Endpoint>, Failure> {
+    let (mut endpoints, mut unreachable) = (Vec::<Endpoint>::new(), Vec::new());
+    for NodeAddress { id, address } in nodes {
+        let identified = match id {
+            Some(id) => Ok(id),
+            None => identify_node(identity, &address).await,
+        };
+        match identified.map_err(Failure::from) {
+            Ok(node_id) if endpoints.iter().any(|it| it.node_id == node_id) => {
+                let sentence = format!("{node_id} is named twice: name each node once");
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            }
+            Ok(node_id) => endpoints.push(Endpoint {
+                node_id,
+                api: address,
+                join: None,
+            }),
+            Err(failure) if failure.may_pass() => unreachable.push(failure),
+            Err(failure) => return Err(failure.of("nothing was changed")),
+        }
+    }
+    if endpoints.is_empty()
+        && let Some(failure) = unreachable.pop()
+    {
+        let failure = failure.of("nothing was changed");
+        return Err(failure.and("for a node that does not run yet, write N=HOST:PORT"));
+    }
+    for failure in unreachable {
+        print_note(format_args!("left out: {}", failure.sentence()));
+    }
+    Ok(endpoints)
+}
+
+/// The new list.
+#[derive(Serialize)]
+struct EndpointsView {
+    identity_dir: PathBuf,
+    endpoints: Vec<Endpoint>,
+}
+
+impl Output for EndpointsView {
+    fn text(&self) -> String {
+        let nodes = self.endpoints.iter();
+        let nodes: Vec<_> = nodes
+            .map(|node| format!("{} at {}", node.node_id, node.api))
+            .collect();
+        let dir = self.identity_dir.display();
+        format!("the identity in {dir} now calls {}\n", nodes.join(", "))
+    }
+}

@@ -1,0 +1,192 @@
+//! `ward init --restore` and `ward backup restore`: the first node of a new generation.
+
+use std::path::PathBuf;
+
+use common::generation::Generation;
+use common::identity::IdentityDir;
+use kms_server::backup::{Backup, BackupError};
+use kms_server::seal::{SealSecret, SealSettings};
+use kms_server::{Config, NodeError, RestoreOptions};
+use serde::Serialize;
+
+use super::init::{FirstNode, FirstNodeView, no_host, seal_path};
+use super::{FirstNodeArguments, RestoreArguments};
+use crate::arguments::GlobalOptions;
+use crate::commands::backups::{inspect, verify};
+use crate::error::{Failure, Reason};
+use crate::host::ProcessFolder;
+use crate::output::{Output, print};
+use crate::text::{counted, grouped, time};
+
+/// Restores a backup into a folder that is no node's.
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    arguments: RestoreArguments,
+) -> Result<(), Failure> {
+    let begun = sys::clock::monotonic();
+    let backup = inspect::read(&arguments.backup)?;
+    let home = ProcessFolder::create(&arguments.node.out)?;
+    undo_interrupted(&home, &arguments.node)?;
+    check(&home, &backup, &arguments)?;
+    let secret = match arguments.shares {
+        true => verify::secret_of_shares(&backup)?,
+        false => secret_on_this_host(&home, &backup, &arguments.node)?,
+    };
+    let marker = home.join(MARKER);
+    let (node, config) = FirstNode::prepare(home, &arguments.node)?;
+    let options = RestoreOptions {
+        config,
+        backup,
+        secret,
+        operator: node.operator(&arguments.node.operator)?,
+        allow_older: arguments.allow_older,
+        generation_min: arguments
+            .generation
+            .map_or(Generation::FIRST, Generation::new),
+    };
+    let failed = |error| Failure::io(format!("cannot change {}", marker.display()), &error);
+    sys::file::write_atomic(&marker, b"", 0o600).map_err(failed)?;
+    let restored = kms_server::restore(options).await;
+    let restored = restored.inspect_err(|_| drop(std::fs::remove_file(&marker)))?;
+    let node = node.finish(restored.initialized)?;
+    std::fs::remove_file(&marker).map_err(failed)?;
+    let view = RestoredView {
+        node,
+        operator_id: arguments.node.operator,
+        generation: restored.generation.number(),
+        index: restored.index,
+        through: time(restored.time_ms),
+        keys: restored.keys,
+        devices: restored.devices,
+        added_seal: restored.added_seal,
+        sealed_by_hand: restored.sealed_by_hand,
+        generation_recorded: restored.is_marked,
+        duration_ms: begun.elapsed().as_millis(),
+    };
+    print(global.format(), &view)
+}
+
+/// Lets a restore be repeated that stopped after the node was complete and before its operator had
+/// a certificate. A node that has a log has run, and is never replaced.
+fn undo_interrupted(home: &ProcessFolder, arguments: &FirstNodeArguments) -> Result<(), Failure> {
+    let operator = arguments.operator_out.clone();
+    let operator = IdentityDir::new(operator.unwrap_or_else(|| home.join("operator")));
+    let identity = home.join("identity.toml");
+    let is_interrupted = home.join(MARKER).exists() && identity.exists();
+    if !is_interrupted || operator.has_certificate() || home.join("log").exists() {
+        return Ok(());
+    }
+    let removed = std::fs::remove_file(&identity);
+    removed.map_err(|error| Failure::io(format!("cannot remove {}", identity.display()), &error))
+}
+
+/// Refuses before people have typed their shares.
+fn check(
+    home: &ProcessFolder,
+    backup: &Backup,
+    arguments: &RestoreArguments,
+) -> Result<(), Failure> {
+    if home.join("identity.toml").exists() {
+        let sentence = format!(
+            "{} is the folder of a node already: restore into a new --out",
+            home.root().display()
+        );
+        return Err(Failure::new(Reason::ALREADY_INITIALISED, sentence));
+    }
+    if arguments.node.host.is_none() && !home.join("node.toml").exists() {
+        return Err(no_host(home));
+    }
+    match backup.newer().filter(|_| !arguments.allow_older) {
+        Some((known, newer)) => Err(Failure::from(BackupError::Older {
+            reaches: backup.last().index,
+            known,
+            newer: PathBuf::from(newer),
+        })),
+        None => Ok(()),
+    }
+}
+
+/// Writes no settings: the next try may name another seal.
+fn secret_on_this_host(
+    home: &ProcessFolder,
+    backup: &Backup,
+    arguments: &FirstNodeArguments,
+) -> Result<SealSecret, Failure> {
+    let settings = home.join("node.toml");
+    let seals = match arguments.seal.as_deref() {
+        None if settings.exists() => Config::load(&settings).map_err(NodeError::from)?.seals,
+        requested => SealSettings {
+            file: Some(seal_path(home, requested)?),
+            pkcs11: None,
+        },
+    };
+    backup.secret(&seals).map_err(|error| {
+        Failure::from(error)
+            .and("use --shares, --seal FILE, or a node.toml with [seal.pkcs11] in --out")
+    })
+}
+
+/// What was restored.
+#[derive(Serialize)]
+struct RestoredView {
+    #[serde(flatten)]
+    node: FirstNodeView,
+    operator_id: String,
+    generation: u32,
+    /// The last index that the backup had, and its time.
+    index: u64,
+    through: String,
+    keys: u64,
+    devices: u64,
+    /// The file seal that lets the node start without a person; null if it needed no new one.
+    added_seal: Option<String>,
+    sealed_by_hand: bool,
+    /// Whether the folder of the backup now shows this generation.
+    generation_recorded: bool,
+    duration_ms: u128,
+}
+
+impl Output for RestoredView {
+    fn text(&self) -> String {
+        let mut text = format!(
+            "generation {} is restored after {} s; {}, {}; former nodes, tokens and leases are \
+             refused\nWrites after index {} ({}) are lost.\n\n{}\n\
+             Operator {} has the key in that folder from now on.\n",
+            self.generation,
+            self.duration_ms / 1_000,
+            counted(self.keys, "key"),
+            counted(self.devices, "device"),
+            grouped(self.index),
+            self.through,
+            self.node.summary(),
+            self.operator_id
+        );
+        if let Some(seal) = &self.added_seal {
+            text += &format!(
+                "The root seal is a new seal, {seal}: every other node needs the same file.\n\
+                 Remove the seals that were lost with `ward seal remove`.\n"
+            );
+        }
+        if !self.generation_recorded {
+            text += &format!(
+                "warning: the backup's folder cannot be written. If you restore from it again, add \
+                 --generation {}.\n",
+                self.generation.saturating_add(1)
+            );
+        }
+        if self.sealed_by_hand {
+            text += "The cluster was sealed by hand, and stays so until `ward unseal`.\n";
+        }
+        let (operator, address) = (self.node.operator.display(), &self.node.address);
+        text + &format!(
+            "\n{}\
+             Make a backup:    ward --data-dir {operator} backup save FILE\n\
+             On each gateway:  ward endpoints set {address} --config gateway.toml\n\
+             Other identities: ward endpoints set {address} --data-dir DIR\n",
+            self.node.first_steps()
+        )
+    }
+}
+
+/// The file that a node's folder has while it is restored.
+const MARKER: &str = "restoring";

@@ -1,0 +1,41 @@
+//! `ward seal` and `ward unseal` without arguments: stops and resumes all use of keys.
+
+use kms_client::Client;
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::error::Failure;
+use crate::output::{Output, print};
+
+/// Seals the cluster. It is for emergencies and can be undone, so nothing is asked.
+pub(super) async fn seal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
+    client.seal_cluster().await?;
+    let sealed_by_hand = true;
+    print(global.format(), &ManualSealView { sealed_by_hand })
+}
+
+/// Undoes that.
+pub(super) async fn unseal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
+    client.unseal_cluster().await?;
+    let sealed_by_hand = false;
+    print(global.format(), &ManualSealView { sealed_by_hand })
+}
+
+/// The state after the command.
+#[derive(Serialize)]
+struct ManualSealView {
+    sealed_by_hand: bool,
+}
+
+impl Output for ManualSealView {
+    fn text(&self) -> String {
+        let text = match self.sealed_by_hand {
+            true => {
+                "the cluster is sealed: no node uses a key until `ward unseal`, and gateways \
+                 follow their fail mode\n"
+            }
+            false => "the cluster is not sealed by hand: keys can be used\n",
+        };
+        text.to_owned()
+    }
+}

@@ -1,0 +1,91 @@
+//! After a rotation: the backups that a removed seal still opens, and their deletion.
+
+use kms_client::Client;
+use kms_client::model::Backup;
+use serde::Serialize;
+
+use crate::commands::backups::delete::delete;
+use crate::commands::confirm::is_at_terminal;
+use crate::error::Failure;
+use crate::output::{print_note, prompt};
+use crate::text::{counted, time};
+
+/// The backups that a removed seal opens.
+#[derive(Default, Serialize)]
+pub(super) struct OldBackups {
+    /// Those that still exist.
+    old_backups: Vec<Backup>,
+    /// The ids of those that this command deleted.
+    deleted_backups: Vec<String>,
+    /// Whether no complete backup exists apart from them.
+    #[serde(skip)]
+    are_the_only_ones: bool,
+}
+
+impl OldBackups {
+    /// Compares the list of backups with the cluster's seals.
+    pub(super) async fn find(client: &Client) -> Result<Self, Failure> {
+        let seals = client.list_seals().await?.seals;
+        let is_removed = |name: &String| !seals.iter().any(|it| it.name == *name && !it.pending);
+        let backups = client.list_backups().await?.into_iter();
+        let (old, others): (Vec<_>, Vec<_>) =
+            backups.partition(|it| it.seals.iter().any(is_removed));
+        Ok(Self {
+            are_the_only_ones: !old.is_empty() && others.iter().all(|it| it.bytes.is_none()),
+            old_backups: old,
+            deleted_backups: Vec::new(),
+        })
+    }
+
+    /// Asks a person at a terminal whether to delete them.
+    pub(super) fn confirm_deletion(&self) -> Result<bool, Failure> {
+        if self.old_backups.is_empty() || !is_at_terminal() {
+            return Ok(false);
+        }
+        print_note(self.list().trim_end());
+        if self.are_the_only_ones {
+            print_note("There is no other backup: save and verify a new one first.");
+        }
+        let answer = prompt("Delete them now? [y/N] ")?;
+        Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+    }
+
+    /// Deletes as many as it can, and prints why the others stay.
+    pub(super) async fn delete(&mut self, client: &Client) {
+        for backup in std::mem::take(&mut self.old_backups) {
+            match delete(client, &backup).await {
+                Ok(()) => self.deleted_backups.push(backup.id),
+                Err(failure) => {
+                    print_note(format_args!("not deleted: {}", failure.sentence()));
+                    self.old_backups.push(backup);
+                }
+            }
+        }
+    }
+
+    /// What was deleted, what is left, and what to do.
+    pub(super) fn text(&self) -> String {
+        let mut text = String::new();
+        for id in &self.deleted_backups {
+            text += &format!("backup {id} is deleted; delete any copies of it yourself\n");
+        }
+        if !self.old_backups.is_empty() {
+            text += &self.list();
+            text += "Delete each with: ward backup delete ID\n";
+        }
+        if self.are_the_only_ones {
+            text += "warning: no backup has only the present seals; run `ward backup save`\n";
+        }
+        text
+    }
+
+    fn list(&self) -> String {
+        let count = counted(self.old_backups.len() as u64, "backup");
+        let mut text = format!("A removed seal still opens {count}:\n");
+        for backup in &self.old_backups {
+            let (id, created) = (&backup.id, time(backup.created_ms));
+            text += &format!("  {id}  {created}  {}\n", backup.location);
+        }
+        text
+    }
+}

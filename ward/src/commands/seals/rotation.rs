@@ -1,0 +1,84 @@
+//! The progress of a rotation of the key ring, and waiting for its end.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use indicatif::ProgressBar;
+use kms_client::Client;
+use kms_client::model::{KeyRingStatus, RotationStage, Seals};
+
+use crate::error::Failure;
+use crate::node_names::NodeNames;
+use crate::output::print_note;
+use crate::text::{counted, grouped};
+
+/// Shows the progress until the rotation has ended, or waits only for members that do not answer:
+/// as a bar on a terminal, else as a line for each stage.
+pub(super) async fn wait(client: &Client, names: &NodeNames) -> Result<KeyRingStatus, Failure> {
+    // Draws on standard error, and only where that is a terminal.
+    let bar = ProgressBar::new(0);
+    let (mut shown, mut is_failing) = (None, false);
+    // One missed answer of a busy member does not end the wait.
+    let mut polls_blocked = 0;
+    loop {
+        match client.list_seals().await.map_err(Failure::from) {
+            Ok(seals) => {
+                polls_blocked = if is_blocked(&seals) {
+                    polls_blocked + 1
+                } else {
+                    0
+                };
+                let ring = seals.key_ring;
+                if ring.stage.is_none() || polls_blocked == POLLS_BLOCKED_MAX {
+                    bar.finish_and_clear();
+                    return Ok(ring);
+                }
+                bar.set_length(ring.records);
+                bar.set_position(ring.rewrapped);
+                if shown != ring.stage && !std::io::stderr().is_terminal() {
+                    print_note(summary(&ring, names));
+                }
+                (shown, is_failing) = (ring.stage, false);
+            }
+            // The rotation continues without this command; the client finds a new leader soon.
+            Err(failure) if failure.may_pass() => {
+                if !std::mem::replace(&mut is_failing, true) {
+                    bar.suspend(|| print_note(&failure));
+                }
+            }
+            Err(failure) => return Err(failure.and("the rotation continues")),
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+/// Whether nothing is left but the erasure on members that do not answer.
+fn is_blocked(seals: &Seals) -> bool {
+    let pending = &seals.key_ring.erasure_pending;
+    seals.key_ring.stage == Some(RotationStage::Erasing)
+        && !pending.is_empty()
+        && pending.iter().all(|node| seals.unreachable.contains(node))
+}
+
+/// The key ring and its rotation, in one line.
+pub(super) fn summary(ring: &KeyRingStatus, names: &NodeNames) -> String {
+    let keys = format!("root key version {}, term {}", ring.root_version, ring.term);
+    let rewrapped = counted(ring.rewrapped, "record");
+    let pending = names.list(&ring.erasure_pending);
+    let progress = match ring.stage {
+        None => "no rotation is running".to_owned(),
+        Some(RotationStage::Distributing) => "the nodes fetch the new term's erase key".to_owned(),
+        Some(RotationStage::Rewrapping) => {
+            let (done, all) = (grouped(ring.rewrapped), counted(ring.records, "record"));
+            format!("{done} of {all} rewrapped")
+        }
+        Some(RotationStage::Erasing) if !pending.is_empty() => {
+            format!("{rewrapped} rewrapped; the erasure of former terms is pending on {pending}")
+        }
+        Some(stage) => stage.as_str().to_owned(),
+    };
+    format!("{keys}; {progress}")
+}
+
+const POLL: Duration = Duration::from_millis(200);
+const POLLS_BLOCKED_MAX: u32 = 3;

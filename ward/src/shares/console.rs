@@ -1,0 +1,116 @@
+//! Reads shares from standard input, and shows them on a screen that leaves no scrollback.
+//!
+//! While a terminal is in use, Ctrl-C ends the line instead of sending a signal. The command then
+//! fails in the usual manner, and `Drop` restores the terminal.
+
+use std::io::{self, IsTerminal, Write};
+
+use rustix::termios::{self, LocalModes, OptionalActions, SpecialCodeIndex, Termios};
+use zeroize::Zeroizing;
+
+use crate::error::{Failure, Reason};
+
+/// Standard input; without echo if it is a terminal, until this is dropped.
+pub(super) struct Console {
+    /// The terminal's settings before; `None` without a terminal.
+    original: Option<Termios>,
+    on_alternate_screen: bool,
+}
+
+impl Console {
+    /// Turns the echo off.
+    pub(super) fn open() -> Result<Self, Failure> {
+        let stdin = io::stdin();
+        let mut console = Self {
+            original: None,
+            on_alternate_screen: false,
+        };
+        if !stdin.is_terminal() {
+            return Ok(console);
+        }
+        let failed = |error| {
+            Failure::io(
+                "cannot turn the terminal's echo off",
+                &io::Error::from(error),
+            )
+        };
+        let original = termios::tcgetattr(&stdin).map_err(failed)?;
+        let mut hidden = original.clone();
+        hidden.local_modes -= LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ISIG;
+        hidden.local_modes |= LocalModes::ICANON;
+        hidden.special_codes[SpecialCodeIndex::VEOL] = CTRL_C;
+        // What was typed ahead has been shown, and is discarded.
+        termios::tcsetattr(&stdin, OptionalActions::Flush, &hidden).map_err(failed)?;
+        console.original = Some(original);
+        Ok(console)
+    }
+
+    /// Whether a person types the input.
+    pub(super) fn is_terminal(&self) -> bool {
+        self.original.is_some()
+    }
+
+    /// Replaces what the terminal shows by `parts`.
+    pub(super) fn show(&mut self, parts: &[&str]) -> Result<(), Failure> {
+        if !std::mem::replace(&mut self.on_alternate_screen, true) {
+            write(ENTER_ALTERNATE_SCREEN)?;
+        }
+        write(CLEAR_SCREEN)?;
+        parts.iter().try_for_each(|part| write(part))
+    }
+
+    /// Reads a line; `None` at the end of the input. Only a terminal gets the prompt.
+    pub(super) fn read_line(&self, prompt: &str) -> Result<Option<Zeroizing<String>>, Failure> {
+        if !self.is_terminal() {
+            return read_line();
+        }
+        write(prompt)?;
+        let line = read_line();
+        write("\n")?;
+        line
+    }
+}
+
+impl Drop for Console {
+    fn drop(&mut self) {
+        // These fail only on a terminal that was closed.
+        if self.on_alternate_screen {
+            drop(write(CLEAR_SCREEN).and_then(|()| write(LEAVE_ALTERNATE_SCREEN)));
+        }
+        if let Some(original) = &self.original {
+            // Flushing prevents the rest of a pasted text from reaching the shell.
+            termios::tcsetattr(io::stdin(), OptionalActions::Flush, original).unwrap_or_default();
+        }
+    }
+}
+
+/// Reads byte by byte: the buffer of the standard library is never wiped.
+fn read_line() -> Result<Option<Zeroizing<String>>, Failure> {
+    let mut line = Zeroizing::new(String::with_capacity(LINE_BYTES_MAX));
+    let mut byte = Zeroizing::new([0]);
+    while line.len() < LINE_BYTES_MAX {
+        let read = rustix::io::retry_on_intr(|| rustix::io::read(io::stdin(), &mut byte[..]));
+        let read = read.map_err(|error| Failure::io("cannot read a share", &error.into()))?;
+        match (read, byte[0]) {
+            (0, _) => return Ok((!line.is_empty()).then_some(line)),
+            (_, b'\n') => return Ok(Some(line)),
+            (_, CTRL_C) => return Err(Failure::new(Reason::INTERRUPTED, "stopped by Ctrl-C")),
+            (_, ascii @ 0..0x80) => line.push(char::from(ascii)),
+            (_, _) => line.push('?'),
+        }
+    }
+    let sentence = "a line of the input is longer than any share: enter one share a line";
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+fn write(text: &str) -> Result<(), Failure> {
+    let written = io::stderr().write_all(text.as_bytes());
+    written.map_err(|error| Failure::io("cannot write to the terminal", &error))
+}
+
+const CTRL_C: u8 = 3;
+const LINE_BYTES_MAX: usize = 1024;
+const ENTER_ALTERNATE_SCREEN: &str = "\x1b[?1049h";
+const LEAVE_ALTERNATE_SCREEN: &str = "\x1b[?1049l";
+/// Also the scrollback, for terminals without an alternate screen.
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J\x1b[3J";
