@@ -36,10 +36,11 @@ pub(crate) async fn refresh(node: &Arc<NodeContext>) -> Result<(), UnsealError> 
         return Ok(());
     };
     // Also while it is sealed: its disk may be the last one that is left.
-    let erase_keys = erase_keys(node, &stored).await;
+    let (erase_keys, are_stored) = erase_keys(node, &stored).await;
     match open(node, &stored, sealed, erase_keys).await {
         Ok(ring) => {
-            *opened = (ring.newest_term() == stored.newest_term()).then_some(stored.revision);
+            let is_whole = are_stored && ring.newest_term() == stored.newest_term();
+            *opened = is_whole.then_some(stored.revision);
             node.crypto.unseal(ring);
             node.replica.set_sealed(false);
             Ok(())
@@ -94,21 +95,24 @@ async fn open_ring(
 }
 
 /// The sealed erase key of each term, from the disk or else from a member; empty where it is
-/// missing.
-async fn erase_keys(node: &Arc<NodeContext>, stored: &KeyRingRecord) -> Vec<(u32, Vec<u8>)> {
-    let mut records = Vec::new();
+/// missing. Also whether all that were fetched are on the disk now.
+async fn erase_keys(
+    node: &Arc<NodeContext>,
+    stored: &KeyRingRecord,
+) -> (Vec<(u32, Vec<u8>)>, bool) {
+    let (mut records, mut are_stored) = (Vec::new(), true);
     for term in stored.live_terms().into_iter().chain(stored.staged_term) {
         let keys = node.keys.erase_keys.clone();
         let mut record = blocking(move || keys.load(term)).await.unwrap_or_default();
         if record.is_none() && term >= FIRST_ERASABLE_TERM {
             record = key_peers::erase_keys(node, term).await.pop().map(Vec::from);
             if let Some(record) = &record {
-                store(node, term, record.clone()).await;
+                are_stored &= store(node, term, record.clone()).await;
             }
         }
         records.push((term, record.unwrap_or_default()));
     }
-    records
+    (records, are_stored)
 }
 
 /// Replaces an erase key that does not open by a member's that does.
@@ -122,12 +126,13 @@ async fn repair(node: &Arc<NodeContext>, ring: &mut KeyRing, term: u32) -> bool 
     true
 }
 
-/// Stores an erase key. After a failure the node still uses it, and does not report it as stored.
-pub(crate) async fn store(node: &NodeContext, term: u32, record: Vec<u8>) {
+/// Stores an erase key, and returns whether that succeeded.
+pub(crate) async fn store(node: &NodeContext, term: u32, record: Vec<u8>) -> bool {
     let keys = node.keys.erase_keys.clone();
-    if let Err(error) = blocking(move || keys.store(term, &record)).await {
-        tracing::error!(term, %error, "an erase key cannot be stored");
-    }
+    let stored = blocking(move || keys.store(term, &record)).await;
+    stored
+        .inspect_err(|error| tracing::error!(term, %error, "an erase key cannot be stored"))
+        .is_ok()
 }
 
 /// For a sealed node: why it is, and what a person has to do.

@@ -9,8 +9,6 @@ mod error;
 mod format;
 mod read;
 mod target;
-#[cfg(test)]
-mod target_tests;
 mod verify;
 mod write;
 

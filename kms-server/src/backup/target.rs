@@ -5,7 +5,6 @@
 
 // Git and other tools ignore a folder named `target`.
 #[cfg(test)]
-#[path = "target_tests.rs"]
 mod tests;
 
 use std::fmt;

@@ -129,7 +129,7 @@ async fn save(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), 
     Ok(())
 }
 
-/// An increment of `base` if the target still has that, and the changes are known. Blocking.
+/// An increment of `base` if the target still has all its files, and the changes are known. Blocking.
 fn prepare(
     node: &NodeContext,
     ring: &KeyRing,
@@ -145,8 +145,10 @@ fn prepare(
     };
     let base = base.filter(|base| {
         let name = base.name.as_deref().unwrap_or_default();
-        let last = increment_name(name, base.through.index);
-        names.contains(&full_name(name)) && (base.increments == 0 || names.contains(&last))
+        let (full, last) = (full_name(name), increment_name(name, base.through.index));
+        let files = names.iter().filter(|file| file.starts_with(name)).count();
+        let has_last = base.increments == 0 || names.contains(&last);
+        names.contains(&full) && has_last && files > base.increments as usize
     });
     if let Some(increment) = base
         .map(|base| source.increment(base))

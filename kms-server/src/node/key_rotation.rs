@@ -124,19 +124,6 @@ const PAUSE_MAX: Duration = Duration::from_mins(10);
 mod tests {
     use super::*;
 
-    const NOW: u64 = 1_795_000_000_000;
-    const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000;
-
-    // Mutation: the greatest of them, as the state's clock is, and one node rotates everything.
-
-    #[test]
-    fn fewer_than_most_voters_agree_on_nothing() {
-        assert_eq!(agreed(vec![NOW], 2), None);
-        assert_eq!(agreed(vec![NOW], 3), None);
-        assert_eq!(agreed(vec![NOW, NOW], 4), None);
-        assert_eq!(agreed(Vec::new(), 0), None);
-    }
-
     #[test]
     fn a_failed_rotation_is_retried_with_growing_pauses_and_delays_no_other_key() {
         let (mut failed, began) = (Failed::default(), sys::clock::monotonic());

@@ -33,7 +33,7 @@ pub(super) async fn agreed_ms(node: &NodeContext) -> Option<u64> {
     agreed(clocks, voters.len())
 }
 
-/// The median clock, or the lower one of two: rotating slightly late does no harm.
+/// The median clock, or the lower one of two: rotating or deleting slightly late does no harm.
 fn agreed(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
     clocks.sort_unstable();
     let middle = clocks.len().checked_sub(1)? / 2;
@@ -44,6 +44,10 @@ fn agreed(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
 mod tests {
     use super::agreed;
 
+    const NOW: u64 = 1_795_000_000_000;
+    const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000;
+
+    // Mutation: the greatest of them, as the state's clock is, and one node rotates everything.
     #[test]
     fn one_wrong_clock_of_three_changes_nothing() {
         for wrong in [NOW + YEAR, 0] {
@@ -54,5 +58,13 @@ mod tests {
         assert_eq!(agreed(vec![NOW + YEAR, NOW], 3), Some(NOW));
         assert_eq!(agreed(vec![NOW + YEAR, NOW], 2), Some(NOW));
         assert_eq!(agreed(vec![NOW], 1), Some(NOW));
+    }
+
+    #[test]
+    fn fewer_than_most_voters_agree_on_nothing() {
+        assert_eq!(agreed(vec![NOW], 2), None);
+        assert_eq!(agreed(vec![NOW], 3), None);
+        assert_eq!(agreed(vec![NOW, NOW], 4), None);
+        assert_eq!(agreed(Vec::new(), 0), None);
     }
 }

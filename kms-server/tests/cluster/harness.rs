@@ -194,6 +194,7 @@ impl RunningNode {
         let (stop, stopped) = oneshot::channel::<()>();
         let mut config = Config::from_file(file.clone()).unwrap();
         config.lease = lease.unwrap_or(config.lease);
+        config.destruction_wait_min_s = 0;
         let running = kms_server::run_until(config, async move {
             stopped.await.unwrap_or(());
             Ok(())
@@ -226,7 +227,7 @@ impl RunningNode {
         let task = self.task.as_mut().expect("a node that was not stopped");
         let ready = eventually("the node is ready", || async {
             let page = get(&address, "/ready").await;
-            page.is_some_and(|page| page.contains(" 200 ") || page.contains("sealed since"))
+            page.is_some_and(|page| page.contains(" 200 ") || page.contains("sealed "))
         });
         tokio::select! {
             () = ready => {}

@@ -121,6 +121,9 @@ fn natural_resource(action: Action) -> Resource<'static> {
         | Action::StartRewrap
         | Action::CancelRewrap
         | Action::RewrapDataKeys
+        | Action::ScheduleDestruction
+        | Action::CancelDestruction
+        | Action::ReadDestructions
         | Action::DescribeKey => device_key(),
         Action::EnrollDevice
         | Action::DescribeDevice
@@ -132,6 +135,18 @@ fn natural_resource(action: Action) -> Resource<'static> {
         | Action::DescribeContainment
         | Action::AcknowledgeContainment => Resource::Device(MON_1),
         Action::ListKeys
+        | Action::ReadSeals
+        | Action::AddSeal
+        | Action::ProveSeal
+        | Action::RemoveSeal
+        | Action::RotateKeyRing
+        | Action::SealCluster
+        | Action::UnsealCluster
+        | Action::SaveBackup
+        | Action::ReadBackups
+        | Action::ConfirmBackup
+        | Action::DeleteBackup
+        | Action::ReportOrders
         | Action::ListDevices
         | Action::RenewCertificate
         | Action::CreateJoinToken

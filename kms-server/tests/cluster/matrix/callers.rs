@@ -7,13 +7,13 @@ use common::testing::Authority;
 use common::tls::{ALPN_H2, ExpectedPeer, client_config, join_client_config};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
+use kms_server::Config;
 use kms_server::ca::CertificateRequest;
 use kms_server::config::ListenSection;
 use kms_server::seal::{EraseKeys, FileSeal, KeyRing, RootKey};
 use kms_server::state::commands::Genesis;
 use kms_server::state::{RecordPath, Sealed};
 use kms_server::state::{RootWrap, SealKind, SealRecord};
-use kms_server::{Config, seal};
 use tonic::transport::Channel;
 
 use crate::harness::{Cluster, TTL, config_file, join_node, seal};

@@ -1,0 +1,161 @@
+//! Backups by hand and by schedule, and what is refused when they are read.
+
+use common::reason::Reason;
+use kms_server::backup::{Backup, BackupError};
+
+use crate::harness::{Cluster, eventually};
+use crate::recovery::*;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_has_no_name_in_clear_and_any_cut_or_change_is_found() {
+    let (cluster, foreign) = (Cluster::of_one().await, Cluster::of_one().await);
+    let client = cluster.operator();
+    client.create_key("oncology-billing").await.unwrap();
+    let unsaved = async || client.cluster_report().await.unwrap().backups.unwrap();
+    assert_eq!(unsaved().await.unsaved_changes, 1);
+    let path = save(&cluster, "first").await;
+    assert_eq!(
+        (
+            unsaved().await.unsaved_changes,
+            unsaved().await.verified_through_ms
+        ),
+        (0, None)
+    );
+
+    let backup = Backup::inspect(&path).unwrap();
+    assert_eq!(backup.full.manifest.keys, 1);
+    assert_eq!(
+        backup.verify(&file_secret(&cluster)).unwrap().sample_keys,
+        1
+    );
+    assert!(matches!(
+        backup.verify(&file_secret(&foreign)),
+        Err(BackupError::Seal(_))
+    ));
+    client
+        .confirm_backup(&backup.full.header.backup_id)
+        .await
+        .unwrap();
+    assert!(unsaved().await.verified_through_ms.is_some());
+
+    let whole = std::fs::read(&path).unwrap();
+    assert!(!whole.windows(8).any(|it| it == b"oncology"));
+    let refusal = |bytes: &[u8]| {
+        std::fs::write(&path, bytes).unwrap();
+        Backup::inspect(&path).err().map(|error| error.reason())
+    };
+    for at in (0..whole.len()).step_by(7).chain([whole.len() - 1]) {
+        let mut changed = whole.clone();
+        changed[at] ^= 1;
+        assert!(refusal(&changed).is_some(), "byte {at}");
+        assert!(refusal(&whole[..at]).is_some(), "cut at {at}");
+    }
+    assert_eq!(
+        refusal(&[&whole[..], b"x"].concat()),
+        Some(Reason::VerifyFailed)
+    );
+    assert_eq!(
+        refusal(&[b"WBAK\0\0\0\x02", &whole[8..]].concat()),
+        Some(Reason::VersionNewer)
+    );
+    cluster.stop().await;
+    foreign.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
+    let mut cluster = Cluster::of_three().await;
+    let folder = schedule(&mut cluster).await;
+    let client = cluster.operator();
+    let mut blobs = Vec::new();
+    for name in ["a", "b", "c"] {
+        client.transfer_leadership(None).await.unwrap();
+        blobs.push(secret_under(&client, name).await);
+        saved(&client).await;
+    }
+    let listed = client.list_backups().await.unwrap();
+    assert_eq!(
+        listed.iter().map(|it| it.increments).collect::<Vec<_>>(),
+        [3]
+    );
+    let secret = || file_secret(&cluster);
+    let backup = Backup::inspect(&folder).unwrap();
+    assert_eq!(backup.verify(&secret()).unwrap().sample_keys, 3);
+
+    std::fs::remove_file(&backup.increments[1].0).unwrap();
+    let gap = Backup::inspect(&folder).unwrap().verify(&secret());
+    assert!(matches!(gap, Err(BackupError::Gap { .. })), "{gap:?}");
+    let refused = NewHost::restore(&folder, secret(), false)
+        .await
+        .err()
+        .unwrap();
+    assert_eq!(refused.reason(), Reason::Conflict);
+    let mut host = NewHost::restore(&folder, secret(), true).await.unwrap();
+    assert_eq!(opens(&host.operator(), &blobs[0]).await, Ok(()));
+    assert!(opens(&host.operator(), &blobs[1]).await.is_err());
+    host.node.stop().await;
+
+    // The next change is not appended to a backup that has a gap.
+    client.create_key("d").await.unwrap();
+    saved(&client).await;
+    assert_eq!(
+        Backup::inspect(&folder)
+            .unwrap()
+            .verify(&secret())
+            .unwrap()
+            .sample_keys,
+        4
+    );
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_target_that_is_away_is_reported_and_a_deleted_backup_is_replaced() {
+    let mut cluster = Cluster::of_one().await;
+    let folder = schedule(&mut cluster).await;
+    let (client, away) = (cluster.operator(), folder.with_extension("away"));
+    std::fs::rename(&folder, &away).unwrap();
+    client.create_key("key").await.unwrap();
+    eventually("the status has the failure", || async {
+        let backups = client.cluster_report().await.unwrap().backups.unwrap();
+        backups.failure.is_some() && backups.unsaved_changes == 1
+    })
+    .await;
+    std::fs::rename(&away, &folder).unwrap();
+    saved(&client).await;
+
+    let first = client.list_backups().await.unwrap().remove(0);
+    client.delete_backup(&first.id).await.unwrap();
+    saved(&client).await;
+    let names: Vec<_> = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|it| it.unwrap().file_name())
+        .collect();
+    assert!(
+        names
+            .iter()
+            .all(|it| !it.to_str().unwrap().contains(&first.id)),
+        "{names:?}"
+    );
+    assert_eq!(Backup::inspect(&folder).unwrap().full.manifest.keys, 1);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_node_of_three_sends_what_it_has() {
+    let mut cluster = Cluster::of_three().await;
+    let blob = secret_under(&cluster.operator(), "key").await;
+    let last = cluster.operator_at(3);
+    assert_eq!(opens(&last, &blob).await, Ok(()));
+    cluster.nodes[0].stop().await;
+    cluster.nodes[1].stop().await;
+    assert!(last.save_backup("").await.is_err());
+    let path = cluster.dir.path().join("stale/backup.wbk");
+    store(last.save_stale_backup().await.unwrap(), &path).await;
+    let mut host = NewHost::restore(&path, file_secret(&cluster), false)
+        .await
+        .unwrap();
+    assert_eq!(opens(&host.operator(), &blob).await, Ok(()));
+    host.node.stop().await;
+    cluster.nodes[2].stop().await;
+}

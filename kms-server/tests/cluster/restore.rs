@@ -1,0 +1,212 @@
+//! A new generation: what it has of the former one, and what it refuses.
+
+use std::time::Duration;
+
+use common::identity::{IdentityDir, Incarnation, Role};
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
+use kms_server::Config;
+
+use crate::harness::{Cluster, RunningNode, TTL, config_file, eventually, join_node};
+use crate::recovery::*;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixes_with_it() {
+    let mut cluster = Cluster::of_one().await;
+    let client = cluster.operator();
+    let mut blobs = vec![secret_under(&client, "before").await];
+    let shares = add_shares(&client, false).await;
+    let older = save(&cluster, "nas").await;
+    client.rotate_root().await.unwrap();
+    rotated(&client).await;
+    blobs.push(secret_under(&client, "after").await);
+    let token = client
+        .create_join_token(Role::Node, None, TTL)
+        .await
+        .unwrap()
+        .token;
+    let newer = older.with_file_name("newer.wbk");
+    store(client.save_backup("").await.unwrap(), &newer).await;
+    client.create_key("lost").await.unwrap();
+
+    let refused = NewHost::restore(&older, combine(&shares[..2]), false)
+        .await
+        .err()
+        .unwrap();
+    assert_eq!(refused.reason(), Reason::Conflict);
+    let mut host = NewHost::restore(&newer, combine(&shares[1..]), false)
+        .await
+        .unwrap();
+    let made = &host.restored;
+    assert_eq!(
+        (
+            made.generation.number(),
+            made.initialized.node_id,
+            made.keys
+        ),
+        (2, 101, 2)
+    );
+    assert!(made.added_seal.is_some());
+
+    // An operator of the former generation, whose index is above that of the backup.
+    let copy = cluster.dir.path().join("copy");
+    std::fs::create_dir(&copy).unwrap();
+    for entry in std::fs::read_dir(cluster.dir.path().join("operator"))
+        .unwrap()
+        .flatten()
+    {
+        std::fs::copy(entry.path(), copy.join(entry.file_name())).unwrap();
+    }
+    let moved = host.client(&copy);
+    moved.observe_index(client.seen_index());
+    assert_eq!(
+        reason(moved.describe_key("lost").await),
+        Some(Reason::KeyNotFound)
+    );
+    for blob in &blobs {
+        assert_eq!(opens(&moved, blob).await, Ok(()));
+    }
+    let former = IdentityDir::new(cluster.dir.path().join("operator")).load_endpoints();
+    IdentityDir::new(&copy)
+        .store_endpoints(&former.unwrap())
+        .unwrap();
+    let back = Client::builder()
+        .dir(&copy)
+        .deadline(Duration::from_secs(1))
+        .open()
+        .unwrap();
+    assert_eq!(opens(&back, &blobs[0]).await, Err(Reason::Unavailable));
+
+    let (file, at) = (config_file(host.dir.path(), 2), &host.node.file.listen.join);
+    let config = || Config::from_file(file.clone()).unwrap();
+    assert_eq!(
+        join_node(config(), at, &token).await.unwrap_err().reason(),
+        Reason::TokenInvalid
+    );
+    let operator = host.operator();
+    let token = operator
+        .create_join_token(Role::Node, None, TTL)
+        .await
+        .unwrap()
+        .token;
+    assert_eq!(join_node(config(), at, &token).await.unwrap().node_id, 102);
+    let mut second = RunningNode::start(file).await;
+    eventually("the second node is unsealed", || async {
+        let nodes = operator.cluster_status().await.unwrap().nodes;
+        nodes.len() == 2 && nodes.iter().all(|node| node.voter && !node.sealed)
+    })
+    .await;
+    host.node.stop().await;
+    host.node = RunningNode::start(host.node.file.clone()).await;
+    operator.create_key("new").await.unwrap();
+    second.stop().await;
+    host.node.stop().await;
+
+    let mut again = NewHost::restore(&newer, combine(&shares), false)
+        .await
+        .unwrap();
+    assert_eq!(again.restored.generation.number(), 3);
+    again.node.stop().await;
+    cluster.nodes[0].stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
+    use ContainLevel::{Isolate, None as Free, Observe, Restrict, Revoke};
+    let cluster = Cluster::of_one().await;
+    let client = cluster.operator();
+    let order = |level, services: &[&str]| ContainOrder {
+        services: services.iter().map(|it| (*it).to_owned()).collect(),
+        ..ContainOrder::of(level)
+    };
+    // The order in the backup, that of the gateway, and the result.
+    let cases = [
+        (order(Free, &[]), order(Isolate, &[]), (Isolate, vec![])),
+        (order(Isolate, &[]), order(Observe, &[]), (Isolate, vec![])),
+        (
+            order(Restrict, &["a", "b"]),
+            order(Restrict, &["b", "c"]),
+            (Restrict, vec!["b".to_owned()]),
+        ),
+        (
+            order(Restrict, &["a"]),
+            order(Restrict, &["c"]),
+            (Isolate, vec![]),
+        ),
+        (order(Observe, &[]), order(Revoke, &[]), (Revoke, vec![])),
+    ];
+    let mut held = vec![("in-no-backup".to_owned(), order(Isolate, &[]))];
+    for (number, (saved, gateway, _)) in cases.iter().enumerate() {
+        let id = format!("mon-{number}");
+        client
+            .enroll_device(&NewDevice {
+                id: id.clone(),
+                ..NewDevice::default()
+            })
+            .await
+            .unwrap();
+        if saved.level != Free {
+            client.contain_device(&id, saved).await.unwrap();
+        }
+        held.push((id, gateway.clone()));
+    }
+    for id in ["edge", "stolen"] {
+        let gateway = cluster.enlist(Role::Gateway, id).await;
+        gateway
+            .announce_gateway(GatewayRole::Edge, None)
+            .await
+            .unwrap();
+        // Without a restore a gateway orders nothing.
+        gateway.report_orders(&held, &[]).await.unwrap();
+    }
+    let path = save(&cluster, "nas").await;
+    let mut host = NewHost::restore(&path, file_secret(&cluster), false)
+        .await
+        .unwrap();
+    let gateway = |id: &str| host.client(&cluster.dir.path().join(format!("gateway-{id}")));
+    let (edge, operator) = (gateway("edge"), host.operator());
+    assert_eq!(
+        operator
+            .describe_device("mon-0")
+            .await
+            .unwrap()
+            .containment
+            .level,
+        Free
+    );
+    let former = edge.acknowledge_containment_in(common::generation::Generation::FIRST, "mon-1", 1);
+    assert_eq!(reason(former.await), Some(Reason::Conflict));
+
+    let stolen = Incarnation {
+        role: Role::Gateway,
+        id: "stolen".into(),
+        number: 1,
+    };
+    edge.report_orders(&held, &[stolen]).await.unwrap();
+    for (number, (_, _, expected)) in cases.into_iter().enumerate() {
+        let found = operator
+            .describe_device(&format!("mon-{number}"))
+            .await
+            .unwrap()
+            .containment;
+        assert_eq!((found.level, found.services), expected, "mon-{number}");
+    }
+    assert_eq!(
+        reason(gateway("stolen").renew_lease().await),
+        Some(Reason::Denied)
+    );
+    operator.release_device("mon-0").await.unwrap();
+    edge.report_orders(&held, &[]).await.unwrap();
+    assert_eq!(
+        operator
+            .describe_device("mon-0")
+            .await
+            .unwrap()
+            .containment
+            .level,
+        Free
+    );
+    host.node.stop().await;
+    cluster.stop().await;
+}
