@@ -29,6 +29,9 @@ const PAGES: [&str; 5] = [
     "failures.md",
 ];
 
+/// It continues from the first of them.
+const WORST_DAY: &str = "worst-day.md";
+
 #[test]
 fn the_commands_of_the_documentation_work_unchanged() {
     if !Network::is_possible() {
@@ -44,12 +47,7 @@ fn the_commands_of_the_documentation_work_unchanged() {
     assert!(guide.len() > 25, "the pages name hosts: {}", guide.len());
     no_other_page_names_a_host(&docs);
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let units = repository.join("deploy/systemd");
-    let mut hosts = Hosts::new(&HOSTS, Path::new(WARD), &units, dir.path());
-    let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/lab.py");
-    let lab = lab.display().to_string();
-    hosts.start_program("core-1", "lab", Path::new("python3"), &[&lab, "6661"]);
-
+    let mut hosts = hosts(&repository, dir.path());
     let begun = sys::clock::monotonic();
     let (mut answers, mut statuses) = (0, 0);
     for block in &guide {
@@ -74,7 +72,53 @@ fn the_commands_of_the_documentation_work_unchanged() {
     }
     assert_eq!((answers, statuses), (2, 3), "positive control");
     all_vote(&hosts);
-    archived(&hosts);
+    archived(&hosts, &[".ward", "portal"]);
+}
+
+#[test]
+fn the_procedures_of_the_worst_day_work_unchanged() {
+    if !Network::is_possible() {
+        skip("five hosts in network namespaces (needs root and iproute2)");
+        return;
+    }
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let mut hosts = hosts(&repository, dir.path());
+    let [install, worst_day] =
+        [PAGES[0], WORST_DAY].map(|it| page_blocks(&repository.join("docs"), it));
+    let output: String = install
+        .iter()
+        .chain(&worst_day)
+        .map(|it| hosts.run(it))
+        .collect();
+    for expected in [
+        "sample keys open",
+        "node-103",
+        "3 of 3 shares; unsealed",
+        "is deleted",
+    ] {
+        assert!(output.contains(expected), "no {expected:?} in:\n{output}");
+    }
+    // The gateways never stopped, and the message from before all that still opens.
+    let message = install.iter().find(|block| block.script.contains(" nc -q"));
+    assert!(
+        hosts
+            .run(message.expect("the first message"))
+            .contains("MSA|AA|")
+    );
+    all_vote(&hosts);
+    archived(&hosts, &[".ward"]);
+}
+
+/// The hosts below `dir`, with a server on core-1.
+fn hosts(repository: &Path, dir: &Path) -> Hosts {
+    let units = repository.join("deploy/systemd");
+    let mut hosts = Hosts::new(&HOSTS, Path::new(WARD), &units, dir);
+    let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/lab.py");
+    let lab = lab.display().to_string();
+    hosts.start_program("core-1", "lab", Path::new("python3"), &[&lab, "6661"]);
+
+    hosts
 }
 
 fn page_blocks(docs: &Path, page: &str) -> Vec<Block> {
@@ -87,7 +131,7 @@ fn no_other_page_names_a_host(docs: &Path) {
     for entry in std::fs::read_dir(docs).expect("the documentation") {
         let name = entry.expect("an entry").file_name();
         let name = name.to_string_lossy();
-        if name.ends_with(".md") && !PAGES.contains(&&*name) {
+        if name.ends_with(".md") && !PAGES.contains(&&*name) && name != WORST_DAY {
             let found = page_blocks(docs, &name);
             assert!(found.is_empty(), "name the page in PAGES: {found:?}");
         }
@@ -112,7 +156,7 @@ fn all_vote(hosts: &Hosts) {
 
 /// The first message and its answer are in the archive, and alice can decrypt them on a host
 /// without keys.
-fn archived(hosts: &Hosts) {
+fn archived(hosts: &Hosts, identities: &[&str]) {
     let at = "--data-dir /home/alice/.ward --archive-dir /home/alice/archive";
     let copy = "cp -RT /var/lib/ward/gateway/archive /home/alice/archive
                 chown -R alice: /home/alice/archive";
@@ -125,7 +169,7 @@ fn archived(hosts: &Hosts) {
         });
         objects.into_iter().next()
     });
-    for identity in [".ward", "portal"] {
+    for identity in identities {
         let at = format!("--data-dir /home/alice/{identity} --archive-dir /home/alice/archive");
         let get = format!("ward {at} archive get {first}");
         let opened = hosts.try_run("core-1", "alice", &get);

@@ -1,4 +1,4 @@
-//! The commands of a page of docs/: fenced blocks whose info string is `sh HOST [USER]`.
+//! The commands of a page of docs/: fenced blocks whose info string is `sh HOST[,HOST…] [USER]`.
 
 /// One block.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +22,13 @@ pub fn blocks(page: &str, text: &str) -> Vec<Block> {
     let mut open: Option<Block> = None;
     for (at, line) in text.lines().enumerate() {
         match (&mut open, line.strip_prefix("```")) {
-            (Some(_), Some(_)) => blocks.extend(open.take()),
+            (Some(block), Some(_)) => {
+                blocks.extend(block.host.split(',').map(|host| Block {
+                    host: host.to_owned(),
+                    ..block.clone()
+                }));
+                open = None;
+            }
             (Some(block), None) => {
                 block.script.push_str(line);
                 block.script.push('\n');

@@ -3,8 +3,9 @@
 //!
 //! Each block and service runs as the user whom the documentation names, here a bare number. Only
 //! these differ from real hosts: the folders `/var/lib/ward`, `/etc/ward` and `/home/alice` are
-//! below a temporary one, `scp` copies, `nc` is a script, and `systemctl` starts the unit's
-//! ExecStart and waits for its READY=1, as systemd does.
+//! below a temporary one, all hosts share `/mnt/ward-backups`, `scp` copies, `nc` is a script, a
+//! script holds the shares, and `systemctl` starts the unit's ExecStart and waits for its READY=1,
+//! as systemd does. A block whose comment says `repeat until: TEXT` is repeated until it prints that.
 
 use std::collections::HashMap;
 use std::fs;
@@ -43,6 +44,7 @@ impl Hosts {
             }
             create_folder(root, host, "/etc/ward/seal");
         }
+        create_folder(root, "", BACKUPS);
         // Others than root work in folders of their own below it.
         fs::set_permissions(root, fs::Permissions::from_mode(0o755)).expect("its mode");
         let hosts_made = Self {
@@ -62,16 +64,21 @@ impl Hosts {
     /// # Panics
     /// When a command of it fails, or a service does not start.
     pub fn run(&mut self, block: &Block) -> String {
-        let is_typed = |line: &&str| !line.starts_with('#') && !line.trim().is_empty();
-        let typed: Vec<&str> = block.script.lines().filter(is_typed).collect();
-        let order = |line: &str| line.strip_prefix("systemctl ").map(str::to_owned);
-        if let Some(order) = typed.iter().find_map(|line| order(line)) {
-            let alone = typed.len() == 1;
-            assert!(alone, "{}: systemctl stands alone", block.location);
-            self.systemctl(&block.host, &order);
-            return String::new();
+        if block
+            .script
+            .lines()
+            .any(|line| line.starts_with("systemctl "))
+        {
+            return self.run_lines(block);
         }
-        let output_text = self.run_block(block);
+        let output_text = match block.script.split_once("repeat until: ") {
+            None => self.run_block(block),
+            Some((_, rest)) => wait::until(&block.location, || {
+                let user = block.user.as_deref().unwrap_or(SERVICE);
+                let output = self.try_run(&block.host, user, &block.script)?;
+                output.contains(rest.lines().next()?).then_some(output)
+            }),
+        };
         for (placeholder, label) in [("TOKEN", "token "), ("CA_SHA256", "ca sha256 ")] {
             let line = output_text
                 .lines()
@@ -100,6 +107,24 @@ impl Hosts {
         let output = self.shell(host, user, &self.localize(host, script));
         let output_text = String::from_utf8_lossy(&output.stdout).into_owned();
         output.status.success().then_some(output_text)
+    }
+
+    /// Runs a block with `systemctl` line by line.
+    fn run_lines(&mut self, block: &Block) -> String {
+        let mut output = String::new();
+        for line in block.script.lines() {
+            match line.strip_prefix("systemctl ") {
+                Some(order) => self.systemctl(&block.host, order),
+                None => {
+                    let script = line.to_owned();
+                    output += &self.run_block(&Block {
+                        script,
+                        ..block.clone()
+                    });
+                }
+            }
+        }
+        output
     }
 
     fn run_block(&self, block: &Block) -> String {
@@ -137,7 +162,8 @@ impl Hosts {
     /// has.
     fn localize(&self, host: &str, script: &str) -> String {
         let root = self.root.join(host);
-        let script = FOLDERS.iter().fold(script.to_owned(), |script, folder| {
+        let script = script.replace(BACKUPS, &format!("{}{BACKUPS}", self.root.display()));
+        let script = FOLDERS.iter().fold(script, |script, folder| {
             script.replace(folder, &format!("{}{folder}", root.display()))
         });
         USERS.iter().fold(script, |script, (user, uid)| {
@@ -197,7 +223,6 @@ impl Hosts {
     fn write_stand_ins(&self) {
         let bin = self.stand_ins();
         fs::create_dir_all(&bin).expect("a folder");
-        std::os::unix::fs::symlink(&self.ward, bin.join("ward")).expect("a link");
         let peers = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers");
         let nc = format!("exec python3 {}/nc.py \"$@\"", peers.display());
         // `scp -p FILE HOST:FILE`; FILE of this host is below its folder already.
@@ -205,7 +230,16 @@ impl Hosts {
             "to=${{3#*:}}; to=${{to#{0}/*/}}; exec cp -p \"$2\" \"{0}/${{3%%:*}}/$to\"",
             self.root.display()
         );
-        for (name, script) in [("nc", nc), ("scp", scp)] {
+        let papers = self.root.join("shares");
+        fs::write(&papers, "").expect("a file");
+        fs::set_permissions(&papers, fs::Permissions::from_mode(0o666)).expect("its mode");
+        let ward = format!(
+            "case \"$*\" in *shares*) exec python3 {}/holders.py {} {2} \"$@\";; esac\nexec {2} \"$@\"",
+            peers.display(),
+            papers.display(),
+            self.ward.display()
+        );
+        for (name, script) in [("nc", nc), ("scp", scp), ("ward", ward)] {
             let path = bin.join(name);
             fs::write(&path, format!("#!/bin/sh\n{script}\n")).expect("a script");
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("its mode");
@@ -246,3 +280,5 @@ const SERVICE: &str = "ward";
 /// The users of the documentation; the numbers are unused on this machine.
 const USERS: [(&str, u32); 3] = [("root", 0), (SERVICE, 64_201), ("alice", 64_202)];
 const FOLDERS: [&str; 3] = ["/var/lib/ward", "/etc/ward", "/home/alice"];
+/// The folder that all hosts have mounted.
+const BACKUPS: &str = "/mnt/ward-backups";

@@ -89,6 +89,11 @@ async fn prepare(
     )
     .map(drop)?;
     let location = request.location;
+    // Otherwise a backup could exist that no destruction waits for.
+    if stale && node.replica.read_barrier().await.is_ok() {
+        let message = "the cluster has a quorum; save the backup without --stale";
+        return Err(ApiError::new(Reason::Conflict, message));
+    }
     if location.len() > LOCATION_BYTES_MAX || location.chars().any(char::is_control) {
         return Err(ApiError::invalid(
             "a location has at most 512 bytes, and no control characters",

@@ -1,0 +1,33 @@
+"""The holders of shares: holders.py PAPERS COMMAND… runs the command, and types what they would."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+
+def write_down(command: list[str], papers: Path) -> int:
+    """Types each new share back, and stores the set if the command succeeds."""
+    shares: list[str] = []
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ward:
+        assert ward.stdin is not None and ward.stdout is not None
+        for line in ward.stdout:
+            if line.startswith("WARD1"):
+                shares.append(line)
+                print(line, end="", file=ward.stdin, flush=True)
+            else:
+                print(line, end="")
+    if ward.returncode == 0:
+        papers.write_text("".join(shares))
+    return ward.returncode
+
+
+def enter(command: list[str], papers: Path) -> int:
+    """Offers all shares, beginning with another one each time."""
+    shares = papers.read_text().splitlines(keepends=True)
+    papers.write_text("".join(shares[1:] + shares[:1]))
+    return subprocess.run(command, input="".join(shares), text=True, check=False).returncode
+
+
+if __name__ == "__main__":
+    action = enter if "--shares" in sys.argv else write_down
+    sys.exit(action(sys.argv[2:], Path(sys.argv[1])))
