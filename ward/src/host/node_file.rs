@@ -188,6 +188,26 @@ mod tests {
     }
 
     #[test]
+    fn the_commented_sections_are_valid_settings() {
+        let file = NodeFile {
+            data_dir: "/var/lib/ward",
+            host: "10.20.0.2",
+            port: 7100,
+            seal: "/etc/ward/seal/root",
+            members: &[],
+        };
+        let text = file.text();
+        let is_setting = |line: &&str| line.starts_with('[') || line.contains(" = ");
+        let lines = text.lines().map(|line| line.trim_start_matches("# "));
+        let lines: Vec<_> = lines.filter(is_setting).collect();
+        let mut file: ConfigFile = toml::from_str(&lines.join("\n")).unwrap();
+        assert!(file.seal.pkcs11.is_some());
+        // A target is either of the two.
+        assert!(file.backup.as_mut().unwrap().folder.take().is_some());
+        assert!(Config::from_file(file).unwrap().backup.is_some());
+    }
+
+    #[test]
     fn a_host_name_is_advertised_and_every_address_is_bound() {
         let file = read("kms-2.hospital.example");
         assert_eq!(file.listen.peer, "0.0.0.0:7101");

@@ -13,11 +13,11 @@ use crate::harness::{Stack, free_address, refused, skip, succeeded, wait_for};
 use crate::servers::{Server, mllp};
 
 /// A file system of its own, small and in memory; unmounted when dropped.
-struct SmallDisk(PathBuf);
+pub(crate) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     /// None where it cannot be mounted; the test is then skipped.
-    fn mount(at: PathBuf) -> Option<Self> {
+    pub(crate) fn mount(at: PathBuf) -> Option<Self> {
         std::fs::create_dir_all(&at).unwrap();
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", "size=64m", "ward-test"]);
@@ -29,7 +29,7 @@ impl SmallDisk {
     }
 
     /// Writes a file until nothing more fits.
-    fn fill(&self) -> PathBuf {
+    pub(crate) fn fill(&self) -> PathBuf {
         let path = self.0.join("filler");
         let mut file = File::create(&path).unwrap();
         for chunk in [vec![0; 64 * 1024], vec![0; 64]] {

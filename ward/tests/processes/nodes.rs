@@ -42,17 +42,23 @@ impl Nodes {
 
     /// Creates it with this build.
     pub(crate) fn by(program: &Path, count: u64) -> Self {
-        let mut nodes = Self {
-            dir: tempfile::tempdir().unwrap(),
-            program: program.to_owned(),
-            nodes: BTreeMap::new(),
-        };
+        let mut nodes = Self::unfounded();
+        program.clone_into(&mut nodes.program);
         for _ in 0..count {
             nodes.add();
         }
         let tolerance = (count - 1) / 2;
         nodes.until_healthy(count, tolerance);
         nodes
+    }
+
+    /// An empty folder, for a cluster that the test restores.
+    pub(crate) fn unfounded() -> Self {
+        Self {
+            dir: tempfile::tempdir().unwrap(),
+            program: WARD.into(),
+            nodes: BTreeMap::new(),
+        }
     }
 
     /// Creates the cluster or joins one more node, and runs it; returns its number.
@@ -62,9 +68,8 @@ impl Nodes {
         number
     }
 
-    /// Creates the cluster or joins one more node; returns its number.
-    pub(crate) fn enroll(&mut self) -> u64 {
-        let number = self.nodes.keys().next_back().map_or(1, |last| last + 1);
+    /// Writes the settings of a node.
+    pub(crate) fn plan(&mut self, number: u64) {
         let [api, peer, join, ops] = std::array::from_fn(|_| free_address());
         let home = self.home(number);
         std::fs::create_dir_all(&home).unwrap();
@@ -74,6 +79,15 @@ impl Nodes {
              join = \"{join}\"\nops = \"{ops}\"\n[seal.file]\npath = \"{seal}\"\n"
         );
         std::fs::write(self.config(number), settings).unwrap();
+        let process = None;
+        self.nodes.insert(number, Node { ops, join, process });
+    }
+
+    /// Creates the cluster or joins one more node; returns its number.
+    pub(crate) fn enroll(&mut self) -> u64 {
+        let number = self.nodes.keys().next_back().map_or(1, |last| last + 1);
+        self.plan(number);
+        let (home, seal) = (text(&self.home(number)), self.text("seal"));
         if number == 1 {
             let (out, operator) = (["--out", &home, "--seal", &seal], self.text("operator"));
             let init = [&["init"], &out[..], &["--operator-out", &operator]].concat();
@@ -96,8 +110,6 @@ impl Nodes {
                 &[&["enroll"], &through[..], &out[..]].concat(),
             );
         }
-        let process = None;
-        self.nodes.insert(number, Node { ops, join, process });
         number
     }
 
@@ -113,6 +125,13 @@ impl Nodes {
             page.starts_with("HTTP/1.1 200").then_some(())
         });
         self.node(number).process = Some(process);
+    }
+
+    /// Runs a node that does not get ready, and waits until it answers.
+    pub(crate) fn start_sealed(&mut self, number: u64) {
+        self.node(number).process = Some(self.spawn(number, &self.program));
+        let ops = self.nodes[&number].ops;
+        wait_for("the node to answer", || page(ops, "/ready"));
     }
 
     /// Runs a node with this build until it exits by itself; returns its output.
@@ -175,6 +194,7 @@ impl Nodes {
     pub(crate) fn ward_by(&self, program: &Path, arguments: &[&str]) -> Output {
         let mut command = Command::new(program);
         command.args(arguments).env("WARD_HOME", self.operator());
+        command.env("SOFTHSM2_CONF", self.text("softhsm2.conf"));
         command.stdin(Stdio::null()).output().unwrap()
     }
 
@@ -207,6 +227,7 @@ impl Nodes {
         Command::new(program)
             .args(["node", "--config"])
             .arg(self.config(number))
+            .env("SOFTHSM2_CONF", self.text("softhsm2.conf"))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(File::create(self.log_file(number)).unwrap())
@@ -222,7 +243,8 @@ impl Nodes {
         self.dir.path().join(format!("node-{number}"))
     }
 
-    fn config(&self, number: u64) -> PathBuf {
+    /// The settings file of a node.
+    pub(crate) fn config(&self, number: u64) -> PathBuf {
         self.home(number).join("node.toml")
     }
 
@@ -234,7 +256,8 @@ impl Nodes {
         std::fs::read_to_string(self.log_file(number)).unwrap()
     }
 
-    fn text(&self, name: &str) -> String {
+    /// A path in the folder of this cluster.
+    pub(crate) fn text(&self, name: &str) -> String {
         text(&self.dir.path().join(name))
     }
 }

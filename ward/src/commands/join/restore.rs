@@ -151,7 +151,7 @@ impl Output for RestoredView {
         let mut text = format!(
             "generation {} is restored after {} s; {}, {}; former nodes, tokens and leases are \
              refused\nWrites after index {} ({}) are lost.\n\n{}\n\
-             Operator {} has the key in that folder from now on.\n",
+             That folder has the only valid key of the operator id `{}`.\n",
             self.generation,
             self.duration_ms / 1_000,
             counted(self.keys, "key"),

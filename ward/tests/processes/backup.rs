@@ -1,0 +1,351 @@
+//! `ward backup …`, `ward init --restore` and `ward endpoints set`.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use crate::full_disk::SmallDisk;
+use crate::harness::{Stack, WARD, files_below, refused, wait_for};
+use crate::nodes::Nodes;
+use crate::typing::{assert_prints, assert_refused, mistyped, new_shares, with_lines};
+
+fn backups(nodes: &Nodes) -> Vec<Value> {
+    serde_json::from_value(nodes.json(&["backup", "list"])).unwrap()
+}
+
+fn key_names(nodes: &Nodes) -> Vec<String> {
+    let keys = nodes.json(&["key", "list"]);
+    let keys = keys.as_array().unwrap().iter();
+    keys.map(|it| it["name"].as_str().unwrap().into()).collect()
+}
+
+#[test]
+fn a_backup_is_saved_verified_and_deleted() {
+    let mut nodes = Nodes::of(1);
+    nodes.json(&["key", "create", "k"]);
+    let ([one, two, three], _) = new_shares(&nodes, &["add"]);
+    let status = |nodes: &Nodes| nodes.ward(&["cluster", "status"]);
+    assert_prints(status(&nodes), &["healthy; ", "warning: none is verified"]);
+    let (file, seal) = (nodes.text("a.wbk"), nodes.text("seal"));
+    let save = ["backup", "save", &file];
+    let summary = ["1 key, 0 devices", "opens with: file seal, 2 of 3 shares"];
+    assert_prints(
+        nodes.ward(&save),
+        &[summary[0], summary[1], "segments are not included"],
+    );
+    let bytes = std::fs::read(&file).unwrap();
+    assert_refused(&nodes.ward(&save), "INVALID_ARGUMENT", "is not replaced");
+    assert_eq!(std::fs::read(&file).unwrap(), bytes);
+    assert_prints(nodes.ward(&["backup", "inspect", &file]), &summary);
+    assert_prints(status(&nodes), &["warning: none is verified"]);
+
+    let by_shares = ["backup", "verify", &file, "--shares"];
+    for (lines, problem) in [
+        (&[&*one][..], "1 of 2"),
+        (&[&one, &one], "already"),
+        (&[&one, &mistyped(&two)], "mistyped"),
+    ] {
+        assert_refused(
+            &with_lines(&nodes, &by_shares, lines),
+            "INVALID_ARGUMENT",
+            problem,
+        );
+    }
+    let verified = with_lines(&nodes, &by_shares, &[&three, &one]);
+    assert_prints(
+        verified,
+        &["signed by the cluster, whole; ", "sample keys open"],
+    );
+    assert_prints(
+        status(&nodes),
+        &["the newest verified one is", "0 changes in no backup"],
+    );
+    let config = nodes.config(1);
+    let verified = nodes.json(&[
+        "backup",
+        "verify",
+        &file,
+        "--config",
+        config.to_str().unwrap(),
+    ]);
+    assert_eq!(verified["recorded"], true);
+
+    let stale = nodes.text("stale.wbk");
+    nodes.json(&["backup", "save", &stale, "--stale"]);
+    let [listed] = &*backups(&nodes) else {
+        panic!("a stale backup is listed");
+    };
+    let delete = ["backup", "delete", listed["backup_id"].as_str().unwrap()];
+    assert_prints(
+        nodes.ward(&["backup", "list"]),
+        &[delete[2], &file, "by hand"],
+    );
+    assert_prints(nodes.ward(&delete), &["is deleted"]);
+    assert!(!Path::new(&file).exists());
+    assert_refused(&nodes.ward(&delete), "INVALID_ARGUMENT", "ward backup list");
+
+    nodes.stop(1);
+    let offline = nodes.ward(&["backup", "verify", &stale, "--seal", &seal]);
+    assert_prints(offline, &["whole", "not recorded"]);
+}
+
+#[test]
+fn cut_changed_newer_and_foreign_backups_are_refused() {
+    let (nodes, other) = (Nodes::of(1), Nodes::of(1));
+    let (file, seal, out) = (
+        nodes.text("a.wbk"),
+        nodes.text("seal"),
+        nodes.text("restored"),
+    );
+    nodes.json(&["backup", "save", &file]);
+    let whole = std::fs::read(&file).unwrap();
+    let changed = |at: usize| {
+        let mut bytes = whole.clone();
+        bytes[at] ^= 0x40;
+        bytes
+    };
+    let bad = nodes.text("bad.wbk");
+    let verify = ["backup", "verify", &bad, "--seal", &seal];
+    let restore = [
+        "init",
+        "--restore",
+        &bad,
+        "--seal",
+        &seal,
+        "--out",
+        &out,
+        "--host",
+        "127.0.0.1",
+    ];
+    for (bytes, reason) in [
+        (Vec::new(), "INVALID_ARGUMENT"),
+        (whole[..whole.len() / 2].to_vec(), "VERIFY_FAILED"),
+        (whole[..whole.len() - 1].to_vec(), "VERIFY_FAILED"),
+        ([&whole[..], b"x"].concat(), "VERIFY_FAILED"),
+        (changed(whole.len() / 2), "VERIFY_FAILED"),
+        (changed(whole.len() - 10), "VERIFY_FAILED"),
+        (changed(VERSION_OFFSET), "VERSION_NEWER"),
+    ] {
+        std::fs::write(&bad, &bytes).unwrap();
+        for verb in [&["backup", "inspect", &bad][..], &verify, &restore] {
+            assert_eq!(refused(&nodes.ward(verb)), reason, "{verb:?}");
+        }
+    }
+    assert!(!Path::new(&out).join("identity.toml").exists());
+
+    std::fs::write(&bad, &whole).unwrap();
+    for verb in [&["backup", "inspect", &bad][..], &verify] {
+        assert_refused(&other.ward(verb), "CERTIFICATE_FOREIGN", "another cluster");
+        // Without an identity there is nothing to compare with.
+        let alone = other.ward(&[verb, &["--data-dir", &other.text("nothing")]].concat());
+        assert_prints(alone, &["not compared"]);
+    }
+    let wrong_seal = nodes.ward(&["backup", "verify", &file, "--seal", &other.text("seal")]);
+    assert_refused(&wrong_seal, "OPEN_FAILED", "does not open with this seal");
+    let ([one, two, _], _) = new_shares(&other, &["add"]);
+    let by_shares = ["backup", "verify", &file, "--shares"];
+    let no_shares = with_lines(&nodes, &by_shares, &[&one, &two]);
+    assert_refused(&no_shares, "INVALID_ARGUMENT", "no shares open");
+    assert_eq!(backups(&nodes)[0]["verified"], Value::Null);
+}
+
+/// Where a backup has the version of its format.
+const VERSION_OFFSET: usize = 7;
+
+#[test]
+fn a_full_disk_leaves_no_file_and_no_listed_backup() {
+    let nodes = Nodes::of(1);
+    let dir = PathBuf::from(nodes.text("small"));
+    let Some(disk) = SmallDisk::mount(dir.clone()) else {
+        return;
+    };
+    let filler = disk.fill();
+    let save = ["backup", "save", &nodes.text("small/a.wbk")];
+    assert_refused(&nodes.ward(&save), "STORAGE_FULL", "free some space");
+    assert_eq!(files_below(&dir), std::slice::from_ref(&filler));
+    assert_eq!(backups(&nodes), [] as [Value; 0]);
+    std::fs::remove_file(filler).unwrap();
+    nodes.json(&save);
+}
+
+#[test]
+fn a_cluster_is_restored_by_shares_and_its_identities_continue() {
+    let mut former = Nodes::of(1);
+    former.json(&["key", "create", "k"]);
+    let ([one, two, _], _) = new_shares(&former, &["add"]);
+    let ciphertext = with_lines(&former, &["encrypt", "--key", "k"], &["secret"]).stdout;
+    std::fs::create_dir(former.text("nas")).unwrap();
+    let (older, newer) = (former.text("nas/a.wbk"), former.text("nas/b.wbk"));
+    former.json(&["backup", "save", &older]);
+    former.json(&["key", "create", "later"]);
+    former.json(&["backup", "save", &newer]);
+    former.stop(1);
+
+    let mut nodes = Nodes::unfounded();
+    nodes.plan(101);
+    let (home, operator) = (nodes.text("node-101"), nodes.text("operator"));
+    let out = [
+        "--shares",
+        "--operator=rescuer",
+        "--out",
+        &home,
+        "--operator-out",
+        &operator,
+    ];
+    let init = [&["init", "--restore", &older], &out[..]].concat();
+    assert_refused(
+        &with_lines(&nodes, &init, &[&one, &two]),
+        "CONFLICT",
+        "--allow-older",
+    );
+    let restore = [&["backup", "restore", &older, "--allow-older"], &out[..]].concat();
+    assert_refused(
+        &with_lines(&nodes, &restore, &[&one]),
+        "INVALID_ARGUMENT",
+        "1 of 2",
+    );
+    let restored = with_lines(&nodes, &restore, &[&two, &one]);
+    assert_prints(
+        restored,
+        &["generation 2", "node-101", "ward endpoints set"],
+    );
+    assert_refused(&nodes.ward(&restore), "ALREADY_INITIALISED", "a new --out");
+    nodes.start(101, Path::new(WARD));
+    nodes.until_healthy(1, 0);
+    assert_prints(
+        nodes.ward(&["cluster", "status"]),
+        &[", generation 2, leader node-101"],
+    );
+    assert_eq!(key_names(&nodes), ["k"]);
+
+    let address = nodes.status().unwrap()["nodes"][0]["address"].clone();
+    let set = ["endpoints", "set", address.as_str().unwrap()];
+    assert_prints(former.ward(&set), &["now calls node-101 at"]);
+    let file = former.text("ciphertext");
+    std::fs::write(&file, ciphertext).unwrap();
+    let mut decrypt = std::process::Command::new(WARD);
+    decrypt.arg("decrypt").env("WARD_HOME", former.operator());
+    let decrypted = decrypt.stdin(std::fs::File::open(file).unwrap()).output();
+    assert_prints(decrypted.unwrap(), &["secret"]);
+}
+
+#[test]
+fn an_interrupted_restore_is_repeated_as_a_later_generation() {
+    let nodes = Nodes::of(1);
+    let (file, seal, out) = (nodes.text("a.wbk"), nodes.text("seal"), nodes.text("out"));
+    nodes.json(&["backup", "save", &file]);
+    let restore = [
+        "backup",
+        "restore",
+        &file,
+        "--out",
+        &out,
+        "--host",
+        "127.0.0.1",
+    ];
+    assert_refused(&nodes.ward(&restore), "OPEN_FAILED", "use --shares");
+    let restore = [&restore[..], &["--seal", &seal]].concat();
+    let first = nodes.json(&[&restore[..], &["--generation", "5"]].concat());
+    assert_eq!(
+        (&first["generation"], &first["seal"]),
+        (&json!(5), &json!(seal))
+    );
+    // As after a power cut just before the operator's certificate was stored.
+    std::fs::remove_dir_all(nodes.text("out/operator")).unwrap();
+    std::fs::write(nodes.text("out/restoring"), "").unwrap();
+    assert_eq!(nodes.json(&restore)["generation"], 6);
+}
+
+#[test]
+fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
+    let mut former = Nodes::of(1);
+    former.stop(1);
+    let (config, target) = (former.config(1), former.text("nas"));
+    std::fs::create_dir(&target).unwrap();
+    let settings = std::fs::read_to_string(&config).unwrap();
+    let backup = format!("[backup]\nfolder = \"{target}\"\nincrement_seconds = 1\n");
+    std::fs::write(&config, settings + &backup).unwrap();
+    former.start(1, Path::new(WARD));
+    let until_saved = |nodes: &Nodes| {
+        wait_for("every change to be in a verified backup", || {
+            let status = nodes.status()?["backups"].take();
+            (status["verified_through"].is_string() && status["unsaved_changes"] == 0).then_some(())
+        });
+    };
+    until_saved(&former);
+    former.json(&["key", "create", "after-the-full-backup"]);
+    until_saved(&former);
+    former.stop(1);
+    let copy = former.text("copy");
+    let download = [
+        "backup",
+        "download",
+        "--config",
+        config.to_str().unwrap(),
+        "--out",
+        &copy,
+    ];
+    assert_prints(former.ward(&download), &["ward init --restore"]);
+
+    let mut nodes = Nodes::unfounded();
+    nodes.plan(101);
+    std::fs::copy(former.text("seal"), nodes.text("seal")).unwrap();
+    let (home, operator) = (nodes.text("node-101"), nodes.text("operator"));
+    let restore = [
+        "init",
+        "--restore",
+        &copy,
+        "--out",
+        &home,
+        "--operator-out",
+        &operator,
+    ];
+    assert_eq!(nodes.json(&restore)["generation"], 2);
+    nodes.start(101, Path::new(WARD));
+    assert_eq!(key_names(&nodes), ["after-the-full-backup"]);
+}
+
+#[test]
+fn endpoints_are_set_only_to_nodes_of_the_same_cluster() {
+    let (nodes, mut other) = (Nodes::of(1), Nodes::of(1));
+    let address_of = |nodes: &Nodes| {
+        let address = nodes.status().unwrap()["nodes"][0]["address"].take();
+        address.as_str().unwrap().to_owned()
+    };
+    let (own, foreign) = (address_of(&nodes), address_of(&other));
+    let set = |addresses: &[&str]| nodes.ward(&[&["endpoints", "set"], addresses].concat());
+    assert_refused(
+        &set(&[&foreign]),
+        "CERTIFICATE_FOREIGN",
+        "nothing was changed",
+    );
+    other.stop(1);
+    assert_refused(&set(&[&foreign]), "UNAVAILABLE", "N=HOST:PORT");
+    assert_refused(&set(&[&own, &own]), "INVALID_ARGUMENT", "twice");
+    assert_prints(set(&[&format!("7={foreign}")]), &["node-7"]);
+    let listed = nodes.json(&["endpoints", "set", &foreign, &own])["endpoints"].take();
+    assert_eq!(listed, json!([{"node_id": 1, "api": own}]));
+    nodes.json(&["key", "list"]);
+}
+
+#[test]
+fn an_archive_without_a_store_is_named_and_a_gateway_gets_endpoints() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    let status = wait_for("the core's report", || {
+        let status = stack.json(&["cluster", "status"]);
+        (status["backups"]["archives_without_store"] == json!(["core"])).then_some(status)
+    });
+    let file = stack.dir().join("a.wbk");
+    let saved = stack.ward(&["backup", "save", file.to_str().unwrap()]);
+    assert_prints(saved, &["warning: no store holds the archive of core"]);
+    let address = status["nodes"][0]["address"].as_str().unwrap();
+    let config = stack.dir().join("edge/gateway.toml");
+    let set = stack.ward(&[
+        "endpoints",
+        "set",
+        address,
+        "--config",
+        config.to_str().unwrap(),
+    ]);
+    assert_prints(set, &["edge/identity now calls node-1"]);
+}
