@@ -282,7 +282,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }
         Verb::Init(arguments) => match arguments.as_restore() {
-            Some(arguments) => runtime::block_on(join::restore::run(&global, arguments)),
+            Some(arguments) => runtime::block_on(backups::restore::run(&global, arguments)),
             None => runtime::block_on(join::init::run(&global, arguments)),
         },
         Verb::Token(TokenVerb::Create(arguments)) => {
@@ -346,7 +346,9 @@ fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
         BackupVerb::Inspect { file } => backups::inspect::run(global, &file),
         BackupVerb::Verify(arguments) => backups::verify::run(global, arguments),
         BackupVerb::Download(arguments) => backups::download::run(global, arguments),
-        BackupVerb::Restore(arguments) => runtime::block_on(join::restore::run(global, arguments)),
+        BackupVerb::Restore(arguments) => {
+            runtime::block_on(backups::restore::run(global, arguments))
+        }
     }
 }
 

@@ -87,21 +87,6 @@ fn wrong_usage_exits_with_2() {
         "ward init",
         "ward init --out d --host 10.0.0.1:7100",
         "ward init --out d --host h --port 65534",
-        "ward init --out d --host h --shares",
-        "ward init --out d --host h --allow-older",
-        "ward init --out d --restore f --trust-domain other",
-        "ward backup verify f",
-        "ward backup verify f --shares --seal s",
-        "ward seal add shares --count 3",
-        "ward seal add shares --count 3 --threshold 4",
-        "ward seal rotate shares --count 17 --threshold 2",
-        "ward seal rotate",
-        "ward seal stauts",
-        "ward unseal --shares",
-        "ward unseal --config f",
-        "ward unseal --at 2",
-        "ward endpoints set",
-        "ward endpoints set x=h:1",
         "ward token create",
         "ward token create --role device --id x",
         "ward token create --role app --id x --ttl 2d",
@@ -126,6 +111,29 @@ fn wrong_usage_exits_with_2() {
         "ward gateway --config f --take-over --check",
         "ward gateway reload",
         "ward gateway drain --config f --timeout 8d",
+    ] {
+        assert_eq!(parse(line).unwrap_err().exit_code(), 2, "{line}");
+    }
+}
+
+#[test]
+fn wrong_usage_of_backups_and_seals_exits_with_2() {
+    for line in [
+        "ward init --out d --host h --shares",
+        "ward init --out d --host h --allow-older",
+        "ward init --out d --restore f --trust-domain other",
+        "ward backup verify f",
+        "ward backup verify f --shares --seal s",
+        "ward seal add shares --count 3",
+        "ward seal add shares --count 3 --threshold 4",
+        "ward seal rotate shares --count 17 --threshold 2",
+        "ward seal rotate",
+        "ward seal stauts",
+        "ward unseal --shares",
+        "ward unseal --config f",
+        "ward unseal --at 2",
+        "ward endpoints set",
+        "ward endpoints set x=h:1",
     ] {
         assert_eq!(parse(line).unwrap_err().exit_code(), 2, "{line}");
     }

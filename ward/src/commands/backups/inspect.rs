@@ -29,7 +29,7 @@ pub(crate) fn run(global: &GlobalOptions, path: &Path) -> Result<(), Failure> {
 }
 
 /// Reads a backup's file with its increments, or the newest one in a folder.
-pub(crate) fn read(path: &Path) -> Result<Backup, Failure> {
+pub(super) fn read(path: &Path) -> Result<Backup, Failure> {
     Backup::inspect(path).map_err(|error| Failure::from(error).of(path.display()))
 }
 

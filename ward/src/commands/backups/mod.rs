@@ -5,6 +5,7 @@ pub(super) mod download;
 pub(super) mod inspect;
 pub(super) mod list;
 mod new_file;
+pub(super) mod restore;
 pub(super) mod save;
 pub(super) mod verify;
 

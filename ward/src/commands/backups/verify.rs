@@ -74,7 +74,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
 }
 
 /// Reads shares until they yield the secret of one of the backup's seals.
-pub(crate) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
+pub(super) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
     let header = &backup.full.header;
     let seals = header.seals.iter().filter(|seal| seal.shares.is_some());
     let seals: Vec<_> = seals.map(|seal| seal.name.as_str()).collect();

@@ -29,7 +29,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: InitArguments) -> Res
 }
 
 /// The folders and settings of the first node of a new or a restored cluster.
-pub(super) struct FirstNode {
+pub(crate) struct FirstNode {
     home: ProcessFolder,
     settings: PathBuf,
     seal: Option<PathBuf>,
@@ -40,7 +40,7 @@ pub(super) struct FirstNode {
 
 impl FirstNode {
     /// Writes the settings unless they are there, and reads them.
-    pub(super) fn prepare(
+    pub(crate) fn prepare(
         home: ProcessFolder,
         arguments: &FirstNodeArguments,
     ) -> Result<(Self, Config), Failure> {
@@ -72,7 +72,7 @@ impl FirstNode {
     }
 
     /// Makes the operator's key unless it is there.
-    pub(super) fn operator(&self, id: &str) -> Result<Operator, Failure> {
+    pub(crate) fn operator(&self, id: &str) -> Result<Operator, Failure> {
         Ok(Operator {
             id: id.to_owned(),
             csr_der: self.operator.create_csr()?,
@@ -80,7 +80,7 @@ impl FirstNode {
     }
 
     /// Stores the operator's certificate and the node's address.
-    pub(super) fn finish(self, made: Initialized) -> Result<FirstNodeView, Failure> {
+    pub(crate) fn finish(self, made: Initialized) -> Result<FirstNodeView, Failure> {
         let ca: Vec<_> = made.ca_der.into_iter().map(Into::into).collect();
         let endpoint = Endpoint {
             node_id: NodeId(made.node_id),
@@ -128,7 +128,7 @@ fn settings(home: &ProcessFolder, arguments: &FirstNodeArguments) -> Result<Path
 }
 
 /// Where the seal is, absolute: the node may be started anywhere.
-pub(super) fn seal_path(
+pub(crate) fn seal_path(
     home: &ProcessFolder,
     requested: Option<&std::path::Path>,
 ) -> Result<PathBuf, Failure> {
@@ -139,7 +139,7 @@ pub(super) fn seal_path(
         .map_err(|error| Failure::io(format!("cannot use {}", requested.display()), &error))
 }
 
-pub(super) fn no_host(home: &ProcessFolder) -> Failure {
+pub(crate) fn no_host(home: &ProcessFolder) -> Failure {
     let sentence = format!(
         "say with --host under which name or address others reach this node, or write {} yourself",
         home.join("node.toml").display()
@@ -153,21 +153,21 @@ fn no_authority() -> Failure {
 
 /// What was made.
 #[derive(Serialize)]
-pub(super) struct FirstNodeView {
+pub(crate) struct FirstNodeView {
     cluster_id: String,
     node_id: u64,
     ca_sha256: String,
     config: PathBuf,
     /// Null for a restored node without a seal file.
     seal: Option<PathBuf>,
-    pub(super) operator: PathBuf,
+    pub(crate) operator: PathBuf,
     /// For clients.
-    pub(super) address: String,
+    pub(crate) address: String,
 }
 
 impl FirstNodeView {
     /// What is where.
-    pub(super) fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let (config, operator) = (self.config.display(), self.operator.display());
         let seal = self.seal.as_ref().map(|seal| seal.display().to_string());
         format!(
@@ -184,7 +184,7 @@ impl FirstNodeView {
     }
 
     /// The commands that make it a running cluster.
-    pub(super) fn first_steps(&self) -> String {
+    pub(crate) fn first_steps(&self) -> String {
         let (config, operator) = (self.config.display(), self.operator.display());
         format!(
             "Start the node:   ward node --config {config}\n\

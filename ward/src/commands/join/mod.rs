@@ -2,7 +2,6 @@
 
 pub(crate) mod enroll;
 pub(crate) mod init;
-pub(crate) mod restore;
 pub(crate) mod token;
 
 use std::path::PathBuf;
@@ -49,18 +48,18 @@ pub(crate) struct RestoreArguments {
     /// It is opened with --shares, with the file of --seal, or with the seals of DIR/node.toml. If
     /// no seal of the backup opens on this host, the root seal is created and added to the cluster.
     #[arg(value_name = "FILE")]
-    backup: PathBuf,
+    pub(crate) backup: PathBuf,
     #[command(flatten)]
-    node: FirstNodeArguments,
+    pub(crate) node: FirstNodeArguments,
     /// Open the backup with shares, typed without echo.
     #[arg(long)]
-    shares: bool,
+    pub(crate) shares: bool,
     /// Restore it although its folder has a newer backup, whose changes are lost.
     #[arg(long)]
-    allow_older: bool,
+    pub(crate) allow_older: bool,
     /// The lowest new generation, if the backup's folder lacks an earlier restore.
     #[arg(long, value_name = "N", value_parser = generation())]
-    generation: Option<u32>,
+    pub(crate) generation: Option<u32>,
 }
 
 impl InitArguments {

@@ -9,10 +9,10 @@ use kms_server::seal::{SealSecret, SealSettings};
 use kms_server::{Config, NodeError, RestoreOptions};
 use serde::Serialize;
 
-use super::init::{FirstNode, FirstNodeView, no_host, seal_path};
-use super::{FirstNodeArguments, RestoreArguments};
+use super::{inspect, verify};
 use crate::arguments::GlobalOptions;
-use crate::commands::backups::{inspect, verify};
+use crate::commands::join::init::{FirstNode, FirstNodeView, no_host, seal_path};
+use crate::commands::join::{FirstNodeArguments, RestoreArguments};
 use crate::error::{Failure, Reason};
 use crate::host::ProcessFolder;
 use crate::output::{Output, print};
