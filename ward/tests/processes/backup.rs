@@ -21,12 +21,12 @@ fn key_names(nodes: &Nodes) -> Vec<String> {
 
 #[test]
 fn a_backup_is_saved_verified_and_deleted() {
-    let mut nodes = Nodes::of(1);
+    let nodes = Nodes::of(1);
     nodes.json(&["key", "create", "k"]);
     let ([one, two, three], _) = new_shares(&nodes, &["add"]);
     let status = |nodes: &Nodes| nodes.ward(&["cluster", "status"]);
     assert_prints(status(&nodes), &["healthy; ", "warning: none is verified"]);
-    let (file, seal) = (nodes.text("a.wbk"), nodes.text("seal"));
+    let file = nodes.text("a.wbk");
     let save = ["backup", "save", &file];
     let summary = ["1 key, 0 devices", "opens with: file seal, 2 of 3 shares"];
     assert_prints(
@@ -70,11 +70,7 @@ fn a_backup_is_saved_verified_and_deleted() {
     ]);
     assert_eq!(verified["recorded"], true);
 
-    let stale = nodes.text("stale.wbk");
-    nodes.json(&["backup", "save", &stale, "--stale"]);
-    let [listed] = &*backups(&nodes) else {
-        panic!("a stale backup is listed");
-    };
+    let listed = &backups(&nodes)[0];
     let delete = ["backup", "delete", listed["backup_id"].as_str().unwrap()];
     assert_prints(
         nodes.ward(&["backup", "list"]),
@@ -83,9 +79,21 @@ fn a_backup_is_saved_verified_and_deleted() {
     assert_prints(nodes.ward(&delete), &["is deleted"]);
     assert!(!Path::new(&file).exists());
     assert_refused(&nodes.ward(&delete), "INVALID_ARGUMENT", "ward backup list");
+}
 
-    nodes.stop(1);
-    let offline = nodes.ward(&["backup", "verify", &stale, "--seal", &seal]);
+#[test]
+fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
+    let mut nodes = Nodes::of(2);
+    let (file, seal) = (nodes.text("a.wbk"), nodes.text("seal"));
+    let save = ["backup", "save", &file, "--stale"];
+    assert_refused(&nodes.ward(&save), "CONFLICT", "without --stale");
+    nodes.kill(2);
+    let saved = wait_for("the loss of the quorum", || {
+        Some(nodes.ward(&save)).filter(|output| output.status.success())
+    });
+    assert_prints(saved, &["it may lack the newest writes"]);
+    nodes.kill(1);
+    let offline = nodes.ward(&["backup", "verify", &file, "--seal", &seal]);
     assert_prints(offline, &["whole", "not recorded"]);
 }
 
