@@ -1,8 +1,11 @@
-//! Evidence from the data directories of nodes that are stopped.
+//! Evidence from the data directories of nodes that are stopped, or from the copies of their logs
+//! in a backup target.
 
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
+
+use kms_server::audit::{AnchorsDocument, Expired};
 
 use super::{LogVisitor, broken, io_failure};
 use crate::cluster_file::ClusterFile;
@@ -19,12 +22,20 @@ pub(super) fn of_data_dir(dir: &Path) -> Result<Option<Vec<(u64, PathBuf)>>, Fai
     Ok(Some(file.nodes.iter().enumerate().map(folder).collect()))
 }
 
-/// Whose data directory this is.
+/// Whose data directory this is, or whose copy in a backup target.
 pub(super) fn node_of(dir: &Path) -> Result<u64, Failure> {
+    if is_copy(dir) {
+        let path = dir.join(ANCHORS);
+        let json = std::fs::read(&path).map_err(io_failure("read", &path))?;
+        let document = AnchorsDocument::parse(&json);
+        let malformed = |error| broken(format!("{} is {error}", path.display()));
+        return Ok(document.map_err(malformed)?.node);
+    }
     let given = kms_server::node::given(dir)?;
     given.map(|given| given.node_id).ok_or_else(|| {
         let sentence = format!(
-            "{} is no node's data directory: name the `data_dir` of a node.toml",
+            "{} is no node's data directory: name the `data_dir` of a node.toml, or \
+             `audit/node-N` in a backup target",
             dir.display()
         );
         Failure::new(Reason::NO_CLUSTER, sentence)
@@ -34,7 +45,7 @@ pub(super) fn node_of(dir: &Path) -> Result<u64, Failure> {
 /// Reads the logs and the copies of the anchors beside them.
 pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Result<(), Failure> {
     for (_, dir) in folders {
-        let path = dir.join("anchors.json");
+        let path = dir.join(ANCHORS);
         match std::fs::read(&path) {
             Ok(json) => sink.document(&json)?,
             // The other nodes' copies have the same anchors.
@@ -43,7 +54,10 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
         }
     }
     for (node, dir) in folders {
-        let audit = dir.join("audit");
+        let (audit, expired) = match is_copy(dir) {
+            true => (dir.clone(), read_expired(dir)?),
+            false => (dir.join("audit"), None),
+        };
         // What this user may not look at is not gone; reading it says so.
         if matches!(audit.try_exists(), Ok(false)) {
             let sentence = format!(
@@ -54,6 +68,9 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
             continue;
         }
         sink.node(*node)?;
+        if let Some(expired) = expired {
+            sink.expired(*node, expired);
+        }
         let files = kms_server::audit::list(&audit)
             .map_err(|error| Failure::new(Reason::STORAGE, sys::talk::chain(&error)))?;
         for file in files {
@@ -62,6 +79,22 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
         }
     }
     Ok(())
+}
+
+/// A copy has the anchors next to the files, and nothing else of its node.
+fn is_copy(dir: &Path) -> bool {
+    let has = |name: &str| dir.join(name).exists();
+    has(ANCHORS) && !has("audit") && !has("identity.toml")
+}
+
+fn read_expired(dir: &Path) -> Result<Option<Expired>, Failure> {
+    let path = dir.join(Expired::FILE);
+    let json = match std::fs::read(&path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        json => json.map_err(io_failure("read", &path))?,
+    };
+    let malformed = |_| broken(format!("{} is malformed", path.display()));
+    serde_json::from_slice(&json).map(Some).map_err(malformed)
 }
 
 fn read_file(path: &Path, bytes: u64, sink: &mut impl LogVisitor) -> Result<(), Failure> {
@@ -81,4 +114,5 @@ fn read_file(path: &Path, bytes: u64, sink: &mut impl LogVisitor) -> Result<(), 
     Ok(())
 }
 
+const ANCHORS: &str = "anchors.json";
 const BUFFER_BYTES: usize = 256 * 1_024;

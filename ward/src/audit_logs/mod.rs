@@ -10,6 +10,7 @@ pub(crate) mod verify;
 use std::path::{Path, PathBuf};
 
 pub(crate) use cluster::{bound_to, members};
+use kms_server::audit::Expired;
 
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
@@ -21,6 +22,9 @@ pub(crate) trait LogVisitor {
     fn document(&mut self, json: &[u8]) -> Result<(), Failure>;
     /// The files of this node follow.
     fn node(&mut self, node: u64) -> Result<(), Failure>;
+    /// That node's log is a copy whose first files have expired. An export cannot say so: it lacks
+    /// the beginning.
+    fn expired(&mut self, _node: u64, _expired: Expired) {}
     /// A file follows, of this many bytes.
     fn file(&mut self, name: &str, bytes: u64) -> Result<(), Failure>;
     /// The file's next bytes.

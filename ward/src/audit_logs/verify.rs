@@ -1,10 +1,11 @@
 //! Checks the evidence: who may sign for which node, then every log.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use envelope::id::ClusterId;
 use kms_server::audit::{
-    AnchorsDocument, InvalidDocument, LogName, LogReport, LogVerifier, PublicKey, authority_sha256,
+    AnchorsDocument, Expired, InvalidDocument, LogName, LogReport, LogVerifier, PublicKey,
+    authority_sha256,
 };
 
 use super::{LogVisitor, broken};
@@ -45,6 +46,8 @@ pub(crate) struct VerifyResult {
     pub(crate) removed: Vec<u64>,
     /// Other nodes that were anchored once, and whose logs are not in the evidence.
     pub(crate) absent: Vec<u64>,
+    /// Copies that say that their beginning has expired.
+    pub(crate) expired: BTreeMap<u64, Expired>,
 }
 
 /// Checks as it is handed the evidence.
@@ -212,6 +215,13 @@ impl LogVisitor for Checker {
         self.ground = Some(ground);
         self.log = Some(log);
         Ok(())
+    }
+
+    fn expired(&mut self, node: u64, expired: Expired) {
+        if let Some(log) = &mut self.log {
+            log.accept_expired(expired);
+            self.verdict.expired.insert(node, expired);
+        }
     }
 
     fn file(&mut self, name: &str, _bytes: u64) -> Result<(), Failure> {

@@ -270,6 +270,36 @@ fn finds_changes(stack: &Stack) {
 }
 
 #[test]
+fn a_copy_in_a_backup_target_is_verified_alone_and_may_lack_what_has_expired() {
+    let mut stack = Stack::up(&["--nodes", "1"]);
+    verified_logs(&stack);
+    stack.stop();
+    let (node, copy) = (stack.dir().join("node-1"), stack.dir().join("copy"));
+    copy_folder(&node.join("audit"), &copy);
+    std::fs::copy(node.join("anchors.json"), copy.join("anchors.json")).unwrap();
+    let verify = ["audit", "verify", "--files", copy.to_str().unwrap()];
+    succeeded(&verify, stack.ward(&verify));
+
+    // As if the first line had been a file of its own.
+    let first = copy.join("audit-0000000000000001.jsonl");
+    let text = std::fs::read_to_string(&first).unwrap();
+    let (_, rest) = text.split_once('\n').unwrap();
+    std::fs::write(copy.join("audit-0000000000000002.jsonl"), rest).unwrap();
+    std::fs::remove_file(first).unwrap();
+    assert_eq!(stack.reason(&verify), "AUDIT_BROKEN");
+    std::fs::write(copy.join("expired.json"), r#"{"before_sequence":1}"#).unwrap();
+    assert_eq!(stack.reason(&verify), "AUDIT_BROKEN");
+    std::fs::write(copy.join("expired.json"), r#"{"before_sequence":2}"#).unwrap();
+    let printed = String::from_utf8(succeeded(&verify, stack.ward(&verify))).unwrap();
+    assert!(printed.contains("before 2 have expired"), "{printed}");
+
+    // A node deletes nothing, so its own directory has no such excuse.
+    copy_folder(&copy, &node.join("audit"));
+    std::fs::copy(copy.join("expired.json"), node.join("expired.json")).unwrap();
+    assert_eq!(stack.reason(&VERIFY), "AUDIT_BROKEN");
+}
+
+#[test]
 fn a_log_that_was_rolled_back_while_its_node_was_stopped_is_reported_for_good() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let audit = stack.dir().join("node-1/audit");

@@ -35,7 +35,8 @@ pub(crate) struct TailArguments {
 /// Which logs.
 #[derive(Args, Debug)]
 pub(crate) struct VerifyArguments {
-    /// Check the files in this node data directory instead of querying nodes. May be repeated.
+    /// Check the files in this node data directory, or in `audit/node-N` of a backup target,
+    /// instead of querying nodes. May be repeated.
     #[arg(long, value_name = "DIR", conflicts_with = "export")]
     pub(crate) files: Vec<PathBuf>,
     /// Check an export; with --node N one that holds the log of that node alone.

@@ -127,6 +127,9 @@ struct LogView {
     signed_to: u64,
     anchored_to: u64,
     torn_bytes: u64,
+    /// For a copy in a backup target: the records before this one need not be there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expired_before: Option<u64>,
     findings_count: u64,
     findings: Vec<FindingView>,
 }
@@ -151,7 +154,10 @@ struct MissingView {
 
 impl VerdictView {
     fn new(verdict: &VerifyResult, names: &NodeNames) -> Self {
-        let log = |log: &LogReport| LogView::new(log, label(log.node, names));
+        let log = |log: &LogReport| LogView {
+            expired_before: verdict.expired.get(&log.node).map(|it| it.before_sequence),
+            ..LogView::new(log, label(log.node, names))
+        };
         let nodes: Vec<_> = verdict.logs.iter().map(log).collect();
         let missing = |(node, why): &(u64, Failure)| MissingView {
             node: label(*node, names),
@@ -189,6 +195,7 @@ impl LogView {
             signed_to: log.signed_to,
             anchored_to: log.anchored_to,
             torn_bytes: log.torn_bytes,
+            expired_before: None,
             findings_count: log.findings_count,
             findings: log.findings.iter().map(FindingView::from).collect(),
         }
@@ -234,6 +241,13 @@ impl Output for VerdictView {
             text.push_str(&format!("authority {ca}\n"));
         }
         for node in &self.nodes {
+            if let Some(before) = node.expired_before {
+                text.push_str(&format!(
+                    "{}: the records before {before} have expired, as expired.json says; that \
+                     file is not signed\n",
+                    node.node
+                ));
+            }
             for finding in &node.findings {
                 text.push_str(&format!("{}: {}\n", node.node, finding.text));
             }
