@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use crate::process::tool::path_text;
 
 /// Names the present run of a node's machine.
-pub(super) struct BootId {
+pub(crate) struct BootId {
     file: PathBuf,
     number: u64,
 }
 
 impl BootId {
     /// The first, named in a file in `folder`.
-    pub(super) fn new(folder: &Path, name: &str) -> Self {
+    pub(crate) fn new(folder: &Path, name: &str) -> Self {
         let mut boot = Self {
             file: folder.join(format!("{name}.boot")),
             number: 0,
@@ -23,14 +23,14 @@ impl BootId {
     }
 
     /// Simulates a reboot.
-    pub(super) fn reboot(&mut self) {
+    pub(crate) fn reboot(&mut self) {
         self.number += 1;
         let id = format!("00000000-0000-4000-8000-{:012x}\n", self.number);
         std::fs::write(&self.file, id).expect("a file");
     }
 
     /// The program and the arguments that run `program` on that machine.
-    pub(super) fn command(&self, program: &Path, arguments: &[String]) -> (PathBuf, Vec<String>) {
+    pub(crate) fn command(&self, program: &Path, arguments: &[String]) -> (PathBuf, Vec<String>) {
         // What is mounted and unmounted outside is so inside as well.
         let around = ["--mount", "--propagation", "slave", "sh", "-c", BIND];
         let mut all: Vec<String> = around.map(String::from).into();

@@ -104,6 +104,21 @@ impl Disk {
         assert!(mounted, "cannot mount {}", self.image.display());
     }
 
+    /// The file that is the disk.
+    pub(crate) fn image(&self) -> &Path {
+        &self.image
+    }
+
+    /// Every byte of the disk, after all that waited for it was written.
+    ///
+    /// # Panics
+    /// When it cannot be read.
+    pub(crate) fn read_image(&self) -> Vec<u8> {
+        let mounted = File::open(&self.at).expect("it is mounted");
+        rustix::fs::syncfs(mounted).expect("a disk that works");
+        fs::read(&self.image).expect("its file")
+    }
+
     /// Fills it to the last byte.
     ///
     /// # Panics

@@ -1,7 +1,7 @@
 //! A cluster of KMS nodes for tests: real processes, enrolled on the command line, and the faults
 //! that can be injected: kills, pauses, cut links, power cuts, full disks, wrong clocks.
 
-mod boot_id;
+pub(crate) mod boot_id;
 pub(crate) mod clients;
 pub(crate) mod clock;
 pub(crate) mod disk;

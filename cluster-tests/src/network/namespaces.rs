@@ -1,10 +1,14 @@
 //! Switches and hosts as network namespaces. They are not visible outside, so that several tests
 //! can use the addresses of the documentation at the same time.
 
+use std::fs::File;
+use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
+
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 /// The hosts and their switches. Dropping it removes all namespaces.
 pub struct Network {
@@ -84,6 +88,21 @@ impl Network {
         command.args(["--no-new-privs", "--inh-caps=-all"]);
         command.arg(program.as_ref());
         command
+    }
+
+    /// Runs `work` on `host`. The sockets and threads that it makes stay there.
+    ///
+    /// # Panics
+    /// When the kernel refuses.
+    pub fn within<T: Send>(&self, host: &str, work: impl FnOnce() -> T + Send) -> T {
+        let namespace = File::open(format!("/run/netns/{}{host}", self.prefix)).expect("a host");
+        let enter_and_work = || {
+            let kind = Some(LinkNameSpaceType::Network);
+            move_into_link_name_space(namespace.as_fd(), kind).expect("root may enter it");
+            work()
+        };
+        let done = std::thread::scope(|scope| scope.spawn(enter_and_work).join());
+        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
     fn add(&mut self, host: &str) -> String {

@@ -39,6 +39,15 @@ impl Service {
         self.folder.join(format!("{}.log", self.name))
     }
 
+    /// Prints the last lines of its log, for a failure whose folder is removed.
+    pub fn print_end_of_log(&self) {
+        let log = fs::read_to_string(self.log()).unwrap_or_default();
+        let lines: Vec<_> = log.lines().collect();
+        for line in &lines[lines.len().saturating_sub(LOG_LINES)..] {
+            sys::talk::print(format_args!("{}: {line}", self.name));
+        }
+    }
+
     /// Starts it; it need not be ready yet.
     ///
     /// # Panics
@@ -119,6 +128,8 @@ impl Drop for Running {
         self.child.wait().expect("our own child");
     }
 }
+
+const LOG_LINES: usize = 20;
 
 fn append(log: &Path) -> fs::File {
     let file = fs::OpenOptions::new().create(true).append(true).open(log);

@@ -17,6 +17,7 @@ pub mod http;
 pub mod keys;
 pub mod kills;
 pub mod mqtt;
+pub mod recovery;
 pub mod tls;
 pub mod unaccounted;
 pub mod wire;

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::DATA_THREADS;
 
 /// What both roles have, and the `rest`.
-pub(super) fn gateway(home: &str, name: &str, role: &str, ops: SocketAddr, rest: &str) -> String {
+pub(crate) fn gateway(home: &str, name: &str, role: &str, ops: SocketAddr, rest: &str) -> String {
     format!(
         "id = \"{name}\"\nrole = \"{role}\"\nthreads = {DATA_THREADS}\nidentity_dir = \"{home}\"\n\
          state_dir = \"{home}/state\"\n[ops]\nlisten = \"{ops}\"\n{rest}"

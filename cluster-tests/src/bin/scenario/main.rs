@@ -6,6 +6,7 @@
 mod cluster;
 mod contain;
 mod fail_modes;
+mod recovery;
 mod stack;
 
 use std::path::PathBuf;
@@ -168,6 +169,8 @@ enum Scenario {
         #[arg(default_value_t = 5)]
         rounds: usize,
     },
+    #[command(flatten)]
+    Recovery(recovery::Recovery),
 }
 
 fn main() {
@@ -232,6 +235,7 @@ fn main() {
             cluster::failover(&ward, dir.path(), failover::Size { rounds, keys });
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
+        Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }
 }
 
