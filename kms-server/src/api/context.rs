@@ -163,7 +163,8 @@ impl NodeContext {
         if self.crypto.is_sealed() || self.replica.is_stopping() {
             return LeaderFitness::Unable;
         }
-        let able = self.audit.is_available() && self.replica.has_space();
+        let can_store = self.replica.has_space() && !self.keys.memory().store_failed;
+        let able = self.audit.is_available() && can_store;
         match (able, self.is_clock_behind()) {
             (false, _) => LeaderFitness::Unfit,
             (true, true) => LeaderFitness::ClockBehind,

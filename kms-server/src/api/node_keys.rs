@@ -27,6 +27,8 @@ pub(crate) struct KeysInMemory {
     pub(crate) failure: String,
     /// Whether shares would unseal it.
     pub(crate) lacks_root: bool,
+    /// Whether the last erase key could not be stored.
+    pub(crate) store_failed: bool,
     /// Roots that members have offered, and when. The state may not need them yet.
     offered: Vec<(Arc<RootKey>, Duration)>,
 }

@@ -130,6 +130,7 @@ async fn repair(node: &Arc<NodeContext>, ring: &mut KeyRing, term: u32) -> bool 
 pub(crate) async fn store(node: &NodeContext, term: u32, record: Vec<u8>) -> bool {
     let keys = node.keys.erase_keys.clone();
     let stored = blocking(move || keys.store(term, &record)).await;
+    node.keys.memory().store_failed = stored.is_err();
     stored
         .inspect_err(|error| tracing::error!(term, %error, "an erase key cannot be stored"))
         .is_ok()

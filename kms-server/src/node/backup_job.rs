@@ -23,8 +23,8 @@ use crate::node::layout::Layout;
 use crate::node::periodic::{agreed_ms, leads_unsealed, pause};
 use crate::policy::Action;
 use crate::seal::KeyRing;
-use crate::state::BackupRecord;
 use crate::state::commands::{ChangeBackups, Command};
+use crate::state::{BackupId, BackupRecord, Index};
 
 /// Runs until the node drains; at once without a schedule.
 pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
@@ -34,7 +34,8 @@ pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
     let mut interval = Duration::ZERO;
     while pause(node, interval).await {
         let saved = in_target(node)
-            .last()
+            .into_iter()
+            .rfind(|backup| backup.bytes > 0)
             .map_or(0, |backup| backup.through.index);
         let own = Arc::clone(node);
         blocking(move || own.replica.track_changes(saved)).await;
@@ -63,34 +64,44 @@ async fn round(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(),
         .rev()
         .take_while(|it| it.bytes == 0)
         .count();
-    if failed_attempts >= FAILED_ATTEMPTS_MAX {
-        return removed;
-    }
-    save(node, schedule).await?;
-    expire(node, schedule).await?;
-    removed
+    let saved = match failed_attempts < FAILED_ATTEMPTS_MAX {
+        true => save_due(node, schedule).await,
+        false => Ok(()),
+    };
+    // Also after a failure: the target may be full.
+    let expired = expire(node, schedule).await;
+    saved.and(expired).and(removed)
 }
 
-/// Writes an increment or a full backup, if one is due.
-async fn save(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), ApiError> {
-    let (changes, revision) = node
-        .replica
-        .read(|index| (index.changes(), index.key_ring_revision()));
-    let base = in_target(node)
-        .into_iter()
-        .rfind(|backup| backup.bytes > 0)
-        .filter(|base| {
-            let age = Duration::from_millis(sys::clock::wall_ms().abs_diff(base.snapshot.time_ms));
-            age < schedule.every
-                && base.key_ring_revision == revision
-                && Generation::of_index(base.snapshot.index) == node.generation()
-        });
-    if base
-        .as_ref()
-        .is_some_and(|base| base.through.changes >= changes)
-    {
-        return Ok(());
+/// Writes what is due. An increment comes first, since it may fit where a full backup does not.
+async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), ApiError> {
+    let changes = node.replica.read(Index::changes);
+    match base(node) {
+        Some(base) if base.through.changes >= changes => {}
+        base => save(node, base).await?,
     }
+    let is_old = |base: BackupRecord| {
+        let age_ms = sys::clock::wall_ms().abs_diff(base.snapshot.time_ms);
+        Duration::from_millis(age_ms) >= schedule.every
+    };
+    match base(node).is_some_and(is_old) {
+        true => save(node, None).await,
+        false => Ok(()),
+    }
+}
+
+/// The newest backup in the target, if increments can follow it.
+fn base(node: &NodeContext) -> Option<BackupRecord> {
+    let revision = node.replica.read(Index::key_ring_revision);
+    let newest = in_target(node).into_iter().rfind(|backup| backup.bytes > 0);
+    newest.filter(|base| {
+        base.key_ring_revision == revision
+            && Generation::of_index(base.snapshot.index) == node.generation()
+    })
+}
+
+/// Writes an increment of `base` if that is possible, and else a full backup.
+async fn save(node: &Arc<NodeContext>, base: Option<BackupRecord>) -> Result<(), ApiError> {
     unseal::refresh(node)
         .await
         .map_err(|_| CryptoError::Sealed)?;
@@ -117,6 +128,9 @@ async fn save(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), 
         verified: true,
     })
     .await;
+    if made.is_err() {
+        remove_unlisted(node, backup_id, header.name.clone().unwrap_or_default()).await;
+    }
     let mut audited = node.own_record(Action::SaveBackup.name(), &header.backup_id);
     audited.order = Some(format!("index={} by=schedule", header.index));
     finish_public(node, audited, made).await?;
@@ -127,6 +141,21 @@ async fn save(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), 
         "a backup is written and verified"
     );
     Ok(())
+}
+
+/// Deletes a file that the list does not have as complete. Another leader may have removed its
+/// entry while it was written, and no destruction would wait for it.
+async fn remove_unlisted(node: &Arc<NodeContext>, id: BackupId, name: String) {
+    // Without a quorum, what this node has applied decides.
+    node.replica.read_barrier().await.ok();
+    let bytes = node.replica.read(|index| Some(index.backup(&id)?.bytes));
+    if bytes.unwrap_or_default() > 0 {
+        return;
+    }
+    let (own, file) = (Arc::clone(node), full_name(&name));
+    if let Err(error) = blocking(move || own.backups.open_target()?.remove(&file)).await {
+        tracing::error!(%error, name, "an unlisted backup is left in the target; delete it");
+    }
 }
 
 /// An increment of `base` if the target still has all its files, and the changes are known. Blocking.

@@ -37,6 +37,8 @@ pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
 struct Rotation {
     /// The staged term, and since when this leader has seen it.
     staged: Option<(u32, Instant)>,
+    /// Staged terms in a row whose erase key no member had.
+    lost: u32,
     /// Every record up to this one is under this term. No record goes back to an older term.
     rewrapped: (u32, Option<RecordId>),
 }
@@ -50,10 +52,11 @@ impl Rotation {
     ) -> Result<Duration, ApiError> {
         if let Some(term) = ring.staged_term {
             self.activate(node, ring, term).await?;
+        } else if ring.oldest_term < ring.active_term {
+            // Before any new term: a series of destructions would otherwise fill the ring.
+            return self.rewrap(node, ring).await.map(|()| Duration::ZERO);
         } else if ring.erase_through >= ring.active_term {
             stage(node, ring.revision, "by=destruction").await?;
-        } else if ring.oldest_term < ring.active_term {
-            return self.rewrap(node, ring).await.map(|()| Duration::ZERO);
         } else if ring.erased_below < ring.oldest_term {
             confirm_erasure(node, ring).await?;
         }
@@ -74,11 +77,12 @@ impl Rotation {
             .1
             .elapsed();
         let statuses = key_peers::statuses(node, false).await;
-        if waited > LOST_AFTER
+        if waited > LOST_AFTER * 2_u32.pow(self.lost.min(LOST_DOUBLINGS_MAX))
             && statuses
                 .iter()
                 .all(|(_, status)| status.stored_term != term)
         {
+            self.lost += 1;
             return stage(node, ring.revision, "by=lost-erase-key").await;
         }
         let voters: Vec<_> = node
@@ -98,6 +102,7 @@ impl Rotation {
         if holders.count() <= voters.len() / 2 || !statuses.iter().all(is_loaded) {
             return Ok(());
         }
+        self.lost = 0;
         let own = Arc::clone(node);
         let records = blocking(move || count_sealed(&own)).await;
         let _changing = node.keys.changing.lock().await;
@@ -247,6 +252,7 @@ const RETRY: Duration = Duration::from_secs(1);
 const LOAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// After how long a staged term whose erase key no member reports is replaced.
 const LOST_AFTER: Duration = Duration::from_secs(3);
+const LOST_DOUBLINGS_MAX: u32 = 10;
 const PAGE_RECORDS: usize = 1_024;
 /// Small enough that other writes do not wait noticeably for one batch.
 const BATCH_BYTES: usize = 64 * 1024;

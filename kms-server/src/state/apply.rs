@@ -94,7 +94,8 @@ fn attempt<'a>(
     };
     let outcome = proposal.command.apply(&mut context)?;
     check_terms(index, &context.writes)?;
-    if index.format_version() >= FORMAT_BACKUPS && proposal.command.needs_backup() {
+    let is_change = proposal.command.needs_backup() && !context.writes.is_empty();
+    if is_change && index.format_version() >= FORMAT_BACKUPS {
         let changes = Record::Changes(index.changes() + 1);
         context.writes.put_new(RecordId::Changes, changes);
     }

@@ -27,7 +27,7 @@ impl NewGeneration {
         counters.time_ms = counters.time_ms.max(self.now_ms);
         counters.identity_epoch += 1;
         counters.next_node_id = self.node.node_id.0 + 1;
-        remove_nodes(index, &self.key_ring, counters.time_ms);
+        remove_nodes(index, &self.key_ring);
         postpone_destructions(index, counters.time_ms);
         await_orders(index);
         if let Some(mut cluster) = index.cluster().cloned() {
@@ -37,6 +37,10 @@ impl NewGeneration {
         // The restore is a change that no backup has, and increments must not follow the old one.
         let changes = self.backups.iter().map(|backup| backup.through.changes);
         let changes = changes.fold(index.changes(), u64::max) + 1;
+        // A newer backup has the same keys under terms that this generation will number again.
+        for backup in &mut self.backups {
+            backup.oldest_term = backup.oldest_term.min(self.key_ring.oldest_term);
+        }
         self.key_ring.revision += 1;
         self.key_ring.erased_by.clear();
         let mut put = |id, record| drop(index.put(id, Some(record)));
@@ -61,7 +65,7 @@ impl NewGeneration {
 }
 
 /// Removes all nodes, as `RemoveNode` does.
-fn remove_nodes(index: &mut Index, ring: &KeyRingRecord, departed_ms: u64) {
+fn remove_nodes(index: &mut Index, ring: &KeyRingRecord) {
     let nodes: Vec<_> = index.nodes().map(|node| node.node_id).collect();
     for node_id in nodes {
         let id = node_id.to_string();
@@ -71,11 +75,7 @@ fn remove_nodes(index: &mut Index, ring: &KeyRingRecord, departed_ms: u64) {
             state: IdentityState::Revoked,
             keys: Vec::new(),
         };
-        let departed = DepartedNode {
-            node_id,
-            departed_ms,
-            erased_below: ring.erased_below_at(node_id),
-        };
+        let departed = DepartedNode::new(node_id, ring);
         index.put_all(vec![
             (RecordId::Node(node_id), None),
             (

@@ -31,6 +31,11 @@ impl Writes {
         self.set(id, None);
     }
 
+    /// Whether nothing is changed.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Whether the record at `id` is changed.
     pub(crate) fn touches(&self, id: &RecordId) -> bool {
         self.0.iter().any(|(written, _)| written == id)

@@ -73,8 +73,9 @@ pub(super) fn records() -> Vec<Record> {
         }),
         Record::DepartedNode(DepartedNode {
             node_id: NodeId(1),
-            departed_ms: 2,
-            erased_below: 3,
+            erased_below: 2,
+            newest_term: 3,
+            superseded_ms: Some(4),
         }),
         Record::Changes(1),
         Record::Backup(backup()),

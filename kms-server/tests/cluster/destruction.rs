@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use common::identity::Role;
+use common::identity::{NodeId, Role};
 use common::reason::Reason;
 use envelope::id::KeyVersion;
 use kms_client::Client;
@@ -218,6 +218,50 @@ async fn a_restore_postpones_a_destruction_whose_cancellation_may_be_lost() {
         .unwrap()
         .remove(0);
     assert!(later.due_ms > due.unwrap().due_ms + 6 * 24 * 3_600_000);
+    host.node.stop().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_node_counts_for_every_key_that_was_under_one_of_its_terms() {
+    let mut cluster = Cluster::of_three().await;
+    let client = cluster.operator();
+    cluster.nodes.remove(2).stop().await;
+    client.remove_node(NodeId(3)).await.unwrap();
+    let destroy = async |name| {
+        client.create_key(name).await.unwrap();
+        let scheduled = client.schedule_destruction(name, None, Duration::ZERO, true);
+        scheduled.await.unwrap();
+        reach(&client, name, |it| {
+            it.stage == DestructionStage::BackupsExpired
+        })
+        .await
+    };
+    let same_term = destroy("same-term").await;
+    assert_eq!(same_term.unconfirmed_nodes, [NodeId(3)]);
+    assert!(!same_term.irrecoverable);
+    assert!(destroy("later-term").await.irrecoverable);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_newer_than_the_restored_one_keeps_a_destruction_recoverable() {
+    let cluster = Cluster::of_one().await;
+    let client = cluster.operator();
+    client.create_key("key").await.unwrap();
+    let older = save(&cluster, "nas").await;
+    client.rotate_term().await.unwrap();
+    rotated(&client).await;
+    let newer = save(&cluster, "later").await;
+    std::fs::rename(newer, older.with_file_name("newer.wbk")).unwrap();
+    let mut host = NewHost::restore(&older, file_secret(&cluster), true)
+        .await
+        .unwrap();
+    let client = host.operator();
+    let scheduled = client.schedule_destruction("key", None, Duration::ZERO, true);
+    scheduled.await.unwrap();
+    let purged = reach(&client, "key", |it| it.stage >= DestructionStage::LogPurged).await;
+    assert_eq!(purged.backups.len(), 2);
     host.node.stop().await;
     cluster.stop().await;
 }

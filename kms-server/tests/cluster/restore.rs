@@ -111,6 +111,28 @@ async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixe
     cluster.nodes[0].stop().await;
 }
 
+// The files are never made again. No request is sent: their authority expires one day.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_frozen_backup_is_restored_with_its_increment_by_its_frozen_shares() {
+    let copy = tempfile::tempdir().unwrap();
+    let frozen = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backups/format-1");
+    for file in std::fs::read_dir(frozen).unwrap().flatten() {
+        std::fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    }
+    let shares = std::fs::read_to_string(copy.path().join("shares.txt")).unwrap();
+    let shares: Vec<_> = shares.lines().map(|it| it.to_owned().into()).collect();
+    let backup = kms_server::backup::Backup::inspect(copy.path()).unwrap();
+    assert_eq!(backup.increments.len(), 1);
+    assert_eq!(
+        backup.verify(&combine(&shares[..2])).unwrap().sample_keys,
+        3
+    );
+    let restored = NewHost::restore(copy.path(), combine(&shares[1..]), false);
+    let mut host = restored.await.unwrap();
+    assert_eq!((host.restored.keys, host.restored.devices), (4, 1));
+    host.node.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
     use ContainLevel::{Isolate, None as Free, Observe, Restrict, Revoke};
@@ -151,6 +173,12 @@ async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
         }
         held.push((id, gateway.clone()));
     }
+    let elsewhere = NewDevice {
+        id: "elsewhere".into(),
+        gateway: Some("stolen".into()),
+        ..NewDevice::default()
+    };
+    held.push((elsewhere.id.clone(), order(Revoke, &[])));
     for id in ["edge", "stolen"] {
         let gateway = cluster.enlist(Role::Gateway, id).await;
         gateway
@@ -160,6 +188,11 @@ async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
         // Without a restore a gateway orders nothing.
         gateway.report_orders(&held, &[]).await.unwrap();
     }
+    client.enroll_device(&elsewhere).await.unwrap();
+    let core = cluster.enlist(Role::Gateway, "core").await;
+    core.announce_gateway(GatewayRole::Core, Some("127.0.0.1:1"))
+        .await
+        .unwrap();
     let path = save(&cluster, "nas").await;
     let mut host = NewHost::restore(&path, file_secret(&cluster), false)
         .await
@@ -183,7 +216,13 @@ async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
         id: "stolen".into(),
         number: 1,
     };
-    edge.report_orders(&held, &[stolen]).await.unwrap();
+    let stolen = [stolen];
+    edge.report_orders(&held, &stolen).await.unwrap();
+    // An edge gateway revokes neither a gateway nor another one's device.
+    gateway("stolen").renew_lease().await.unwrap();
+    let other = operator.describe_device("elsewhere").await.unwrap();
+    assert_eq!(other.containment.level, Free);
+    gateway("core").report_orders(&[], &stolen).await.unwrap();
     for (number, (_, _, expected)) in cases.into_iter().enumerate() {
         let found = operator
             .describe_device(&format!("mon-{number}"))

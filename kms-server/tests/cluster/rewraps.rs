@@ -196,7 +196,7 @@ async fn a_job_and_the_census_outlive_the_leader() {
         census.keys[0].versions[0].gateways,
         [("core".to_owned(), 2)]
     );
-    assert_eq!(census.keys[0].versions[0].term, 1);
+    assert_eq!(census.keys[0].versions[0].term, 2);
     assert!(census.archives[0].whole && census.archives[0].serves);
     let rewrap = census.keys[0].rewrap.as_ref().unwrap();
     assert_eq!((rewrap.number, rewrap.left()), (job.number, 2));

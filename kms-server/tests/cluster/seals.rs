@@ -251,3 +251,42 @@ async fn no_node_uses_a_key_after_sealing_by_hand_until_it_is_undone() {
     }
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replacing_a_seal_needs_the_permission_to_remove_one() {
+    let cluster = Cluster::of_one().await;
+    let client = cluster.operator();
+    let policy =
+        r#"@id("keep") forbid (principal, action == Ward::Action::"RemoveSeal", resource);"#;
+    client.put_policy("keep", policy).await.unwrap();
+    add_shares(&client, false).await;
+    let new = NewSeal::Shares {
+        threshold: 2,
+        count: 2,
+    };
+    assert_eq!(reason(client.replace_seal(new).await), Some(Reason::Denied));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rotation_ends_although_the_leader_cannot_store_erase_keys() {
+    let cluster = Cluster::of_three().await;
+    let client = cluster.operator();
+    client.create_key("key").await.unwrap();
+    let leader = client.cluster_status().await.unwrap().leader.unwrap();
+    let node = &cluster.nodes[usize::try_from(leader.0).unwrap() - 1];
+    let folder = node.file.data_dir.join("erase-keys");
+    let moved = folder.with_extension("moved");
+    std::fs::rename(&folder, &moved).unwrap();
+    std::fs::write(&folder, b"").unwrap();
+    client.rotate_term().await.unwrap();
+    eventually("another leader activates a term", || async {
+        let seals = client.list_seals().await;
+        seals.is_ok_and(|it| it.key_ring.rewrapped > 0)
+    })
+    .await;
+    std::fs::remove_file(&folder).unwrap();
+    std::fs::rename(&moved, &folder).unwrap();
+    rotated(&client).await;
+    cluster.stop().await;
+}

@@ -15,6 +15,7 @@ use crate::builds;
 use crate::harness::{Stack, WARD, free_address, succeeded, wait_for};
 use crate::nodes::{Nodes, Writer};
 use crate::servers::Server;
+use crate::typing::{assert_prints, with_lines};
 
 /// One after the other, and the first of them back and forth: while not all are upgraded, what one
 /// version stores and sends is read by the other. Applications join through nodes that
@@ -47,6 +48,52 @@ fn three_released_nodes_are_upgraded_one_by_one_and_no_write_fails() {
         written.longest
     );
     assert!(written.keys.len() > 10, "{}", written.keys.len());
+}
+
+/// The released version has one seal file, one term and no erase key.
+#[test]
+fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
+    let Some(released) = builds::released() else {
+        return;
+    };
+    let mut nodes = Nodes::by(released, 1);
+    nodes.json(&["key", "create", "k"]);
+    nodes.json(&["device", "enroll", "pump-1", "--location", "4b"]);
+    let ciphertext = with_lines(&nodes, &["encrypt", "--key", "k"], &["secret"]).stdout;
+    let (seal, sealed) = (nodes.text("seal"), nodes.text("sealed"));
+    std::fs::write(&sealed, ciphertext).unwrap();
+    nodes.stop(1);
+    nodes.start(1, Path::new(WARD));
+    let [first, rotated] = ["first", "rotated"].map(|name| {
+        std::fs::create_dir(nodes.text(name)).unwrap();
+        nodes.text(&format!("{name}/a.wbk"))
+    });
+    wait_for("the format to be raised", || {
+        let saved = nodes.ward(&["backup", "save", &first]);
+        saved.status.success().then_some(())
+    });
+    nodes.json(&["seal", "rotate", "root"]);
+    nodes.json(&["backup", "save", &rotated]);
+    nodes.stop(1);
+    nodes.start(1, Path::new(WARD));
+    nodes.until_healthy(1, 0);
+    let assert_opens = |nodes: &Nodes| {
+        assert_prints(nodes.ward(&["decrypt", &sealed]), &["secret"]);
+        assert_prints(nodes.ward(&["device", "show", "pump-1"]), &["4b"]);
+    };
+    assert_opens(&nodes);
+    for file in [first, rotated] {
+        let mut new = Nodes::unfounded();
+        new.plan(101);
+        let (out, operator) = (new.config(101), new.operator());
+        let out = out.parent().unwrap().to_str().unwrap();
+        std::fs::copy(&seal, new.text("seal")).unwrap();
+        let folders = ["--out", out, "--operator-out", operator.to_str().unwrap()];
+        new.json(&[&["init", "--restore", &file], &folders[..]].concat());
+        new.start(101, Path::new(WARD));
+        new.until_healthy(1, 0);
+        assert_opens(&new);
+    }
 }
 
 /// Makes this node the leader.

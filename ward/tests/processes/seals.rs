@@ -192,6 +192,10 @@ fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
     let mixed = with_lines(&nodes, &prove, &[&old, &one]);
     assert_refused(&mixed, "INVALID_ARGUMENT", "older or newer set");
 
+    let kept = nodes.ward(&["seal", "rotate", "term", "--delete-backups"]);
+    assert!(String::from_utf8_lossy(&kept.stderr).contains("there is no other backup"));
+    assert!(Path::new(&here).exists());
+
     // Another backup is now where the list expects `moved`.
     nodes.json(&["backup", "save", &other]);
     std::fs::rename(&other, &moved).unwrap();
@@ -207,9 +211,10 @@ fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
     );
     assert!(!Path::new(&here).exists() && Path::new(&moved).exists());
 
-    let remove = format!("seal remove {}", active_seals(&nodes)[1]);
     nodes.json(&["backup", "save", &here]);
-    if let Some(mut terminal) = PseudoTerminal::run(&nodes, &remove) {
+    nodes.json(&["seal", "remove", &active_seals(&nodes)[1]]);
+    nodes.json(&["backup", "save", &other]);
+    if let Some(mut terminal) = PseudoTerminal::run(&nodes, "seal rotate term") {
         terminal.until("Delete them now? [y/N] ");
         terminal.send("y\n");
         terminal.finish(0);

@@ -98,8 +98,7 @@ pub(super) fn of(index: &Index, stored: &DestructionRecord) -> Option<Destructio
     // Also one from before the key was made: its erase key opens what is left on the disks.
     let backups = index.backups().filter(|backup| backup.oldest_term <= term);
     let departed = index.departed_nodes();
-    let departed =
-        departed.filter(|it| it.erased_below <= term && it.departed_ms >= key.created_ms);
+    let departed = departed.filter(|it| it.may_open(key.created_ms, term));
     status.deleted_ms = deletion.deleted_ms;
     status.pending_nodes = index
         .nodes_with_term(&ring, term)

@@ -8,11 +8,11 @@ use ward_proto::admin::v1::{
 
 use super::read::{self, Trials, key_ring_status};
 use crate::api::error::ApiError;
-use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::api::write_tasks::blocking;
 use crate::api::{convert, key_peers, key_ring_change};
-use crate::policy::{Action, Resource};
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::seal::{KeyRingChange, RootKey, SealSecret, Share, ShareError, ShareSet};
 use crate::state::{PendingSeal, SealKind, SealRecord, is_id};
 
@@ -33,7 +33,8 @@ pub(crate) async fn add(
         .as_ref()
         .map(|new| new.secret.name())
         .unwrap_or_default();
-    let index = change(call, &intent, (action, &name), |change| {
+    let replacement = request.replace.then_some(Action::RemoveSeal);
+    let index = change(call, &intent, (action, &name), replacement, |change| {
         let new = new.as_ref().map_err(Clone::clone)?;
         if change.stored.seal(&name).is_some() {
             return Err(ApiError::new(Reason::IdExists, EXISTS));
@@ -114,7 +115,7 @@ pub(crate) async fn prove(
     };
     let mut removed = Vec::new();
     let intent = WriteIntent::repeatable();
-    let index = change(call, &intent, (action, name), |change| {
+    let index = change(call, &intent, (action, name), None, |change| {
         let secret = secret.as_ref().map_err(Clone::clone)?;
         match change
             .command
@@ -231,7 +232,7 @@ pub(crate) async fn remove(
         Ok(()) if !request.force => key_peers::statuses(&call.node, true).await,
         Ok(()) | Err(_) => Vec::new(),
     };
-    let index = change(call, &intent, (action, name), |change| {
+    let index = change(call, &intent, (action, name), None, |change| {
         if change
             .command
             .pending_seal
@@ -281,7 +282,7 @@ pub(crate) async fn rotate(
     let action = Action::RotateKeyRing;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let what = if request.root { "root" } else { "term" };
-    let index = change(call, &intent, (action, what), |change| {
+    let index = change(call, &intent, (action, what), None, |change| {
         Ok(change.rotate(request.root, sys::clock::wall_ms())?)
     });
     let applied = convert::applied(index.await?);
@@ -289,11 +290,13 @@ pub(crate) async fn rotate(
     Ok(RotateKeyRingResponse { key_ring, applied })
 }
 
-/// Decides, proposes and audits one change; returns its index.
+/// Decides, proposes and audits one change; returns its index. The policies must permit `implied`
+/// too.
 async fn change(
     call: &RequestContext,
     intent: &WriteIntent,
     (action, resource): (Action, &str),
+    implied: Option<Action>,
     decide: impl FnOnce(&mut KeyRingChange) -> Result<(), ApiError>,
 ) -> Result<u64, ApiError> {
     let node = &call.node;
@@ -311,7 +314,12 @@ async fn change(
         Ok(change) => key_ring_change::command(node, change).await,
         Err(refused) => Err(refused.clone()),
     };
-    let made = propose_for_cluster(call, intent, action, &mut record, command).await;
+    let authorize = |action| call.authorize(action, Resource::Cluster, RequestAttributes::None);
+    let made = propose(call, intent, OnConflict::Refuse, &mut record, |_barrier| {
+        implied.map(authorize).transpose()?;
+        Ok((authorize(action)?, command.clone()?))
+    })
+    .await;
     if let Ok(change) = decided {
         key_ring_change::finish(node, change).await;
     }

@@ -46,6 +46,7 @@ fn an_operator_has_the_permissions_of_operators() {
                     | Action::IssueDeviceCertificate
                     | Action::RenewLease
                     | Action::AcknowledgeContainment
+                    | Action::ReportOrders
                     | Action::ReportArchive
                     | Action::AnchorArchive
                     | Action::RewrapDataKeys
@@ -73,6 +74,7 @@ fn a_core_gateway_seals_device_traffic_and_never_opens_it() {
             Action::Watch,
             Action::RenewLease,
             Action::AcknowledgeContainment,
+            Action::ReportOrders,
             Action::ReportArchive,
             Action::AnchorArchive,
             Action::RewrapDataKeys,
@@ -97,6 +99,7 @@ fn an_edge_gateway_speaks_for_its_devices_and_uses_no_key() {
             Action::Watch,
             Action::RenewLease,
             Action::AcknowledgeContainment,
+            Action::ReportOrders,
         ],
     );
     let issue = |gateway: &Principal, device| {

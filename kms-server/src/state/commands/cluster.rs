@@ -204,11 +204,7 @@ impl RemoveNode {
         if context.index.format_version() >= FORMAT_BACKUPS
             && let Some(ring) = context.index.key_ring()
         {
-            let departed = Record::DepartedNode(DepartedNode {
-                node_id: self.node_id,
-                departed_ms: context.now_ms,
-                erased_below: ring.erased_below_at(self.node_id),
-            });
+            let departed = Record::DepartedNode(DepartedNode::new(self.node_id, &ring));
             context
                 .writes
                 .put(RecordId::DepartedNode(self.node_id), departed);

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::sealed;
 use crate::state::context::ApplyContext;
 use crate::state::{
-    FIRST_ERASABLE_TERM, KeyRingRecord, ManualSeal, NodeId, Outcome, PendingSeal, Record, RecordId,
-    RecordPath, Refusal, SealRecord,
+    DepartedNode, FIRST_ERASABLE_TERM, KeyRingRecord, ManualSeal, NodeId, Outcome, PendingSeal,
+    Record, RecordId, RecordPath, Refusal, SealRecord,
 };
 
 /// The seals from now on, and perhaps a new term. It is one command, so that the seals always wrap
@@ -52,7 +52,7 @@ impl ChangeKeyRing {
         }
         // A restore may have added one beyond the limit.
         if self.seals.len() > SEALS_MAX.max(ring.seals.len())
-            || ring.middle_terms.len() >= MIDDLE_TERMS_MAX
+            || (self.staged.is_some() && ring.middle_terms.len() >= MIDDLE_TERMS_MAX)
         {
             return Err(Refusal::KeyRingFull);
         }
@@ -116,6 +116,7 @@ impl AdvanceRotation {
         match self {
             Self::Activate { term, records } if ring.staged_term == Some(*term) => {
                 activate(&mut ring, *term, *records, context.now_ms);
+                supersede_departed(context, *term);
             }
             Self::Rewrap(records) => {
                 for record in records {
@@ -160,6 +161,20 @@ fn activate(ring: &mut KeyRingRecord, term: u32, records: u64, now_ms: u64) {
     ring.staged_term = None;
     (ring.records, ring.rewrapped) = (records, 0);
     ring.revision += 1;
+}
+
+/// Notes that what is created from now on is under a term that departed nodes never had.
+fn supersede_departed(context: &mut ApplyContext<'_>, term: u32) {
+    let departed = context.index.departed_nodes();
+    for node in departed.filter(|it| it.superseded_ms.is_none() && it.newest_term < term) {
+        let superseded = Record::DepartedNode(DepartedNode {
+            superseded_ms: Some(context.now_ms),
+            ..node.clone()
+        });
+        context
+            .writes
+            .put(RecordId::DepartedNode(node.node_id), superseded);
+    }
 }
 
 impl Rewrapped {

@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::containment::OrderContainment;
 use super::gateways::RevokeGateway;
 use crate::state::context::ApplyContext;
-use crate::state::{ContainLevel, ContainmentRecord, Outcome, RecordId, Refusal, Role};
+use crate::state::{
+    ContainLevel, ContainmentRecord, GatewayRole, Outcome, RecordId, Refusal, Role,
+};
 
 /// What one gateway reports. Whatever is stricter than the state is adopted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,7 +16,7 @@ pub struct AdoptOrders {
     pub gateway_id: String,
     /// At most one for each device.
     pub orders: Vec<OrderContainment>,
-    /// Gateways that it knows as revoked.
+    /// Gateways that it knows as revoked. They count only from a core gateway.
     pub ended: Vec<EndedGateway>,
     /// Whether it has reported everything.
     pub last: bool,
@@ -36,13 +38,20 @@ impl AdoptOrders {
         if !index.awaits_orders(&self.gateway_id) {
             return Ok(Outcome::Stored);
         }
-        for held in &self.orders {
+        // An edge gateway may have been stolen. It orders nothing for what it cannot cut anyway.
+        let gateway = index.gateway(&self.gateway_id);
+        let is_core = gateway.is_some_and(|it| it.role == GatewayRole::Core);
+        let connects = |held: &&OrderContainment| {
+            let edge = index.device(&held.device_id).map(|it| it.gateway.as_str());
+            is_core || edge.is_some_and(|edge| edge.is_empty() || edge == self.gateway_id)
+        };
+        for held in self.orders.iter().filter(connects) {
             if let Some(order) = stricter(held, &index.containment(&held.device_id)) {
                 // A device that the backup lacked has no order; the other orders still count.
                 order.apply(context).ok();
             }
         }
-        for ended in &self.ended {
+        for ended in self.ended.iter().filter(|_| is_core) {
             let gateway_id = ended.gateway_id.clone();
             let is_accepted = index.ended_incarnation(Role::Gateway, &gateway_id) < ended.through;
             if is_accepted && index.incarnation(Role::Gateway, &gateway_id).current <= ended.through

@@ -17,7 +17,10 @@ impl Index {
     pub fn unsaved_changes(&self) -> u64 {
         let complete = self.backups().filter(|backup| backup.bytes > 0);
         let saved = complete.map(|backup| backup.through.changes).max();
-        self.changes().saturating_sub(saved.unwrap_or_default())
+        // The count began at 0 in a cluster that had keys before it was upgraded.
+        saved.map_or(self.changes().max(1), |saved| {
+            self.changes().saturating_sub(saved)
+        })
     }
 
     /// Whether a complete backup has what was made at this time.

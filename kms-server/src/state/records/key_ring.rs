@@ -170,8 +170,28 @@ pub struct ManualSeal {
 pub struct DepartedNode {
     /// Which node.
     pub node_id: NodeId,
-    /// By the state's clock.
-    pub departed_ms: u64,
     /// It had erased the terms below this one.
     pub erased_below: u32,
+    /// The newest term whose erase key it may have.
+    pub newest_term: u32,
+    /// When a later term became active, by the state's clock.
+    pub superseded_ms: Option<u64>,
+}
+
+impl DepartedNode {
+    /// A node that leaves while the key ring is `ring`.
+    pub fn new(node_id: NodeId, ring: &KeyRingRecord) -> Self {
+        Self {
+            node_id,
+            erased_below: ring.erased_below_at(node_id),
+            newest_term: ring.newest_term(),
+            superseded_ms: None,
+        }
+    }
+
+    /// Whether it may have an erase key of material that was created at `created_ms` and last
+    /// wrapped under `term`.
+    pub fn may_open(&self, created_ms: u64, term: u32) -> bool {
+        self.erased_below <= term && self.superseded_ms.is_none_or(|at_ms| created_ms <= at_ms)
+    }
 }

@@ -9,6 +9,7 @@ use super::old_backups::OldBackups;
 use super::status::description;
 use super::{ProveArguments, RemoveArguments, RotationOptions, rotation};
 use crate::arguments::GlobalOptions;
+use crate::commands::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
@@ -141,13 +142,16 @@ async fn follow_rotation(
         false => rotation::wait(client, &names).await?,
     };
     // The seals have changed whatever happens here, and the output must report that.
-    let mut backups = OldBackups::find(client).await.unwrap_or_else(|failure| {
-        print_note(format_args!(
-            "warning: check with `ward backup list` which backups a removed seal opens: {}",
-            failure.sentence()
-        ));
-        OldBackups::default()
-    });
+    let may_delete = options.delete_backups || (is_at_terminal() && !options.no_wait);
+    let mut backups = OldBackups::find(client, may_delete)
+        .await
+        .unwrap_or_else(|failure| {
+            print_note(format_args!(
+                "warning: check with `ward backup list` which backups a removed seal opens: {}",
+                failure.sentence()
+            ));
+            OldBackups::default()
+        });
     if options.delete_backups || backups.confirm_deletion()? {
         backups.delete(client).await;
     }

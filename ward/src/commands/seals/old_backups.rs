@@ -1,5 +1,7 @@
 //! After a rotation: the backups that a removed seal still opens, and their deletion.
 
+use std::time::Duration;
+
 use kms_client::Client;
 use kms_client::model::Backup;
 use serde::Serialize;
@@ -23,8 +25,22 @@ pub(super) struct OldBackups {
 }
 
 impl OldBackups {
+    /// Finds them. Where a schedule will soon write a backup with the present seals, and
+    /// `awaits_successor` is set, it waits for that.
+    pub(super) async fn find(client: &Client, awaits_successor: bool) -> Result<Self, Failure> {
+        let begun = sys::clock::monotonic();
+        loop {
+            let found = Self::compare(client).await?;
+            let is_due = found.are_the_only_ones && found.old_backups.iter().any(|it| it.scheduled);
+            if !awaits_successor || !is_due || begun.elapsed() > SUCCESSOR_TIMEOUT {
+                return Ok(found);
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
     /// Compares the list of backups with the cluster's seals.
-    pub(super) async fn find(client: &Client) -> Result<Self, Failure> {
+    async fn compare(client: &Client) -> Result<Self, Failure> {
         let seals = client.list_seals().await?.seals;
         let is_removed = |name: &String| !seals.iter().any(|it| it.name == *name && !it.pending);
         let backups = client.list_backups().await?.into_iter();
@@ -39,19 +55,19 @@ impl OldBackups {
 
     /// Asks a person at a terminal whether to delete them.
     pub(super) fn confirm_deletion(&self) -> Result<bool, Failure> {
-        if self.old_backups.is_empty() || !is_at_terminal() {
+        if self.old_backups.is_empty() || self.are_the_only_ones || !is_at_terminal() {
             return Ok(false);
         }
         print_note(self.list().trim_end());
-        if self.are_the_only_ones {
-            print_note("There is no other backup: save and verify a new one first.");
-        }
         let answer = prompt("Delete them now? [y/N] ")?;
         Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
     }
 
-    /// Deletes as many as it can, and prints why the others stay.
+    /// Deletes as many as it can, and prints why the others stay. The last backups always stay.
     pub(super) async fn delete(&mut self, client: &Client) {
+        if self.are_the_only_ones {
+            return print_note("not deleted: there is no other backup");
+        }
         for backup in std::mem::take(&mut self.old_backups) {
             match delete(client, &backup).await {
                 Ok(()) => self.deleted_backups.push(backup.id),
@@ -89,3 +105,7 @@ impl OldBackups {
         text
     }
 }
+
+const POLL: Duration = Duration::from_millis(250);
+/// The longest pause of a schedule, and the time to write a large backup.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(90);
