@@ -5,10 +5,11 @@ import sys
 from pathlib import Path
 
 
-def write_down(command: list[str], papers: Path) -> int:
+def write_down(command: list[str], share_file: Path) -> int:
     """Types each new share back, and stores the set if the command succeeds."""
     shares: list[str] = []
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ward:
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True) as ward:
         assert ward.stdin is not None and ward.stdout is not None
         for line in ward.stdout:
             if line.startswith("WARD1"):
@@ -17,14 +18,14 @@ def write_down(command: list[str], papers: Path) -> int:
             else:
                 print(line, end="")
     if ward.returncode == 0:
-        papers.write_text("".join(shares))
+        share_file.write_text("".join(shares))
     return ward.returncode
 
 
-def enter(command: list[str], papers: Path) -> int:
+def enter(command: list[str], share_file: Path) -> int:
     """Offers all shares, beginning with another one each time."""
-    shares = papers.read_text().splitlines(keepends=True)
-    papers.write_text("".join(shares[1:] + shares[:1]))
+    shares = share_file.read_text().splitlines(keepends=True)
+    share_file.write_text("".join(shares[1:] + shares[:1]))
     return subprocess.run(command, input="".join(shares), text=True, check=False).returncode
 
 

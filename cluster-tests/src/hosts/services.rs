@@ -5,7 +5,8 @@
 //! these differ from real hosts: the folders `/var/lib/ward`, `/etc/ward` and `/home/alice` are
 //! below a temporary one, all hosts share `/mnt/ward-backups`, `scp` copies, `nc` is a script, a
 //! script holds the shares, and `systemctl` starts the unit's ExecStart and waits for its READY=1,
-//! as systemd does. A block whose comment says `repeat until: TEXT` is repeated until it prints that.
+//! as systemd does. A block whose comment says `repeat until: TEXT` is repeated until it prints
+//! that.
 
 use std::collections::HashMap;
 use std::fs;
@@ -230,13 +231,13 @@ impl Hosts {
             "to=${{3#*:}}; to=${{to#{0}/*/}}; exec cp -p \"$2\" \"{0}/${{3%%:*}}/$to\"",
             self.root.display()
         );
-        let papers = self.root.join("shares");
-        fs::write(&papers, "").expect("a file");
-        fs::set_permissions(&papers, fs::Permissions::from_mode(0o666)).expect("its mode");
+        let shares = self.root.join("shares");
+        fs::write(&shares, "").expect("a file");
+        fs::set_permissions(&shares, fs::Permissions::from_mode(0o666)).expect("its mode");
         let ward = format!(
             "case \"$*\" in *shares*) exec python3 {}/holders.py {} {2} \"$@\";; esac\nexec {2} \"$@\"",
             peers.display(),
-            papers.display(),
+            shares.display(),
             self.ward.display()
         );
         for (name, script) in [("nc", nc), ("scp", scp), ("ward", ward)] {

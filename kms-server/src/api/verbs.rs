@@ -1,8 +1,8 @@
 //! Every verb of the API in one table: its messages, its [`Mode`] and its handler.
 //!
 //! A verb is added by a row here and a handler. Services with streams are written out where their
-//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so is Join, whose callers have no
-//! identity. ADR 0049 says why the table is a macro.
+//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so is Join, whose
+//! callers have no identity. ADR 0049 says why the table is a macro.
 
 use std::sync::Arc;
 
@@ -126,11 +126,9 @@ macro_rules! approvable {
             const NAME: &'static str = stringify!($request);
 
             fn without_options(&self) -> Vec<u8> {
-                Self {
-                    write: None,
-                    ..self.clone()
-                }
-                .encode_to_vec()
+                let mut request = self.clone();
+                request.write = None;
+                request.encode_to_vec()
             }
         }
     };

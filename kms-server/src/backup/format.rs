@@ -1,7 +1,8 @@
 //! The parts of a backup's file (docs/format.md). Integers are big-endian.
 //!
 //! ```text
-//! "WBAK" ‖ version u32 ‖ part(header) ‖ part(body piece)… ‖ part() ‖ part(manifest) ‖ part(signature)
+//! "WBAK" ‖ version u32 ‖ part(header) ‖ part(body piece)… ‖ part()
+//!        ‖ part(manifest) ‖ part(signature)
 //! part = length u32 ‖ bytes
 //! ```
 //!

@@ -38,12 +38,12 @@ impl<R: Read> FileReader<R> {
             part: Vec::new(),
             bytes: 0,
         };
-        match parts.word() {
+        match parts.four_bytes() {
             Ok(magic) if magic == *MAGIC => {}
             Ok(_) | Err(BackupError::Cut) => return Err(BackupError::NotABackup),
             Err(error) => return Err(error),
         }
-        match u32::from_be_bytes(parts.word()?) {
+        match u32::from_be_bytes(parts.four_bytes()?) {
             0 => return Err(MALFORMED),
             version => check_known(version, VERSION)?,
         }
@@ -134,15 +134,15 @@ struct Parts<R> {
 }
 
 impl<R: Read> Parts<R> {
-    fn word(&mut self) -> Result<[u8; 4], BackupError> {
-        let mut word = [0; 4];
-        self.input.read_exact(&mut word)?;
+    fn four_bytes(&mut self) -> Result<[u8; 4], BackupError> {
+        let mut bytes = [0; 4];
+        self.input.read_exact(&mut bytes)?;
         self.bytes += 4;
-        Ok(word)
+        Ok(bytes)
     }
 
     fn next(&mut self) -> Result<&[u8], BackupError> {
-        let length = checked_length(self.word()?)?;
+        let length = checked_length(self.four_bytes()?)?;
         self.part.resize(length, 0);
         self.input.read_exact(&mut self.part)?;
         self.bytes += length as u64;
@@ -150,8 +150,8 @@ impl<R: Read> Parts<R> {
     }
 }
 
-fn checked_length(word: [u8; 4]) -> Result<usize, BackupError> {
-    let length = usize::try_from(u32::from_be_bytes(word)).ok();
+fn checked_length(bytes: [u8; 4]) -> Result<usize, BackupError> {
+    let length = usize::try_from(u32::from_be_bytes(bytes)).ok();
     let length = length.filter(|length| *length <= PART_BYTES_MAX);
     length.ok_or(BackupError::Damaged("a length is beyond its limit"))
 }
@@ -192,8 +192,8 @@ impl<V: FnMut(Entry)> Body<V> {
         self.rest.extend_from_slice(self.plain.expose());
         self.plain.clear();
         let mut left = self.rest.as_slice();
-        while let Some((word, after)) = left.split_first_chunk()
-            && let Some((entry, after)) = after.split_at_checked(checked_length(*word)?)
+        while let Some((bytes, after)) = left.split_first_chunk()
+            && let Some((entry, after)) = after.split_at_checked(checked_length(*bytes)?)
         {
             (self.visit)(postcard::from_bytes(entry).map_err(|_| UNREADABLE)?);
             left = after;

@@ -81,7 +81,8 @@ impl Contents {
 
     /// Spreads the samples evenly over a number of versions that is not known in advance.
     fn sample(&mut self, sealed: &Sealed) {
-        if self.versions.trailing_zeros() >= self.halvings {
+        // Increments may overlap.
+        if self.versions.trailing_zeros() >= self.halvings && !self.samples.contains(sealed) {
             self.samples.push(sealed.clone());
         }
         self.versions += 1;

@@ -63,11 +63,8 @@ pub(super) async fn assemble(
     let identity = Arc::new(ArcSwap::from_pointee(identity));
     let connector = NodeConnector::new(Arc::clone(&identity));
     let name = log_name(file);
-    let audit = Audit::open(&AuditConfig {
-        dir: layout.audit(),
-        key: layout.audit_key(),
-        name,
-    })?;
+    let (dir, key) = (layout.audit(), layout.audit_key());
+    let audit = Audit::open(&AuditConfig { dir, key, name })?;
     let audit_key = BoundKey::make(&name, *audit.public_key(), &identity.load())?;
     let replica = Replica::open(ReplicaConfig {
         node_id: file.node_id,

@@ -158,7 +158,8 @@ async fn remove_unlisted(node: &Arc<NodeContext>, id: BackupId, name: String) {
     }
 }
 
-/// An increment of `base` if the target still has all its files, and the changes are known. Blocking.
+/// An increment of `base` if the target still has all its files, and the changes are known.
+/// Blocking.
 fn prepare(
     node: &NodeContext,
     ring: &KeyRing,

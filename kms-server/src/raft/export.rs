@@ -28,7 +28,7 @@ enum Records {
 }
 
 impl Export {
-    /// The next records in the order of their ids; none at the end. One without a value was removed.
+    /// The next records by id; none at the end. One without a value was removed.
     pub(crate) fn next_page(&mut self) -> Option<Vec<Write>> {
         match &mut self.records {
             Records::All(core, pin) => {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use envelope::FormatError;
 use envelope::hierarchy::wrapping_key;
 use envelope::id::ClusterId;
 use envelope::record::{self, RecordHeader};
 use envelope::secret::{SecretBytes, SecretKey};
 use zeroize::Zeroizing;
 
+use super::sealing::{RecordError, header, open, seal};
 use super::{RootKey, SealSecret};
 use crate::state::{FIRST_ERASABLE_TERM, KeyType, RecordPath, SealWrap, Sealed, sealed_type};
 
@@ -241,86 +241,6 @@ fn seal_ring<'a>(
     }
     let header = header(&RecordPath::ring(), root.cluster(), revision, now_ms);
     seal(root.secret(), &header, &plaintext)
-}
-
-pub(super) fn seal(
-    key: &SecretKey,
-    header: &RecordHeader,
-    plaintext: &[u8],
-) -> Result<Vec<u8>, RecordError> {
-    record::seal(key, header, plaintext).map_err(RecordError::Format)
-}
-
-/// Opens under `key` what must be this cluster's, of this place and of this revision.
-pub(super) fn open(
-    key: &SecretKey,
-    cluster: ClusterId,
-    path: &RecordPath,
-    sealed: &Sealed,
-) -> Result<SecretBytes, RecordError> {
-    let opened = record::open(key, &sealed.record);
-    let (header, plaintext) = opened.map_err(|_| RecordError::Changed)?;
-    if header.cluster_id != cluster || !path.purpose(&header) {
-        return Err(RecordError::Misplaced);
-    }
-    if header.revision != sealed.revision {
-        return Err(RecordError::Revision {
-            found: header.revision,
-            expected: sealed.revision,
-        });
-    }
-    Ok(plaintext)
-}
-
-/// The header of a record that is under no term.
-pub(super) fn header(
-    path: &RecordPath,
-    cluster_id: ClusterId,
-    revision: u64,
-    created_ms: u64,
-) -> RecordHeader {
-    RecordHeader {
-        purpose: path.purpose,
-        key_type: path.key_type,
-        cluster_id,
-        key_id: path.key_id,
-        key_version: path.key_version,
-        term: 0,
-        erase_epoch: 0,
-        revision,
-        created_ms,
-        tree: path.tree.to_owned(),
-        record_id: path.record_id.clone(),
-        attributes: path.attributes.clone(),
-    }
-}
-
-/// Why a record was not sealed or opened. All of them mean that the stored state is at fault.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
-    /// Beyond a limit, or no record.
-    #[error("the record has no valid form")]
-    Format(#[source] FormatError),
-    /// Sealed under a term key that is not in the ring.
-    #[error("the record is sealed under term {term}, which the key ring does not hold")]
-    Term {
-        /// The term.
-        term: u32,
-    },
-    /// It does not open.
-    #[error("the record was changed or belongs to another cluster's keys")]
-    Changed,
-    /// It can be opened, but belongs elsewhere in the state.
-    #[error("the record belongs to another path in the state")]
-    Misplaced,
-    /// It can be opened and belongs there, but has another revision.
-    #[error("the record has revision {found} where the state says {expected}")]
-    Revision {
-        /// Its own.
-        found: u64,
-        /// The state's.
-        expected: u64,
-    },
 }
 
 /// A term and its key.

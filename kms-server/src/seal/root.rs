@@ -6,7 +6,7 @@ use envelope::id::ClusterId;
 use envelope::secret::{SecretBytes, SecretKey};
 use subtle::ConstantTimeEq;
 
-use super::key_ring::{self, RecordError};
+use super::sealing::{self, RecordError};
 use super::{SealError, SealSecret};
 use crate::state::{RecordPath, RootWrap, SealRecord, Sealed};
 
@@ -51,7 +51,7 @@ impl RootKey {
         let opened = match &seal.wrap {
             RootWrap::UnderSecret(record) => {
                 let path = RecordPath::root_wrap(&name);
-                key_ring::open(secret.key(), cluster, &path, &Sealed::first(record)).ok()
+                sealing::open(secret.key(), cluster, &path, &Sealed::first(record)).ok()
             }
             RootWrap::ToPublicKey { root, .. } => {
                 hpke::open(&seal_private_key(secret.key()), &info(cluster, &name), root).ok()
@@ -86,8 +86,8 @@ impl RootKey {
         now_ms: u64,
     ) -> Result<Vec<u8>, RecordError> {
         let path = RecordPath::root_wrap(&secret.name());
-        let header = key_ring::header(&path, self.cluster, 1, now_ms);
-        key_ring::seal(secret.key(), &header, self.key.expose())
+        let header = sealing::header(&path, self.cluster, 1, now_ms);
+        sealing::seal(secret.key(), &header, self.key.expose())
     }
 
     /// Seals the root that follows this one, for members that are unsealed.
@@ -103,9 +103,9 @@ impl RootKey {
 
     /// Seals a record that has one revision only, directly under the root.
     pub(crate) fn seal(&self, path: &RecordPath, plaintext: &[u8]) -> Result<Vec<u8>, RecordError> {
-        key_ring::seal(
+        sealing::seal(
             &self.key,
-            &key_ring::header(path, self.cluster, 1, 0),
+            &sealing::header(path, self.cluster, 1, 0),
             plaintext,
         )
     }
@@ -116,7 +116,7 @@ impl RootKey {
         path: &RecordPath,
         record: &[u8],
     ) -> Result<SecretBytes, RecordError> {
-        key_ring::open(&self.key, self.cluster, path, &Sealed::first(record))
+        sealing::open(&self.key, self.cluster, path, &Sealed::first(record))
     }
 
     /// Whether both are the same key.

@@ -1,7 +1,7 @@
 //! Shares of a seal's secret (Shamir, k of n), and the text that people write down.
 //!
 //! ```text
-//! "WARD1-" ‖ base32( cluster 4 ‖ seal fingerprint 8 ‖ threshold 1 ‖ number 1 ‖ value 32 ‖ check 4 )
+//! "WARD1-" ‖ base32( cluster 4 ‖ fingerprint 8 ‖ threshold 1 ‖ number 1 ‖ value 32 ‖ check 4 )
 //! ```
 //!
 //! The alphabet is Crockford's, in groups of five. Case, spaces and hyphens do not count, and O, I

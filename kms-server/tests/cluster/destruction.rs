@@ -29,6 +29,32 @@ async fn reach(
     client.describe_destructions(key).await.unwrap().remove(0)
 }
 
+async fn assert_certified(cluster: &Cluster, purged: &Destruction) {
+    let (certificate, authority) = (
+        purged.certificate.clone().unwrap(),
+        cluster.operator().identity().ca()[0].clone(),
+    );
+    let is_signed = |purpose: Statement| {
+        purpose.is_signed(
+            &authority,
+            certificate.document.as_bytes(),
+            &certificate.signature,
+        )
+    };
+    assert!(is_signed(Statement::Destruction) && !is_signed(Statement::Backup));
+    eventually("an audit log has the certificate", || async {
+        let logs = cluster
+            .nodes
+            .iter()
+            .flat_map(|it| std::fs::read_dir(it.file.data_dir.join("audit")).unwrap());
+        logs.flatten().any(|it| {
+            std::fs::read_to_string(it.path())
+                .is_ok_and(|it| it.contains("ward_destruction_certificate"))
+        })
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup() {
     let mut cluster = Cluster::of_three().await;
@@ -65,29 +91,7 @@ async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup()
     })
     .await;
     assert!(!purged.irrecoverable && purged.backups.len() == 1);
-    let (certificate, authority) = (
-        purged.certificate.unwrap(),
-        client.identity().ca()[0].clone(),
-    );
-    let is_signed = |purpose: Statement| {
-        purpose.is_signed(
-            &authority,
-            certificate.document.as_bytes(),
-            &certificate.signature,
-        )
-    };
-    assert!(is_signed(Statement::Destruction) && !is_signed(Statement::Backup));
-    eventually("an audit log has the certificate", || async {
-        let logs = cluster
-            .nodes
-            .iter()
-            .flat_map(|it| std::fs::read_dir(it.file.data_dir.join("audit")).unwrap());
-        logs.flatten().any(|it| {
-            std::fs::read_to_string(it.path())
-                .is_ok_and(|it| it.contains("ward_destruction_certificate"))
-        })
-    })
-    .await;
+    assert_certified(&cluster, &purged).await;
 
     let after = save(&cluster, "after").await;
     assert_eq!(

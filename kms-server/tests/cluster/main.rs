@@ -26,6 +26,7 @@ mod quotas;
 mod reasons;
 mod recovery;
 mod refusals;
+mod reported_orders;
 mod restore;
 mod rewraps;
 mod sealed;

@@ -2,14 +2,44 @@
 
 use std::time::Duration;
 
-use common::identity::{IdentityDir, Incarnation, Role};
+use common::identity::{IdentityDir, Role};
 use common::reason::Reason;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder, GatewayRole, NewDevice};
 use kms_server::Config;
 
 use crate::harness::{Cluster, RunningNode, TTL, config_file, eventually, join_node};
 use crate::recovery::*;
+
+/// An operator of the former generation, who has `seen` an index above that of the backup.
+async fn assert_operator_moves(cluster: &Cluster, host: &NewHost, seen: u64, blobs: &[Vec<u8>]) {
+    let copy = cluster.dir.path().join("copy");
+    std::fs::create_dir(&copy).unwrap();
+    for entry in std::fs::read_dir(cluster.dir.path().join("operator"))
+        .unwrap()
+        .flatten()
+    {
+        std::fs::copy(entry.path(), copy.join(entry.file_name())).unwrap();
+    }
+    let moved = host.client(&copy);
+    moved.observe_index(seen);
+    assert_eq!(
+        reason(moved.describe_key("lost").await),
+        Some(Reason::KeyNotFound)
+    );
+    for blob in blobs {
+        assert_eq!(opens(&moved, blob).await, Ok(()));
+    }
+    let former = IdentityDir::new(cluster.dir.path().join("operator")).load_endpoints();
+    IdentityDir::new(&copy)
+        .store_endpoints(&former.unwrap())
+        .unwrap();
+    let back = Client::builder()
+        .dir(&copy)
+        .deadline(Duration::from_secs(1))
+        .open()
+        .unwrap();
+    assert_eq!(opens(&back, &blobs[0]).await, Err(Reason::Unavailable));
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixes_with_it() {
@@ -49,34 +79,7 @@ async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixe
     );
     assert!(made.added_seal.is_some());
 
-    // An operator of the former generation, whose index is above that of the backup.
-    let copy = cluster.dir.path().join("copy");
-    std::fs::create_dir(&copy).unwrap();
-    for entry in std::fs::read_dir(cluster.dir.path().join("operator"))
-        .unwrap()
-        .flatten()
-    {
-        std::fs::copy(entry.path(), copy.join(entry.file_name())).unwrap();
-    }
-    let moved = host.client(&copy);
-    moved.observe_index(client.seen_index());
-    assert_eq!(
-        reason(moved.describe_key("lost").await),
-        Some(Reason::KeyNotFound)
-    );
-    for blob in &blobs {
-        assert_eq!(opens(&moved, blob).await, Ok(()));
-    }
-    let former = IdentityDir::new(cluster.dir.path().join("operator")).load_endpoints();
-    IdentityDir::new(&copy)
-        .store_endpoints(&former.unwrap())
-        .unwrap();
-    let back = Client::builder()
-        .dir(&copy)
-        .deadline(Duration::from_secs(1))
-        .open()
-        .unwrap();
-    assert_eq!(opens(&back, &blobs[0]).await, Err(Reason::Unavailable));
+    assert_operator_moves(&cluster, &host, client.seen_index(), &blobs).await;
 
     let (file, at) = (config_file(host.dir.path(), 2), &host.node.file.listen.join);
     let config = || Config::from_file(file.clone()).unwrap();
@@ -131,121 +134,4 @@ async fn a_frozen_backup_is_restored_with_its_increment_by_its_frozen_shares() {
     let mut host = restored.await.unwrap();
     assert_eq!((host.restored.keys, host.restored.devices), (4, 1));
     host.node.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_hands_up_its_orders_once_and_the_stricter_one_wins() {
-    use ContainLevel::{Isolate, None as Free, Observe, Restrict, Revoke};
-    let cluster = Cluster::of_one().await;
-    let client = cluster.operator();
-    let order = |level, services: &[&str]| ContainOrder {
-        services: services.iter().map(|it| (*it).to_owned()).collect(),
-        ..ContainOrder::of(level)
-    };
-    // The order in the backup, that of the gateway, and the result.
-    let cases = [
-        (order(Free, &[]), order(Isolate, &[]), (Isolate, vec![])),
-        (order(Isolate, &[]), order(Observe, &[]), (Isolate, vec![])),
-        (
-            order(Restrict, &["a", "b"]),
-            order(Restrict, &["b", "c"]),
-            (Restrict, vec!["b".to_owned()]),
-        ),
-        (
-            order(Restrict, &["a"]),
-            order(Restrict, &["c"]),
-            (Isolate, vec![]),
-        ),
-        (order(Observe, &[]), order(Revoke, &[]), (Revoke, vec![])),
-    ];
-    let mut held = vec![("in-no-backup".to_owned(), order(Isolate, &[]))];
-    for (number, (saved, gateway, _)) in cases.iter().enumerate() {
-        let id = format!("mon-{number}");
-        client
-            .enroll_device(&NewDevice {
-                id: id.clone(),
-                ..NewDevice::default()
-            })
-            .await
-            .unwrap();
-        if saved.level != Free {
-            client.contain_device(&id, saved).await.unwrap();
-        }
-        held.push((id, gateway.clone()));
-    }
-    let elsewhere = NewDevice {
-        id: "elsewhere".into(),
-        gateway: Some("stolen".into()),
-        ..NewDevice::default()
-    };
-    held.push((elsewhere.id.clone(), order(Revoke, &[])));
-    for id in ["edge", "stolen"] {
-        let gateway = cluster.enlist(Role::Gateway, id).await;
-        gateway
-            .announce_gateway(GatewayRole::Edge, None)
-            .await
-            .unwrap();
-        // Without a restore a gateway orders nothing.
-        gateway.report_orders(&held, &[]).await.unwrap();
-    }
-    client.enroll_device(&elsewhere).await.unwrap();
-    let core = cluster.enlist(Role::Gateway, "core").await;
-    core.announce_gateway(GatewayRole::Core, Some("127.0.0.1:1"))
-        .await
-        .unwrap();
-    let path = save(&cluster, "nas").await;
-    let mut host = NewHost::restore(&path, file_secret(&cluster), false)
-        .await
-        .unwrap();
-    let gateway = |id: &str| host.client(&cluster.dir.path().join(format!("gateway-{id}")));
-    let (edge, operator) = (gateway("edge"), host.operator());
-    assert_eq!(
-        operator
-            .describe_device("mon-0")
-            .await
-            .unwrap()
-            .containment
-            .level,
-        Free
-    );
-    let former = edge.acknowledge_containment_in(common::generation::Generation::FIRST, "mon-1", 1);
-    assert_eq!(reason(former.await), Some(Reason::Conflict));
-
-    let stolen = Incarnation {
-        role: Role::Gateway,
-        id: "stolen".into(),
-        number: 1,
-    };
-    let stolen = [stolen];
-    edge.report_orders(&held, &stolen).await.unwrap();
-    // An edge gateway revokes neither a gateway nor another one's device.
-    gateway("stolen").renew_lease().await.unwrap();
-    let other = operator.describe_device("elsewhere").await.unwrap();
-    assert_eq!(other.containment.level, Free);
-    gateway("core").report_orders(&[], &stolen).await.unwrap();
-    for (number, (_, _, expected)) in cases.into_iter().enumerate() {
-        let found = operator
-            .describe_device(&format!("mon-{number}"))
-            .await
-            .unwrap()
-            .containment;
-        assert_eq!((found.level, found.services), expected, "mon-{number}");
-    }
-    assert_eq!(
-        reason(gateway("stolen").renew_lease().await),
-        Some(Reason::Denied)
-    );
-    operator.release_device("mon-0").await.unwrap();
-    edge.report_orders(&held, &[]).await.unwrap();
-    assert_eq!(
-        operator
-            .describe_device("mon-0")
-            .await
-            .unwrap()
-            .containment
-            .level,
-        Free
-    );
-    host.node.stop().await;
-    cluster.stop().await;
 }

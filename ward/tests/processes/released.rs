@@ -78,7 +78,12 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
     nodes.start(1, Path::new(WARD));
     nodes.until_healthy(1, 0);
     let assert_opens = |nodes: &Nodes| {
-        assert_prints(nodes.ward(&["decrypt", &sealed]), &["secret"]);
+        let mut decrypt = Command::new(WARD);
+        decrypt.arg("decrypt").env("WARD_HOME", nodes.operator());
+        let decrypted = decrypt
+            .stdin(std::fs::File::open(&sealed).unwrap())
+            .output();
+        assert_prints(decrypted.unwrap(), &["secret"]);
         assert_prints(nodes.ward(&["device", "show", "pump-1"]), &["4b"]);
     };
     assert_opens(&nodes);

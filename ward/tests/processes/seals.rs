@@ -192,8 +192,8 @@ fn replacing_shares_lists_and_deletes_the_backups_that_the_old_ones_open() {
     let mixed = with_lines(&nodes, &prove, &[&old, &one]);
     assert_refused(&mixed, "INVALID_ARGUMENT", "older or newer set");
 
-    let kept = nodes.ward(&["seal", "rotate", "term", "--delete-backups"]);
-    assert!(String::from_utf8_lossy(&kept.stderr).contains("there is no other backup"));
+    let refused = nodes.ward(&["seal", "rotate", "term", "--delete-backups"]);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("there is no other backup"));
     assert!(Path::new(&here).exists());
 
     // Another backup is now where the list expects `moved`.

@@ -91,6 +91,10 @@ fn allows(principal: &Principal, action: Action, resource: Resource<'_>) -> bool
 }
 
 /// The resource that an action is asked about, a device's where it can be.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the schema refuses a wrong resource"
+)]
 fn natural_resource(action: Action) -> Resource<'static> {
     match action {
         Action::Encrypt
@@ -134,46 +138,7 @@ fn natural_resource(action: Action) -> Resource<'static> {
         | Action::SetOfflineAllowance
         | Action::DescribeContainment
         | Action::AcknowledgeContainment => Resource::Device(MON_1),
-        Action::ListKeys
-        | Action::ReadSeals
-        | Action::AddSeal
-        | Action::ProveSeal
-        | Action::RemoveSeal
-        | Action::RotateKeyRing
-        | Action::SealCluster
-        | Action::UnsealCluster
-        | Action::SaveBackup
-        | Action::ReadBackups
-        | Action::ConfirmBackup
-        | Action::DeleteBackup
-        | Action::ReportOrders
-        | Action::ListDevices
-        | Action::RenewCertificate
-        | Action::CreateJoinToken
-        | Action::RemoveNode
-        | Action::TransferLeadership
-        | Action::AnnounceGateway
-        | Action::GetClusterStatus
-        | Action::Watch
-        | Action::RenewLease
-        | Action::RevokeGateway
-        | Action::PutPolicy
-        | Action::ReadPolicies
-        | Action::PutQuota
-        | Action::DeleteQuota
-        | Action::ReadQuotas
-        | Action::ReadApprovals
-        | Action::ApproveRequest
-        | Action::RejectRequest
-        | Action::DeletePolicy
-        | Action::OrderPlain
-        | Action::EndPlain
-        | Action::ReadCensus
-        | Action::ReportArchive
-        | Action::AnchorArchive
-        | Action::GenerateRandom
-        | Action::ListAliases
-        | Action::ReadAudit => Resource::Cluster,
+        _ => Resource::Cluster,
     }
 }
 

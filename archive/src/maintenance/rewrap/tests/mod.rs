@@ -47,7 +47,7 @@ struct Script {
     stop_after: Option<usize>,
     /// Whether reports fail.
     unavailable: bool,
-    generation: Generation,
+    cluster_generation: Generation,
     /// That of its last answer to a report.
     seen_generation: Generation,
 }
@@ -103,7 +103,7 @@ impl Kms for TestKms {
         if script.unavailable {
             return Err(Error::new(Reason::Unavailable, "as the script says"));
         }
-        script.seen_generation = script.generation;
+        script.seen_generation = script.cluster_generation;
         script.reports.extend(report.cloned());
         Ok(script.jobs.clone())
     }
