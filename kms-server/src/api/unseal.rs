@@ -7,7 +7,7 @@ use crate::api::context::NodeContext;
 use crate::api::key_peers;
 use crate::api::write_tasks::blocking;
 use crate::seal::{KeyRing, RecordError, RootKey, SealError};
-use crate::state::{FIRST_ERASABLE_TERM, KeyRingRecord, Sealed};
+use crate::state::{FIRST_ERASABLE_TERM, KeyRingRecord, SealKind, Sealed};
 
 /// Why a node is sealed.
 #[derive(Debug, thiserror::Error)]
@@ -146,9 +146,13 @@ pub(crate) fn hint(node: &NodeContext) -> String {
         return memory.failure.clone();
     };
     let (received, threshold) = memory.shares.progress().unwrap_or((0, threshold));
-    format!(
+    let hint = format!(
         "needs {threshold} people with shares, {received} entered here: each runs `ward unseal \
-         --shares --config node.toml` on a node's host; or: {}",
-        memory.failure
-    )
+         --shares --config node.toml` on a node's host"
+    );
+    let mut seals = ring.iter().flat_map(|ring| &ring.seals);
+    match seals.all(|seal| matches!(seal.kind, SealKind::Shares { .. })) {
+        true => hint,
+        false => format!("{hint}; or: {}", memory.failure),
+    }
 }
