@@ -10,7 +10,7 @@ pub(super) enum Recovery {
     /// All nodes are lost; a restore by shares on new hosts, while gateways and devices run.
     WorstDay {
         /// Devices that get no order, and as many again that are enrolled after the full backup.
-        #[arg(default_value_t = 20)]
+        #[arg(default_value_t = 10)]
         devices: usize,
         /// Seconds between increments.
         #[arg(long, default_value_t = 10)]

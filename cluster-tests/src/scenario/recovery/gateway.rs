@@ -4,11 +4,12 @@ use std::fs;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::operator::strs;
-use crate::process::files;
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
+use crate::process::{files, wait};
 use crate::site::settings;
 
 /// See the module. Dropping it kills it.
@@ -106,6 +107,15 @@ pub(super) fn objects(operator: &Tool, archive: &Path) -> Vec<serde_json::Value>
     let listed = operator.run_as_operator(&arguments, None);
     let objects = serde_json::Deserializer::from_slice(&listed).into_iter();
     objects.map(|object| object.expect("JSON")).collect()
+}
+
+/// Copies an archive, also while its gateway writes.
+pub(super) fn copy_archive(from: &Path, to: &Path) {
+    // A temporary file may be renamed between the listing and its copy.
+    wait::until("a copy of the archive", || {
+        let output = Command::new("cp").arg("-aT").args([from, to]).output();
+        output.expect("cp").status.success().then_some(())
+    });
 }
 
 const CONFIG: &str = "gateway.toml";

@@ -5,7 +5,6 @@ mod carver;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use envelope::id::KeyId;
@@ -13,7 +12,7 @@ use serde_json::json;
 
 use self::carver::Carver;
 use super::Progress;
-use super::gateway::{Gateway, GatewayPlan, objects};
+use super::gateway::{Gateway, GatewayPlan, copy_archive, objects};
 use super::host::Host;
 use super::nodes::Nodes;
 use super::operator::{Sample, list, save, succeeded, text, with_clock};
@@ -90,8 +89,7 @@ impl Site {
         });
         let archives = ["archive", "copy-of-archive"].map(|name| root.join(name));
         archive_messages(operator, root, &archives[0]);
-        let copied = Command::new("cp").arg("-a").args(&archives).output();
-        succeeded("a copy", copied.expect("cp"));
+        copy_archive(&archives[0], &archives[1]);
         for _ in 0..rotations {
             operator.json(&["key", "rotate", KEY]);
         }

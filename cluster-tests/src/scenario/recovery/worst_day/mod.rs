@@ -19,7 +19,7 @@ use sys::clock::monotonic;
 use self::device::Device;
 use self::hospital::{Hospital, Route};
 use super::Progress;
-use super::gateway::{Gateway, objects};
+use super::gateway::{Gateway, copy_archive, objects};
 use super::nodes::Nodes;
 use super::operator::{ShareCount, errors, list, strs, succeeded, text};
 use crate::network::namespaces::Network;
@@ -210,7 +210,10 @@ impl<'a> Day<'a> {
         operator.json(&["endpoints", "set", &api.to_string()]);
         operator.json(&["key", "create", "first-write"]);
         progress(&format!("first write after {:.1?}", begun.elapsed()));
-        let archive = path_text(&self.hospital.archive());
+        // A copy has an end: the gateway may append faster than objects are opened.
+        let archive = self.hospital.root.join("copy-of-archive");
+        copy_archive(&self.hospital.archive(), &archive);
+        let archive = path_text(&archive);
         let verified = operator.json(&["--archive-dir", &archive, "archive", "verify"]);
         let opened = verified["objects"].as_u64().expect("a count");
         assert!(
