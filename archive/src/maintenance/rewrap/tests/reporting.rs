@@ -124,7 +124,7 @@ fn a_restored_cluster_gets_the_whole_census_in_a_new_session() {
         kms.script().unavailable = after_outage;
         work.run_once();
         *kms.script() = Script {
-            generation: Generation::new(2),
+            cluster_generation: Generation::new(2),
             ..Script::default()
         };
         work.run_once();
