@@ -8,6 +8,10 @@ use cluster_tests::scenario::recovery::{
 };
 
 /// Runs one scenario at a time: each has enough to do for a small machine.
+#[expect(
+    clippy::print_stdout,
+    reason = "the seed and the figures, for a test that fails"
+)]
 fn alone<T>(scenario: impl FnOnce(&Path, &Path, Progress<'_>) -> T) -> T {
     static ALONE: Mutex<()> = Mutex::new(());
     let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);

@@ -184,7 +184,7 @@ impl Backup {
             let bytes = std::fs::metadata(path).ok()?.len();
             Some(BackupRecord {
                 bytes,
-                ..header.to_record().ok()?
+                ..record_of(header, path).ok()?
             })
         });
         let own = BackupRecord {
@@ -192,7 +192,7 @@ impl Backup {
             increments: u32::try_from(self.increments.len()).unwrap_or(u32::MAX),
             bytes: self.full.bytes,
             verified_ms,
-            ..self.full.header.to_record()?
+            ..record_of(&self.full.header, &self.path)?
         };
         Ok(others.chain([own]).collect())
     }
@@ -338,6 +338,15 @@ pub(crate) fn full_name(name: &str) -> String {
 
 pub(crate) fn increment_name(name: &str, index: u64) -> String {
     format!("{name}.{index:016}{INCREMENT}")
+}
+
+/// A backup that was saved without a quorum has no location; it gets the one where it was found.
+fn record_of(header: &Header, path: &Path) -> Result<BackupRecord, BackupError> {
+    let mut record = header.to_record()?;
+    if record.location.is_empty() {
+        record.location = std::path::absolute(path)?.display().to_string();
+    }
+    Ok(record)
 }
 
 /// The id of the backup, and the index.

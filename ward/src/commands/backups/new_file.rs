@@ -15,6 +15,7 @@ pub(super) struct NewFile {
     file: File,
     temporary: PathBuf,
     path: PathBuf,
+    unsynced_bytes: usize,
 }
 
 impl NewFile {
@@ -35,11 +36,17 @@ impl NewFile {
             file: file.map_err(|error| cannot_write(path, &error))?,
             temporary,
             path: path.to_owned(),
+            unsynced_bytes: 0,
         })
     }
 
     /// Appends.
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
+            self.sync()?;
+            self.unsynced_bytes = 0;
+        }
+        self.unsynced_bytes += bytes.len();
         let written = self.file.write_all(bytes);
         written.map_err(|error| cannot_write(&self.path, &error))
     }
@@ -78,6 +85,9 @@ impl Drop for NewFile {
         drop(std::fs::remove_file(&self.temporary));
     }
 }
+
+/// One long sync would delay those of a node's log on the same device.
+const UNSYNCED_BYTES_MAX: usize = 2 << 20;
 
 fn exists(path: &Path) -> Failure {
     let sentence = format!(

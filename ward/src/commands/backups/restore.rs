@@ -164,7 +164,7 @@ impl Output for RestoredView {
         if let Some(seal) = &self.added_seal {
             text += &format!(
                 "The root seal is a new seal, {seal}: every other node needs the same file.\n\
-                 Remove the seals that were lost with `ward seal remove`.\n"
+                 A lost seal opens new backups until `ward seal rotate` or `remove` ends it.\n"
             );
         }
         if !self.generation_recorded {

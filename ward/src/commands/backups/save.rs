@@ -61,7 +61,11 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: SaveArguments) -> Res
 
 /// The path in the location of a backup that was saved by hand.
 pub(super) fn path_of(location: &str) -> Option<&Path> {
-    let (_host, path) = location.split_once(':')?;
+    // A restore lists a file that it has found without a host.
+    let path = match location.starts_with('/') {
+        true => location,
+        false => location.split_once(':')?.1,
+    };
     Some(Path::new(path)).filter(|path| path.is_absolute())
 }
 

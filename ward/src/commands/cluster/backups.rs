@@ -20,7 +20,7 @@ pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
     };
     if let Some(failure) = &status.failure {
         let target = status.target.as_deref().unwrap_or("the target");
-        text += &format!("backup: warning: cannot write to {target}: {failure}\n");
+        text += &format!("backup: warning: none is written to {target}: {failure}\n");
     }
     text
 }

@@ -90,7 +90,10 @@ impl OldBackups {
             text += "Delete each with: ward backup delete ID\n";
         }
         if self.are_the_only_ones {
-            text += "warning: no backup has only the present seals; run `ward backup save`\n";
+            text += match self.old_backups.iter().any(|it| it.scheduled) {
+                true => "warning: no backup has only the present seals until the scheduled one\n",
+                false => "warning: no backup has only the present seals; run `ward backup save`\n",
+            };
         }
         text
     }

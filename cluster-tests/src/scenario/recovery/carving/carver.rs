@@ -72,10 +72,12 @@ impl Carver {
         let keys = loop {
             let (keys, known) = (with_derived(&secrets), secrets.len());
             for carved in self.records.values() {
-                let entry_bytes = match carved.header.purpose {
-                    RecordPurpose::KeyRing => RING_ENTRY_BYTES,
-                    purpose if KEYS_OF_KEYS.contains(&purpose) => SecretKey::BYTES,
-                    _ => continue,
+                let entry_bytes = if carved.header.purpose == RecordPurpose::KeyRing {
+                    RING_ENTRY_BYTES
+                } else if KEYS_OF_KEYS.contains(&carved.header.purpose) {
+                    SecretKey::BYTES
+                } else {
+                    continue;
                 };
                 let plaintext = carved.open(&keys).unwrap_or_default();
                 let entries = plaintext.chunks_exact(entry_bytes);
