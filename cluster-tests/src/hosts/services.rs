@@ -77,7 +77,9 @@ impl Hosts {
             Some((_, rest)) => wait::until(&block.location, || {
                 let user = block.user.as_deref().unwrap_or(SERVICE);
                 let output = self.try_run(&block.host, user, &block.script)?;
-                output.contains(rest.lines().next()?).then_some(output)
+                // With the space, "0 changes" is not found in "10 changes".
+                let expected = format!(" {}", rest.lines().next()?);
+                output.contains(&expected).then_some(output)
             }),
         };
         for (placeholder, label) in [("TOKEN", "token "), ("CA_SHA256", "ca sha256 ")] {
