@@ -69,14 +69,8 @@ async fn shares_alone_restore_a_cluster_after_a_rotation_and_nothing_former_mixe
         .await
         .unwrap();
     let made = &host.restored;
-    assert_eq!(
-        (
-            made.generation.number(),
-            made.initialized.node_id,
-            made.keys
-        ),
-        (2, 101, 2)
-    );
+    assert_eq!(made.generation.number(), 2);
+    assert_eq!((made.initialized.node_id, made.keys), (101, 2));
     assert!(made.added_seal.is_some());
 
     assert_operator_moves(&cluster, &host, client.seen_index(), &blobs).await;

@@ -266,12 +266,17 @@ fn an_interrupted_restore_is_repeated_as_a_later_generation() {
 
 #[test]
 fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
+    let target = tempfile::tempdir().unwrap();
+    save_download_and_restore(&format!("folder = \"{}\"", target.path().display()));
+}
+
+/// `target` is the lines of `[backup]` that name it.
+pub(crate) fn save_download_and_restore(target: &str) {
     let mut former = Nodes::of(1);
     former.stop(1);
-    let (config, target) = (former.config(1), former.text("nas"));
-    std::fs::create_dir(&target).unwrap();
+    let config = former.config(1);
     let settings = std::fs::read_to_string(&config).unwrap();
-    let backup = format!("[backup]\nfolder = \"{target}\"\nincrement_seconds = 1\n");
+    let backup = format!("[backup]\nincrement_seconds = 1\n{target}\n");
     std::fs::write(&config, settings + &backup).unwrap();
     former.start(1, Path::new(WARD));
     let until_saved = |nodes: &Nodes| {

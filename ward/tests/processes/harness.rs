@@ -184,12 +184,17 @@ impl Stack {
         Pid::from_raw(std::fs::read_to_string(path).ok()?.trim().parse().ok()?)
     }
 
+    /// The command of a verb.
+    pub(crate) fn verb(&self, arguments: &[&str]) -> Command {
+        let mut command = self.command(&self.tool);
+        command.args(arguments).env("WARD_HOME", self.dir());
+        command
+    }
+
     /// Runs a verb, `input` on its standard input.
     pub(crate) fn ward_with(&self, arguments: &[&str], input: &[u8]) -> Output {
         let mut child = self
-            .command(&self.tool)
-            .args(arguments)
-            .env("WARD_HOME", self.dir())
+            .verb(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

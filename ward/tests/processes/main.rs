@@ -48,6 +48,7 @@ mod seals;
 mod second;
 mod servers;
 mod sign;
+mod store;
 mod talk;
 mod three_nodes;
 mod typing;

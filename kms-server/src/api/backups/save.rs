@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use common::reason::Reason;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 use ward_proto::admin::v1::backup_service_server::BackupService;
@@ -38,17 +38,9 @@ impl BackupService for Api {
         let call = RequestContext::begin(&self.node, &request)?;
         let request = request.into_inner();
         check_node(&self.node, request.stale)?;
-        let permit = Arc::clone(&self.node.backups.streams)
-            .try_acquire_owned()
-            .map_err(|_| {
-                ApiError::new(
-                    Reason::Overloaded,
-                    "other backups are being saved; try again",
-                )
-            })?;
         let mut record = call.record(Action::SaveBackup.name(), "cluster");
         let prepared = prepare(&call, request, &mut record).await;
-        let ((prepared, listed), _durable) = call.finish(record, prepared).await?;
+        let ((prepared, listed, permit), _durable) = call.finish(record, prepared).await?;
         let (chunks, stream) = mpsc::channel(CHUNKS_QUEUED_MAX);
         // It ends when the caller goes away or stops reading.
         drop(sys::task::spawn("save-backup", async move {
@@ -76,7 +68,7 @@ async fn prepare(
     call: &RequestContext,
     request: SaveBackupRequest,
     record: &mut AuditRecord,
-) -> Result<(Prepared, Option<BackupId>), ApiError> {
+) -> Result<(Prepared, Option<BackupId>, OwnedSemaphorePermit), ApiError> {
     let (node, stale) = (Arc::clone(&call.node), request.stale);
     if !stale {
         call.barrier().await?;
@@ -88,6 +80,9 @@ async fn prepare(
         RequestAttributes::None,
     )
     .map(drop)?;
+    // After the authorization: other callers must not use up the permits.
+    let permit = Arc::clone(&node.backups.streams).try_acquire_owned();
+    let permit = permit.map_err(|_| ApiError::new(Reason::Overloaded, BUSY))?;
     let location = request.location;
     // Otherwise a backup could exist that no destruction waits for.
     if stale && node.replica.read_barrier().await.is_ok() {
@@ -116,16 +111,13 @@ async fn prepare(
     record.resource.clone_from(&prepared.header.backup_id);
     record.order = Some(format!("index={} stale={stale}", prepared.header.index));
     if stale {
-        return Ok((prepared, None));
+        return Ok((prepared, None, permit));
     }
     let backup = prepared.header.to_record()?;
     let backup_id = backup.backup_id;
-    call.node
-        .propose(Command::ChangeBackups(ChangeBackups::Begin(Box::new(
-            backup,
-        ))))
-        .await?;
-    Ok((prepared, Some(backup_id)))
+    let begin = ChangeBackups::Begin(Box::new(backup));
+    call.node.propose(Command::ChangeBackups(begin)).await?;
+    Ok((prepared, Some(backup_id), permit))
 }
 
 async fn send(
@@ -174,6 +166,7 @@ impl Write for ChunkWriter {
     }
 }
 
+const BUSY: &str = "other backups are being saved; try again";
 const CHUNK_BYTES: usize = 256 * 1024;
 const CHUNKS_QUEUED_MAX: usize = 4;
 const LOCATION_BYTES_MAX: usize = 512;
