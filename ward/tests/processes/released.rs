@@ -84,7 +84,7 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
             .stdin(std::fs::File::open(&sealed).unwrap())
             .output();
         assert_prints(decrypted.unwrap(), &["secret"]);
-        assert_prints(nodes.ward(&["device", "show", "pump-1"]), &["4b"]);
+        assert_prints(nodes.ward(&["device", "list"]), &["4b"]);
     };
     assert_opens(&nodes);
     for file in [first, rotated] {
