@@ -32,7 +32,8 @@ pub fn run(ward: &Path, dir: &Path, keys: usize, progress: Progress<'_>) {
     let (samples, _) = runtime.block_on(create_keys(&client, keys, progress));
 
     let file = dir.join("ward.wbk");
-    let idle = || std::thread::sleep(BASELINE);
+    let snapshots = nodes.hosts[0].folder().join("node/snapshots");
+    let idle = || wait_for_snapshot(&snapshots);
     let before = write_during(&runtime, &client, "before", idle);
     let saving = || drop(save(&nodes.operator, &file));
     let during = write_during(&runtime, &client, "during", saving);
@@ -79,6 +80,24 @@ pub fn run(ward: &Path, dir: &Path, keys: usize, progress: Progress<'_>) {
         assert_eq!(decrypted.plaintext.expose(), sample.name.as_bytes());
     }
     progress(&format!("{0} of {0} samples decrypt", samples.len()));
+}
+
+/// Takes at least [`BASELINE`]. A Raft snapshot that the keys have caused ends before the save, so
+/// that its cost is in the first figure.
+fn wait_for_snapshot(snapshots: &Path) {
+    std::thread::sleep(BASELINE);
+    let mut has_waited = false;
+    wait::until("the end of a snapshot", || {
+        let files = std::fs::read_dir(snapshots).expect("the folder of snapshots");
+        let is_temporary = |it: std::fs::DirEntry| it.path().extension() == Some("tmp".as_ref());
+        let is_written = files.flatten().any(is_temporary);
+        has_waited |= is_written;
+        (!is_written).then_some(())
+    });
+    if has_waited {
+        // The former snapshot and the log are deleted next.
+        std::thread::sleep(BASELINE);
+    }
 }
 
 /// What one writer saw.

@@ -20,6 +20,8 @@ use crate::state::Index;
 
 const SUFFIX: &str = "wsnp";
 const TEMPORARY: &str = "tmp";
+/// One sync of a whole large snapshot would delay those of the log for half a second.
+const UNSYNCED_BYTES_MAX: usize = 4 << 20;
 
 /// A snapshot's file. It remains readable after a newer one has replaced it; one that was never
 /// stored is removed with its last handle.
@@ -102,19 +104,20 @@ impl io::Read for ReaderAt<'_> {
 #[derive(Debug)]
 pub(crate) struct PartialSnapshot {
     path: PathBuf,
+    /// None after a failed sync: a later one would prove nothing.
     out: Option<BufWriter<File>>,
+    unsynced_bytes: usize,
     finished: bool,
 }
 
 impl PartialSnapshot {
     /// Makes what was written durable under its temporary name, and readable.
     pub(crate) fn finish(mut self) -> io::Result<SnapshotFile> {
-        if let Some(mut out) = self.out.take() {
-            out.flush()?;
-            crash::at(Point::SnapshotWritten);
-            sys::durable::sync(out.get_ref())?;
-            crash::at(Point::SnapshotSynced);
-        }
+        let mut out = self.out.take().ok_or(io::ErrorKind::BrokenPipe)?;
+        out.flush()?;
+        crash::at(Point::SnapshotWritten);
+        sys::durable::sync(out.get_ref())?;
+        crash::at(Point::SnapshotSynced);
         let mut file = SnapshotFile::open(self.path.clone())?;
         file.temporary = Some(Arc::new(Temporary {
             path: self.path.clone(),
@@ -127,10 +130,17 @@ impl PartialSnapshot {
 
 impl Write for PartialSnapshot {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match &mut self.out {
-            Some(out) => out.write(bytes),
-            None => Err(io::ErrorKind::BrokenPipe.into()),
+        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX
+            && let Some(mut out) = self.out.take()
+        {
+            out.flush()?;
+            sys::durable::sync_data(out.get_ref())?;
+            (self.out, self.unsynced_bytes) = (Some(out), 0);
         }
+        let out = self.out.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+        let written = out.write(bytes)?;
+        self.unsynced_bytes += written;
+        Ok(written)
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -227,6 +237,7 @@ impl SnapshotFolder {
         Ok(PartialSnapshot {
             path,
             out: Some(BufWriter::with_capacity(1 << 20, file)),
+            unsynced_bytes: 0,
             finished: false,
         })
     }
