@@ -58,7 +58,7 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
     };
     let mut nodes = Nodes::by(released, 1);
     nodes.json(&["key", "create", "k"]);
-    nodes.json(&["device", "enroll", "pump-1", "--location", "4b"]);
+    nodes.json(&["device", "enroll", "pump-1", "--model", "Infusor 4"]);
     let ciphertext = with_lines(&nodes, &["encrypt", "--key", "k"], &["secret"]).stdout;
     let (seal, sealed) = (nodes.text("seal"), nodes.text("sealed"));
     std::fs::write(&sealed, ciphertext).unwrap();
@@ -84,7 +84,10 @@ fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
             .stdin(std::fs::File::open(&sealed).unwrap())
             .output();
         assert_prints(decrypted.unwrap(), &["secret"]);
-        assert_prints(nodes.ward(&["device", "list"]), &["4b"]);
+        assert_prints(
+            nodes.ward(&["device", "describe", "pump-1"]),
+            &["Infusor 4"],
+        );
     };
     assert_opens(&nodes);
     for file in [first, rotated] {

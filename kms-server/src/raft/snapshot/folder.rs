@@ -130,10 +130,10 @@ impl PartialSnapshot {
 
 impl Write for PartialSnapshot {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX
-            && let Some(mut out) = self.out.take()
-        {
-            out.flush()?;
+        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
+            // On a full disk this fails and may be repeated.
+            self.flush()?;
+            let out = self.out.take().ok_or(io::ErrorKind::BrokenPipe)?;
             sys::durable::sync_data(out.get_ref())?;
             (self.out, self.unsynced_bytes) = (Some(out), 0);
         }
