@@ -6,7 +6,7 @@
 //! written again first ("Can Applications Recover from fsync Failures?", ATC 2020).
 
 use std::fs::File;
-use std::io;
+use std::io::{self, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
@@ -59,6 +59,58 @@ pub fn write_again(file: &File, range: Range<u64>) -> io::Result<()> {
     Ok(())
 }
 
+/// Writes a large file, and syncs it every 2 MiB: one sync of all of it would delay those of a log
+/// on the same device. After a failed sync, every write and sync fails.
+#[derive(Debug)]
+pub struct SyncingWriter {
+    file: File,
+    unsynced_bytes: usize,
+    has_failed: bool,
+}
+
+impl SyncingWriter {
+    /// Writes at the file's position.
+    #[must_use]
+    pub const fn new(file: File) -> Self {
+        Self {
+            file,
+            unsynced_bytes: 0,
+            has_failed: false,
+        }
+    }
+
+    /// Makes everything durable that was written.
+    ///
+    /// # Errors
+    ///
+    /// As [`sync`], or an earlier sync has failed.
+    pub fn sync(&mut self) -> io::Result<()> {
+        if self.has_failed {
+            return Err(io::Error::other("an earlier sync of this file failed"));
+        }
+        let synced = sync(&self.file);
+        (self.unsynced_bytes, self.has_failed) = (0, synced.is_err());
+        synced
+    }
+}
+
+impl Write for SyncingWriter {
+    /// A write that fails has taken nothing, and can be repeated when the disk has space again.
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.has_failed || self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
+            self.sync()?;
+        }
+        let written = self.file.write(bytes)?;
+        self.unsynced_bytes += written;
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+const UNSYNCED_BYTES_MAX: usize = 2 << 20;
 /// Bytes that are written at once.
 const BLOCK_BYTES: usize = 1024 * 1024;
 
@@ -94,6 +146,19 @@ mod tests {
         sync(&File::create(other.path().join("a")).unwrap()).unwrap();
         syncs.mend();
         sync(&file).unwrap();
+    }
+
+    #[test]
+    fn a_large_file_is_synced_in_parts_and_never_after_a_failed_sync() {
+        let dir = tempfile::tempdir().unwrap();
+        let syncs = crash::Syncs::of(dir.path());
+        let mut writer = SyncingWriter::new(File::create(dir.path().join("large")).unwrap());
+        syncs.fail("large");
+        writer.write_all(&vec![0; UNSYNCED_BYTES_MAX]).unwrap();
+        writer.write_all(b"more").unwrap_err();
+        syncs.mend();
+        writer.write_all(b"more").unwrap_err();
+        writer.sync().unwrap_err();
     }
 
     #[test]

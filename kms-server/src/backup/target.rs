@@ -3,7 +3,6 @@
 //! Every call blocks. Nothing is written to the node's own disk: a backup contains erase keys,
 //! which must be in one file of that disk only.
 
-// Git and other tools ignore a folder named `target`.
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use archive::reader::{S3Store, S3Upload, Store, StoreSettings};
+use sys::durable::SyncingWriter;
 
 /// A target, as configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -224,12 +224,9 @@ impl Write for Upload {
 
 /// A file next to the one that it becomes.
 struct TemporaryFile {
-    file: BufWriter<File>,
+    file: BufWriter<SyncingWriter>,
     temporary: PathBuf,
     path: PathBuf,
-    unsynced_bytes: usize,
-    /// After a failed sync, a later one proves nothing.
-    has_failed: bool,
 }
 
 impl TemporaryFile {
@@ -243,36 +240,20 @@ impl TemporaryFile {
         let file = options.write(true).create_new(true).mode(0o600);
         let file = file.open(&temporary).map_err(failed("write", &path))?;
         Ok(Self {
-            file: BufWriter::with_capacity(BUFFER_BYTES, file),
+            file: BufWriter::with_capacity(BUFFER_BYTES, SyncingWriter::new(file)),
             temporary,
             path,
-            unsynced_bytes: 0,
-            has_failed: false,
         })
     }
 
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
-            self.sync()?;
-        }
         let written = self.file.write(bytes);
-        let written = written.map_err(failed("write", &self.path))?;
-        self.unsynced_bytes += written;
-        Ok(written)
-    }
-
-    fn sync(&mut self) -> io::Result<()> {
-        let synced = match self.has_failed {
-            true => Err(io::Error::other("an earlier write failed")),
-            false => self.file.flush(),
-        };
-        let synced = synced.and_then(|()| sys::durable::sync(self.file.get_ref()));
-        (self.unsynced_bytes, self.has_failed) = (0, synced.is_err());
-        synced.map_err(failed("write", &self.path))
+        written.map_err(failed("write", &self.path))
     }
 
     fn finish(mut self) -> io::Result<()> {
-        self.sync()?;
+        let synced = self.file.flush().and_then(|()| self.file.get_mut().sync());
+        synced.map_err(failed("write", &self.path))?;
         sys::file::rename(&self.temporary, &self.path).map_err(failed("write", &self.path))
     }
 }
@@ -390,6 +371,4 @@ fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> io::Error {
 const TEMPORARY_SUFFIX: &str = ".partial";
 const LEFTOVER_AGE_MS: u64 = 24 * 60 * 60 * 1_000;
 const BUFFER_BYTES: usize = 64 << 10;
-/// One long sync would delay those of the Raft log, where both are on one device.
-const UNSYNCED_BYTES_MAX: usize = 2 << 20;
 const RANGE_BYTES_MAX: u64 = 5 << 20;

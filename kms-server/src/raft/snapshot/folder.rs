@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::alias::{SnapshotMetaOf, SnapshotOf};
 use sys::crash::{self, Point};
+use sys::durable::SyncingWriter;
 
 use super::{UnsupportedSnapshot, read_snapshot};
 use crate::raft::{AppliedPosition, TypeConfig};
@@ -20,8 +21,6 @@ use crate::state::Index;
 
 const SUFFIX: &str = "wsnp";
 const TEMPORARY: &str = "tmp";
-/// One sync of a whole large snapshot would delay those of the log for half a second.
-const UNSYNCED_BYTES_MAX: usize = 4 << 20;
 
 /// A snapshot's file. It remains readable after a newer one has replaced it; one that was never
 /// stored is removed with its last handle.
@@ -104,19 +103,16 @@ impl io::Read for ReaderAt<'_> {
 #[derive(Debug)]
 pub(crate) struct PartialSnapshot {
     path: PathBuf,
-    /// None after a failed sync: a later one would prove nothing.
-    out: Option<BufWriter<File>>,
-    unsynced_bytes: usize,
+    out: BufWriter<SyncingWriter>,
     finished: bool,
 }
 
 impl PartialSnapshot {
     /// Makes what was written durable under its temporary name, and readable.
     pub(crate) fn finish(mut self) -> io::Result<SnapshotFile> {
-        let mut out = self.out.take().ok_or(io::ErrorKind::BrokenPipe)?;
-        out.flush()?;
+        self.out.flush()?;
         crash::at(Point::SnapshotWritten);
-        sys::durable::sync(out.get_ref())?;
+        self.out.get_mut().sync()?;
         crash::at(Point::SnapshotSynced);
         let mut file = SnapshotFile::open(self.path.clone())?;
         file.temporary = Some(Arc::new(Temporary {
@@ -130,21 +126,11 @@ impl PartialSnapshot {
 
 impl Write for PartialSnapshot {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
-            // On a full disk this fails and may be repeated.
-            self.flush()?;
-            let out = self.out.take().ok_or(io::ErrorKind::BrokenPipe)?;
-            sys::durable::sync_data(out.get_ref())?;
-            (self.out, self.unsynced_bytes) = (Some(out), 0);
-        }
-        let out = self.out.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        let written = out.write(bytes)?;
-        self.unsynced_bytes += written;
-        Ok(written)
+        self.out.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.out.as_mut().map_or(Ok(()), BufWriter::flush)
+        self.out.flush()
     }
 }
 
@@ -236,8 +222,7 @@ impl SnapshotFolder {
             .open(&path)?;
         Ok(PartialSnapshot {
             path,
-            out: Some(BufWriter::with_capacity(1 << 20, file)),
-            unsynced_bytes: 0,
+            out: BufWriter::with_capacity(1 << 20, SyncingWriter::new(file)),
             finished: false,
         })
     }

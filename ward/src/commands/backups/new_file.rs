@@ -1,21 +1,21 @@
 //! A file that gets its name only when it is complete and durable, and never replaces another.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
+use sys::durable::SyncingWriter;
 
 use crate::error::{Failure, Reason};
 
 /// The temporary file; removed when this is dropped.
 pub(super) struct NewFile {
-    file: File,
+    file: SyncingWriter,
     temporary: PathBuf,
     path: PathBuf,
-    unsynced_bytes: usize,
 }
 
 impl NewFile {
@@ -33,27 +33,23 @@ impl NewFile {
             .mode(0o600)
             .open(&temporary);
         Ok(Self {
-            file: file.map_err(|error| cannot_write(path, &error))?,
+            file: SyncingWriter::new(file.map_err(|error| cannot_write(path, &error))?),
             temporary,
             path: path.to_owned(),
-            unsynced_bytes: 0,
         })
     }
 
     /// Appends.
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
-        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
-            self.sync()?;
-            self.unsynced_bytes = 0;
-        }
-        self.unsynced_bytes += bytes.len();
         let written = self.file.write_all(bytes);
         written.map_err(|error| cannot_write(&self.path, &error))
     }
 
     /// Makes the content durable, and returns where it can be read.
-    pub(super) fn sync(&self) -> Result<&Path, Failure> {
-        sys::durable::sync(&self.file).map_err(|error| cannot_write(&self.path, &error))?;
+    pub(super) fn sync(&mut self) -> Result<&Path, Failure> {
+        self.file
+            .sync()
+            .map_err(|error| cannot_write(&self.path, &error))?;
         Ok(&self.temporary)
     }
 
@@ -85,9 +81,6 @@ impl Drop for NewFile {
         drop(std::fs::remove_file(&self.temporary));
     }
 }
-
-/// One long sync would delay those of a node's log on the same device.
-const UNSYNCED_BYTES_MAX: usize = 2 << 20;
 
 fn exists(path: &Path) -> Failure {
     let sentence = format!(
