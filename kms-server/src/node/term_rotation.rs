@@ -33,6 +33,30 @@ pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
     }
 }
 
+/// What the key ring needs next.
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    Stage,
+    Activate(u32),
+    Rewrap,
+    ConfirmErasure,
+}
+
+impl Step {
+    fn next(ring: &KeyRingRecord) -> Option<Self> {
+        if let Some(term) = ring.staged_term {
+            Some(Self::Activate(term))
+        } else if ring.oldest_term < ring.active_term {
+            // Before any new term: a series of destructions would otherwise fill the ring.
+            Some(Self::Rewrap)
+        } else if ring.erase_through >= ring.active_term {
+            Some(Self::Stage)
+        } else {
+            (ring.erased_below < ring.oldest_term).then_some(Self::ConfirmErasure)
+        }
+    }
+}
+
 #[derive(Default)]
 struct Rotation {
     /// The staged term, and since when this leader has seen it.
@@ -50,15 +74,12 @@ impl Rotation {
         node: &Arc<NodeContext>,
         ring: &KeyRingRecord,
     ) -> Result<Duration, ApiError> {
-        if let Some(term) = ring.staged_term {
-            self.activate(node, ring, term).await?;
-        } else if ring.oldest_term < ring.active_term {
-            // Before any new term: a series of destructions would otherwise fill the ring.
-            return self.rewrap(node, ring).await.map(|()| Duration::ZERO);
-        } else if ring.erase_through >= ring.active_term {
-            stage(node, ring.revision, "by=destruction").await?;
-        } else if ring.erased_below < ring.oldest_term {
-            confirm_erasure(node, ring).await?;
+        match Step::next(ring) {
+            Some(Step::Activate(term)) => self.activate(node, ring, term).await?,
+            Some(Step::Rewrap) => return self.rewrap(node, ring).await.map(|()| Duration::ZERO),
+            Some(Step::Stage) => stage(node, ring.revision, "by=destruction").await?,
+            Some(Step::ConfirmErasure) => confirm_erasure(node, ring).await?,
+            None => {}
         }
         Ok(INTERVAL)
     }
@@ -256,3 +277,21 @@ const LOST_DOUBLINGS_MAX: u32 = 10;
 const PAGE_RECORDS: usize = 1_024;
 /// Small enough that other writes do not wait noticeably for one batch.
 const BATCH_BYTES: usize = 64 * 1024;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_destruction_during_a_rewrap_gets_its_term_after_that_rewrap() {
+        let mut ring = KeyRingRecord {
+            oldest_term: 2,
+            active_term: 3,
+            erase_through: 3,
+            ..KeyRingRecord::default()
+        };
+        assert_eq!(Step::next(&ring), Some(Step::Rewrap));
+        ring.oldest_term = 3;
+        assert_eq!(Step::next(&ring), Some(Step::Stage));
+    }
+}

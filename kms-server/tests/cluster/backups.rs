@@ -1,9 +1,11 @@
 //! Backups by hand and by schedule, and what is refused when they are read.
 
+use std::time::Duration;
+
 use common::reason::Reason;
 use kms_server::backup::{Backup, BackupError};
 
-use crate::harness::{Cluster, eventually};
+use crate::harness::{Cluster, RunningNode, eventually};
 use crate::recovery::*;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,4 +160,54 @@ async fn the_last_node_of_three_sends_what_it_has() {
     assert_eq!(opens(&host.operator(), &blob).await, Ok(()));
     host.node.stop().await;
     cluster.nodes[2].stop().await;
+}
+
+/// Restarts the only node, so that a full backup is due in every round.
+async fn restart_with_retention(cluster: &mut Cluster, retention: Duration) {
+    let node = &mut cluster.nodes[0];
+    node.stop().await;
+    *node = RunningNode::start_with(node.file.clone(), |config| {
+        let schedule = config.backup.as_mut().unwrap();
+        (schedule.every, schedule.retention) = (Duration::ZERO, retention);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn increments_and_retention_continue_while_full_backups_fail() {
+    let mut cluster = Cluster::of_one().await;
+    let (folder, client) = (schedule(&mut cluster).await, cluster.operator());
+    // No full backup is possible without the erase key.
+    let erase_keys = cluster.nodes[0].file.data_dir.join("erase-keys");
+    let (keys_away, folder_away) = (
+        erase_keys.with_extension("away"),
+        folder.with_extension("away"),
+    );
+    let listed = async || client.list_backups().await.unwrap();
+    let status = async || client.cluster_report().await.unwrap().backups.unwrap();
+    restart_with_retention(&mut cluster, Duration::MAX).await;
+    eventually("three backups", || async { listed().await.len() >= 3 }).await;
+    std::fs::rename(&erase_keys, &keys_away).unwrap();
+    eventually("a failure", || async { status().await.failure.is_some() }).await;
+    client.create_key("key").await.unwrap();
+    saved(&client).await;
+    let newest = listed().await.pop().unwrap();
+    assert_eq!(newest.increments, 1);
+
+    // The node starts with its erase key, and meanwhile has no folder to save to.
+    std::fs::rename(&folder, &folder_away).unwrap();
+    std::fs::rename(&keys_away, &erase_keys).unwrap();
+    restart_with_retention(&mut cluster, Duration::ZERO).await;
+    std::fs::rename(&erase_keys, &keys_away).unwrap();
+    std::fs::rename(&folder_away, &folder).unwrap();
+    eventually("only the newest is left", || async {
+        listed().await.len() == 1
+    })
+    .await;
+    let files = std::fs::read_dir(&folder).unwrap().flatten();
+    let files = files.filter(|it| it.path().is_file());
+    let is_newest = files.map(|it| it.file_name().to_string_lossy().contains(&newest.id));
+    assert_eq!(is_newest.collect::<Vec<_>>(), [true; 2]);
+    assert!(status().await.failure.is_some());
+    cluster.stop().await;
 }

@@ -191,9 +191,14 @@ impl RunningNode {
 
     /// As [`Self::start`]; the node's leases run for `lease`.
     pub(crate) async fn start_leasing(file: ConfigFile, lease: Option<Duration>) -> Self {
+        Self::start_with(file, |config| config.lease = lease.unwrap_or(config.lease)).await
+    }
+
+    /// As [`Self::start`], with settings that no file can have.
+    pub(crate) async fn start_with(file: ConfigFile, change: impl FnOnce(&mut Config)) -> Self {
         let (stop, stopped) = oneshot::channel::<()>();
         let mut config = Config::from_file(file.clone()).unwrap();
-        config.lease = lease.unwrap_or(config.lease);
+        change(&mut config);
         config.destruction_wait_min_s = 0;
         let running = kms_server::run_until(config, async move {
             stopped.await.unwrap_or(());

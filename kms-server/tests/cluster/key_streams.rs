@@ -133,3 +133,19 @@ async fn an_empty_batch_asks_for_nothing() {
     assert_eq!(refused.err().unwrap().reason(), Reason::InvalidArgument);
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sealing_by_hand_applies_to_the_next_use_on_an_open_stream() {
+    let cluster = Cluster::of_one().await;
+    let (operator, none) = (cluster.operator(), EncryptionContext::new());
+    operator.create_key("key").await.unwrap();
+    let blob = operator.encrypt("key", b"x", &none).await.unwrap().blob;
+    let stream = operator.key_stream();
+    assert!(opened(&stream, &[&blob]).await[0].is_ok());
+    operator.seal_cluster().await.unwrap();
+    let mut batch = Batch::new();
+    batch.decrypt(&blob, &none);
+    let answer = stream.batch(batch).await.and_then(|mut all| all.remove(0));
+    assert_eq!(reason(&answer), Some(Reason::Sealed));
+    cluster.stop().await;
+}

@@ -95,6 +95,27 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
     nodes.kill(1);
     let offline = nodes.ward(&["backup", "verify", &file, "--seal", &seal]);
     assert_prints(offline, &["whole", "not recorded"]);
+
+    // The restored cluster lists it by its path, and so can delete it.
+    let mut new = Nodes::unfounded();
+    new.plan(101);
+    std::fs::copy(&seal, new.text("seal")).unwrap();
+    let (home, operator) = (new.text("node-101"), new.text("operator"));
+    new.json(&[
+        "init",
+        "--restore",
+        &file,
+        "--out",
+        &home,
+        "--operator-out",
+        &operator,
+    ]);
+    new.start(101, Path::new(WARD));
+    new.until_healthy(1, 0);
+    let listed = backups(&new).remove(0);
+    assert_eq!(listed["location"], file);
+    new.json(&["backup", "delete", listed["id"].as_str().unwrap()]);
+    assert!(!Path::new(&file).exists());
 }
 
 #[test]
@@ -273,6 +294,14 @@ fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
 /// `target` is the lines of `[backup]` that name it.
 pub(crate) fn save_download_and_restore(target: &str) {
     let mut former = Nodes::of(1);
+    let metric = |nodes: &Nodes, name: &str| -> Option<f64> {
+        nodes
+            .metric(1, &format!("ward_backup_{name}"))?
+            .parse()
+            .ok()
+    };
+    let age = wait_for("the metrics", || metric(&former, "verified_age_seconds"));
+    assert!(age.is_infinite() && metric(&former, "unsaved_changes") > Some(0.0));
     former.stop(1);
     let config = former.config(1);
     let settings = std::fs::read_to_string(&config).unwrap();
@@ -288,6 +317,9 @@ pub(crate) fn save_download_and_restore(target: &str) {
     until_saved(&former);
     former.json(&["key", "create", "after-the-full-backup"]);
     until_saved(&former);
+    assert!(metric(&former, "verified_age_seconds").is_some_and(f64::is_finite));
+    let others = ["unsaved_changes", "failing"].map(|name| metric(&former, name));
+    assert_eq!(others, [Some(0.0); 2]);
     former.stop(1);
     let copy = former.text("copy");
     let download = [

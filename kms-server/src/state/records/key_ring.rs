@@ -6,6 +6,7 @@ use crate::state::NodeId;
 
 /// What is known of the key ring without opening it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(Default))]
 pub struct KeyRingRecord {
     /// Grows with each change of the seals or the terms; nodes then open the ring again.
     pub revision: u64,
