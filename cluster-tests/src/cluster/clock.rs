@@ -54,3 +54,6 @@ impl Clock {
         .into()
     }
 }
+
+/// Each process reads its clock's file within a second.
+pub(crate) const CLOCKS_FOLLOW: Duration = Duration::from_millis(1_100);

@@ -22,7 +22,7 @@ use rustix::process::{Pid, Signal};
 use tokio::runtime::Handle;
 
 use crate::cluster::clients::metrics_page;
-use crate::cluster::clock::Clock;
+use crate::cluster::clock::{CLOCKS_FOLLOW, Clock};
 use crate::cluster::{Cluster, FaultSupport, Plan};
 use crate::network::relay::Relay;
 use crate::process::ports::free_address;
@@ -407,8 +407,5 @@ const STREAM: settings::Service<'_> = settings::Service {
 
 /// The data threads of each gateway.
 pub const DATA_THREADS: usize = 2;
-
-/// Each process reads its clock's file within a second.
-const CLOCKS_FOLLOW: Duration = Duration::from_millis(1_100);
 
 const NODES: usize = 3;

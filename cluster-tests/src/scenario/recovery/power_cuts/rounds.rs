@@ -13,7 +13,7 @@ use sys::clock::monotonic;
 use tokio::runtime::Runtime;
 
 use super::{CUTS_PER_CLUSTER, OPERATIONS, Operation, Outcome};
-use crate::cluster::clock::Clock;
+use crate::cluster::clock::{CLOCKS_FOLLOW, Clock};
 use crate::cluster::create_keys;
 use crate::cluster::disk::Disk;
 use crate::cluster::keys::{PREFIX, retry};
@@ -105,8 +105,7 @@ impl Site {
         });
         let doomed = doomed.collect();
         clock.set(hours(count), false);
-        // A running process follows its clock's file within a second.
-        std::thread::sleep(Duration::from_millis(1_100));
+        std::thread::sleep(CLOCKS_FOLLOW);
         let mut site = Self {
             sample: nodes.operator.create_sample("sample"),
             shares: nodes.operator.new_shares("add", SHARES),
