@@ -8,7 +8,7 @@ mod tests;
 
 use std::fmt;
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, BufWriter, Read, Write};
+use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -224,7 +224,7 @@ impl Write for Upload {
 
 /// A file next to the one that it becomes.
 struct TemporaryFile {
-    file: BufWriter<SyncingWriter>,
+    file: SyncingWriter,
     temporary: PathBuf,
     path: PathBuf,
 }
@@ -240,7 +240,7 @@ impl TemporaryFile {
         let file = options.write(true).create_new(true).mode(0o600);
         let file = file.open(&temporary).map_err(failed("write", &path))?;
         Ok(Self {
-            file: BufWriter::with_capacity(BUFFER_BYTES, SyncingWriter::new(file)),
+            file: SyncingWriter::new(file),
             temporary,
             path,
         })
@@ -252,8 +252,7 @@ impl TemporaryFile {
     }
 
     fn finish(mut self) -> io::Result<()> {
-        let synced = self.file.flush().and_then(|()| self.file.get_mut().sync());
-        synced.map_err(failed("write", &self.path))?;
+        self.file.sync().map_err(failed("write", &self.path))?;
         sys::file::rename(&self.temporary, &self.path).map_err(failed("write", &self.path))
     }
 }
@@ -277,7 +276,7 @@ struct Download<'a> {
 
 impl<'a> Download<'a> {
     fn begin(store: &'a S3Store, name: String) -> io::Result<Self> {
-        let (file_bytes, first) = match store.read(&name, 0..BUFFER_BYTES as u64) {
+        let (file_bytes, first) = match store.read(&name, 0..FIRST_RANGE_BYTES as u64) {
             Ok(part) => (part.file_bytes, part.bytes),
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error),
             // A store refuses every range of an empty file.
@@ -370,5 +369,5 @@ fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> io::Error {
 
 const TEMPORARY_SUFFIX: &str = ".partial";
 const LEFTOVER_AGE_MS: u64 = 24 * 60 * 60 * 1_000;
-const BUFFER_BYTES: usize = 64 << 10;
+const FIRST_RANGE_BYTES: usize = 64 << 10;
 const RANGE_BYTES_MAX: u64 = 5 << 20;

@@ -114,7 +114,7 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
     new.until_healthy(1, 0);
     let listed = backups(&new).remove(0);
     assert_eq!(listed["location"], file);
-    new.json(&["backup", "delete", listed["id"].as_str().unwrap()]);
+    new.json(&["backup", "delete", listed["backup_id"].as_str().unwrap()]);
     assert!(!Path::new(&file).exists());
 }
 
