@@ -2,7 +2,9 @@
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::os::fd::OwnedFd;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use rustix::net::{AddressFamily, SocketFlags, SocketType, sockopt};
 
@@ -20,11 +22,27 @@ impl ReservedPort {
     /// # Errors
     /// The kernel's answer, when loopback has no port left.
     pub fn take() -> io::Result<Self> {
+        // Processes begin at different ports, and none tries a port twice in a row.
+        static TRIED: AtomicU32 = AtomicU32::new(0);
+        let first = std::process::id().wrapping_mul(257);
+        for _ in PORTS {
+            let step = first.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
+            let port = PORTS.into_iter().nth(step as usize % PORTS.len());
+            match Self::bind(port.unwrap_or(PORTS.start)) {
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
+                bound => return bound,
+            }
+        }
+        Err(io::ErrorKind::AddrInUse.into())
+    }
+
+    fn bind(port: u16) -> io::Result<Self> {
         let flags = SocketFlags::CLOEXEC;
         let bound = rustix::net::socket_with(AddressFamily::INET, SocketType::STREAM, flags, None)?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        rustix::net::bind(&bound, &address)?;
+        // Only after binding, which then fails where another reservation has the port.
         sockopt::set_socket_reuseaddr(&bound, true)?;
-        rustix::net::bind(&bound, &SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
-        let address = rustix::net::getsockname(&bound)?.try_into()?;
         Ok(Self {
             address,
             _bound: bound,
@@ -50,11 +68,24 @@ impl ReservedPort {
     }
 }
 
+/// Below the ephemeral ports of Linux. A process that was given an ephemeral port and binds it again
+/// later, as `ward up` does, would listen there in spite of a reservation made meanwhile.
+const PORTS: Range<u16> = 20_000..32_768;
+
 #[cfg(test)]
 mod tests {
     use std::net::{TcpListener, TcpStream};
 
     use super::*;
+
+    #[test]
+    fn a_reserved_port_is_not_ephemeral_and_cannot_be_reserved_again() {
+        let reserved = ReservedPort::take().unwrap();
+        let port = reserved.address().port();
+        assert!(port < 32_768, "{port}");
+        let again = ReservedPort::bind(port).map(|it| it.address());
+        assert_eq!(again.unwrap_err().kind(), io::ErrorKind::AddrInUse);
+    }
 
     #[test]
     fn a_kept_port_can_be_listened_at_again_and_again_and_is_not_given_away() {
