@@ -20,6 +20,7 @@ const FILES: &[&str] = &[
     "ward/v1/gateways.proto",
     "ward/v1/rewraps.proto",
     "ward/v1/audit.proto",
+    "ward/v1/routes.proto",
     "ward/admin/v1/keys.proto",
     "ward/admin/v1/devices.proto",
     "ward/admin/v1/tokens.proto",
@@ -32,6 +33,8 @@ const FILES: &[&str] = &[
     "ward/admin/v1/seals.proto",
     "ward/admin/v1/backups.proto",
     "ward/admin/v1/destructions.proto",
+    "ward/admin/v1/routes.proto",
+    "ward/admin/v1/identities.proto",
     "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];

@@ -28,6 +28,9 @@ fn percent_encoded(letter: char) -> String {
 
 const CASE_BYTES_MAX: usize = 64;
 
+/// The case of the revocation that retires a device.
+pub const RETIRED: &str = "retired";
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,6 +3,7 @@
 //! A closed list of modules, which `tidy` holds: what only one crate needs stays in that crate.
 
 pub mod address;
+pub mod archive_read;
 pub mod backoff;
 pub mod case_id;
 pub mod crypto_provider;
@@ -15,9 +16,11 @@ pub mod identity;
 pub mod ids;
 pub mod join;
 pub mod limiter;
+pub mod operator_role;
 #[cfg(feature = "pages")]
 pub mod page_server;
 pub mod reason;
+pub mod route;
 pub mod signature;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

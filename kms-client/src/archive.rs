@@ -9,4 +9,4 @@ pub use ::archive::reader::{
     StructureReport as Structure, VerifyFailure as Failure, VerifyReport as Report, scan as survey,
 };
 
-pub use crate::client::SigningKey;
+pub use crate::client::{ArchiveReader, SigningKey};

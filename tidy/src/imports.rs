@@ -12,7 +12,7 @@ use crate::{Finding, modules};
 
 /// What each of our crates may know of the others, in its product code.
 const MAY_KNOW: [(&str, &[&str]); 13] = [
-    ("proto", &[]),
+    ("proto", &["common"]),
     ("envelope", &[]),
     ("sys", &[]),
     ("tidy", &[]),

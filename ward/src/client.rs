@@ -10,6 +10,7 @@ use kms_client::Client;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
+use crate::runtime;
 
 /// Opens the client of the data directory, bound to `--node` where that was given.
 pub(crate) fn client(global: &GlobalOptions) -> Result<Client, Failure> {
@@ -19,6 +20,37 @@ pub(crate) fn client(global: &GlobalOptions) -> Result<Client, Failure> {
         builder = builder.only_node(NodeNames::load(dir)?.id_of(node)?);
     }
     Ok(builder.open()?)
+}
+
+/// Runs a command that calls the KMS. An operator's certificate is renewed here when that is due,
+/// since no process of its own does it.
+pub(crate) fn call_kms(
+    global: &GlobalOptions,
+    work: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    runtime::block_on(async {
+        if let Ok(client) = client(global)
+            && client.is_renewal_due()
+            && let Err(failure) = client.renew_certificate().await
+        {
+            tracing::debug!(%failure, "cannot renew the certificate; the command will fail with the reason");
+        }
+        let Err(failure) = work.await else {
+            return Ok(());
+        };
+        let dir = &global.data_dir;
+        if failure.may_pass() && is_stopped(dir) {
+            let why = format!("`ward up` does not run on {}, start it", dir.display());
+            return Err(failure.of(why));
+        }
+        Err(failure)
+    })
+}
+
+/// Whether this is a folder of `ward up`, which does not run.
+fn is_stopped(dir: &Path) -> bool {
+    let lock = dir.join(crate::layout::LOCK_FILE);
+    lock.exists() && !sys::file::Lock::is_held(&lock)
 }
 
 /// The identity folder in the data directory.

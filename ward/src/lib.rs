@@ -27,6 +27,7 @@ mod shares;
 mod stack;
 mod terminal;
 mod text;
+mod time;
 mod versioned;
 
 use std::process::ExitCode;

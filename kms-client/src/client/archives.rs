@@ -17,8 +17,9 @@ use ward_proto::v1;
 
 use super::Client;
 use crate::model::{
-    archives_from_wire, batch_to_wire, chain_from_wire, item_to_wire, key_ref, malformed_answer,
-    report_to_wire, rewrapped_from_wire, running_from_wire,
+    ArchiveRead, archives_from_wire, batch_to_wire, chain_from_wire, context_to_wire, item_to_wire,
+    key_ref, malformed_answer, report_to_wire, rewrapped_from_wire, running_from_wire,
+    secret_from_wire,
 };
 
 impl Client {
@@ -112,6 +113,40 @@ impl DataKeySource for Client {
     ) -> Result<SecretKey> {
         let unwrapped = Self::unwrap_data_key(self, wrapped, context).await?;
         Ok(unwrapped.secret)
+    }
+}
+
+/// Opens the data keys of one reading, and declares it to the KMS with each.
+#[derive(Clone, Copy)]
+pub struct ArchiveReader<'a> {
+    /// Has the keys opened.
+    pub client: &'a Client,
+    /// What policies and the audit log learn.
+    pub read: &'a ArchiveRead,
+}
+
+impl DataKeySource for ArchiveReader<'_> {
+    async fn unwrap_data_key(
+        &self,
+        wrapped: &[u8],
+        context: &EncryptionContext,
+    ) -> Result<SecretKey> {
+        let read = self.read.clone();
+        let request = v1::UnwrapDataKeyRequest {
+            wrapped: wrapped.to_vec().into(),
+            context: context_to_wire(context),
+            archive_read: Some(v1::ArchiveRead {
+                id: read.id,
+                purpose: read.purpose.as_str().into(),
+                reason: read.reason,
+                objects: read.objects,
+                from_ms: read.from_ms,
+                to_ms: read.to_ms,
+                destination: read.destination,
+                plaintext: read.plaintext,
+            }),
+        };
+        secret_from_wire(&self.client.call(request).await?.plaintext)
     }
 }
 

@@ -292,6 +292,7 @@ pub(super) fn data_keys_without_plaintext(
 
 pub(super) fn unwrap(wrapped: &[u8], context: &EncryptionContext) -> v1::UnwrapDataKeyRequest {
     v1::UnwrapDataKeyRequest {
+        archive_read: None,
         wrapped: Bytes::copy_from_slice(wrapped),
         context: context_to_wire(context),
     }

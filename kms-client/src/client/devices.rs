@@ -10,8 +10,8 @@ use ward_proto::v1;
 use super::Client;
 use crate::limits::{CONTAINMENT_WAIT_MAX, PAGE_SIZE};
 use crate::model::{
-    ContainOrder, ContainmentReport, Device, NewDevice, device_from_wire, inventory_to_wire,
-    level_to_wire, report_from_wire,
+    ContainOrder, ContainmentReport, Device, Inventory, NewDevice, device_from_wire,
+    inventory_to_wire, level_to_wire, report_from_wire,
 };
 
 impl Client {
@@ -61,6 +61,41 @@ impl Client {
         let request = admin::MoveDeviceRequest {
             device_id: device_id.to_owned(),
             gateway: gateway.unwrap_or_default().to_owned(),
+            write: None,
+        };
+        device_from_wire(self.call(request).await?.device)
+    }
+
+    /// Replaces the inventory of a device that has this `revision`. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `DEVICE_NOT_FOUND`; `CONFLICT` when the device has another revision by now.
+    pub async fn update_device(
+        &self,
+        device_id: &str,
+        inventory: &Inventory,
+        revision: u64,
+    ) -> Result<Device, Error> {
+        let request = admin::UpdateDeviceRequest {
+            device_id: device_id.to_owned(),
+            inventory: Some(inventory_to_wire(inventory)),
+            revision,
+            write: None,
+        };
+        device_from_wire(self.call(request).await?.device)
+    }
+
+    /// Takes a device out of service: removes its routes and revokes it. Its archive stays
+    /// readable, and [`reenroll_device`](Self::reenroll_device) can use its id again. An operator
+    /// verb.
+    ///
+    /// # Errors
+    ///
+    /// `DEVICE_NOT_FOUND`.
+    pub async fn retire_device(&self, device_id: &str) -> Result<Device, Error> {
+        let request = admin::RetireDeviceRequest {
+            device_id: device_id.to_owned(),
             write: None,
         };
         device_from_wire(self.call(request).await?.device)

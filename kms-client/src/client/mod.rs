@@ -21,6 +21,7 @@ mod devices;
 mod gateways;
 mod generation;
 mod identify;
+mod identities;
 mod imports;
 pub(crate) mod join_channel;
 mod key_stream;
@@ -31,6 +32,7 @@ mod quotas;
 mod refresh;
 mod renew;
 mod rewraps;
+mod routes;
 mod seals;
 mod status;
 #[cfg(any(test, feature = "testing"))]
@@ -46,7 +48,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-pub use archives::SigningKey;
+pub use archives::{ArchiveReader, SigningKey};
 pub use backups::BackupStream;
 pub use batch::Batch;
 pub use builder::ClientBuilder;

@@ -1,4 +1,4 @@
-//! Join tokens. Both are operator verbs.
+//! Join tokens. All are operator verbs.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use envelope::token::JoinToken;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;
-use crate::model::{CreatedJoinToken, malformed_answer};
+use crate::model::{CreatedJoinToken, OperatorRole, malformed_answer};
 
 impl Client {
     /// Creates a token with which one identity can [`join`](crate::join::join()). `id` is `None`
@@ -23,7 +23,24 @@ impl Client {
         id: Option<&str>,
         ttl: Duration,
     ) -> Result<CreatedJoinToken, Error> {
-        self.create_token(role, id, ttl, None).await
+        self.create_token(role, id, ttl, None, &[]).await
+    }
+
+    /// Creates a token for an operator who has these roles once they have joined.
+    ///
+    /// # Errors
+    ///
+    /// As [`Self::create_join_token`].
+    pub async fn create_operator_token(
+        &self,
+        id: &str,
+        roles: &[OperatorRole],
+        ttl: Duration,
+    ) -> Result<CreatedJoinToken, Error> {
+        // An older node would ignore the roles and invite an administrator; it refuses this verb.
+        self.list_identities().await?;
+        self.create_token(Role::Operator, Some(id), ttl, None, roles)
+            .await
     }
 
     /// Creates a token with which a node can join in place of one that is lost. The former member
@@ -38,7 +55,8 @@ impl Client {
         former: NodeId,
         ttl: Duration,
     ) -> Result<CreatedJoinToken, Error> {
-        self.create_token(Role::Node, None, ttl, Some(former)).await
+        self.create_token(Role::Node, None, ttl, Some(former), &[])
+            .await
     }
 
     async fn create_token(
@@ -47,6 +65,7 @@ impl Client {
         id: Option<&str>,
         ttl: Duration,
         replaces: Option<NodeId>,
+        roles: &[OperatorRole],
     ) -> Result<CreatedJoinToken, Error> {
         let request = admin::CreateJoinTokenRequest {
             role: role.as_str().into(),
@@ -54,6 +73,7 @@ impl Client {
             ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
             write: None,
             replaces: replaces.map_or(0, |node| node.0),
+            operator_roles: roles.iter().map(ToString::to_string).collect(),
         };
         let response = self.call(request).await?;
         let token =

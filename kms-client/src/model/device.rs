@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use common::case_id::RETIRED;
 use common::error::Error;
 use common::reason::Reason;
 use envelope::id::KeyId;
@@ -91,6 +92,14 @@ pub struct Device {
     pub containment: Containment,
     /// For how long a gateway that cannot reach the KMS serves it.
     pub offline_allowance: Duration,
+}
+
+impl Device {
+    /// Whether it is revoked because it was taken out of service.
+    #[must_use]
+    pub fn is_retired(&self) -> bool {
+        self.state == DeviceState::Revoked && self.containment.case_id == RETIRED
+    }
 }
 
 pub(crate) fn inventory_to_wire(inventory: &Inventory) -> v1::Inventory {

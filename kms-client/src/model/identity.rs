@@ -1,7 +1,13 @@
-//! Certificates and join tokens, as the cluster hands them out.
+//! Identities, certificates and join tokens, as the cluster hands them out.
 
+use common::error::Error;
+use common::identity::Role;
+use common::operator_role::OperatorRole;
 use envelope::token::JoinToken;
 use rustls_pki_types::CertificateDer;
+use ward_proto::admin::v1 as admin;
+
+use super::{malformed_answer, time_from_wire};
 
 /// What `issue_certificate` answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,4 +26,41 @@ pub struct CreatedJoinToken {
     pub token: JoinToken,
     /// Its last moment, in milliseconds since 1970-01-01 UTC.
     pub expires_ms: u64,
+}
+
+/// An operator, application or gateway that has joined.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownIdentity {
+    /// What it is.
+    pub role: Role,
+    /// Which one.
+    pub id: String,
+    /// Whether it is revoked.
+    pub revoked: bool,
+    /// The roles of an operator.
+    pub operator_roles: Vec<OperatorRole>,
+    /// When its newest certificate was issued, in milliseconds since 1970-01-01 UTC.
+    pub issued_ms: Option<u64>,
+    /// The last moment of that certificate.
+    pub not_after_ms: Option<u64>,
+}
+
+impl TryFrom<admin::Identity> for KnownIdentity {
+    type Error = Error;
+
+    fn try_from(identity: admin::Identity) -> Result<Self, Error> {
+        let roles = identity.operator_roles.iter().map(|role| role.parse());
+        let roles: Result<_, _> = roles.collect();
+        Ok(Self {
+            role: identity
+                .role
+                .parse()
+                .map_err(|_| malformed_answer("role"))?,
+            id: identity.id,
+            revoked: identity.revoked,
+            operator_roles: roles.map_err(|_| malformed_answer("role"))?,
+            issued_ms: time_from_wire(identity.issued_ms),
+            not_after_ms: time_from_wire(identity.not_after_ms),
+        })
+    }
 }

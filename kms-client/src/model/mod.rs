@@ -21,6 +21,7 @@ mod key;
 mod policy;
 mod quota;
 mod rewrap;
+mod route;
 mod seal;
 mod signature;
 mod watch;
@@ -52,11 +53,14 @@ pub use cluster::{
     NodeProblem, NodeRole, NodeStatus, Transfer,
 };
 pub(crate) use cluster::{cluster_report_from_wire, status_from_wire};
+pub use common::archive_read::{ArchiveRead, Purpose};
 pub use common::case_id::case_label;
 pub use common::decision::{Decision, DecisionOutcome};
 use common::error::Error;
 use common::identity::NodeId;
+pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
+pub use common::route::{EntryError, EntryName, Route, RouteReport, RouteTable, Service};
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub use data_key::{
     CacheLimits, DataKey, DataKeyKind, DataKeys, UnwrappedDataKey, WrappedDataKey, WrappedDataKeys,
@@ -76,7 +80,7 @@ use envelope::id::Id;
 use envelope::secret::SecretKey;
 pub use gateway_health::{GatewayCondition, GatewayFault, GatewayHealth};
 pub(crate) use gateway_health::{condition_to_wire, health_from_wire};
-pub use identity::{CreatedJoinToken, IssuedCertificate};
+pub use identity::{CreatedJoinToken, IssuedCertificate, KnownIdentity};
 pub use import::ImportParameters;
 pub use key::{
     Alias, Decrypted, Encrypted, Key, KeyRotation, KeySelector, KeyState, KeyVersionInfo, Labels,
@@ -92,6 +96,10 @@ pub use rewrap::{
     Census, GatewayRewrap, KeyCensus, KnownArchive, Rewrap, RewrapState, VersionCensus,
 };
 pub(crate) use rewrap::{archive_from_wire, key_census_from_wire, rewrap_from_wire};
+pub(crate) use route::route_from_wire;
+pub use route::{
+    EntryStatus, GatewayRoutes, RouteChanges, RouteList, RoutesChanged, RoutesChecked,
+};
 pub use seal::{
     KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, RotationStage, Seal, SealKind, Seals,
 };

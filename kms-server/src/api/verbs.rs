@@ -231,6 +231,10 @@ services! {
         enroll_device(EnrollDeviceRequest) -> EnrollDeviceResponse:
             Write = devices::changes::enroll;
         move_device(MoveDeviceRequest) -> MoveDeviceResponse: Write = devices::changes::move_to;
+        update_device(UpdateDeviceRequest) -> UpdateDeviceResponse:
+            Write = devices::lifecycle::update;
+        retire_device(RetireDeviceRequest) -> RetireDeviceResponse:
+            Write = devices::lifecycle::retire;
         contain_device(ContainDeviceRequest) -> ContainDeviceResponse:
             Write = devices::containment::contain, then devices::containment::wait_contained;
         release_device(ReleaseDeviceRequest) -> ReleaseDeviceResponse:

@@ -14,6 +14,10 @@ use crate::seal::TokenSettings;
 pub struct ConfigFile {
     /// The node's data directory.
     pub data_dir: PathBuf,
+    /// Whether the whole cluster runs on one machine and belongs to one person, as under `ward up`:
+    /// a service in use is then changed without a second operator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub one_machine: bool,
     /// What it binds, `host:port` each.
     pub listen: ListenSection,
     /// The addresses for others; by default those that are bound.

@@ -46,6 +46,8 @@ pub struct Config {
     pub lease: Duration,
     /// The shortest waiting period of a destruction, in seconds. Not configurable.
     pub destruction_wait_min_s: u32,
+    /// Whether one operator may change a service that is in use.
+    pub one_machine: bool,
 }
 
 /// The four listeners of a node. Port 0 lets the system choose.
@@ -205,6 +207,7 @@ impl Config {
             snapshot_entries: snapshot_entries(file.log.as_ref())?,
             lease: LEASE,
             destruction_wait_min_s: DESTRUCTION_WAIT_MIN_S,
+            one_machine: file.one_machine,
         })
     }
 }

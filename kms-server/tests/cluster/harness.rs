@@ -244,6 +244,7 @@ impl RunningNode {
 /// The settings of node `n` below `dir`, on free ports.
 pub(crate) fn config_file(dir: &Path, n: u64) -> ConfigFile {
     ConfigFile {
+        one_machine: false,
         data_dir: dir.join(format!("node-{n}")),
         listen: ListenSection {
             api: free_address(),

@@ -27,21 +27,15 @@ mod serve;
 mod tests;
 
 use std::ffi::OsString;
-use std::path::Path;
-use std::sync::Arc;
 
+use crate::client::call_kms;
 pub(crate) use approvals::{ApprovalVerb, ApproveArguments};
-use archive::reader::{Archive, S3Store, StoreSettings};
-pub(crate) use archives::{
-    ArchiveVerb, ExportArchiveArguments, GetArguments, HoldArguments, ListArguments,
-    VerifyArchiveArguments,
-};
-pub(crate) use audit::{AuditVerb, ExportArguments, TailArguments, VerifyArguments};
+use archives::ArchiveVerb;
+use audit::AuditVerb;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 pub(crate) use cluster::{ClusterVerb, TransferArguments};
-use common::reason::Reason as KmsReason;
 pub(crate) use crypto::{
     DecryptArguments, EncryptArguments, RandomArguments, SignArguments, VerifySignedArguments,
 };
@@ -71,7 +65,6 @@ use self::endpoints::EndpointsVerb;
 use self::seals::SealArguments;
 use self::seals::unseal::UnsealArguments;
 use crate::arguments::GlobalOptions;
-use crate::client::{client, no_cluster};
 use crate::context::gather;
 #[cfg(feature = "demo")]
 use crate::demo;
@@ -318,8 +311,8 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Endpoints(EndpointsVerb::Set(arguments)) => {
             runtime::block_on(endpoints::set(&global, arguments))
         }
-        Verb::Archive(verb) => run_archive(&global, verb),
-        Verb::Audit(verb) => run_audit(&global, verb),
+        Verb::Archive(verb) => archives::run(&global, verb),
+        Verb::Audit(verb) => audit::run(&global, verb),
         Verb::Completions(arguments) => manual::completions(&arguments),
         Verb::Man(arguments) => manual::man(&arguments),
     }
@@ -350,82 +343,4 @@ fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
             runtime::block_on(backups::restore::run(global, arguments))
         }
     }
-}
-
-fn run_audit(global: &GlobalOptions, verb: AuditVerb) -> Result<(), Failure> {
-    match verb {
-        AuditVerb::Tail(arguments) => call_kms(global, audit::tail::run(global, arguments)),
-        // These read the files of a stack that does not run.
-        AuditVerb::Verify(arguments) => runtime::block_on(audit::verify::run(global, arguments)),
-        AuditVerb::Export(arguments) => runtime::block_on(audit::export::run(global, arguments)),
-    }
-}
-
-/// Runs a command that calls the KMS. An operator's certificate is renewed here when that is due,
-/// since no process of its own does it.
-fn call_kms(
-    global: &GlobalOptions,
-    work: impl Future<Output = Result<(), Failure>>,
-) -> Result<(), Failure> {
-    runtime::block_on(async {
-        if let Ok(client) = client(global)
-            && client.is_renewal_due()
-            && let Err(failure) = client.renew_certificate().await
-        {
-            tracing::debug!(%failure, "cannot renew the certificate; the command will fail with the reason");
-        }
-        let Err(failure) = work.await else {
-            return Ok(());
-        };
-        let dir = &global.data_dir;
-        if failure.may_pass() && is_stopped(dir) {
-            let why = format!("`ward up` does not run on {}, start it", dir.display());
-            return Err(failure.of(why));
-        }
-        Err(failure)
-    })
-}
-
-/// Whether this is a folder of `ward up`, which does not run.
-fn is_stopped(dir: &Path) -> bool {
-    let lock = dir.join(crate::layout::LOCK_FILE);
-    lock.exists() && !sys::file::Lock::is_held(&lock)
-}
-
-fn run_archive(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failure> {
-    match verb {
-        ArchiveVerb::List(arguments) => archives::list::run(global, &arguments),
-        ArchiveVerb::Gaps => archives::gaps::run(global),
-        ArchiveVerb::Get(arguments) => call_kms(global, archives::get::run(global, &arguments)),
-        ArchiveVerb::Verify(arguments) if arguments.no_kms => archives::verify::without_kms(global),
-        ArchiveVerb::Verify(arguments) => {
-            call_kms(global, archives::verify::run(global, &arguments))
-        }
-        ArchiveVerb::Stats => archives::stats::run(global),
-        // Needs a KMS only for data keys that are asked for.
-        ArchiveVerb::Export(arguments) => {
-            runtime::block_on(archives::export::run(global, &arguments))
-        }
-        ArchiveVerb::Hold(arguments) => archives::hold::run(global, arguments, true),
-        ArchiveVerb::Release(arguments) => archives::hold::run(global, arguments, false),
-    }
-}
-
-/// Opens the archive of the data directory, or the folder or the store that is one itself.
-fn archive(global: &GlobalOptions) -> Result<Archive, Failure> {
-    if let Some(dir) = &global.archive_dir {
-        if let Some(url) = dir.to_str().filter(|dir| dir.starts_with("s3://")) {
-            let store = S3Store::new(StoreSettings::from_environment(url))?;
-            return Ok(Archive::in_store(Arc::new(store))?);
-        }
-        return Ok(Archive::open(dir)?);
-    }
-    let dir = &global.data_dir;
-    Archive::open(dir).map_err(|error| {
-        if error.reason() == KmsReason::NotInitialised {
-            no_cluster(dir, "no archive")
-        } else {
-            error.into()
-        }
-    })
 }

@@ -51,6 +51,7 @@ impl Settings<'_> {
         };
         let others = self.cluster.nodes.iter().filter(|node| node.id != own.id);
         let file = ConfigFile {
+            one_machine: true,
             data_dir: self.layout.home(ProcessName::Node(number)),
             listen: ListenSection {
                 api: local(own.api).to_string(),

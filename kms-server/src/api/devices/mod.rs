@@ -2,6 +2,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod containment;
+pub(crate) mod lifecycle;
 pub(crate) mod reads;
 pub(crate) mod resource;
 

@@ -93,6 +93,7 @@ fn key_use(row: &Row, key: &Made) -> Vec<u8> {
         }
         .encode_to_vec(),
         ("UnwrapDataKey", _) => v1::UnwrapDataKeyRequest {
+            archive_read: None,
             wrapped,
             context: key.wrapped_context.clone(),
         }
@@ -405,6 +406,7 @@ fn administration(row: &Row) -> Vec<u8> {
             .encode_to_vec()
         }
         "CreateJoinToken" => admin::CreateJoinTokenRequest {
+            operator_roles: Vec::new(),
             role: "operator".into(),
             id: "mallory".into(),
             ttl_ms: 60_000,

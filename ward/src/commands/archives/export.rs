@@ -6,10 +6,11 @@ use archive::reader::{Exported, Filter};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
+use super::ExportArchiveArguments;
 use super::known_devices;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::{ExportArchiveArguments, archive};
 use crate::error::Failure;
 use crate::output::{Output, print};
 

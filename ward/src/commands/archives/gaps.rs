@@ -4,8 +4,8 @@ use archive::reader::GapInfo;
 use envelope::segment::{GapCause, Range, UNKNOWN_OFFSET};
 use serde::Serialize;
 
+use super::open::archive;
 use crate::arguments::GlobalOptions;
-use crate::commands::archive;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
 use crate::text::time;

@@ -1,8 +1,9 @@
 //! `ward archive get`: one object's bytes to standard output.
 
+use super::GetArguments;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::{GetArguments, archive};
 use crate::error::Failure;
 use crate::output::Stdout;
 

@@ -4,9 +4,10 @@ use archive::reader::HoldOrder;
 use serde::Serialize;
 use sys::talk::visible_value;
 
+use super::HoldArguments;
 use super::known_devices;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
-use crate::commands::{HoldArguments, archive};
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
 use crate::text::time;

@@ -9,7 +9,7 @@ use kms_client::Client;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use crate::commands::VerifyArchiveArguments;
+use super::VerifyArchiveArguments;
 use crate::error::{Failure, Reason};
 use crate::text::time;
 

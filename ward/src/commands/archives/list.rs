@@ -6,9 +6,10 @@ use archive::reader::{Archive, Filter, ObjectInfo};
 use serde::Serialize;
 use sys::talk::visible_value;
 
+use super::ListArguments;
 use super::known_devices;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
-use crate::commands::{ListArguments, archive};
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
 

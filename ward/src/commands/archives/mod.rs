@@ -7,6 +7,7 @@ pub(crate) mod hold;
 pub(crate) mod known_devices;
 pub(crate) mod ledger;
 pub(crate) mod list;
+mod open;
 pub(crate) mod stats;
 pub(crate) mod verify;
 
@@ -15,7 +16,11 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use envelope::id::{ArchiveId, ObjectId};
 
+use crate::arguments::GlobalOptions;
+use crate::client::call_kms;
+use crate::error::Failure;
 use crate::route::DeviceName;
+use crate::runtime;
 
 /// What to do with the archive.
 #[derive(Debug, Subcommand)]
@@ -98,4 +103,20 @@ pub(crate) struct HoldArguments {
     /// Who orders it, for the record [default: the id of the current user].
     #[arg(long, value_name = "NAME", env = "SUDO_USER")]
     pub(crate) by: Option<String>,
+}
+
+/// Runs a verb.
+pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failure> {
+    match verb {
+        ArchiveVerb::List(arguments) => list::run(global, &arguments),
+        ArchiveVerb::Gaps => gaps::run(global),
+        ArchiveVerb::Get(arguments) => call_kms(global, get::run(global, &arguments)),
+        ArchiveVerb::Verify(arguments) if arguments.no_kms => verify::without_kms(global),
+        ArchiveVerb::Verify(arguments) => call_kms(global, verify::run(global, &arguments)),
+        ArchiveVerb::Stats => stats::run(global),
+        // Needs a KMS only for data keys that are asked for.
+        ArchiveVerb::Export(arguments) => runtime::block_on(export::run(global, &arguments)),
+        ArchiveVerb::Hold(arguments) => hold::run(global, arguments, true),
+        ArchiveVerb::Release(arguments) => hold::run(global, arguments, false),
+    }
 }

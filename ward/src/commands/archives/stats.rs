@@ -5,8 +5,8 @@ use archive::reader::{Counts, Stats};
 use serde::Serialize;
 
 use super::hold::HoldView;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
-use crate::commands::archive;
 use crate::error::Failure;
 use crate::output::{Output, print};
 use crate::text::{Table, time};

@@ -7,10 +7,11 @@ use envelope::segment::segment_name;
 use kms_client::client::SigningKey;
 use serde::Serialize;
 
+use super::VerifyArchiveArguments;
 use super::ledger::LedgerView;
+use super::open::archive;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::commands::{VerifyArchiveArguments, archive};
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
 

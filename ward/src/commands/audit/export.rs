@@ -5,10 +5,10 @@ use std::io::BufWriter;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use super::ExportArguments;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::LogSource;
 use crate::audit_logs::export::Exporter;
-use crate::commands::ExportArguments;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::Stdout;

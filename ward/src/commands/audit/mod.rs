@@ -9,6 +9,10 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 
 use super::keys::sha256::Sha256;
+use crate::arguments::GlobalOptions;
+use crate::client::call_kms;
+use crate::error::Failure;
+use crate::runtime;
 
 /// What to do with the audit logs.
 #[derive(Debug, Subcommand)]
@@ -61,4 +65,14 @@ pub(crate) struct ExportArguments {
     /// Export the files in this node data directory instead of querying nodes. May be repeated.
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Vec<PathBuf>,
+}
+
+/// Runs a verb.
+pub(crate) fn run(global: &GlobalOptions, verb: AuditVerb) -> Result<(), Failure> {
+    match verb {
+        AuditVerb::Tail(arguments) => call_kms(global, tail::run(global, arguments)),
+        // These read the files of a stack that does not run.
+        AuditVerb::Verify(arguments) => runtime::block_on(verify::run(global, arguments)),
+        AuditVerb::Export(arguments) => runtime::block_on(export::run(global, arguments)),
+    }
 }

@@ -6,9 +6,9 @@ use kms_client::Client;
 use serde_json::Value;
 use sys::talk::visible_value;
 
+use super::TailArguments;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::{bound_to, members};
-use crate::commands::TailArguments;
 use crate::error::Failure;
 use crate::node_names::NodeNames;
 use crate::output::{Format, json, line_at_once, print_note};

@@ -4,10 +4,10 @@ use common::identity::IdentityDir;
 use kms_server::audit::{Finding, LogReport, authority_sha256};
 use serde::Serialize;
 
+use super::VerifyArguments;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::verify::{Checker, Scope, Trust, VerifyResult};
 use crate::audit_logs::{LogSource, LogVisitor};
-use crate::commands::VerifyArguments;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};

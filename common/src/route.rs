@@ -1,0 +1,159 @@
+//! Routes and services as the cluster stores them (ADR 0052). Operators write them, nodes check
+//! them against each other, and gateways check them against their bounds.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+/// The way of one device to one service. A device has at most one route to a service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Route {
+    /// The device that connects.
+    pub device: String,
+    /// The service that it reaches.
+    pub service: String,
+    /// What it speaks, such as `hl7`.
+    pub protocol: String,
+    /// The edge gateway that listens for it.
+    pub edge: String,
+    /// The address that the device connects to.
+    pub listen: SocketAddr,
+    /// The addresses and networks that the device may have, or only [`FROM_ANY`]. Never empty.
+    pub from: Vec<String>,
+    /// A `[route_profile.NAME]` of the edge's `gateway.toml`: TLS, plain text, proxies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<String>,
+    /// What the device may say, by the names of `[route.allow]` ([`ALLOW_RULES`]).
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub allow: BTreeMap<String, Vec<String>>,
+    /// As in a `[[route]]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay_kib: Option<u16>,
+    /// As in a `[[route]]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tcp_user_timeout_seconds: Option<u64>,
+}
+
+/// A server behind the core gateways. The devices that may reach it are those of its routes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Service {
+    /// What routes call it.
+    pub name: String,
+    /// What it speaks.
+    pub protocol: String,
+    /// The server, `host:port`.
+    pub upstream: String,
+    /// The core gateways that serve it; all when empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cores: Vec<String>,
+    /// A `[service_profile.NAME]` of the cores' `gateway.toml`: TLS, source addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<String>,
+    /// As in a `[[service]]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tcp_user_timeout_seconds: Option<u64>,
+}
+
+/// Names a route or a service.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum EntryName {
+    /// A route.
+    Route {
+        /// Its device.
+        device: String,
+        /// Its service.
+        service: String,
+    },
+    /// A service.
+    Service(String),
+}
+
+/// Why a route or service cannot be stored, or why a gateway cannot apply it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryError {
+    /// Which one.
+    pub entry: EntryName,
+    /// What is wrong and what to do, without the entry's name.
+    pub message: String,
+}
+
+/// The part of the cluster's routes that concerns one gateway.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteTable {
+    /// Changes with each change of any route or service; 0 before the first. After a restore it may
+    /// be lower than before.
+    pub revision: u64,
+    /// Of an edge: those at this edge. Of a core: those of its services.
+    pub routes: Vec<Route>,
+    /// Of an edge: those of its routes. Of a core: those that it serves.
+    pub services: Vec<Service>,
+}
+
+/// What a gateway has made of a [`RouteTable`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RouteReport {
+    /// That of the table.
+    pub revision: u64,
+    /// Its bounds as `gateway.toml` has them; of an edge, the addresses and networks that it may
+    /// listen on. Empty where it takes no routes from the cluster.
+    pub bounds: Vec<String>,
+    /// What is not in force. Everything else is.
+    pub errors: Vec<EntryError>,
+}
+
+impl Route {
+    /// Its name.
+    #[must_use]
+    pub fn name(&self) -> EntryName {
+        EntryName::Route {
+            device: self.device.clone(),
+            service: self.service.clone(),
+        }
+    }
+
+    /// Whether the device may have any address.
+    #[must_use]
+    pub fn is_from_any(&self) -> bool {
+        self.from == [FROM_ANY]
+    }
+}
+
+impl fmt::Display for EntryName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Route { device, service } => write!(f, "route {device} → {service}"),
+            Self::Service(name) => write!(f, "service {name}"),
+        }
+    }
+}
+
+impl fmt::Display for EntryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.entry, self.message)
+    }
+}
+
+/// The value of `from` for a device that may have any address.
+pub const FROM_ANY: &str = "any";
+
+/// The keys of [`Route::allow`].
+pub const ALLOW_RULES: [&str; 7] = [
+    "hl7",
+    "calling_ae",
+    "called_ae",
+    "sop_classes",
+    "mqtt_publish",
+    "mqtt_subscribe",
+    "http",
+];
+
+/// Routes of a cluster.
+pub const ROUTES_MAX: usize = 10_000;
+
+/// Routes and services of one change.
+pub const CHANGE_ENTRIES_MAX: usize = 2_500;

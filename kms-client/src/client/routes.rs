@@ -1,0 +1,103 @@
+//! Routes and services: operators change and list them, gateways follow them.
+
+use std::time::Duration;
+
+use common::error::Error;
+use ward_proto::admin::v1 as admin;
+use ward_proto::v1;
+
+use super::Client;
+use crate::model::{
+    RouteChanges, RouteList, RouteReport, RouteTable, RoutesChanged, RoutesChecked, route_from_wire,
+};
+
+impl Client {
+    /// Stores all of these changes or none. [`list_routes`](Self::list_routes) shows when gateways
+    /// have applied them. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `CONFLICT` when an entry has another revision than expected; `INVALID_ARGUMENT` for the
+    /// first error that [`check_routes`](Self::check_routes) lists; `APPROVAL_REQUIRED` when the
+    /// server or the profile of a service with routes changes.
+    pub async fn change_routes(&self, changes: &RouteChanges) -> Result<RoutesChanged, Error> {
+        let request = admin::ChangeRoutesRequest {
+            changes: Some(changes.into()),
+            write: None,
+        };
+        let response = self.call(request).await?;
+        Ok(RoutesChanged {
+            revision: response.revision,
+            enrolled: response.enrolled,
+        })
+    }
+
+    /// Lists all that [`change_routes`](Self::change_routes) would refuse in these changes, and
+    /// changes nothing. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for too many changes.
+    pub async fn check_routes(&self, changes: &RouteChanges) -> Result<RoutesChecked, Error> {
+        let changes = Some(changes.into());
+        let response = self.call(admin::CheckRoutesRequest { changes }).await?;
+        Ok(RoutesChecked {
+            errors: response.errors.into_iter().map(Into::into).collect(),
+            new_devices: response.new_devices,
+        })
+    }
+
+    /// Lists all services, and the routes of one device or of all. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// Only those of every verb: no node answered before the deadline.
+    pub async fn list_routes(&self, device_id: Option<&str>) -> Result<RouteList, Error> {
+        let device_id = device_id.unwrap_or_default().to_owned();
+        let response = self.call(admin::ListRoutesRequest { device_id }).await?;
+        response.try_into()
+    }
+
+    /// Returns this gateway's routes and services, or `None` when their revision is still
+    /// `known_revision` after a second. A gateway verb.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` before the gateway has announced itself.
+    pub async fn route_table(
+        &self,
+        known_revision: Option<u64>,
+    ) -> Result<Option<RouteTable>, Error> {
+        let request = v1::GetRouteTableRequest {
+            known_revision,
+            wait_ms: ROUTE_WAIT.as_millis().try_into().unwrap_or(u32::MAX),
+        };
+        let response = self.call(request).await?;
+        if known_revision == Some(response.revision) {
+            return Ok(None);
+        }
+        let routes = response.routes.into_iter().map(route_from_wire);
+        Ok(Some(RouteTable {
+            revision: response.revision,
+            routes: routes.collect::<Result<_, _>>()?,
+            services: response.services.into_iter().map(Into::into).collect(),
+        }))
+    }
+
+    /// Reports what this gateway has made of a table. A gateway verb.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` before the gateway has announced itself.
+    pub async fn report_routes(&self, report: &RouteReport) -> Result<(), Error> {
+        let request = v1::ReportRoutesRequest {
+            revision: report.revision,
+            bounds: report.bounds.clone(),
+            errors: report.errors.iter().map(Into::into).collect(),
+        };
+        self.call(request).await.map(drop)
+    }
+}
+
+/// Well below the time of one attempt.
+const ROUTE_WAIT: Duration = Duration::from_secs(1);

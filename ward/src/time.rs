@@ -1,0 +1,1 @@
+//! Times as people type them, and as they are shown: in the local zone.

@@ -1,0 +1,1 @@
+//! Updating, moving, retiring and listing devices.

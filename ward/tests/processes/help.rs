@@ -1,0 +1,1 @@
+//! Examples in `--help`, and answers to wrong guesses.

@@ -1,0 +1,1 @@
+//! `ward identity`, and the roles of people.

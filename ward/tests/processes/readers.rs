@@ -1,0 +1,1 @@
+//! Reasons for reading, and `ward audit readers`.

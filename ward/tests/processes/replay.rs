@@ -1,0 +1,1 @@
+//! `ward archive replay`, received by programs that were not written here.

@@ -1,0 +1,1 @@
+//! `ward route` and `ward service`.

@@ -1,0 +1,1 @@
+//! Routes under `ward up`: added while it runs, and there after a restart.
