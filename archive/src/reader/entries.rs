@@ -1,7 +1,7 @@
 //! Walks the entries of an archive from segment to segment, by the indexes where payloads are not
 //! needed.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::path::Path;
 
@@ -31,6 +31,12 @@ pub(super) struct EntryIterator {
     deleted: Option<Deleted>,
     /// Whether deleted segments were skipped since the last call that asks for it.
     passed_deleted: bool,
+    /// Segments that are skipped.
+    outside: BTreeSet<u64>,
+    /// Segments whose index does not name this device are skipped, too.
+    device: Option<String>,
+    /// Whether the caller waits for the end of an object: no segment is skipped then.
+    follows_objects: bool,
 }
 
 /// Where the entries of a segment are read.
@@ -58,7 +64,24 @@ impl EntryIterator {
             by_index: false,
             deleted: None,
             passed_deleted: false,
+            outside: BTreeSet::new(),
+            device: None,
+            follows_objects: false,
         }
+    }
+
+    /// Skips the segments `outside`, and those whose index does not name `device`.
+    pub(super) fn skipping(self, outside: BTreeSet<u64>, device: Option<String>) -> Self {
+        Self {
+            outside,
+            device,
+            ..self
+        }
+    }
+
+    /// Skips no segment while objects are open: they may continue in any.
+    pub(super) fn follow_objects(&mut self, are_open: bool) {
+        self.follows_objects = are_open;
     }
 
     /// Starts at the oldest entry; fragments need not have more than their prologue.
@@ -101,10 +124,10 @@ impl EntryIterator {
                 continue;
             };
             let sequence = *sequence;
-            let path = self.files.path(&segment_name(sequence));
+            let path = |files: &ArchiveLocation| files.path(&segment_name(sequence));
             match source.step() {
                 Ok(Step::Entry(offset)) => return Ok(Some(EntryPosition { sequence, offset })),
-                Ok(Step::Damaged(at)) => return Err(damaged(&path, at)),
+                Ok(Step::Damaged(at)) => return Err(damaged(&path(&self.files), at)),
                 Ok(Step::End(at)) => {
                     let length = source.file_bytes();
                     // It may have grown before it was followed by what is listed now.
@@ -112,6 +135,7 @@ impl EntryIterator {
                         continue;
                     }
                     self.segment = None;
+                    let path = path(&self.files);
                     let length = length.map_err(|error| unreadable(&path, error))?;
                     // Only the last one may end in a part of an entry: it is being written.
                     let is_last = self.left.as_ref().is_none_or(VecDeque::is_empty);
@@ -121,7 +145,7 @@ impl EntryIterator {
                 }
                 Err(error) => {
                     self.segment = None;
-                    return Err(unreadable(&path, error));
+                    return Err(unreadable(&path(&self.files), error));
                 }
             }
         }
@@ -159,6 +183,10 @@ impl EntryIterator {
             return Ok(false);
         };
         let expected = std::mem::replace(&mut self.expected, sequence.saturating_add(1));
+        // The times of a segment cover those of missing ones before it.
+        if !self.follows_objects && self.outside.contains(&sequence) {
+            return Ok(true);
+        }
         if expected < sequence {
             // Also where the records cannot be read: what is behind the hole is still there.
             let lost = self
@@ -175,7 +203,7 @@ impl EntryIterator {
             }
         }
         match self.open(sequence) {
-            Ok(source) => self.segment = Some((sequence, source)),
+            Ok(source) => self.segment = source.map(|source| (sequence, source)),
             // The gateway may have deleted it since the folder was listed.
             Err(error) if matches!(self.files.has_segment(sequence), Ok(false)) => {
                 let known = self.deleted(false)?.contains(sequence);
@@ -189,16 +217,23 @@ impl EntryIterator {
         Ok(true)
     }
 
-    fn open(&self, sequence: u64) -> Result<Source> {
-        if self.by_index {
-            let outline = Index::of(&self.files, sequence)
-                .and_then(|index| index.map_or(Ok(None), Index::outline));
-            // An index that cannot be read is none.
-            if let Ok(Some(outline)) = outline {
-                return Ok(Source::Outline(outline));
+    /// Opens a segment; `None` for one that is skipped.
+    fn open(&self, sequence: u64) -> Result<Option<Source>> {
+        // An index that cannot be read is none.
+        if self.by_index
+            && let Ok(Some(index)) = Index::of(&self.files, sequence)
+        {
+            let shares = &index.summary().devices;
+            let is_absent = |device: &String| shares.iter().all(|it| it.device != *device);
+            if !self.follows_objects && self.device.as_ref().is_some_and(is_absent) {
+                return Ok(None);
+            }
+            if let Ok(Some(outline)) = index.outline() {
+                return Ok(Some(Source::Outline(outline)));
             }
         }
-        self.files.open_segment(sequence).map(Source::Segment)
+        let reader = self.files.open_segment(sequence)?;
+        Ok(Some(Source::Segment(reader)))
     }
 
     /// What was deleted; read again where it may be more than before.

@@ -20,6 +20,7 @@ use super::deletions::DELETIONS;
 use super::entries::EntryIterator;
 use super::location::is_unanswered;
 use super::object::{EntryPosition, Filter, UnfinishedObject};
+use super::query::{Matcher, Query};
 use super::side_cars::SideCars;
 
 /// What was exported.
@@ -40,11 +41,11 @@ pub struct Exported {
 /// A copy under way.
 struct Export<'a> {
     archive: &'a Archive,
-    filter: &'a Filter,
+    matcher: Matcher,
     to: PathBuf,
     side_cars: SideCars,
-    /// Objects that are copied and have not ended, with their data keys.
-    objects: HashMap<ObjectId, DataKeyId>,
+    /// Objects that are copied and have not ended, with their data keys and flows.
+    objects: HashMap<ObjectId, (DataKeyId, FlowId)>,
     /// Flows that are.
     flows: HashSet<FlowId>,
     segment: Option<Segment>,
@@ -73,6 +74,16 @@ impl Archive {
     /// `ALREADY_INITIALISED` when `to` exists; `STORAGE` when something cannot be read or written:
     /// the folder is then not there.
     pub fn export(&self, filter: &Filter, to: &Path) -> Result<Exported> {
+        self.export_selected(&filter.clone().into(), to)
+    }
+
+    /// As [`export`](Self::export), of the objects that `query` selects. Where it selects by more
+    /// than the device, the copy has only parts of flows, and so no entries of flows.
+    ///
+    /// # Errors
+    ///
+    /// As for [`export`](Self::export).
+    pub fn export_selected(&self, query: &Query, to: &Path) -> Result<Exported> {
         if to.exists() {
             let message = format!("{} is there already: name a new folder", to.display());
             return Err(Error::new(Reason::AlreadyInitialised, message));
@@ -84,7 +95,7 @@ impl Archive {
         made.map_err(|error| unwritable(&partial, error))?;
         let export = Export {
             archive: self,
-            filter,
+            matcher: Matcher::new(query.clone()),
             to: partial.clone(),
             side_cars: SideCars::new(&self.files),
             objects: HashMap::new(),
@@ -115,8 +126,11 @@ impl Exported {
 
 impl Export<'_> {
     fn run(mut self) -> Result<Exported> {
-        let mut walk = EntryIterator::new(&self.archive.files)?;
+        let files = &self.archive.files;
+        let outside = self.matcher.query().segments_outside(files)?;
+        let mut walk = EntryIterator::new(files)?.skipping(outside, None);
         loop {
+            walk.follow_objects(!self.objects.is_empty());
             let position = walk.step();
             if walk.take_passed_deleted() {
                 self.pass_deleted()?;
@@ -173,21 +187,25 @@ impl Export<'_> {
         append().map_err(|error| unwritable(&path, error))
     }
 
-    /// Copies an entry that `filter` selects.
+    /// Copies an entry that is selected.
     fn entry(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
-        let is_of = |device: &str| self.filter.device.as_deref().is_none_or(|it| it == device);
+        let query = self.matcher.query();
         let selected = match entry {
             Entry::Fragment(fragment) => return self.fragment(position, fragment),
             Entry::FlowOpened(flow, opened) => {
-                let selected = is_of(&opened.device);
+                let selected = query.selects_whole_flows_of(&opened.device);
                 if selected {
                     self.flows.insert(*flow);
                 }
                 selected
             }
-            Entry::FlowClosed(flow, _) => self.flows.remove(flow),
-            // A gap of unknown flows may be one of this device.
-            Entry::Gap(_, gap) => gap.device.is_empty() || is_of(&gap.device),
+            Entry::FlowClosed(flow, _) => {
+                // It is the only end of the objects that an unclean stop has cut.
+                let open = self.objects.len();
+                self.objects.retain(|_, (_, of)| of != flow);
+                self.flows.remove(flow) || self.objects.len() < open
+            }
+            Entry::Gap(_, gap) => query.is_affected_by(&gap.device, gap.from_ms, gap.to_ms),
             Entry::Mark(_) => false,
         };
         if selected {
@@ -198,13 +216,15 @@ impl Export<'_> {
 
     fn fragment(&mut self, position: EntryPosition, fragment: &Fragment<'_>) -> Result<()> {
         if fragment.first
+            && self.matcher.may_select(fragment.bytes)
             && let Some(begun) = UnfinishedObject::parse(fragment, fragment.bytes.len(), position)
-            && self.filter.lets_through(&begun.info)
+            && self.matcher.selects(&begun.info)
         {
-            self.objects.insert(fragment.object, begun.info.data_key_id);
+            let open = (begun.info.data_key_id, begun.info.flow);
+            self.objects.insert(fragment.object, open);
             self.exported.objects += 1;
         }
-        let Some(data_key) = self.objects.get(&fragment.object).copied() else {
+        let Some((data_key, _)) = self.objects.get(&fragment.object).copied() else {
             return Ok(());
         };
         self.exported.bytes += fragment.bytes.len() as u64;

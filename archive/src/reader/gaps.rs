@@ -6,6 +6,7 @@ use envelope::segment::{Entry, Gap};
 
 use super::entries::EntryIterator;
 use super::location::ArchiveLocation;
+use super::query::Query;
 
 /// A gap and the flow it is in.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,13 +21,14 @@ pub struct GapInfo {
 #[derive(Debug)]
 pub struct Gaps {
     walk: EntryIterator,
+    query: Query,
 }
 
 impl Gaps {
-    pub(super) fn new(files: &ArchiveLocation) -> Result<Self> {
-        Ok(Self {
-            walk: EntryIterator::without_payload(files)?,
-        })
+    pub(super) fn new(files: &ArchiveLocation, query: Query) -> Result<Self> {
+        let outside = query.segments_outside(files)?;
+        let walk = EntryIterator::without_payload(files)?.skipping(outside, None);
+        Ok(Self { walk, query })
     }
 }
 
@@ -40,7 +42,11 @@ impl Iterator for Gaps {
                 Err(error) => return Some(Err(error)),
                 Ok(Some(_)) => {}
             }
-            if let Entry::Gap(flow, gap) = self.walk.entry() {
+            if let Entry::Gap(flow, gap) = self.walk.entry()
+                && self
+                    .query
+                    .is_affected_by(&gap.device, gap.from_ms, gap.to_ms)
+            {
                 return Some(Ok(GapInfo { flow, gap }));
             }
         }

@@ -9,7 +9,8 @@ use envelope::segment::Entry;
 
 use super::entries::EntryIterator;
 use super::location::ArchiveLocation;
-use super::object::{Filter, ObjectInfo, UnfinishedObject};
+use super::object::{ObjectInfo, UnfinishedObject};
+use super::query::{Matcher, Query};
 use super::reorder::ReorderBuffer;
 use super::side_cars::SideCars;
 
@@ -21,7 +22,7 @@ use super::side_cars::SideCars;
 #[derive(Debug)]
 pub struct Objects {
     walk: EntryIterator,
-    filter: Filter,
+    matcher: Matcher,
     side_cars: SideCars,
     order: ReorderBuffer,
     /// The last segment whose side-car could not be read.
@@ -31,12 +32,12 @@ pub struct Objects {
 }
 
 impl Objects {
-    pub(super) fn new(files: &ArchiveLocation, filter: Filter) -> Result<Self> {
-        let (walk, side_cars) = (EntryIterator::without_payload(files)?, SideCars::new(files));
+    pub(super) fn new(files: &ArchiveLocation, query: Query) -> Result<Self> {
+        let outside = query.segments_outside(files)?;
         Ok(Self {
-            walk,
-            filter,
-            side_cars,
+            walk: EntryIterator::without_payload(files)?.skipping(outside, query.device.clone()),
+            matcher: Matcher::new(query),
+            side_cars: SideCars::new(files),
             order: ReorderBuffer::default(),
             unreadable: None,
             errors: VecDeque::new(),
@@ -45,6 +46,7 @@ impl Objects {
 
     /// Reads one entry; `false` at the end of the archive.
     fn advance(&mut self) -> Result<bool> {
+        self.walk.follow_objects(self.order.has_open());
         let Some(position) = self.walk.step()? else {
             return Ok(false);
         };
@@ -54,9 +56,9 @@ impl Objects {
         let (entry, length) = self.walk.measured();
         match entry {
             Entry::Fragment(fragment) => {
-                if fragment.first {
+                if fragment.first && self.matcher.may_select(fragment.bytes) {
                     let begun = UnfinishedObject::parse(&fragment, length, position);
-                    let selected = begun.filter(|begun| self.filter.lets_through(&begun.info));
+                    let selected = begun.filter(|begun| self.matcher.selects(&begun.info));
                     if let Some(mut begun) = selected {
                         let version = key_version(&mut self.side_cars, &begun.info);
                         begun.info.key_version = version.unwrap_or_else(|error| {
@@ -68,7 +70,7 @@ impl Objects {
                         });
                         self.order.begin(begun);
                     }
-                } else {
+                } else if !fragment.first {
                     self.order.continues(&fragment.object, length);
                 }
                 if let Some(trailer) = fragment.trailer {

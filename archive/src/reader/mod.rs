@@ -21,6 +21,8 @@ mod ledger;
 mod list;
 mod location;
 mod object;
+mod opener;
+mod query;
 mod range;
 mod reorder;
 #[cfg(feature = "s3")]
@@ -53,6 +55,8 @@ pub use ledger::{LEDGER, Ledger};
 pub use list::Objects;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
 pub use object::{Direction, Filter, ObjectInfo};
+pub use opener::ObjectOpener;
+pub use query::Query;
 #[cfg(feature = "s3")]
 pub use s3::{S3Store, S3Upload, STORE_FILE, StoreSettings, Trial};
 pub use scan::{SegmentScan, scan};
@@ -164,7 +168,17 @@ impl Archive {
     /// `STORAGE` when the folder cannot be read. The iterator returns an error for each damaged
     /// part and continues behind it.
     pub fn list(&self, filter: Filter) -> Result<Objects> {
-        Objects::new(&self.files, filter)
+        self.query(filter.into())
+    }
+
+    /// Lists the objects that `query` selects, oldest first. Of segments outside its period, and of
+    /// those without its device, only the summary in the index is read.
+    ///
+    /// # Errors
+    ///
+    /// As for [`list`](Self::list).
+    pub fn query(&self, query: Query) -> Result<Objects> {
+        Objects::new(&self.files, query)
     }
 
     /// Lists the gaps, in the order they were recorded.
@@ -173,6 +187,15 @@ impl Archive {
     ///
     /// As for [`list`](Self::list).
     pub fn gaps(&self) -> Result<Gaps> {
-        Gaps::new(&self.files)
+        self.gaps_in(Query::default())
+    }
+
+    /// Lists the gaps that may be of the device and in the period of `query`.
+    ///
+    /// # Errors
+    ///
+    /// As for [`list`](Self::list).
+    pub fn gaps_in(&self, query: Query) -> Result<Gaps> {
+        Gaps::new(&self.files, query)
     }
 }

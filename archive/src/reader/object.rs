@@ -110,14 +110,6 @@ impl fmt::Display for Direction {
     }
 }
 
-impl Filter {
-    pub(super) fn lets_through(&self, info: &ObjectInfo) -> bool {
-        self.device
-            .as_ref()
-            .is_none_or(|device| *device == info.device)
-    }
-}
-
 impl UnfinishedObject {
     /// Reads the first fragment of an object, or its prologue alone; `None` when it is not one of
     /// an archive. In the segment the fragment has `length` object bytes.

@@ -42,6 +42,10 @@ impl ReorderBuffer {
         self.slots.is_empty()
     }
 
+    pub(super) fn has_open(&self) -> bool {
+        !self.open.is_empty()
+    }
+
     pub(super) fn begin(&mut self, begun: UnfinishedObject) {
         let number = self.front + self.slots.len() as u64;
         self.open.insert(begun.info.object_id, number);
@@ -63,8 +67,8 @@ impl ReorderBuffer {
             info.bytes = trailer.plaintext_bytes;
             info.complete = trailer.complete;
             *slot = Slot::Ended(Box::new(info));
+            self.open.remove(object);
         }
-        self.open.remove(object);
     }
 
     /// What of a flow has not ended when it closes was cut by an unclean stop.
