@@ -53,6 +53,11 @@ impl FragmentHeader {
     }
 }
 
+/// Puts the header before a PDU's body, which is shorter than 4 GiB.
+pub(super) fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {
+    [&[kind, 0], &(body.len() as u32).to_be_bytes()[..], body].concat()
+}
+
 /// The PDU types (PS3.8, 9.3.1).
 pub(crate) const A_ASSOCIATE_RQ: u8 = 1;
 pub(crate) const A_ASSOCIATE_AC: u8 = 2;

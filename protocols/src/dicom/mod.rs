@@ -17,8 +17,11 @@
 //! there is no mark in DICOM to find the next PDU by.
 
 mod associate;
+pub mod association;
 mod association_request;
 mod command;
+pub mod data_set;
+pub mod dimse;
 pub(crate) mod filter;
 mod headers;
 mod messages;

@@ -242,7 +242,7 @@ fn event(text: &[u8]) -> Option<&str> {
 }
 
 /// An acknowledgement code (table 0008).
-fn code(text: &[u8]) -> Option<&'static str> {
+pub(super) fn code(text: &[u8]) -> Option<&'static str> {
     let codes = ["AA", "AE", "AR", "CA", "CE", "CR"];
     codes.into_iter().find(|code| code.as_bytes() == text)
 }

@@ -19,6 +19,7 @@
 
 pub(crate) mod filter;
 mod header;
+pub mod message;
 mod pending;
 
 use std::cell::RefCell;

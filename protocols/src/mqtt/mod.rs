@@ -13,6 +13,7 @@
 //! client ids, user names and passwords are not read.
 
 pub(crate) mod filter;
+pub mod packet;
 
 use std::time::Duration;
 
