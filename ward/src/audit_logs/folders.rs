@@ -82,7 +82,7 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
 }
 
 /// A copy has the anchors next to the files, and nothing else of its node.
-fn is_copy(dir: &Path) -> bool {
+pub(super) fn is_copy(dir: &Path) -> bool {
     let has = |name: &str| dir.join(name).exists();
     has(ANCHORS) && !has("audit") && !has("identity.toml")
 }

@@ -1,10 +1,11 @@
 //! The audit logs of a cluster, wherever they are: read from `cluster` (running nodes), `folders`
 //! (files of stopped ones) or `export` (one file), and handed to a [`LogVisitor`], which checks
-//! them (`check`) or writes them down (`export`).
+//! them (`verify`) or writes them down (`export`). `search` reads only the files of a period.
 
 mod cluster;
 pub(crate) mod export;
 mod folders;
+pub(crate) mod search;
 pub(crate) mod verify;
 
 use std::path::{Path, PathBuf};

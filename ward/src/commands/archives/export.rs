@@ -2,13 +2,15 @@
 
 use std::path::Path;
 
-use archive::reader::{Exported, Filter};
+use archive::reader::{Archive, DataKeySource, Exported, Filter};
+use common::archive_read::Purpose;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::ExportArchiveArguments;
 use super::known_devices;
 use super::open::archive;
+use super::reading::Reading;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -18,17 +20,24 @@ use crate::output::{Output, print};
 pub(crate) async fn run(
     global: &GlobalOptions,
     arguments: &ExportArchiveArguments,
+    dir: &Path,
 ) -> Result<(), Failure> {
-    let filter = Filter {
-        device: arguments.device.as_ref().map(ToString::to_string),
-    };
+    let (query, _) = arguments.selection.query()?;
     let archive = archive(global)?;
     // Before hours of copying.
     let client = arguments.data_keys.as_ref().map(|_| client(global));
     let client = client.transpose()?;
-    let exported = archive.export(&filter, &arguments.out)?;
+    let exported = archive.export_selected(&query, dir)?;
     if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
-        write_data_keys(&client, &exported, path).await?;
+        let reading = Reading::new(&client, Purpose::Export, &arguments.reason);
+        let reading = match exported.objects {
+            // Without a segment the folder is no archive.
+            0 => reading,
+            _ => reading.of(Archive::open(dir)?.list(Filter::default())?.flatten()),
+        };
+        let written = write_data_keys(&reading, &exported, path).await;
+        let remedy = format!("remove {} before you export again", dir.display());
+        written.map_err(|failure| failure.and(remedy))?;
     }
     let view = ExportView {
         objects: exported.objects,
@@ -37,7 +46,7 @@ pub(crate) async fn run(
         damaged: exported.damaged,
     };
     print(global.format(), &view)?;
-    if let Some(device) = filter.device.filter(|_| view.objects == 0) {
+    if let Some(device) = query.device.filter(|_| view.objects == 0) {
         known_devices::check(&archive, &device);
     }
     match exported.damage {
@@ -51,19 +60,19 @@ pub(crate) async fn run(
 
 /// Writes the opened data keys as the reader in Python takes them.
 async fn write_data_keys(
-    client: &kms_client::Client,
+    reading: &Reading<'_>,
     exported: &Exported,
     path: &Path,
 ) -> Result<(), Failure> {
     let mut opened = Map::new();
     for (id, key) in &exported.keys {
-        let unwrapped = client.unwrap_data_key(&key.wrapped, &key.context).await;
+        let unwrapped = reading.unwrap_data_key(&key.wrapped, &key.context).await;
         let unwrapped = unwrapped.map_err(|error| {
             Failure::from(error).of(format!(
                 "the data key {id} is not opened, and no file written"
             ))
         })?;
-        let secret = hex::encode(unwrapped.secret.expose());
+        let secret = hex::encode(unwrapped.expose());
         opened.insert(id.to_string(), Value::String(secret));
     }
     let text = json!({ "data_keys": opened }).to_string();

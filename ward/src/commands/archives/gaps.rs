@@ -65,7 +65,7 @@ fn range(range: Range) -> Option<RangeView> {
     })
 }
 
-fn cause_name(cause: GapCause) -> &'static str {
+pub(super) fn cause_name(cause: GapCause) -> &'static str {
     match cause {
         GapCause::QueueFull => "queue-full",
         GapCause::NoDataKey => "no-data-key",

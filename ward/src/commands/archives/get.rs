@@ -1,7 +1,10 @@
 //! `ward archive get`: one object's bytes to standard output.
 
+use common::archive_read::Purpose;
+
 use super::GetArguments;
 use super::open::archive;
+use super::reading::Reading;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -11,7 +14,9 @@ use crate::output::Stdout;
 pub(crate) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
     let archive = archive(global)?;
     let client = client(global)?;
+    let object = archive.locate(arguments.object)?;
+    let reading = Reading::new(&client, Purpose::Get, &arguments.reason).of([&object]);
     let mut out = Stdout::lock();
-    archive.get(arguments.object, &client, &mut out).await?;
+    archive.opener(&reading).open(&object, &mut out).await?;
     out.finish()
 }

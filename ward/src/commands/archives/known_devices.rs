@@ -1,12 +1,19 @@
 //! Warns that an archive has no object of the named device: mostly a typing error.
 
-use archive::reader::Archive;
+use archive::reader::{Archive, Filter};
 use kms_server::nearest::nearest;
 
 use crate::output::print_note;
 
 /// Prints the warning, with the most similar id in the archive.
 pub(super) fn check(archive: &Archive, device: &str) {
+    // Much faster than the statistics, which read the open segment in full.
+    let objects = archive.list(Filter {
+        device: Some(device.to_owned()),
+    });
+    if objects.is_ok_and(|mut objects| objects.next().is_some()) {
+        return;
+    }
     let Ok(stats) = archive.stats() else {
         // `ward archive verify` explains a damaged archive.
         return;

@@ -1,47 +1,105 @@
 //! `ward archive list`: JSON lines, or a table, of the objects in the archive. Needs no KMS.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use archive::reader::{Archive, Filter, ObjectInfo};
+use archive::reader::{ObjectInfo, Objects};
+use clap::{Args, ValueEnum};
 use serde::Serialize;
 use sys::talk::visible_value;
 
-use super::ListArguments;
 use super::known_devices;
 use super::open::archive;
+use super::selection::{SelectionArguments, time_ms};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, text_lines};
+use crate::text::counted;
+use crate::time::formatted;
 
-/// Lists what was archived, oldest first.
+/// Which objects, and in which order.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    #[command(flatten)]
+    selection: SelectionArguments,
+    /// Sort by this [default: the order of the archive, which is oldest first].
+    #[arg(long, value_name = "COLUMN", value_enum)]
+    sort: Option<SortKey>,
+    /// List the last one first.
+    #[arg(long)]
+    reverse: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum SortKey {
+    Time,
+    Device,
+    Protocol,
+    Message,
+    #[value(alias = "size")]
+    Bytes,
+}
+
+type Listed = Box<dyn Iterator<Item = common::error::Result<ObjectInfo>>>;
+
+/// Lists what was archived.
 pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
-    let device = arguments.device.as_ref().map(ToString::to_string);
-    let archive: Archive = archive(global)?;
-    let objects = archive.list(Filter {
-        device: device.clone(),
-    })?;
-    let mut is_empty = true;
-    let objects = objects.inspect(|_| is_empty = false);
-    let objects = objects.map(|object| Ok(ObjectView::from(object?)));
+    let (query, period) = arguments.selection.query()?;
+    let archive = archive(global)?;
+    let count = Cell::new(0);
+    let objects = sorted(archive.query(query.clone())?, arguments).map(|object| {
+        let view = ObjectView::from(object?);
+        count.set(count.get() + 1);
+        Ok(view)
+    });
     match global.format_of_lists() {
         Format::Json => json_lines(objects)?,
-        Format::Text => text_lines(HEADING, objects.map(|object| Ok(object?.line())))?,
+        Format::Text => {
+            let total = || Ok(counted(count.get(), "object") + &period.suffix());
+            let lines = objects.map(|object| Ok(object?.line()));
+            text_lines(HEADING, lines.chain(std::iter::once_with(total)))?;
+        }
     }
-    if let Some(device) = device.filter(|_| is_empty) {
+    if let Some(device) = query.device.filter(|_| count.get() == 0) {
         known_devices::check(&archive, &device);
     }
     Ok(())
 }
 
+/// In the order of the archive nothing is held in memory.
+fn sorted(objects: Objects, arguments: &ListArguments) -> Listed {
+    if arguments.sort.is_none() && !arguments.reverse {
+        return Box::new(objects);
+    }
+    let mut damage = None;
+    let objects = objects.filter_map(|it| it.map_err(|error| damage = Some(error)).ok());
+    let mut objects: Vec<_> = objects.map(Box::new).collect();
+    if let Some(key) = arguments.sort {
+        objects.sort_by(|one, other| match key {
+            SortKey::Time => one.time.cmp(&other.time),
+            SortKey::Device => one.device.cmp(&other.device),
+            SortKey::Protocol => one.protocol.cmp(&other.protocol),
+            SortKey::Message => one.label.get("message").cmp(&other.label.get("message")),
+            SortKey::Bytes => one.bytes.cmp(&other.bytes),
+        });
+    }
+    if arguments.reverse {
+        objects.reverse();
+    }
+    Box::new(objects.into_iter().map(|it| Ok(*it)).chain(damage.map(Err)))
+}
+
 /// An object, as shown.
 #[derive(Serialize)]
-struct ObjectView {
+pub(super) struct ObjectView {
     object_id: String,
     device: String,
     protocol: String,
     direction: &'static str,
     bytes: u64,
     time: String,
+    #[serde(skip)]
+    time_ms: u64,
     /// Null when the side-car with the wrapped key is gone.
     key_version: Option<u32>,
     complete: bool,
@@ -55,6 +113,7 @@ struct ObjectView {
 impl From<ObjectInfo> for ObjectView {
     fn from(object: ObjectInfo) -> Self {
         Self {
+            time_ms: time_ms(&object),
             object_id: object.object_id.to_string(),
             device: object.device,
             protocol: object.protocol,
@@ -76,14 +135,14 @@ impl ObjectView {
         let whole = if self.complete { "whole" } else { "part" };
         let label_value = |name| self.label.get(name).map_or("", String::as_str);
         let (message, status) = (label_value("message"), label_value("status"));
+        let time = formatted(self.time_ms, "%Y-%m-%dT%H:%M:%S%.3f%:z");
         let line = format!(
-            "{:<32}  {:<24}  {:<16} {:<5} {:<10} {:>9}  {whole:<5}  {message} {status}",
-            self.object_id, self.time, self.device, self.protocol, self.direction, self.bytes
+            "{:<32}  {:<29}  {:<16} {:<5} {:<10} {:>9}  {whole:<5}  {message} {status}",
+            self.object_id, time, self.device, self.protocol, self.direction, self.bytes
         );
         visible_value(line.trim_end()).into_owned()
     }
 }
 
-const HEADING: &str = "OBJECT ID                         TIME                      DEVICE           \
-                       PROTO DIRECTION      BYTES         \
-                       MESSAGE";
+const HEADING: &str = "OBJECT ID                         TIME                           \
+                       DEVICE           PROTO DIRECTION      BYTES         MESSAGE";

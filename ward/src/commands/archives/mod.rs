@@ -1,5 +1,6 @@
 //! `ward archive …`.
 
+mod associations;
 pub(crate) mod export;
 pub(crate) mod gaps;
 pub(crate) mod get;
@@ -8,14 +9,24 @@ pub(crate) mod known_devices;
 pub(crate) mod ledger;
 pub(crate) mod list;
 mod open;
+mod readable;
+mod reading;
+mod render;
+mod replay;
+mod selection;
+mod show;
 pub(crate) mod stats;
 pub(crate) mod verify;
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use envelope::id::{ArchiveId, ObjectId};
 
+use self::list::ListArguments;
+use self::reading::ReasonArgument;
+use self::replay::ReplayArguments;
+use self::selection::SelectionArguments;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::error::Failure;
@@ -25,8 +36,10 @@ use crate::runtime;
 /// What to do with the archive.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ArchiveVerb {
-    /// List objects, oldest first; also with `ward up` stopped.
+    /// List what was sent, by device, period and kind; also with `ward up` stopped.
     List(ListArguments),
+    /// Show one object as text: HL7 a segment a line, DICOM a tag a line.
+    Show(GetArguments),
     /// Write one object's bytes to standard output.
     Get(GetArguments),
     /// Check that everything in the archive is intact and can be decrypted.
@@ -35,20 +48,14 @@ pub(crate) enum ArchiveVerb {
     Gaps,
     /// Show the archive's size per device, what was deleted, and what is held.
     Stats,
-    /// Copy objects, still sealed, and everything needed to decrypt them into a folder.
+    /// Copy objects into a folder: decrypted with --readable, still encrypted with --out.
     Export(ExportArchiveArguments),
+    /// Send a device's archived HL7 messages or DICOM images to a receiver again.
+    Replay(Box<ReplayArguments>),
     /// Retain all data of a device, however old, until the hold is released.
     Hold(HoldArguments),
     /// Release a hold, so that the device's data can expire again.
     Release(HoldArguments),
-}
-
-/// Which objects.
-#[derive(Args, Debug)]
-pub(crate) struct ListArguments {
-    /// Only those of this device.
-    #[arg(long, value_name = "ID")]
-    pub(crate) device: Option<DeviceName>,
 }
 
 /// Which object.
@@ -57,6 +64,8 @@ pub(crate) struct GetArguments {
     /// Its id, as `ward archive list` shows it.
     #[arg(value_name = "OBJECT_ID")]
     pub(crate) object: ObjectId,
+    #[command(flatten)]
+    reason: ReasonArgument,
 }
 
 /// How strictly to check.
@@ -74,21 +83,28 @@ pub(crate) struct VerifyArchiveArguments {
     /// Use no KMS: compare files with their checksums and with the ledger, and decrypt nothing.
     #[arg(long, conflicts_with_all = ["signed_by", "gateway"])]
     pub(crate) no_kms: bool,
+    #[command(flatten)]
+    reason: ReasonArgument,
 }
 
 /// What to copy, and where to.
 #[derive(Args, Debug)]
+#[command(group(ArgGroup::new("folder").args(["out", "readable"]).required(true)))]
 pub(crate) struct ExportArchiveArguments {
-    /// The folder to create; it is an archive itself, for --archive-dir.
+    /// The folder to create, with decrypted files named by time and an index as CSV.
     #[arg(long, value_name = "DIR")]
-    pub(crate) out: PathBuf,
-    /// Only what this device sent and was sent.
-    #[arg(long, value_name = "ID")]
-    pub(crate) device: Option<DeviceName>,
+    pub(crate) readable: Option<PathBuf>,
+    /// The folder to create, still encrypted; it is an archive itself, for --archive-dir.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    selection: SelectionArguments,
     /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
     /// the export, without Ward.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with = "readable")]
     pub(crate) data_keys: Option<PathBuf>,
+    #[command(flatten)]
+    reason: ReasonArgument,
 }
 
 /// Whose objects, and why.
@@ -111,11 +127,17 @@ pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failu
         ArchiveVerb::List(arguments) => list::run(global, &arguments),
         ArchiveVerb::Gaps => gaps::run(global),
         ArchiveVerb::Get(arguments) => call_kms(global, get::run(global, &arguments)),
+        ArchiveVerb::Show(arguments) => call_kms(global, show::run(global, &arguments)),
+        ArchiveVerb::Replay(arguments) => call_kms(global, replay::run(global, &arguments)),
         ArchiveVerb::Verify(arguments) if arguments.no_kms => verify::without_kms(global),
         ArchiveVerb::Verify(arguments) => call_kms(global, verify::run(global, &arguments)),
         ArchiveVerb::Stats => stats::run(global),
-        // Needs a KMS only for data keys that are asked for.
-        ArchiveVerb::Export(arguments) => runtime::block_on(export::run(global, &arguments)),
+        ArchiveVerb::Export(arguments) => match (&arguments.readable, &arguments.out) {
+            (Some(dir), _) => call_kms(global, readable::run(global, &arguments, dir)),
+            // Needs a KMS only for data keys that are asked for.
+            (None, Some(dir)) => runtime::block_on(export::run(global, &arguments, dir)),
+            (None, None) => unreachable!("clap demands one of the group"),
+        },
         ArchiveVerb::Hold(arguments) => hold::run(global, arguments, true),
         ArchiveVerb::Release(arguments) => hold::run(global, arguments, false),
     }

@@ -3,6 +3,7 @@
 use archive::reader::{
     Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
 };
+use common::archive_read::Purpose;
 use envelope::segment::segment_name;
 use kms_client::client::SigningKey;
 use serde::Serialize;
@@ -10,6 +11,7 @@ use serde::Serialize;
 use super::VerifyArchiveArguments;
 use super::ledger::LedgerView;
 use super::open::archive;
+use super::reading::Reading;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
@@ -22,7 +24,10 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let (archive, client) = (archive(global)?, client(global)?);
     let structure = archive.verify_structure()?;
-    let report = archive.verify(Filter::default(), &client).await?;
+    // What cannot be listed is in the report.
+    let objects = archive.list(Filter::default())?.flatten();
+    let reading = Reading::new(&client, Purpose::Verify, &arguments.reason).of(objects);
+    let report = archive.verify(Filter::default(), &reading).await?;
     let mut found = ReportView::new(&structure, &report);
     // A KMS that gives no keys gives no anchors either.
     let reachable = report.stopped.is_none().then_some(&client);

@@ -1,6 +1,7 @@
 //! `ward audit …`.
 
 pub(crate) mod export;
+mod readers;
 pub(crate) mod tail;
 pub(crate) mod verify;
 
@@ -8,6 +9,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use self::readers::ReadersArguments;
 use super::keys::sha256::Sha256;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
@@ -19,6 +21,8 @@ use crate::runtime;
 pub(crate) enum AuditVerb {
     /// Show the newest records of every node, or of --node.
     Tail(TailArguments),
+    /// Show who read a device's archive, when, and why; also with `ward up` stopped.
+    Readers(ReadersArguments),
     /// Check every node's log: chain, signatures, anchors; also with `ward up` stopped.
     Verify(VerifyArguments),
     /// Write everything that an auditor needs into one file.
@@ -72,6 +76,7 @@ pub(crate) fn run(global: &GlobalOptions, verb: AuditVerb) -> Result<(), Failure
     match verb {
         AuditVerb::Tail(arguments) => call_kms(global, tail::run(global, arguments)),
         // These read the files of a stack that does not run.
+        AuditVerb::Readers(arguments) => runtime::block_on(readers::run(global, &arguments)),
         AuditVerb::Verify(arguments) => runtime::block_on(verify::run(global, arguments)),
         AuditVerb::Export(arguments) => runtime::block_on(export::run(global, arguments)),
     }

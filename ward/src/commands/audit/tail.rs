@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use common::archive_read::ArchiveRead;
 use kms_client::Client;
+use serde::Deserialize;
 use serde_json::Value;
 use sys::talk::visible_value;
 
 use super::TailArguments;
+use super::readers::describe;
 use crate::arguments::GlobalOptions;
 use crate::audit_logs::{bound_to, members};
 use crate::error::Failure;
@@ -195,6 +198,9 @@ impl Shown {
                 text.push(' ');
                 text += &visible_value(&value);
             }
+        }
+        if let Ok(read) = ArchiveRead::deserialize(&self.json["read"]) {
+            text += &format!(" read: {}", visible_value(&describe(&read)));
         }
         text
     }

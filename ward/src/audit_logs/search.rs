@@ -1,0 +1,231 @@
+//! Finds the lines of audit logs that contain a text, in the files of a period only. It checks no
+//! chain and no signature.
+
+use std::fs::File;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use kms_client::Client;
+use kms_server::audit::AnchorsDocument;
+use memchr::memmem::Finder;
+use serde::Deserialize;
+
+use super::{LogSource, bound_to, broken, folders, io_failure, members};
+use crate::arguments::GlobalOptions;
+use crate::error::{Failure, Reason};
+use crate::time::parse_rfc3339;
+
+/// Which logs were searched, by node id.
+#[derive(Default)]
+pub(crate) struct Searched {
+    pub(crate) read: Vec<u64>,
+    /// Those that could not be read to their end.
+    pub(crate) missing: Vec<(u64, Failure)>,
+    /// Nodes that were removed from the cluster, and had written in the period.
+    pub(crate) removed: Vec<u64>,
+}
+
+/// Passes each line with `needle` to `found`, with its node; lines near the period may be among them.
+pub(crate) async fn search(
+    global: &GlobalOptions,
+    source: &LogSource,
+    period: &Range<u64>,
+    needle: &str,
+    mut found: impl FnMut(u64, &[u8]),
+) -> Result<Searched, Failure> {
+    let mut logs = Vec::new();
+    if let LogSource::Folders(folders, _lock) = source {
+        logs.extend(
+            folders
+                .iter()
+                .map(|(node, dir)| match folders::is_copy(dir) {
+                    true => (*node, Log::Folder(dir.clone())),
+                    false => (*node, Log::Folder(dir.join("audit"))),
+                }),
+        );
+    } else {
+        for node in members(global).await? {
+            logs.push((node, Log::Node(Box::new(bound_to(global, node)?))));
+        }
+    }
+    let (mut searched, needle) = (Searched::default(), Finder::new(needle));
+    for (node, log) in &logs {
+        match log
+            .search(period, &needle, &mut |line| found(*node, line))
+            .await
+        {
+            Ok(()) => searched.read.push(*node),
+            Err(failure) if *failure.reason() == Reason::DENIED => return Err(failure),
+            Err(failure) => searched.missing.push((*node, failure)),
+        }
+    }
+    let answering = logs.iter().find(|(node, _)| searched.read.contains(node));
+    if let Some((_, Log::Node(client))) = answering
+        && let Ok(document) = AnchorsDocument::parse(&client.audit_anchors().await?)
+    {
+        let removed = document.logs.iter().filter(|log| {
+            let is_in_period = |ms: u64| ms.saturating_add(MARGIN_MS) >= period.start;
+            log.removed && log.anchors.iter().any(|it| is_in_period(it.time_ms))
+        });
+        searched.removed = removed.map(|log| log.node).collect();
+    }
+    Ok(searched)
+}
+
+/// The log of one node.
+enum Log {
+    Node(Box<Client>),
+    Folder(PathBuf),
+}
+
+impl Log {
+    async fn search(
+        &self,
+        period: &Range<u64>,
+        needle: &Finder<'_>,
+        found: &mut impl FnMut(&[u8]),
+    ) -> Result<(), Failure> {
+        for (name, bytes) in self.files_of(period).await? {
+            let (mut offset, mut text) = (0, Vec::new());
+            while offset < bytes {
+                let data = self.read(&name, offset).await?;
+                if data.is_empty() || text.len() > LINE_BYTES_MAX {
+                    return Err(broken(format!(
+                        "{name} is damaged: run `ward audit verify`"
+                    )));
+                }
+                offset += data.len() as u64;
+                text.extend_from_slice(&data);
+                let whole = memchr::memrchr(b'\n', &text).map_or(0, |at| at + 1);
+                lines_with(&text[..whole], needle, found);
+                text.drain(..whole);
+            }
+        }
+        Ok(())
+    }
+
+    /// The files that may have records of the period, with their lengths, oldest first. A file
+    /// reaches from the last record of the one before it to its own last record.
+    async fn files_of(&self, period: &Range<u64>) -> Result<Vec<(String, u64)>, Failure> {
+        let mut files = self.files().await?;
+        if *period == (0..u64::MAX) {
+            return Ok(files);
+        }
+        let (mut selected, mut older) = (Vec::new(), 0);
+        // The newest file is still growing.
+        let mut end_ms = None;
+        while older < OLDER_FILES_MAX
+            && let Some(file) = files.pop()
+        {
+            let begin_ms = match files.last() {
+                Some((name, bytes)) => self.last_time(name, *bytes).await?,
+                None => None,
+            };
+            let times = [begin_ms.unwrap_or(0), end_ms.unwrap_or(u64::MAX)];
+            let is_older = times
+                .iter()
+                .all(|ms| ms.saturating_add(MARGIN_MS) < period.start);
+            let is_newer = times
+                .iter()
+                .all(|ms| ms.saturating_sub(MARGIN_MS) >= period.end);
+            older = if is_older { older + 1 } else { 0 };
+            selected.extend((!is_older && !is_newer).then_some(file));
+            end_ms = begin_ms;
+        }
+        selected.reverse();
+        Ok(selected)
+    }
+
+    async fn last_time(&self, name: &str, bytes: u64) -> Result<Option<u64>, Failure> {
+        let tail = self.read(name, bytes.saturating_sub(TAIL_BYTES)).await?;
+        let time = |line| parse_rfc3339(&serde_json::from_slice::<Timed>(line).ok()?.time);
+        Ok(tail.rsplit(|byte| *byte == b'\n').find_map(time))
+    }
+
+    async fn files(&self) -> Result<Vec<(String, u64)>, Failure> {
+        match self {
+            Self::Node(client) => {
+                let files = client.audit_files().await?.into_iter();
+                Ok(files.map(|file| (file.name, file.bytes)).collect())
+            }
+            Self::Folder(dir) => {
+                std::fs::metadata(dir).map_err(io_failure("read", dir))?;
+                let files = kms_server::audit::list(dir)
+                    .map_err(|error| Failure::new(Reason::STORAGE, sys::talk::chain(&error)))?;
+                Ok(files.into_iter().map(|it| (it.name, it.bytes)).collect())
+            }
+        }
+    }
+
+    /// A part of a file; empty at its end.
+    async fn read(&self, name: &str, offset: u64) -> Result<Vec<u8>, Failure> {
+        match self {
+            Self::Node(client) => Ok(client.read_audit_file(name, offset).await?),
+            Self::Folder(dir) => {
+                let (path, mut data) = (dir.join(name), vec![0; READ_BYTES]);
+                let read = File::open(&path).and_then(|file| file.read_at(&mut data, offset));
+                data.truncate(read.map_err(io_failure("read", &path))?);
+                Ok(data)
+            }
+        }
+    }
+}
+
+fn lines_with(mut text: &[u8], needle: &Finder<'_>, found: &mut impl FnMut(&[u8])) {
+    while let Some(at) = needle.find(text) {
+        let start = memchr::memrchr(b'\n', &text[..at]).map_or(0, |end| end + 1);
+        let end = memchr::memchr(b'\n', &text[at..]).map_or(text.len(), |end| at + end);
+        found(&text[start..end]);
+        text = &text[end..];
+    }
+}
+
+#[derive(Deserialize)]
+struct Timed {
+    time: String,
+}
+
+/// A record has the time at which its call began, and is written when that has ended.
+const MARGIN_MS: u64 = 5 * 60 * 1_000;
+
+/// The search goes back until so many files in a row are older than the period: for some hours a
+/// node's clock may have been wrong.
+const OLDER_FILES_MAX: usize = 24;
+
+/// A closed file ends with a checkpoint, which is shorter.
+const TAIL_BYTES: u64 = 4_096;
+
+const READ_BYTES: usize = 256 * 1_024;
+
+/// Far more than a record has: a crash may leave a stretch of zeros.
+const LINE_BYTES_MAX: usize = 64 << 20;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Which of the files that end at these hours are read for an hour's first minute.
+    fn files_read(ends: &[u64], hour: u64) -> Vec<usize> {
+        let dir = tempfile::tempdir().unwrap();
+        let name = |at: usize| format!("audit-{:016x}.jsonl", at + 1);
+        for (at, end) in ends.iter().enumerate() {
+            let time = crate::text::time(end * 3_600_000);
+            let text = format!("{}\n{{\"time\":\"{time}\"}}\n", "x".repeat(9_000));
+            std::fs::write(dir.path().join(name(at)), text).unwrap();
+        }
+        let period = hour * 3_600_000..hour * 3_600_000 + 60_000;
+        let log = Log::Folder(dir.path().to_owned());
+        let read = crate::runtime::block_on(log.files_of(&period)).unwrap();
+        let is_read = |at: &usize| read.iter().any(|(file, _)| *file == name(*at));
+        (0..ends.len()).filter(is_read).collect()
+    }
+
+    #[test]
+    fn files_outside_the_period_are_skipped_also_around_a_wrong_clock() {
+        assert_eq!(files_read(&[10, 20, 30, 40], 25), [2]);
+        assert_eq!(files_read(&[10, 20, 30, 40], 20), [1, 2]);
+        assert_eq!(files_read(&[10, 20, 30, 40], 99), [3]);
+        assert_eq!(files_read(&[10, 20, 1, 2, 3, 40, 50], 15), [1, 2, 5]);
+    }
+}

@@ -1,0 +1,104 @@
+//! A private folder that gets its name only when it is whole and on the disk.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use crate::error::{Failure, Reason};
+
+/// `DIR.partial`, which is removed when this is dropped unfinished.
+pub(super) struct NewFolder {
+    path: PathBuf,
+    partial: PathBuf,
+    files: u64,
+    is_finished: bool,
+}
+
+impl NewFolder {
+    pub(super) fn create(path: &Path) -> Result<Self, Failure> {
+        let exists = |path: &Path, remedy| {
+            let sentence = format!("{} is there already: {remedy}", path.display());
+            Failure::new(Reason::ALREADY_INITIALISED, sentence)
+        };
+        if path.symlink_metadata().is_ok() {
+            return Err(exists(path, "name a new folder"));
+        }
+        let partial = path.with_added_extension("partial");
+        let mut builder = DirBuilder::new();
+        let parent = partial.parent().unwrap_or(Path::new(""));
+        let created = builder.mode(0o700).recursive(true).create(parent);
+        match created.and_then(|()| builder.recursive(false).create(&partial)) {
+            Ok(()) => Ok(Self {
+                path: path.to_owned(),
+                partial,
+                files: 0,
+                is_finished: false,
+            }),
+            Err(_) if partial.exists() => {
+                let remedy = "another export is running, or was killed; remove it then";
+                Err(exists(&partial, remedy))
+            }
+            Err(error) => Err(unwritable(path, &error)),
+        }
+    }
+
+    pub(super) fn create_dir(&self, name: &str) -> Result<(), Failure> {
+        let path = self.partial.join(name);
+        let created = DirBuilder::new().mode(0o700).create(&path);
+        created.map_err(|error| unwritable(&path, &error))
+    }
+
+    /// Writes a new file.
+    pub(super) fn write(
+        &mut self,
+        name: &str,
+        content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+    ) -> Result<(), Failure> {
+        let path = self.partial.join(name);
+        self.files += 1;
+        let write = || {
+            let mut options = OpenOptions::new();
+            let file = options.write(true).create_new(true).mode(0o600).open(&path);
+            let mut out = BufWriter::new(file?);
+            content(&mut out)?;
+            out.flush()
+        };
+        write().map_err(|error| unwritable(&path, &error))
+    }
+
+    /// Makes everything durable, then names the folder.
+    pub(super) fn finish(&mut self) -> Result<(), Failure> {
+        let synced = match self.files {
+            ..=SINGLE_SYNCS_MAX => sync_tree(&self.partial),
+            _ => File::open(&self.partial).and_then(|dir| Ok(rustix::fs::syncfs(dir)?)),
+        };
+        let renamed = synced.and_then(|()| sys::file::rename(&self.partial, &self.path));
+        renamed.map_err(|error| unwritable(&self.path, &error))?;
+        self.is_finished = true;
+        Ok(())
+    }
+}
+
+impl Drop for NewFolder {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            // What cannot be removed has a name that shows it as unfinished.
+            drop(fs::remove_dir_all(&self.partial));
+        }
+    }
+}
+
+fn sync_tree(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        fs::read_dir(path)?.try_for_each(|entry| sync_tree(&entry?.path()))?;
+    }
+    sys::durable::sync(&File::open(path)?)
+}
+
+fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    Failure::io(format!("cannot write {}", path.display()), error)
+}
+
+/// For more files, one sync of the whole file system is faster.
+const SINGLE_SYNCS_MAX: u64 = 200;

@@ -1,0 +1,128 @@
+//! What a command declares to the KMS with each data key that it opens: purpose, reason, and count
+//! and period of that device's objects. Policies decide by it, and the audit log records it.
+
+use std::borrow::Borrow;
+use std::collections::HashMap;
+
+use archive::reader::{Archive, DataKeySource, ObjectInfo, ObjectOpener};
+use clap::Args;
+use common::archive_read::{ArchiveRead, Purpose, REASON_BYTES_MAX};
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::ObjectId;
+use envelope::secret::SecretKey;
+use kms_client::Client;
+use kms_client::archive::ArchiveReader;
+use zeroize::Zeroizing;
+
+use super::selection::time_ms;
+use crate::error::Failure;
+
+/// Why objects are read.
+#[derive(Args, Debug)]
+pub(super) struct ReasonArgument {
+    /// Why you read it, for the audit log; a policy may demand it. Name no patient.
+    #[arg(long, value_name = "TEXT", value_parser = parse_reason)]
+    reason: Option<String>,
+}
+
+/// The source of data keys of one command.
+pub(super) struct Reading<'a> {
+    client: &'a Client,
+    /// Without count and period.
+    common: ArchiveRead,
+    by_device: HashMap<String, ArchiveRead>,
+}
+
+impl<'a> Reading<'a> {
+    pub(super) fn new(client: &'a Client, purpose: Purpose, reason: &ReasonArgument) -> Self {
+        let common = ArchiveRead {
+            id: ObjectId::random().to_string(),
+            purpose,
+            reason: reason.reason.clone().unwrap_or_default(),
+            objects: 0,
+            from_ms: 0,
+            to_ms: 0,
+            destination: String::new(),
+            plaintext: false,
+        };
+        Self {
+            client,
+            common,
+            by_device: HashMap::new(),
+        }
+    }
+
+    /// Declares where a replay goes.
+    pub(super) fn sent_to(mut self, destination: String, plaintext: bool) -> Self {
+        (self.common.destination, self.common.plaintext) = (destination, plaintext);
+        self
+    }
+
+    /// Declares the objects that are opened.
+    pub(super) fn of(mut self, objects: impl IntoIterator<Item: Borrow<ObjectInfo>>) -> Self {
+        for object in objects {
+            let (device, ms) = (&object.borrow().device, time_ms(object.borrow()));
+            let read = self
+                .by_device
+                .entry(device.clone())
+                .or_insert_with(|| ArchiveRead {
+                    from_ms: ms,
+                    ..self.common.clone()
+                });
+            read.objects += 1;
+            (read.from_ms, read.to_ms) = (read.from_ms.min(ms), read.to_ms.max(ms));
+        }
+        self
+    }
+}
+
+impl DataKeySource for Reading<'_> {
+    async fn unwrap_data_key(
+        &self,
+        wrapped: &[u8],
+        context: &EncryptionContext,
+    ) -> common::error::Result<SecretKey> {
+        let device = context.get(reserved::DEVICE).unwrap_or_default();
+        let counted = self.by_device.get(device).unwrap_or(&self.common);
+        let read = ArchiveRead {
+            objects: counted.objects,
+            from_ms: counted.from_ms,
+            to_ms: counted.to_ms,
+            ..self.common.clone()
+        };
+        let reader = ArchiveReader {
+            client: self.client,
+            read: &read,
+        };
+        reader.unwrap_data_key(wrapped, context).await
+    }
+}
+
+/// Decrypts objects into memory.
+pub(super) struct Decryptor<'a>(ObjectOpener<'a, Reading<'a>>);
+
+impl<'a> Decryptor<'a> {
+    pub(super) fn new(archive: &'a Archive, reading: &'a Reading<'a>) -> Self {
+        Self(archive.opener(reading))
+    }
+
+    /// The authentic bytes of an object; after a failure they are only its beginning.
+    pub(super) async fn decrypt(
+        &mut self,
+        object: &ObjectInfo,
+    ) -> (Zeroizing<Vec<u8>>, Result<ObjectInfo, Failure>) {
+        let mut bytes = Zeroizing::new(Vec::new());
+        let opened = self.0.open(object, &mut *bytes).await;
+        (bytes, opened.map_err(Failure::from))
+    }
+}
+
+fn parse_reason(text: &str) -> Result<String, String> {
+    let reason = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    if reason.len() > REASON_BYTES_MAX || reason.contains(sys::talk::is_obeyed) {
+        return Err(format!(
+            "write at most {REASON_BYTES_MAX} bytes, without control characters"
+        ));
+    }
+    Ok(reason)
+}

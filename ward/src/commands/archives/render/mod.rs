@@ -1,0 +1,168 @@
+//! Decrypted objects as lines for people. No line has a character that a terminal would obey, and
+//! what cannot be read as its protocol is a hex dump.
+
+mod dicom;
+#[cfg(test)]
+mod tests;
+
+use std::iter::once;
+
+use archive::reader::ObjectInfo;
+use protocols::hl7::message::Message;
+use protocols::mqtt::packet::Packet;
+use protocols::protocol::Protocol;
+use sys::talk::visible_value;
+
+use super::selection::{label, time_ms};
+use crate::text::counted;
+use crate::time::local;
+
+type Lines<'a> = Box<dyn Iterator<Item = String> + 'a>;
+
+/// One line about an object of which `bytes` were decrypted.
+pub(super) fn heading(object: &ObjectInfo, bytes: usize) -> String {
+    let kind = format!("{} {}", object.protocol, label(object, "message"));
+    let heading = format!(
+        "# {}, {} {}, {}, {}{}",
+        local(time_ms(object)),
+        object.device,
+        object.direction,
+        kind.trim_end(),
+        counted(bytes as u64, "byte"),
+        if object.complete { "" } else { ", incomplete" },
+    );
+    visible_value(&heading).into_owned()
+}
+
+/// The lines of an object's bytes.
+pub(super) fn lines<'a>(protocol: &str, bytes: &'a [u8]) -> Lines<'a> {
+    let lines = match protocol.parse() {
+        Ok(Protocol::Hl7) => Some(hl7(bytes)),
+        Ok(Protocol::Dicom) => dicom::lines(bytes).map(|it| Box::new(it.into_iter()) as Lines<'_>),
+        Ok(Protocol::Mqtt) => mqtt(bytes),
+        Ok(Protocol::Http) => Some(http(bytes)),
+        Ok(Protocol::Astm) => Some(astm(bytes)),
+        Ok(Protocol::Tls | Protocol::Tcp) | Err(_) => None,
+    };
+    lines.unwrap_or_else(|| hex_dump(bytes))
+}
+
+fn hl7(bytes: &[u8]) -> Lines<'_> {
+    let Some(message) = Message::in_frame(bytes) else {
+        let lines = bytes.split(|byte| b"\r\n".contains(byte));
+        return Box::new(lines.filter(|line| !line.is_empty()).map(escaped));
+    };
+    match message.header_field(18) {
+        b"8859/1" => Box::new(message.segments().map(latin1)),
+        _ => Box::new(message.segments().map(escaped)),
+    }
+}
+
+fn mqtt(mut bytes: &[u8]) -> Option<Lines<'_>> {
+    let mut packets = Vec::new();
+    while !bytes.is_empty() {
+        let (packet, rest) = Packet::split(bytes)?;
+        packets.push(packet);
+        bytes = rest;
+    }
+    let lines = packets.into_iter().flat_map(|packet| {
+        let Some(publish) = packet.publish() else {
+            return once(packet.name.to_owned()).chain(hex_dump(packet.body));
+        };
+        let mut line = format!("PUBLISH {}, QoS {}", escaped(publish.topic), publish.qos);
+        if publish.retain {
+            line += ", retained";
+        }
+        if !publish.properties.is_empty() {
+            line += &format!(", properties {}", publish.properties.escape_ascii());
+        }
+        once(line).chain(text_or_hex_dump(publish.payload))
+    });
+    Some(Box::new(lines))
+}
+
+fn http(bytes: &[u8]) -> Lines<'_> {
+    match memchr::memmem::find(bytes, b"\r\n\r\n") {
+        Some(at) => {
+            let (head, body) = bytes.split_at(at + 4);
+            Box::new(text(head).chain(text_or_hex_dump(body)))
+        }
+        None => text_or_hex_dump(bytes),
+    }
+}
+
+/// A frame a line, with control characters by their names, as the manuals of analysers have them.
+fn astm(bytes: &[u8]) -> Lines<'_> {
+    let names = [
+        (0x02, "<STX>"),
+        (0x03, "<ETX>"),
+        (0x04, "<EOT>"),
+        (0x05, "<ENQ>"),
+        (0x06, "<ACK>"),
+        (0x0d, "<CR>"),
+        (0x15, "<NAK>"),
+        (0x17, "<ETB>"),
+    ];
+    let lines = bytes.split_inclusive(|byte| b"\n\x05".contains(byte));
+    Box::new(lines.map(move |line| {
+        let mut named = Vec::new();
+        for byte in without_line_end(line) {
+            match names.iter().find(|(known, _)| known == byte) {
+                Some((_, name)) => named.extend_from_slice(name.as_bytes()),
+                None => named.push(*byte),
+            }
+        }
+        escaped(&named)
+    }))
+}
+
+fn text_or_hex_dump(bytes: &[u8]) -> Lines<'_> {
+    match is_text(bytes) {
+        true => text(bytes),
+        false => hex_dump(bytes),
+    }
+}
+
+/// Whether at most one byte in ten would be escaped.
+fn is_text(bytes: &[u8]) -> bool {
+    let is_control = |byte: &&u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
+    let invalid: usize = bytes.utf8_chunks().map(|it| it.invalid().len()).sum();
+    (invalid + bytes.iter().filter(is_control).count()) * 10 <= bytes.len()
+}
+
+fn text(bytes: &[u8]) -> Lines<'_> {
+    let lines = bytes.split_inclusive(|byte| *byte == b'\n');
+    Box::new(lines.map(|line| escaped(without_line_end(line))))
+}
+
+fn without_line_end(line: &[u8]) -> &[u8] {
+    let line = line.strip_suffix(b"\r\n").unwrap_or(line);
+    line.strip_suffix(b"\n").unwrap_or(line)
+}
+
+fn hex_dump(bytes: &[u8]) -> Lines<'_> {
+    Box::new(bytes.chunks(16).enumerate().map(|(number, row)| {
+        let digits: Vec<_> = row.chunks(2).map(hex::encode).collect();
+        let letter = |byte: &u8| match byte {
+            b' '..=b'~' => char::from(*byte),
+            _ => '.',
+        };
+        let letters: String = row.iter().map(letter).collect();
+        format!("{:08x}  {:<39}  {letters}", number * 16, digits.join(" "))
+    }))
+}
+
+/// UTF-8, with other bytes as `\xfc`.
+fn escaped(bytes: &[u8]) -> String {
+    let mut text = String::with_capacity(bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        text += &visible_value(chunk.valid());
+        text.extend(chunk.invalid().escape_ascii().map(char::from));
+    }
+    text
+}
+
+fn latin1(bytes: &[u8]) -> String {
+    let text: String = bytes.iter().copied().map(char::from).collect();
+    visible_value(&text).into_owned()
+}

@@ -1,0 +1,188 @@
+//! Sends archived C-STORE requests: command set and data set unchanged, in an association that
+//! proposes what the device and its server had agreed on.
+
+use protocols::dicom::association::{ABORT, Association, RELEASE_REQUEST};
+use protocols::dicom::dimse::DimseMessage;
+use tokio::time::timeout;
+
+use super::ReplayArguments;
+use super::connection::{Connection, Receiver, timed_out, unexpected};
+use super::outcome::{Omission, Outcome, SendError};
+use crate::error::{Failure, Reason};
+
+/// The sender of one replay.
+pub(super) struct DicomSender<'a> {
+    receiver: &'a Receiver,
+    arguments: &'a ReplayArguments,
+    open: Option<OpenAssociation>,
+}
+
+struct OpenAssociation {
+    connection: Connection,
+    request: Association,
+    answer: Association,
+}
+
+impl<'a> DicomSender<'a> {
+    pub(super) fn new(receiver: &'a Receiver, arguments: &'a ReplayArguments) -> Self {
+        Self {
+            receiver,
+            arguments,
+            open: None,
+        }
+    }
+
+    /// Sends a decrypted object that was sent in the association `agreed`.
+    pub(super) async fn send(
+        &mut self,
+        agreed: Option<Association>,
+        bytes: &[u8],
+    ) -> Result<Outcome, SendError> {
+        let Some(mut messages) = DimseMessage::parse_all(bytes) else {
+            return Ok(Outcome::LeftOut(Omission::Incomplete));
+        };
+        let Some(agreed) = agreed else {
+            return Ok(Outcome::LeftOut(Omission::NoAssociation));
+        };
+        // Messages whose fragments interleave are one object.
+        messages.retain(|message| message.name() == Some("C-STORE-RQ"));
+        let wait = self.receiver.timeout;
+        let open = self.associate(agreed).await.map_err(SendError::NotSent)?;
+        for message in &messages {
+            open.check_accepted(message).map_err(SendError::NotSent)?;
+        }
+        let mut outcome = Outcome::LeftOut(Omission::NoImage);
+        for message in &messages {
+            for pdu in message.pdus(open.answer.pdu_bytes_max) {
+                let sent = open.connection.send(&pdu).await;
+                sent.map_err(SendError::Unconfirmed)?;
+            }
+            let status = timeout(wait, open.status()).await;
+            let status = status.map_err(|_| timed_out(wait)).flatten();
+            // PS3.7, annex C.
+            outcome = match status.map_err(SendError::Unconfirmed)? {
+                0 => Outcome::Accepted("status 0000".to_owned()),
+                status @ (0x0001 | 0x0107 | 0x0116 | 0xb000..=0xbfff) => {
+                    Outcome::Accepted(format!("status {status:04X}, a warning"))
+                }
+                status => return Ok(Outcome::Refused(format!("status {status:04X}"))),
+            };
+        }
+        Ok(outcome)
+    }
+
+    /// Releases the association, or aborts it after a failure.
+    pub(super) async fn close(&mut self, is_in_order: bool) {
+        let Some(OpenAssociation { mut connection, .. }) = self.open.take() else {
+            return;
+        };
+        // Every answer is known by now, so a failure changes nothing.
+        let last = if is_in_order { RELEASE_REQUEST } else { ABORT };
+        let end = async {
+            if connection.send(&last).await.is_ok() && is_in_order {
+                drop(connection.receive(pdu_length).await);
+            }
+            connection.close().await;
+        };
+        timeout(CLOSE_WAIT, end).await.unwrap_or_default();
+    }
+
+    /// The open association if it is like this one, else a new one.
+    async fn associate(
+        &mut self,
+        mut request: Association,
+    ) -> Result<&mut OpenAssociation, Failure> {
+        for (title, typed) in [
+            (&mut request.called, &self.arguments.called_ae),
+            (&mut request.calling, &self.arguments.calling_ae),
+        ] {
+            if let Some(typed) = typed {
+                typed.as_bytes().clone_into(title);
+            }
+        }
+        request.pdu_bytes_max = PDU_BYTES_MAX;
+        if let Some(open) = self.open.take_if(|open| open.request == request) {
+            return Ok(self.open.insert(open));
+        }
+        self.close(true).await;
+        let mut connection = self.receiver.connect().await?;
+        connection.send(&request.request()).await?;
+        let wait = self.receiver.timeout;
+        let pdu = timeout(wait, connection.receive(pdu_length)).await;
+        let pdu = pdu.map_err(|_| timed_out(wait))??;
+        let answer = Association::parse(&pdu).ok_or_else(|| refusal(&pdu))?;
+        Ok(self.open.insert(OpenAssociation {
+            connection,
+            request,
+            answer,
+        }))
+    }
+}
+
+impl OpenAssociation {
+    fn check_accepted(&self, message: &DimseMessage) -> Result<(), Failure> {
+        let (id, contexts) = (message.context, &self.request.contexts);
+        let proposed = self.request.accepted(id);
+        if proposed.is_some() && proposed == self.answer.accepted(id) {
+            return Ok(());
+        }
+        let class = contexts.iter().find(|context| context.id == id);
+        let sentence = format!(
+            "the receiver does not accept SOP class {} in transfer syntax {}: enable it there, \
+             since Ward converts no image",
+            class.map_or("unknown", |context| &context.abstract_syntax),
+            proposed.unwrap_or("unknown"),
+        );
+        Err(Failure::new(Reason::CHECK_FAILED, sentence))
+    }
+
+    /// Waits for a C-STORE-RSP.
+    async fn status(&mut self) -> Result<u16, Failure> {
+        let mut pdus = Vec::new();
+        while pdus.len() <= RESPONSE_BYTES_MAX {
+            let pdu = self.connection.receive(pdu_length).await?;
+            if pdu[0] != P_DATA {
+                return Err(refusal(&pdu));
+            }
+            pdus.extend(pdu);
+            if let Some(messages) = DimseMessage::parse_all(&pdus) {
+                let response = messages.iter().find(|it| it.name() == Some("C-STORE-RSP"));
+                let status = response.and_then(DimseMessage::status);
+                return status.ok_or_else(|| unexpected("no C-STORE-RSP"));
+            }
+        }
+        Err(unexpected("more than a C-STORE-RSP"))
+    }
+}
+
+fn pdu_length(bytes: &[u8]) -> Option<usize> {
+    let [_, _, length @ ..] = *bytes.first_chunk::<6>()?;
+    Some(6 + u32::from_be_bytes(length) as usize)
+}
+
+/// The failure of a PDU that is not the awaited one (PS3.8, 9.3.4 and 9.3.8).
+fn refusal(pdu: &[u8]) -> Failure {
+    let sentence = match pdu {
+        [3, .., 1, 3] => {
+            "the receiver does not know the calling title: set --calling-ae".to_owned()
+        }
+        [3, .., 1, 7] => "the receiver has another title: set --called-ae".to_owned(),
+        [3, .., source, reason] => {
+            format!("the receiver rejected the association, source {source}, reason {reason}")
+        }
+        [7, ..] => "the receiver aborted the association".to_owned(),
+        _ => return unexpected("no DICOM answer"),
+    };
+    Failure::new(Reason::CHECK_FAILED, sentence)
+}
+
+const P_DATA: u8 = 4;
+
+/// The longest PDU that the receiver may send.
+const PDU_BYTES_MAX: u32 = 16 * 1024;
+
+/// A response is a command set of a few hundred bytes.
+const RESPONSE_BYTES_MAX: usize = 64 * 1024;
+
+/// How long the end of an association may take.
+const CLOSE_WAIT: std::time::Duration = std::time::Duration::from_secs(5);

@@ -1,0 +1,178 @@
+//! `ward archive replay`: sends archived HL7 messages or DICOM images of a device again.
+//!
+//! The `plan` is made of labels, which need no key: a replay that is declined has decrypted nothing
+//! and leaves no record of one. `progress` then opens each object, which the KMS must permit and
+//! record, before `hl7` or `dicom` sends it over a `connection`.
+
+mod connection;
+mod dicom;
+mod hl7;
+mod outcome;
+mod plan;
+mod progress;
+mod tls;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use common::address::HostPort;
+use common::archive_read::Purpose;
+use envelope::id::ObjectId;
+use protocols::protocol::Protocol;
+
+use self::connection::Receiver;
+use self::plan::Plan;
+use super::open::archive;
+use super::reading::{Decryptor, Reading, ReasonArgument};
+use super::selection::protocol_parser;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::confirm::is_at_terminal;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note, prompt};
+use crate::route::DeviceName;
+use crate::time::TypedTime;
+
+/// What to send, where to, and how.
+#[derive(Args, Debug)]
+pub(crate) struct ReplayArguments {
+    /// The device whose messages are sent.
+    #[arg(long, value_name = "ID")]
+    device: DeviceName,
+    /// From this local time on: 14:00, "yesterday 14:00", 2026-12-01, 2026-12-24T14:00+01:00.
+    #[arg(long, value_name = "TIME")]
+    from: TypedTime,
+    /// Before this time; a date alone includes that day [default: now].
+    #[arg(long, value_name = "TIME")]
+    until: Option<TypedTime>,
+    /// The receiver.
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_receiver)]
+    to: HostPort,
+    /// Only this kind of message: ORU^R01, ORU. May be repeated.
+    #[arg(long, value_name = "KIND", value_delimiter = ',')]
+    message: Vec<String>,
+    /// Only this protocol, for a device that has sent both.
+    #[arg(long, ignore_case = true)]
+    #[arg(value_parser = protocol_parser(&[Protocol::Hl7, Protocol::Dicom]))]
+    protocol: Option<Protocol>,
+    /// Also send orders (ORM, OMP, RDE …) and unknown kinds. A second order can harm a patient.
+    #[arg(long)]
+    include_orders: bool,
+    /// Messages a second, at most.
+    #[arg(long = "rate", value_name = "N", default_value = "20", value_parser = parse_rate)]
+    interval: Duration,
+    /// How long to wait for the receiver and for each answer.
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    timeout: u64,
+    /// Continue a replay that has stopped, behind this object.
+    #[arg(long, value_name = "OBJECT_ID", conflicts_with = "start_at")]
+    after: Option<ObjectId>,
+    /// Continue a replay that has stopped, with this object.
+    #[arg(long, value_name = "OBJECT_ID")]
+    start_at: Option<ObjectId>,
+    /// Show what would be sent, and send nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Send without asking.
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    reason: ReasonArgument,
+    /// Send without TLS; the audit log records it.
+    #[arg(long, conflicts_with_all = ["ca", "cert", "server_name"])]
+    plaintext: bool,
+    /// The receiver's authority, or its self-signed certificate, as PEM [default: the system's].
+    #[arg(long, value_name = "FILE")]
+    ca: Option<PathBuf>,
+    /// The name in the receiver's certificate [default: the host of --to].
+    #[arg(long, value_name = "NAME")]
+    server_name: Option<String>,
+    /// A client certificate with its issuers, as PEM.
+    #[arg(long, value_name = "FILE", requires = "key")]
+    cert: Option<PathBuf>,
+    /// The private key of --cert, as PEM.
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    key: Option<PathBuf>,
+    /// The DICOM title of the receiver [default: the one that the device called].
+    #[arg(long, value_name = "TITLE", value_parser = parse_title)]
+    called_ae: Option<String>,
+    /// The DICOM title to call as [default: the device's].
+    #[arg(long, value_name = "TITLE", value_parser = parse_title)]
+    calling_ae: Option<String>,
+}
+
+/// Shows the plan, asks, and sends; exit code 0 means that the receiver refused nothing.
+pub(super) async fn run(
+    global: &GlobalOptions,
+    arguments: &ReplayArguments,
+) -> Result<(), Failure> {
+    let (archive, receiver) = (archive(global)?, Receiver::new(arguments)?);
+    let plan = Plan::new(&archive, arguments)?;
+    if arguments.dry_run {
+        return print(global.format(), &plan.view);
+    }
+    let client = client(global)?;
+    print_note(plan.view.text().trim_end());
+    if plan.objects.is_empty() {
+        let sentence = "nothing was sent: check device, period and kinds with `ward archive list`";
+        return match arguments.after {
+            // The replay had stopped at its last message.
+            Some(_) => Ok(()),
+            None => Err(Failure::new(Reason::INVALID_ARGUMENT, sentence)),
+        };
+    }
+    if !arguments.yes {
+        confirm()?;
+    }
+    let reading = Reading::new(&client, Purpose::Replay, &arguments.reason);
+    let reading = reading.sent_to(arguments.to.to_string(), arguments.plaintext);
+    let reading = reading.of(&plan.objects);
+    let decryptor = Decryptor::new(&archive, &reading);
+    progress::send_all(global.format(), arguments, &plan, &receiver, decryptor).await
+}
+
+fn confirm() -> Result<(), Failure> {
+    let sentence = match is_at_terminal() {
+        true if prompt("To send them, type yes: ")?
+            .trim()
+            .eq_ignore_ascii_case("yes") =>
+        {
+            return Ok(());
+        }
+        true => "nothing was sent: the answer was not yes",
+        false => "nothing was sent: there is no terminal to ask at; add --yes to send this",
+    };
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+fn parse_receiver(text: &str) -> Result<HostPort, String> {
+    if text.parse::<TypedTime>().is_ok() {
+        return Err(
+            "that is a time: the period ends with --until, and --to is the receiver".into(),
+        );
+    }
+    let address = crate::address::parse(text.trim())?;
+    match address.port() {
+        0 => Err("name the port that the receiver listens on".into()),
+        _ => Ok(address),
+    }
+}
+
+/// The time between two messages.
+fn parse_rate(text: &str) -> Result<Duration, &'static str> {
+    let rate = text.trim_end_matches("/s").parse::<f64>().ok();
+    let rate = rate.filter(|rate| (0.001..=100_000.0).contains(rate));
+    let rate = rate.ok_or("write a number from 0.001 to 100000, such as 20 or 0.5")?;
+    Ok(Duration::from_secs_f64(1.0 / rate))
+}
+
+fn parse_title(text: &str) -> Result<String, &'static str> {
+    let title = text.trim();
+    let is_allowed = |byte: u8| matches!(byte, b' '..=b'~') && byte != b'\\';
+    match (1..=16).contains(&title.len()) && title.bytes().all(is_allowed) {
+        true => Ok(title.to_owned()),
+        false => Err("a title has 1 to 16 characters of ASCII, and no backslash"),
+    }
+}

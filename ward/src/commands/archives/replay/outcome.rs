@@ -1,0 +1,50 @@
+//! What became of one message of a replay.
+
+use serde::Serialize;
+
+use crate::error::Failure;
+
+/// How the exchange of a message ended.
+pub(super) enum Outcome {
+    /// With this answer, which has nothing of the message's content.
+    Accepted(String),
+    /// With this error answer.
+    Refused(String),
+    /// It was sent, and requests no answer.
+    Unanswered,
+    /// It was not sent.
+    LeftOut(Omission),
+}
+
+/// Why the exchange of a message failed.
+pub(super) enum SendError {
+    /// None of its bytes has left.
+    NotSent(Failure),
+    /// The receiver may have it.
+    Unconfirmed(Failure),
+}
+
+/// Why an object is not sent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Omission {
+    Order,
+    Incomplete,
+    NoAssociation,
+    Answer,
+    NoImage,
+    Protocol,
+}
+
+impl Omission {
+    pub(super) fn why(self) -> &'static str {
+        match self {
+            Self::Order => "what may be an order is sent only with --include-orders",
+            Self::Incomplete => "incomplete in the archive",
+            Self::NoAssociation => "the association is not in the archive",
+            Self::Answer => "answers of the device are not sent",
+            Self::NoImage => "of DICOM only C-STORE is sent",
+            Self::Protocol => "only HL7 and DICOM are sent",
+        }
+    }
+}

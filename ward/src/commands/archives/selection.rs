@@ -1,0 +1,133 @@
+//! The options that select objects, and what commands need of a selection.
+
+use archive::reader::{Archive, Direction, GapInfo, ObjectInfo, Query};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use protocols::protocol::Protocol;
+
+use crate::error::{Failure, Reason};
+use crate::output::print_note;
+use crate::route::DeviceName;
+use crate::text::grouped;
+use crate::time::{Period, TypedTime, local, parse_rfc3339};
+
+/// Which objects.
+#[derive(Args, Debug)]
+pub(super) struct SelectionArguments {
+    /// Only what this device sent and was sent.
+    #[arg(long, value_name = "ID")]
+    device: Option<DeviceName>,
+    /// From this local time on: 14:00, "yesterday 14:00", 2026-12-01, 2026-12-24T14:00+01:00.
+    #[arg(long, value_name = "TIME")]
+    from: Option<TypedTime>,
+    /// Before this time; a date alone includes that day.
+    #[arg(long, value_name = "TIME", alias = "until")]
+    to: Option<TypedTime>,
+    /// Only this kind of message: ORU^R01, ORU, C-STORE, PUBLISH. May be repeated.
+    #[arg(long, value_name = "KIND", value_delimiter = ',')]
+    message: Vec<String>,
+    /// Only this protocol.
+    #[arg(long, ignore_case = true, value_parser = protocol_parser(&Protocol::ALL))]
+    protocol: Option<Protocol>,
+    /// Only this direction.
+    #[arg(long, value_enum)]
+    direction: Option<TypedDirection>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum TypedDirection {
+    /// What the device sent.
+    ToService,
+    /// What it received.
+    ToDevice,
+}
+
+impl SelectionArguments {
+    /// What was typed, as a query and its period.
+    pub(super) fn query(&self) -> Result<(Query, Period), Failure> {
+        let period = period(self.from.as_ref(), self.to.as_ref())?;
+        let mut query = Query::default();
+        query.device = self.device.as_ref().map(ToString::to_string);
+        query.period = (period != Period::default()).then(|| period.range());
+        query.protocol = self.protocol.map(|it| it.as_str().to_owned());
+        query.messages.clone_from(&self.message);
+        query.direction = self.direction.map(|direction| match direction {
+            TypedDirection::ToService => Direction::ToService,
+            TypedDirection::ToDevice => Direction::ToDevice,
+        });
+        Ok((query, period))
+    }
+}
+
+/// Parses the name of one of these protocols.
+pub(super) fn protocol_parser(
+    protocols: &[Protocol],
+) -> impl TypedValueParser<Value = Protocol> + use<> {
+    let names = PossibleValuesParser::new(protocols.iter().map(|it| it.as_str()));
+    names.try_map(|name| name.to_ascii_lowercase().parse::<Protocol>())
+}
+
+/// The typed period. Warns of one that has not begun: in the morning, 14:00 is meant as yesterday's.
+pub(super) fn period(from: Option<&TypedTime>, to: Option<&TypedTime>) -> Result<Period, Failure> {
+    let now_ms = sys::clock::wall_ms();
+    let period = Period::new(from, to, now_ms)?;
+    if let Some(from_ms) = period.from_ms.filter(|from_ms| *from_ms > now_ms) {
+        print_note(format_args!(
+            "warning: {} is in the future; a day is named as in \"yesterday 14:00\"",
+            local(from_ms)
+        ));
+    }
+    Ok(period)
+}
+
+/// The selected objects, the gaps among them, and what could not be read.
+pub(super) struct Selection {
+    pub(super) objects: Vec<ObjectInfo>,
+    pub(super) gaps: Vec<GapInfo>,
+    pub(super) damage: Vec<Failure>,
+}
+
+impl Selection {
+    /// Lists what `query` selects.
+    pub(super) fn read(archive: &Archive, query: &Query) -> Result<Self, Failure> {
+        let (mut objects, mut damage) = (Vec::new(), Vec::new());
+        for object in archive.query(query.clone())? {
+            match object.map_err(Failure::from) {
+                Ok(object) => objects.push(object),
+                Err(failure) if is_damage(&failure) => damage.push(failure),
+                Err(failure) => return Err(failure),
+            }
+            if objects.len() + damage.len() > OBJECTS_MAX {
+                let sentence = format!(
+                    "more than {} objects are selected: name a device, or a shorter period",
+                    grouped(OBJECTS_MAX as u64)
+                );
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            }
+        }
+        Ok(Self {
+            objects,
+            // The list of objects has met the same damage.
+            gaps: archive.gaps_in(query.clone())?.flatten().collect(),
+            damage,
+        })
+    }
+}
+
+/// Whether a part of the archive is at fault, and not the KMS or a store.
+pub(super) fn is_damage(failure: &Failure) -> bool {
+    [Reason::STORAGE, Reason::OPEN_FAILED].contains(failure.reason())
+}
+
+/// When an object's first byte passed, in milliseconds since 1970-01-01 UTC.
+pub(super) fn time_ms(object: &ObjectInfo) -> u64 {
+    parse_rfc3339(&object.time).unwrap_or(0)
+}
+
+/// A label of an object; empty where it has none.
+pub(super) fn label<'a>(object: &'a ObjectInfo, name: &str) -> &'a str {
+    object.label.get(name).map_or("", String::as_str)
+}
+
+/// A selection is held in memory, with about a kilobyte for each object.
+const OBJECTS_MAX: usize = 1_000_000;

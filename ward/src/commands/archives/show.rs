@@ -1,0 +1,44 @@
+//! `ward archive show`: one object as text for people.
+
+use common::archive_read::Purpose;
+use serde::Serialize;
+
+use super::GetArguments;
+use super::list::ObjectView;
+use super::open::archive;
+use super::reading::{Decryptor, Reading};
+use super::render;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::Failure;
+use crate::output::{Format, json_lines, text_lines};
+
+/// Shows the object, or its authentic beginning; only exit code 0 means that it was all.
+pub(super) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
+    let (archive, client) = (archive(global)?, client(global)?);
+    let located = archive.locate(arguments.object)?;
+    let reading = Reading::new(&client, Purpose::Show, &arguments.reason).of([&located]);
+    let (bytes, opened) = Decryptor::new(&archive, &reading).decrypt(&located).await;
+    let object = match &opened {
+        Ok(object) => object,
+        Err(failure) if bytes.is_empty() => return Err(failure.clone()),
+        Err(_) => &located,
+    };
+    let lines = render::lines(&object.protocol, &bytes);
+    match global.format() {
+        Format::Text => text_lines(&render::heading(object, bytes.len()), lines.map(Ok))?,
+        Format::Json => json_lines([Ok(ShownView {
+            object: object.clone().into(),
+            lines: lines.collect(),
+        })])?,
+    }
+    opened.map(drop)
+}
+
+/// An object with its text.
+#[derive(Serialize)]
+struct ShownView {
+    #[serde(flatten)]
+    object: ObjectView,
+    lines: Vec<String>,
+}
