@@ -9,6 +9,7 @@ use crate::output::Format;
 
 /// Where the cluster is, which node to call, how to print.
 #[derive(Args, Debug)]
+#[command(next_help_heading = "Options of every command")]
 pub(crate) struct GlobalOptions {
     /// The data directory of `ward up`, or the folder of a node, a gateway or another identity.
     #[arg(

@@ -40,6 +40,11 @@ const UNITS: [(char, u64); 5] = [
     ('s', 1),
 ];
 
+/// Reads an age, or a time from now.
+pub(crate) fn span(text: &str) -> Result<Duration, &'static str> {
+    read(text, "smhdy", Duration::MAX).ok_or("write a number and s, m, h, d or y, such as 90d")
+}
+
 pub(super) fn join_ttl(text: &str) -> Result<Duration, &'static str> {
     read(text, "smh", JOIN_TTL_MAX).ok_or("write a number and s, m or h, such as 10m; at most 24h")
 }

@@ -38,6 +38,10 @@ impl Reason {
     pub(crate) const INVALID_ARGUMENT: Self = Self::named("INVALID_ARGUMENT");
     /// Something that was checked is not as it must be.
     pub(crate) const CHECK_FAILED: Self = Self::named("CHECK_FAILED");
+    /// A route or service is stored, and a gateway cannot apply it.
+    pub(crate) const NOT_APPLIED: Self = Self::named("NOT_APPLIED");
+    /// Somebody else has changed it meanwhile.
+    pub(crate) const CONFLICT: Self = Self::named("CONFLICT");
     /// A certificate has expired: the caller's, or a node's.
     pub(crate) const CERTIFICATE_EXPIRED: Self = Self::named("CERTIFICATE_EXPIRED");
     /// The cluster or the token is another one than expected.

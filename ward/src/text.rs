@@ -1,4 +1,4 @@
-//! How answers look to people: tables without lines, times in UTC.
+//! How answers look to people: tables without lines, numbers, sizes.
 
 use comfy_table::presets::NOTHING;
 use sys::talk::visible_value;
@@ -10,6 +10,8 @@ impl Table {
     /// Begins a table.
     pub(crate) fn new(heading: &[&str]) -> Self {
         let mut table = comfy_table::Table::new();
+        // Otherwise it asks the terminal about every cell.
+        table.force_no_tty();
         table.load_preset(NOTHING).set_header(heading);
         Self(table)
     }
@@ -38,6 +40,14 @@ pub(crate) fn time(ms: u64) -> String {
     common::time::rfc3339(ms).unwrap_or_else(|| "unknown".to_owned())
 }
 
+/// An identity as it is typed, `operator:alice`, from its SPIFFE URI.
+pub(crate) fn identity(uri: &str) -> String {
+    match *uri.splitn(5, '/').collect::<Vec<_>>() {
+        ["spiffe:", "", _, role, id] => format!("{role}:{id}"),
+        _ => uri.to_owned(),
+    }
+}
+
 /// A number in groups of three digits: `48 211`.
 pub(crate) fn grouped(number: u64) -> String {
     match number {
@@ -46,10 +56,17 @@ pub(crate) fn grouped(number: u64) -> String {
     }
 }
 
-/// A number with a noun whose plural ends in s: `1 key`, `1 204 keys`.
+/// A number with a noun whose plural is regular: `1 key`, `1 204 keys`, `2 identities`.
 pub(crate) fn counted(number: u64, noun: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
-    format!("{} {noun}{plural}", grouped(number))
+    let stem = noun.strip_suffix('y');
+    match (
+        number,
+        stem.filter(|it| !it.ends_with(['a', 'e', 'o', 'u'])),
+    ) {
+        (1, _) => format!("1 {noun}"),
+        (_, Some(stem)) => format!("{} {stem}ies", grouped(number)),
+        (_, None) => format!("{} {noun}s", grouped(number)),
+    }
 }
 
 /// A size in decimal units: `3.1 MB`.

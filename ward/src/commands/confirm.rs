@@ -1,4 +1,4 @@
-//! Confirmation before a permanent revocation: lists what stops, and asks for the id again.
+//! Confirmation before a revocation or retirement: lists what stops, and asks for the id again.
 //! Scripts have no terminal and are not asked.
 
 use std::io::IsTerminal;
@@ -20,6 +20,44 @@ pub(super) async fn confirm_devices(
     if !is_at_terminal() {
         return Ok(());
     }
+    describe_devices(global, client, ids).await;
+    print_note(
+        "After this they are cut off permanently, and their certificates are refused; their \
+         archive stays. `contain --level isolate` cuts them off until `release`.",
+    );
+    confirm("revoke", &ids.join(" "))
+}
+
+/// Confirms that devices are retired.
+pub(super) async fn confirm_retirement(
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    describe_devices(global, client, ids).await;
+    print_note(
+        "After this their routes are removed and they are cut off. Their archive and history stay, \
+         and `ward device enroll ID --anew` can use their ids again.",
+    );
+    confirm("retire", &ids.join(" "))
+}
+
+/// Confirms that an operator or application, `ROLE:ID`, is revoked.
+pub(super) fn confirm_identity(name: &str) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    print_note(format_args!(
+        "After this every request of {name} is refused, until it enrols again with a new token."
+    ));
+    confirm("revoke", name)
+}
+
+/// Prints what each device is, and how many connections it has.
+async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String]) {
     let known = client.list_devices().await.unwrap_or_default();
     let flows = flows_here(&global.data_dir, "edge");
     for id in ids {
@@ -35,11 +73,6 @@ pub(super) async fn confirm_devices(
             ));
         }
     }
-    print_note(
-        "After this they are cut off permanently, and their certificates are refused; their \
-         archive stays. `contain --level isolate` cuts them off until `release`.",
-    );
-    confirm(&ids.join(" "))
 }
 
 /// Confirms that a gateway is revoked.
@@ -69,7 +102,7 @@ pub(super) async fn confirm_gateway(
         connections(&flows, |_| true)
     ));
     print_note("After this it forwards nothing, and its certificate is refused permanently.");
-    confirm(id)
+    confirm("revoke", id)
 }
 
 /// Whether a person can be asked.
@@ -92,12 +125,13 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
     }
 }
 
-fn confirm(id: &str) -> Result<(), Failure> {
-    let typed = prompt(&format!("To revoke, type {id} again: "))?;
+/// `verb` is `revoke` or `retire`.
+fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
+    let typed = prompt(&format!("To {verb}, type {id} again: "))?;
     match typed.split_whitespace().eq(id.split_whitespace()) {
         true => Ok(()),
         false => {
-            let sentence = "nothing was revoked: the ids do not match";
+            let sentence = format!("nothing was {verb}d: the ids do not match");
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
     }

@@ -6,6 +6,7 @@ use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 
 use crate::commands::Cli;
+use crate::commands::help::examples;
 use crate::error::{Failure, Reason};
 use crate::output::{line, print_note};
 
@@ -42,7 +43,7 @@ pub(super) fn man(arguments: &ManArguments) -> Result<(), Failure> {
     let out = &arguments.out;
     // Manuals are for everyone.
     sys::file::create_dirs(out, 0o755)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), out))
+        .and_then(|()| clap_mangen::generate_to(examples::in_manual(Cli::command()), out))
         .map_err(|error| Failure::io(format!("cannot write pages to {}", out.display()), &error))?;
     let page = out.join("ward.1");
     print_note(format_args!("Try: man {}", page.display()));

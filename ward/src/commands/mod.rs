@@ -13,7 +13,8 @@ mod devices;
 mod endpoints;
 pub(crate) mod gateway_socket;
 mod gateways;
-mod hints;
+mod help;
+mod identities;
 mod join;
 mod keys;
 mod manual;
@@ -21,6 +22,7 @@ mod nodes;
 mod policies;
 mod quotas;
 mod redact;
+mod routes;
 mod seals;
 mod serve;
 #[cfg(test)]
@@ -62,6 +64,10 @@ pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, S
 
 use self::backups::BackupVerb;
 use self::endpoints::EndpointsVerb;
+use self::help::{examples, hints};
+use self::identities::IdentityVerb;
+use self::routes::RouteVerb;
+use self::routes::services::ServiceVerb;
 use self::seals::SealArguments;
 use self::seals::unseal::UnsealArguments;
 use crate::arguments::GlobalOptions;
@@ -106,6 +112,9 @@ pub(crate) enum Verb {
     Token(TokenVerb),
     /// Join a cluster with a token: makes a key here and gets its certificate.
     Enroll(EnrollArguments),
+    /// List people, applications and gateways, set roles, revoke.
+    #[command(subcommand)]
+    Identity(IdentityVerb),
     /// Create, show and change keys.
     #[command(subcommand)]
     Key(KeyVerb),
@@ -125,7 +134,13 @@ pub(crate) enum Verb {
     VerifyMac(VerifySignedArguments),
     /// Show random bytes of the cluster, in base64.
     Random(RandomArguments),
-    /// Enrol, show and contain devices.
+    /// Name the servers that devices send to.
+    #[command(subcommand)]
+    Service(ServiceVerb),
+    /// Connect devices to services: one, or many from a CSV file.
+    #[command(subcommand)]
+    Route(RouteVerb),
+    /// List, update, move, retire and contain devices.
     #[command(subcommand)]
     Device(DeviceVerb),
     /// Permit and forbid what operators, gateways and applications may do.
@@ -168,11 +183,17 @@ pub(crate) enum Verb {
 }
 
 impl Cli {
+    /// All commands, with their examples.
+    fn definition() -> Command {
+        examples::in_help(Self::command())
+    }
+
     /// Parses a command line, and refuses combinations that clap cannot check.
     pub(crate) fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let args: Vec<OsString> = args.into_iter().collect();
-        let matches = Self::command().try_get_matches_from(&args);
-        let refused = |error| redact::redact(hints::with_hint(error, &args), &args);
+        let matches = Self::definition().try_get_matches_from(&args);
+        let refused =
+            |error| redact::redact(hints::with_hint(error, Self::command(), &args), &args);
         let matches = matches.map_err(refused)?;
         let mut cli = Self::from_arg_matches(&matches)?;
         let source = matches.value_source("data_dir");
@@ -215,6 +236,9 @@ impl Cli {
             | Verb::Init(_)
             | Verb::Token(_)
             | Verb::Enroll(_)
+            | Verb::Identity(_)
+            | Verb::Service(_)
+            | Verb::Route(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
             | Verb::Mac(_)
@@ -290,18 +314,15 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Mac(arguments) => call_kms(&global, crypto::mac(&global, arguments)),
         Verb::VerifyMac(arguments) => call_kms(&global, crypto::verify_mac(&global, arguments)),
         Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
+        Verb::Identity(verb) => call_kms(&global, identities::run(&global, verb)),
+        Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
+        Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
         Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),
         Verb::Quota(verb) => call_kms(&global, quotas::run(&global, verb)),
-        Verb::Cluster(ClusterVerb::Status) => call_kms(&global, cluster::status::run(&global)),
-        Verb::Cluster(ClusterVerb::TransferLeadership(whom)) => {
-            call_kms(&global, cluster::transfer::run(&global, whom))
-        }
-        Verb::Cluster(ClusterVerb::RevokeGateway(gateway)) => {
-            call_kms(&global, gateways::revoke::run(&global, &gateway))
-        }
+        Verb::Cluster(verb) => run_cluster(&global, verb),
         Verb::Backup(verb) => run_backup(&global, verb),
         Verb::Seal(arguments) => call_kms(&global, seals::run(&global, arguments)),
         Verb::Unseal(arguments) => match &arguments.config {
@@ -327,6 +348,18 @@ fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
         GatewayVerb::Drain(arguments) => gateways::admin::drain(arguments),
         GatewayVerb::Upgrade(arguments) => gateways::admin::upgrade(arguments),
         GatewayVerb::FirewallRules(arguments) => gateways::serve::rules(arguments),
+    }
+}
+
+fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure> {
+    match verb {
+        ClusterVerb::Status => call_kms(global, cluster::status::run(global)),
+        ClusterVerb::TransferLeadership(whom) => {
+            call_kms(global, cluster::transfer::run(global, whom))
+        }
+        ClusterVerb::RevokeGateway(gateway) => {
+            call_kms(global, gateways::revoke::run(global, &gateway))
+        }
     }
 }
 

@@ -1,11 +1,12 @@
-//! `ward device contain`, `release`, `revoke`, and the progress of an order in `describe`.
+//! `ward device contain`, `release`, `revoke`, `retire`, and an order's progress in `describe`.
 
 use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder, ContainmentReport};
+use kms_client::model::{ContainLevel, ContainOrder, ContainmentReport, Device};
 
+use super::RetireArguments;
 use super::each::{self, Outcome};
 use crate::arguments::GlobalOptions;
 use crate::commands::devices::view::ReportView;
@@ -34,14 +35,13 @@ pub(super) async fn contain(
         services: arguments.service,
         case_id: case(&arguments.order),
     };
-    let wait = Wait::of(&arguments.order);
-    let order_one = async |id: &str| {
-        known_services::check(global, id, &order.services);
-        Ok(client.contain_device(id, &order).await?)
-    };
+    let wait = Wait::of(arguments.order.wait);
+    let order_one = async |id: &str| Ok(client.contain_device(id, &order).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
     let follow = async |report| wait.follow(&query, report).await;
-    each::run(global, client, ids, order_one, follow).await
+    // No order waits for the check.
+    let check = known_services::check(global, client, ids, &order.services);
+    futures::join!(each::run(global, client, ids, order_one, follow), check).0
 }
 
 /// Revokes devices, and waits as long as was asked.
@@ -54,12 +54,38 @@ pub(super) async fn revoke(
     if !arguments.yes {
         confirm::confirm_devices(global, client, ids).await?;
     }
-    let (case, wait) = (case(&arguments.order), Wait::of(&arguments.order));
+    let (case, wait) = (case(&arguments.order), Wait::of(arguments.order.wait));
     let order_one = async |id: &str| Ok(client.revoke_device(id, case.as_deref()).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
     let follow = async |report| wait.follow(&query, report).await;
     each::run(global, client, ids, order_one, follow).await
 }
+
+/// Retires devices, and waits as a revocation does.
+pub(super) async fn retire(
+    global: &GlobalOptions,
+    client: &Client,
+    arguments: RetireArguments,
+) -> Result<(), Failure> {
+    let ids = &arguments.devices.ids;
+    if !arguments.yes {
+        confirm::confirm_retirement(global, client, ids).await?;
+    }
+    let wait = Wait::of(arguments.wait);
+    let order_one = async |id: &str| Ok(client.retire_device(id).await?);
+    let query = async |id: String, left| client.describe_containment(&id, left).await;
+    let follow = async |device: Device| match query(device.id.clone(), FIRST_WAIT).await {
+        Ok(report) => wait.follow(&query, report).await,
+        Err(error) => {
+            let failure = wait.seconds.map(|_| progress_unknown(error));
+            Outcome::ordered(ReportView::new(device, None, Vec::new()), failure)
+        }
+    };
+    each::run(global, client, ids, order_one, follow).await
+}
+
+/// As long as the cluster waits for the gateways before it answers an order.
+const FIRST_WAIT: Duration = Duration::from_secs(1);
 
 /// Ends the orders in force for devices.
 pub(super) async fn release(
@@ -109,11 +135,10 @@ struct Wait {
 }
 
 impl Wait {
-    fn of(order: &OrderArguments) -> Self {
-        let seconds = Duration::from_secs(order.wait.unwrap_or(0).into());
+    fn of(seconds: Option<u32>) -> Self {
         Self {
-            seconds: order.wait,
-            end: sys::clock::monotonic() + seconds,
+            seconds,
+            end: sys::clock::monotonic() + Duration::from_secs(seconds.unwrap_or(0).into()),
         }
     }
 
@@ -135,15 +160,17 @@ impl Wait {
             match query(report.device.id.clone(), left).await {
                 Ok(further) => report = further,
                 Err(error) => {
-                    let failure = Failure::from(error).of("the order is recorded, and its \
-                        progress cannot be read");
-                    return Outcome::ordered(report.into(), Some(failure));
+                    return Outcome::ordered(report.into(), Some(progress_unknown(error)));
                 }
             }
         }
         let late = (!report.is_complete()).then(|| not_complete(&report, seconds));
         Outcome::ordered(report.into(), late)
     }
+}
+
+fn progress_unknown(error: common::error::Error) -> Failure {
+    Failure::from(error).of("the order is recorded, and its progress cannot be read")
 }
 
 fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
@@ -162,7 +189,7 @@ mod tests {
     use std::cell::Cell;
 
     use envelope::id::KeyId;
-    use kms_client::model::{Containment, Device, DeviceState, PendingGateway};
+    use kms_client::model::{Containment, DeviceState, PendingGateway};
 
     use super::*;
 
@@ -191,10 +218,6 @@ mod tests {
     /// How often it is asked how far an order is carried out, where the second answer says that it
     /// is complete.
     async fn status_requests(wait: Option<u32>) -> u32 {
-        let order = OrderArguments {
-            case: String::new(),
-            wait,
-        };
         let status_requests = Cell::new(0);
         let query = async |_: String, _: Duration| {
             status_requests.set(status_requests.get() + 1);
@@ -204,7 +227,7 @@ mod tests {
                 .truncate(usize::from(status_requests.get() < 2));
             Ok(report)
         };
-        Wait::of(&order).follow(&query, pending()).await;
+        Wait::of(wait).follow(&query, pending()).await;
         status_requests.get()
     }
 

@@ -2,8 +2,11 @@
 
 pub(crate) mod contain;
 pub(crate) mod each;
+pub(crate) mod inventory;
 pub(crate) mod known;
+mod list;
 pub(crate) mod plaintext;
+mod relocate;
 pub(crate) mod verbs;
 pub(crate) mod view;
 
@@ -14,6 +17,9 @@ use std::time::Duration;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Subcommand};
 
+use self::inventory::{InventoryArguments, UpdateArguments};
+use self::list::ListArguments;
+use self::relocate::MoveArguments;
 use crate::duration;
 use crate::route::DeviceName;
 
@@ -22,13 +28,20 @@ use crate::route::DeviceName;
 pub(crate) enum DeviceVerb {
     /// Enrol a device and make its key `device/ID`.
     Enroll(Box<EnrollArguments>),
-    /// Assign a device to another edge gateway.
+    /// Correct a device's inventory; only the fields that are given change, and '' empties one.
+    Update(Box<UpdateArguments>),
+    /// Assign a device to another edge gateway, with its routes.
     ///
     /// Key, archive and containment stay as they are. The certificate that the former gateway has
     /// for the device is refused from then on, and the new one gets its own.
     Move(MoveArguments),
-    /// List all devices by id.
-    List,
+    /// Take devices out of service: their routes are removed and their connections end.
+    ///
+    /// Their archive and history stay, and `enroll --anew` can use their ids again. Asks for
+    /// confirmation at a terminal.
+    Retire(RetireArguments),
+    /// List devices by id.
+    List(ListArguments),
     /// Show one device, and the progress of its containment.
     Describe(DeviceArguments),
     /// Contain devices; the order replaces the one in force.
@@ -58,6 +71,7 @@ impl DeviceVerb {
     fn devices(&self) -> Option<&DevicesArguments> {
         let (Self::Contain(ContainArguments { devices, .. })
         | Self::Release(devices)
+        | Self::Retire(RetireArguments { devices, .. })
         | Self::Revoke(RevokeArguments { devices, .. })) = self
         else {
             return None;
@@ -114,6 +128,27 @@ pub(crate) struct RevokeArguments {
     pub(crate) devices: DevicesArguments,
     #[command(flatten)]
     pub(crate) order: OrderArguments,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+/// Which devices go out of service.
+#[derive(Args, Debug)]
+pub(crate) struct RetireArguments {
+    #[command(flatten)]
+    pub(crate) devices: DevicesArguments,
+    /// Wait at most this many seconds until no gateway can forward for them any more [default
+    /// without a value: 10]; exits with 1 on timeout.
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "10",
+        value_parser = clap::value_parser!(u32).range(1..=100_000)
+    )]
+    pub(crate) wait: Option<u32>,
     /// Do not ask for confirmation.
     #[arg(long)]
     pub(crate) yes: bool,
@@ -223,53 +258,18 @@ pub(crate) struct DeviceArguments {
     pub(crate) id: DeviceName,
 }
 
-/// Which device, and where it is now.
-#[derive(Args, Debug)]
-pub(crate) struct MoveArguments {
-    #[command(flatten)]
-    pub(crate) device: DeviceArguments,
-    /// The edge gateway that serves it from now on; '' for any.
-    #[arg(long, value_name = "EDGE")]
-    pub(crate) gateway: String,
-}
-
 /// The device and what the inventory shall hold of it.
 #[derive(Args, Debug)]
 pub(crate) struct EnrollArguments {
     /// Its id: 1 to 64 of a-z 0-9 - . _
     #[arg(value_name = "ID")]
     pub(crate) id: DeviceName,
-    /// The manufacturer.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) vendor: String,
-    /// The model's name.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) model: String,
-    /// The serial number.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) serial: String,
-    /// The software version, as the vendor writes it.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) software_version: String,
-    /// The MAC address, lower-case, colon-separated.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) mac: String,
-    /// Its location: ward, room, position.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) location: String,
-    /// The department or person responsible for it.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) owner: String,
-    /// How critical its failure is: life-support, diagnostic, administrative.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) criticality: String,
-    /// The kind of data it handles: patient-data, none.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub(crate) data_sensitivity: String,
+    #[command(flatten)]
+    pub(crate) inventory: InventoryArguments,
     /// The edge gateway that serves it [default: any].
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) gateway: String,
-    /// Reuse the id of a revoked device for its replacement, with a new version of its key.
+    /// Reuse the id of a retired or revoked device for its replacement, with a new version of its key.
     #[arg(long = "anew")]
     pub(crate) replace_revoked: bool,
     /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400

@@ -5,30 +5,22 @@ use std::time::Duration;
 use kms_client::Client;
 use kms_client::model::{Device, Inventory, NewDevice};
 use kms_server::nearest::nearest;
-use serde::Serialize;
 
 use super::known::known;
-use super::{contain, plaintext};
+use super::{contain, inventory, list, plaintext, relocate};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::commands::devices::view::DeviceView;
 use crate::commands::{DeviceVerb, NewDeviceArguments};
 use crate::error::Failure;
-use crate::output::{Output, print, print_note};
-use crate::text::Table;
+use crate::output::{print, print_note};
 
 /// Does what was typed after `ward device`.
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
     let client = client(global)?;
     let device = match verb {
-        DeviceVerb::List => {
-            let (devices, plain) = (
-                client.list_devices().await?,
-                plaintext::orders(&client).await,
-            );
-            let view = |device| DeviceView::from(device).in_plain(plain.as_ref());
-            let devices = DeviceList(devices.into_iter().map(view).collect());
-            return print(global.format(), &devices);
+        DeviceVerb::List(arguments) => {
+            return list::run(&client, global.format(), &arguments).await;
         }
         DeviceVerb::Describe(device) => {
             let id = device.id.as_str();
@@ -40,6 +32,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
             return contain::contain(global, &client, arguments).await;
         }
         DeviceVerb::Revoke(arguments) => return contain::revoke(global, &client, arguments).await,
+        DeviceVerb::Retire(arguments) => return contain::retire(global, &client, arguments).await,
         DeviceVerb::Release(devices) => {
             return contain::release(global, &client, &devices.ids).await;
         }
@@ -49,10 +42,12 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
             return print(global.format(), &order);
         }
         DeviceVerb::Enroll(device) => enroll(&client, *device).await?,
-        DeviceVerb::Move(arguments) => {
-            let gateway = Some(arguments.gateway.as_str()).filter(|gateway| !gateway.is_empty());
+        DeviceVerb::Update(arguments) => {
             let id = arguments.device.id.as_str();
-            known(&client, id, client.move_device(id, gateway)).await?
+            known(&client, id, inventory::update(&client, &arguments)).await?
+        }
+        DeviceVerb::Move(arguments) => {
+            return relocate::run(&client, global.format(), &arguments).await;
         }
         DeviceVerb::OfflineAllowance(arguments) => {
             let allowance = Duration::from_secs(arguments.seconds.into());
@@ -90,64 +85,10 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
 fn new_device(arguments: NewDeviceArguments) -> NewDevice {
     NewDevice {
         id: arguments.id.to_string(),
-        inventory: Inventory {
-            vendor: arguments.vendor,
-            model: arguments.model,
-            serial: arguments.serial,
-            software_version: arguments.software_version,
-            mac: arguments.mac,
-            location: arguments.location,
-            owner: arguments.owner,
-            criticality: arguments.criticality,
-            data_sensitivity: arguments.data_sensitivity,
-        },
+        inventory: arguments.inventory.applied_to(Inventory::default()),
         gateway: Some(arguments.gateway).filter(|gateway| !gateway.is_empty()),
         offline_allowance: arguments
             .offline_allowance
             .map(|seconds| Duration::from_secs(seconds.into())),
-    }
-}
-
-/// Devices, as shown: one JSON array.
-#[derive(Serialize)]
-#[serde(transparent)]
-struct DeviceList(Vec<DeviceView>);
-
-impl Output for DeviceList {
-    fn text(&self) -> String {
-        let mut table = Table::new(&[
-            "DEVICE",
-            "STATE",
-            "CONTAINED",
-            "PLAIN UNTIL",
-            "VENDOR",
-            "MODEL",
-            "GATEWAY",
-            "ENROLLED",
-        ]);
-        for device in &self.0 {
-            let known = |field: fn(&Inventory) -> &String| {
-                device
-                    .inventory
-                    .as_ref()
-                    .map(field)
-                    .cloned()
-                    .unwrap_or_default()
-            };
-            table.row([
-                device.device_id.clone(),
-                device.state.to_owned(),
-                device.containment.level.to_string(),
-                device
-                    .plain_until
-                    .clone()
-                    .unwrap_or_else(|| "not known".to_owned()),
-                known(|inventory| &inventory.vendor),
-                known(|inventory| &inventory.model),
-                device.gateway.clone(),
-                device.enrolled.clone(),
-            ]);
-        }
-        table.text()
     }
 }

@@ -11,6 +11,7 @@ use sys::talk::visible_value;
 
 use crate::output::Output;
 use crate::text::time;
+use crate::time::local;
 
 /// A device with the order in force, as shown.
 #[derive(Serialize)]
@@ -97,10 +98,16 @@ impl Output for ReportView {
 pub(super) struct DeviceView {
     pub(crate) device_id: String,
     pub(crate) state: &'static str,
+    /// Whether it is revoked because it was taken out of service.
+    retired: bool,
+    #[serde(skip)]
+    pub(crate) state_text: &'static str,
     key: String,
     key_id: String,
     pub(crate) gateway: String,
-    pub(crate) enrolled: String,
+    enrolled: String,
+    #[serde(skip)]
+    pub(crate) enrolled_ms: u64,
     /// Where it is reported.
     #[serde(flatten)]
     pub(crate) inventory: Option<Inventory>,
@@ -108,7 +115,17 @@ pub(super) struct DeviceView {
     /// Until when its flows may go in plain text; empty when they may not, null where it is not
     /// known.
     pub(crate) plain_until: Option<String>,
+    #[serde(skip)]
+    pub(crate) plain_until_ms: Option<u64>,
     pub(crate) containment: Containment,
+}
+
+/// The state for people, who tell a retired device from a revoked one.
+pub(super) fn state_text(device: &Device) -> &'static str {
+    match device.is_retired() {
+        true => "retired",
+        false => device.state.as_str(),
+    }
 }
 
 impl From<Device> for DeviceView {
@@ -116,6 +133,10 @@ impl From<Device> for DeviceView {
         Self {
             offline_allowance_s: device.offline_allowance.as_secs(),
             plain_until: None,
+            plain_until_ms: None,
+            retired: device.is_retired(),
+            state_text: state_text(&device),
+            enrolled_ms: device.enrolled_ms,
             containment: device.containment,
             state: device.state.as_str(),
             key: format!("device/{}", device.id),
@@ -132,11 +153,10 @@ impl DeviceView {
     fn rows(&self) -> Vec<(&'static str, &str)> {
         let mut rows: Vec<(&str, &str)> = vec![
             ("device", &self.device_id),
-            ("state", self.state),
+            ("state", self.state_text),
             ("key", &self.key),
             ("key id", &self.key_id),
             ("gateway", &self.gateway),
-            ("enrolled", &self.enrolled),
         ];
         if let Some(inventory) = &self.inventory {
             rows.extend([
@@ -156,16 +176,18 @@ impl DeviceView {
 
     /// With the order for plain text that there is for it among these, where they are known.
     pub(super) fn in_plain(mut self, orders: Option<&BTreeMap<String, u64>>) -> Self {
-        self.plain_until = orders.map(|orders| {
-            let until = orders.get(&plain_order_id(&self.device_id));
-            until.copied().map(time).unwrap_or_default()
-        });
+        let until = orders.and_then(|orders| orders.get(&plain_order_id(&self.device_id)));
+        self.plain_until_ms = until.copied();
+        self.plain_until = orders.map(|_| self.plain_until_ms.map(time).unwrap_or_default());
         self
     }
 
     /// Its id, and how far it is contained.
     pub(super) fn id_and_level(&self) -> (&str, &str) {
-        (&self.device_id, self.containment.level.as_str())
+        match self.retired {
+            true => (&self.device_id, self.state_text),
+            false => (&self.device_id, self.containment.level.as_str()),
+        }
     }
 
     /// Whether an order is in force.
@@ -174,19 +196,25 @@ impl DeviceView {
     }
 
     fn order_rows(&self) -> Vec<(&'static str, String)> {
-        let mut rows = vec![(
-            "offline allowance",
-            format!("{} s", self.offline_allowance_s),
-        )];
+        let mut rows = vec![
+            ("enrolled", local(self.enrolled_ms)),
+            (
+                "offline allowance",
+                format!("{} s", self.offline_allowance_s),
+            ),
+        ];
         rows.push((
             "PLAIN TEXT until",
-            self.plain_until.clone().unwrap_or_default(),
+            self.plain_until_ms.map(local).unwrap_or_default(),
         ));
-        if self.is_contained() {
-            let order = &self.containment;
+        let order = &self.containment;
+        if self.retired {
+            rows.push(("retired", local(order.ordered_ms)));
+            rows.push(("by", order.by.clone()));
+        } else if self.is_contained() {
             rows.push(("contained", order.level.to_string()));
             rows.push(("services", order.services.join(", ")));
-            rows.push(("ordered", time(order.ordered_ms)));
+            rows.push(("ordered", local(order.ordered_ms)));
             rows.push(("by", order.by.clone()));
             rows.push(("case", order.case_id.clone()));
         }

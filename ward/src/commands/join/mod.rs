@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
 use common::identity::Role;
-use kms_client::model::GatewayRole;
+use kms_client::model::{GatewayRole, OperatorRole};
 use zeroize::Zeroizing;
 
+use super::identities;
 use super::keys::sha256::Sha256;
 use crate::duration::join_ttl;
 
@@ -115,6 +116,11 @@ pub(crate) struct TokenArguments {
     /// Its id: 1 to 64 of a-z 0-9 - . _; a node gets its own from the cluster.
     #[arg(long, value_name = "ID")]
     pub(crate) id: Option<String>,
+    /// With --role operator: what the person may do; may be repeated [default: administrator, or
+    /// the roles that this operator has already].
+    #[arg(long = "as", value_name = "ROLE", value_delimiter = ',',
+          value_parser = identities::role())]
+    pub(crate) roles: Vec<OperatorRole>,
     /// How long the token can be used: 30s, 10m, 2h; at most 24h.
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = join_ttl)]
     pub(crate) ttl: Duration,
@@ -131,7 +137,7 @@ pub(crate) enum TokenRole {
     Core,
     /// An application that uses keys.
     App,
-    /// A person or script that administers.
+    /// A person or script; --as says what it may do.
     Operator,
 }
 

@@ -2,14 +2,17 @@
 
 use common::identity::Role;
 use kms_client::Client;
+use kms_client::model::OperatorRole;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::commands::identities::roles_text;
 use crate::commands::{TokenArguments, TokenRole};
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
 use crate::text::time;
+use crate::time::local;
 
 /// Makes the token and shows it, once.
 pub(crate) async fn create(
@@ -18,23 +21,49 @@ pub(crate) async fn create(
 ) -> Result<(), Failure> {
     let role = arguments.role.role();
     check_id(role, arguments.id.as_deref())?;
+    if role != Role::Operator && !arguments.roles.is_empty() {
+        let sentence = "--as goes with --role operator; policies decide what the others may do";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     let client = client(global)?;
     let endpoint = join_endpoint(&client).await?;
-    let created = client
-        .create_join_token(role, arguments.id.as_deref(), arguments.ttl)
-        .await?;
+    let (id, ttl) = (arguments.id.as_deref(), arguments.ttl);
+    let (created, roles) = match (id.filter(|_| role == Role::Operator), &*arguments.roles) {
+        (None, _) => (client.create_join_token(role, id, ttl).await?, Vec::new()),
+        (Some(id), []) => {
+            let created = client.create_join_token(role, Some(id), ttl).await?;
+            (created, default_roles(&client, id).await)
+        }
+        (Some(id), roles) => (
+            client.create_operator_token(id, roles, ttl).await?,
+            roles.to_vec(),
+        ),
+    };
     let token = created.token.encode();
     let token = token.map_err(|error| Failure::with_reason("INTERNAL", &error))?;
     let view = TokenView {
         role: arguments.role.name(),
         joiner: arguments.role,
+        has_default_roles: arguments.roles.is_empty(),
+        roles,
         id: arguments.id,
         endpoint,
         ca_sha256: hex::encode(created.token.ca_spki_sha256),
         token: &token,
         expires: time(created.expires_ms),
+        expires_ms: created.expires_ms,
     };
     print(global.format(), &view)
+}
+
+/// The roles of an operator who is invited without any: the present ones, or administrator.
+async fn default_roles(client: &Client, id: &str) -> Vec<OperatorRole> {
+    // Older nodes list no identities, and have only administrators.
+    let known = client.list_identities().await.unwrap_or_default();
+    let operator = known
+        .into_iter()
+        .find(|it| it.role == Role::Operator && it.id == id);
+    operator.map_or(vec![OperatorRole::Administrator], |it| it.operator_roles)
 }
 
 fn check_id(role: Role, id: Option<&str>) -> Result<(), Failure> {
@@ -71,10 +100,17 @@ struct TokenView<'a> {
     #[serde(skip)]
     joiner: TokenRole,
     id: Option<String>,
+    /// Those of an operator.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    roles: Vec<OperatorRole>,
+    #[serde(skip)]
+    has_default_roles: bool,
     endpoint: String,
     ca_sha256: String,
     token: &'a str,
     expires: String,
+    #[serde(skip)]
+    expires_ms: u64,
 }
 
 impl Output for TokenView<'_> {
@@ -84,17 +120,24 @@ impl Output for TokenView<'_> {
             TokenRole::Edge | TokenRole::Core => format!("--role {} --out DIR", self.role),
             TokenRole::App | TokenRole::Operator => "--out DIR".to_owned(),
         };
+        let roles = match (&*self.roles, self.has_default_roles) {
+            ([], _) => String::new(),
+            ([OperatorRole::Administrator], true) => {
+                "roles      administrator, who may do everything; --as ROLE gives less\n".to_owned()
+            }
+            (roles, _) => format!("roles      {}\n", roles_text(roles)),
+        };
         let (endpoint, ca_sha256, token) = (&self.endpoint, &self.ca_sha256, self.token);
         format!(
             "endpoint   {endpoint}\n\
              ca sha256  {ca_sha256}\n\
              token      {token}\n\
              expires    {} (can be used once)\n\
-             \n\
+             {roles}\n\
              On the new host:\n\
              ward enroll --endpoint {endpoint} --ca-sha256 {ca_sha256} \\\n  --token {token} \\\n  \
              {more}\n",
-            self.expires
+            local(self.expires_ms)
         )
     }
 }

@@ -4,6 +4,8 @@ pub(crate) mod aliases;
 pub(crate) mod census;
 mod destruction;
 pub(crate) mod import;
+mod list;
+mod old_keys;
 pub(crate) mod public_key;
 pub(crate) mod rewrap;
 pub(crate) mod rotation;
@@ -20,13 +22,15 @@ use kms_client::model::{Key, Labels, NewKey};
 use self::aliases::{AliasVerb, Label, LabelArguments, gather_labels};
 use self::destruction::{DestroyArguments, DestructionArguments};
 use self::import::{ImportArguments, ParametersArguments, WrappedArguments};
+use self::list::ListKeysArguments;
 use self::rewrap::{CensusArguments, RewrapArguments};
 use self::rotation::{RotationArguments, period};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
-use crate::text::{Table, time};
+use crate::time::local;
 
 /// What to do with keys.
 #[derive(Debug, Subcommand)]
@@ -39,14 +43,14 @@ pub(crate) enum KeyVerb {
     ImportParameters(ParametersArguments),
     /// Create a key from material that another program has sealed.
     ImportWrapped(WrappedArguments),
-    /// List keys by name.
+    /// List keys by name, with the age of their primary version.
     List(ListKeysArguments),
     /// Show one key with its versions.
     Describe(KeyArguments),
     /// Show the public key of a signing key's version, as PEM.
     #[command(disable_version_flag = true)]
     PublicKey(PublicKeyArguments),
-    /// Make a new version; everything encrypted from now on uses it.
+    /// Make a new version of a key, or of all old keys; everything encrypted from now on uses it.
     Rotate(RotateArguments),
     /// Refuse every use of a key, or of one version; in effect on every node when this returns.
     #[command(disable_version_flag = true)]
@@ -109,11 +113,7 @@ impl KeyVerb {
 pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
     let client = client(global)?;
     let key = match verb {
-        KeyVerb::List(filter) => {
-            let labels = labels(&filter.label)?;
-            let keys = client.list_labelled_keys(&filter.prefix, &labels).await?;
-            return print(global.format(), &keys);
-        }
+        KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
         KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
         KeyVerb::Label(arguments) => {
             let set = labels(&arguments.set)?;
@@ -149,8 +149,13 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         }
         KeyVerb::Describe(key) => client.describe_key(key.name).await?,
         KeyVerb::Rotate(key) => {
+            if let Some(age) = key.older_than {
+                return old_keys::rotate(&client, global.format(), age, &key).await;
+            }
             let expected = key.expected_primary.map(KeyVersion);
-            client.rotate_key(key.name, expected).await?
+            client
+                .rotate_key(key.name.unwrap_or_default(), expected)
+                .await?
         }
         KeyVerb::Disable(which) => match which.version.map(KeyVersion) {
             None => client.disable_key(which.name).await?,
@@ -195,22 +200,6 @@ pub(crate) struct CreateKeyArguments {
     pub(crate) rotate_every: Option<Duration>,
 }
 
-/// Which keys to list.
-#[derive(Args, Debug)]
-pub(crate) struct ListKeysArguments {
-    /// Only keys whose names begin with this.
-    #[arg(
-        long,
-        value_name = "TEXT",
-        default_value = "",
-        hide_default_value = true
-    )]
-    pub(crate) prefix: String,
-    /// Only keys that have this label. May be repeated: all must match.
-    #[arg(long, value_name = "K=V")]
-    pub(crate) label: Vec<Label>,
-}
-
 /// A type of key, by the word that the cluster's answers have.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct KeyTypeArgument(pub(crate) KeyType);
@@ -251,11 +240,23 @@ pub(crate) struct PublicKeyArguments {
 #[derive(Args, Debug)]
 pub(crate) struct RotateArguments {
     /// Its name, or an alias; a device's key is `device/ID`.
-    #[arg(value_name = "NAME")]
-    pub(crate) name: String,
+    #[arg(value_name = "NAME", required_unless_present = "older_than",
+          conflicts_with_all = ["older_than", "prefix", "dry_run"])]
+    name: Option<String>,
     /// Only if this version is the primary now, so that two operators do not rotate twice.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) expected_primary: Option<u32>,
+    #[arg(long, value_name = "N", conflicts_with = "older_than",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    expected_primary: Option<u32>,
+    /// Rotate every key whose primary version is older than this: 12h, 90d, 2y. Disabled keys and
+    /// those of revoked or retired devices are skipped.
+    #[arg(long, value_name = "TIME", value_parser = duration::span)]
+    older_than: Option<Duration>,
+    /// With --older-than: only keys whose names begin with this.
+    #[arg(long, value_name = "TEXT")]
+    prefix: Option<String>,
+    /// With --older-than: show which keys would be rotated, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
 }
 
 /// What to enable or disable.
@@ -314,34 +315,11 @@ impl Output for Key {
         }
         text.push_str(&rotation::text(self, sys::clock::wall_ms()));
         for version in &self.versions {
-            let (state, created) = (version.state.as_str(), time(version.created_ms));
+            let (state, created) = (version.state.as_str(), local(version.created_ms));
             let version = version.version.0;
             text.push_str(&format!("version {version:<8} {state}, made {created}\n"));
         }
         text
-    }
-}
-
-impl Output for Vec<Key> {
-    fn text(&self) -> String {
-        let mut table = Table::new(&[
-            "NAME", "TYPE", "ORIGIN", "STATE", "PRIMARY", "VERSIONS", "KEY ID", "LABELS",
-        ]);
-        for key in self {
-            let labels = key.labels.iter();
-            let labels = labels.map(|(key, value)| format!("{key}={value}"));
-            table.row([
-                key.name.clone(),
-                key.key_type.as_str().to_owned(),
-                key.origin().to_owned(),
-                key.state.as_str().to_owned(),
-                key.primary_version.to_string(),
-                key.versions.len().to_string(),
-                key.id.to_string(),
-                labels.collect::<Vec<_>>().join(" "),
-            ]);
-        }
-        table.text()
     }
 }
 
@@ -385,6 +363,11 @@ mod tests {
             "ward key alias move alias/a",
             "ward key set-minimum-version k --decrypt 0",
             "ward key rotate k --expected-primary 0",
+            "ward key rotate",
+            "ward key rotate --dry-run",
+            "ward key rotate k --dry-run",
+            "ward key rotate k --older-than 90d",
+            "ward key rotate --older-than 90",
             "ward sign",
             "ward sign --key k --version 0",
             "ward verify --key k",

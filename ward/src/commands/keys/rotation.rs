@@ -8,7 +8,7 @@ use kms_client::model::{Key, KeyState, NewKey};
 
 use crate::duration;
 use crate::error::{Failure, Reason};
-use crate::text::time;
+use crate::time::local;
 
 /// How often which key is rotated.
 #[derive(Args, Debug)]
@@ -72,13 +72,13 @@ pub(super) fn text(key: &Key, now_ms: u64) -> String {
     let Some(rotation) = key.rotation else {
         return String::new();
     };
-    let next = time(rotation.due_ms);
+    let next = local(rotation.due_ms);
     let when = match (key.state, key.is_rotation_overdue(now_ms)) {
         (KeyState::Disabled, _) => "waits until the key is enabled".to_owned(),
         (KeyState::Enabled, true) => format!("overdue since {next}"),
         (KeyState::Enabled, false) => format!("next {next}"),
     };
-    let last = key.last_rotation_ms().map(time);
+    let last = key.last_rotation_ms().map(local);
     format!(
         "rotation         every {}, {when}, last {}\n",
         typed(rotation.period),
@@ -124,14 +124,14 @@ mod tests {
     #[test]
     fn the_next_and_the_last_rotation_are_shown() {
         let (enabled, disabled) = (KeyState::Enabled, KeyState::Disabled);
+        let (due, last) = (local(9_000), local(2_000));
         assert_eq!(
             text(&key(1, enabled), 8_999),
-            "rotation         every 1h, next 1970-01-01T00:00:09.000Z, last never\n"
+            format!("rotation         every 1h, next {due}, last never\n")
         );
         assert_eq!(
             text(&key(2, enabled), 9_000),
-            "rotation         every 1h, overdue since 1970-01-01T00:00:09.000Z, \
-             last 1970-01-01T00:00:02.000Z\n"
+            format!("rotation         every 1h, overdue since {due}, last {last}\n")
         );
         assert_eq!(
             text(&key(1, disabled), 9_000),
@@ -142,6 +142,12 @@ mod tests {
             ..key(2, enabled)
         };
         assert_eq!(text(&by_hand, 0), "");
+    }
+
+    #[test]
+    fn the_age_of_a_key_is_that_of_its_primary_version() {
+        let age = |now_ms| crate::commands::keys::list::age(&key(3, KeyState::Enabled), now_ms);
+        assert_eq!([age(10_000).as_secs(), age(0).as_secs()], [7, 0]);
     }
 
     #[test]

@@ -38,9 +38,10 @@ pub(super) async fn run(
         .map(|(id, text)| (id.as_str(), text.as_str()));
     let decision = client.explain_decision(&question, draft).await?;
     let mut view = DecisionView::from(decision);
-    view.settings = flow
-        .filter(|_| view.allowed && question.role == Role::Device)
-        .map(|service| known_services::settings_of(global, &question.id, &service));
+    if let Some(service) = flow.filter(|_| view.allowed && question.role == Role::Device) {
+        let settings = known_services::settings_of(global, &client, &question.id, &service);
+        view.settings = Some(settings.await);
+    }
     print(global.format(), &view)
 }
 

@@ -1,12 +1,13 @@
-//! Whether the services of a `--level restrict` are there.
+//! Whether the services that an order or a policy names are there.
 //!
-//! The cluster does not know what services are called: each core's gateway.toml names its own. A
-//! name that none has keeps nothing open, so that restricting to it cuts the device off. In a data
-//! directory of `ward up` the only core's file is at hand.
+//! The cluster knows its own services, and each core's gateway.toml may name more. A name that none
+//! has keeps nothing open, so that restricting to it cuts the device off. In a data directory of
+//! `ward up` the only core's file is at hand.
 
 use std::path::Path;
 
 use gateway_proxy::config::file::ConfigFile;
+use kms_client::Client;
 use kms_server::nearest::nearest;
 use kms_server::policy::{Named, PolicySet, PolicyText};
 
@@ -14,62 +15,84 @@ use crate::arguments::GlobalOptions;
 use crate::cluster_file::ClusterFile;
 use crate::output::print_note;
 
-/// Warns of requested services that match nothing, as far as that is known here; this never blocks
-/// an order in an emergency.
-pub(crate) fn check(global: &GlobalOptions, device_id: &str, requested: &[String]) {
-    let Some(first) = requested.first() else {
+/// Warns of requested services that match nothing, as far as that is known here.
+pub(crate) async fn check(
+    global: &GlobalOptions,
+    client: &Client,
+    device_ids: &[String],
+    requested: &[String],
+) {
+    if requested.is_empty() {
         return;
-    };
-    let Some(served) = served(&global.data_dir, device_id) else {
-        print_note(format_args!(
-            "A service is called what its core's gateway.toml names it; the cluster cannot tell \
-             whether one is called `{first}`. A name that no core has keeps nothing open."
-        ));
-        return;
-    };
-    let reaches = match served.as_slice() {
-        [] => "the device has none".to_owned(),
-        _ => format!("the device has {}", served.join(", ")),
-    };
-    for unknown in requested.iter().filter(|service| !served.contains(service)) {
-        print_note(format_args!(
-            "The core here has no `{unknown}` for {device_id}, so that it keeps nothing open: \
-             {reaches}."
-        ));
+    }
+    let routes = client.list_routes(None).await.map(|list| list.routes);
+    let routes = routes.unwrap_or_default();
+    for device_id in device_ids {
+        let in_file = served(&global.data_dir, device_id);
+        let of_device = routes.iter().filter(|it| it.0.device == *device_id);
+        let mut known: Vec<_> = of_device.map(|it| &*it.0.service).collect();
+        known.extend(in_file.iter().flatten().map(String::as_str));
+        let reaches = match known.as_slice() {
+            [] => "the device has none".to_owned(),
+            _ => format!("the device has {}", known.join(", ")),
+        };
+        for unknown in requested.iter().filter(|it| !known.contains(&it.as_str())) {
+            print_note(match in_file {
+                Some(_) => format!(
+                    "The core here has no `{unknown}` for {device_id}, so that it keeps nothing \
+                     open: {reaches}."
+                ),
+                None => format!(
+                    "The cluster has no route of {device_id} to `{unknown}` ({reaches}). Unless a \
+                     core's gateway.toml has a service of that name, it keeps nothing open."
+                ),
+            });
+        }
     }
 }
 
-/// What the settings of gateways say of a flow that policies permit: they decide it besides.
-pub(super) fn settings_of(global: &GlobalOptions, device_id: &str, service: &str) -> String {
+/// What routes and the settings of gateways say of a flow that policies permit: they decide it
+/// besides.
+pub(super) async fn settings_of(
+    global: &GlobalOptions,
+    client: &Client,
+    device_id: &str,
+    service: &str,
+) -> String {
+    let list = client.list_routes(Some(device_id)).await;
+    if list.is_ok_and(|list| list.routes.iter().any(|it| it.0.service == service)) {
+        return format!("a route of the cluster opens {service} to {device_id} too");
+    }
+    let needed = format!(
+        "a route (`ward route add`), or {device_id} in `devices` of its [[service]] or in a \
+         [[reverse_listener]]"
+    );
     match served(&global.data_dir, device_id) {
         Some(served) if served.iter().any(|it| it == service) => {
             format!("the settings of the core here open {service} to {device_id} too")
         }
-        Some(_) => format!(
-            "the core here denies it all the same: it opens {service} to {device_id} only with \
-             {device_id} in `devices` of its [[service]], or in a [[reverse_listener]]"
-        ),
-        None => format!(
-            "a core denies it all the same unless its gateway.toml has {device_id} in `devices` of \
-             the [[service]] {service}, or in a [[reverse_listener]]"
-        ),
+        Some(_) => format!("the core here denies it all the same: {service} needs {needed}"),
+        None => format!("a core denies it all the same unless {service} has {needed}"),
     }
 }
 
-/// Says which services a policy names that the core here does not have. They are gateways' own, so
-/// that the cluster does not know them.
-pub(super) fn check_policy(global: &GlobalOptions, text: &str) {
+/// Says which services a policy names that neither the cluster nor the core here has.
+pub(super) async fn check_policy(global: &GlobalOptions, client: &Client, text: &str) {
     let text = PolicyText { name: "", text };
     let Ok(set) = PolicySet::with(&[text], 0) else {
         return;
     };
-    let Some(core) = core(&global.data_dir) else {
+    let named = set.named();
+    let named: Vec<_> = named.iter().filter(|it| it.kind == "Service").collect();
+    let Some(core) = core(&global.data_dir).filter(|_| !named.is_empty()) else {
         return;
     };
-    let listeners = core.reverse_listeners.iter().map(|it| &*it.service);
-    let known = core.services.iter().map(|it| &*it.name).chain(listeners);
-    let known: Vec<_> = known.collect();
-    for Named { id, .. } in set.named().iter().filter(|named| named.kind == "Service") {
+    let in_cluster = client.list_routes(None).await.map(|list| list.services);
+    let in_cluster = in_cluster.unwrap_or_default();
+    let mut known: Vec<_> = in_cluster.iter().map(|it| &*it.0.name).collect();
+    known.extend(core.services.iter().map(|it| &*it.name));
+    known.extend(core.reverse_listeners.iter().map(|it| &*it.service));
+    for Named { id, .. } in named {
         if !known.contains(&&**id) {
             let meant = nearest(id, known.iter().copied());
             let meant = meant.map(|name| format!("; did you mean {name}?"));

@@ -278,7 +278,7 @@ pub(super) async fn put_text(
     let put = client.put_policy_with_warnings(id, text, ttl);
     let (policy, warnings) = put.await?;
     warn(&warnings);
-    known_services::check_policy(global, text);
+    known_services::check_policy(global, client, text).await;
     Ok(policy)
 }
 

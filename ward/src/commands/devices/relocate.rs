@@ -1,0 +1,202 @@
+//! `ward device move`: to another edge gateway, with the routes that the cluster has for it.
+
+use std::net::{IpAddr, SocketAddr};
+
+use clap::Args;
+use common::route::Route;
+use gateway_proxy::config::parse_network;
+use kms_client::Client;
+use kms_client::model::{GatewayRole, RouteChanges, RouteList};
+use serde::Serialize;
+
+use super::DeviceArguments;
+use super::known::known;
+use super::view::DeviceView;
+use crate::commands::routes::edit::{all_sources, sources};
+use crate::commands::routes::lookup::invalid;
+use crate::commands::routes::rollout::{Change, Rollout, WaitArgument};
+use crate::commands::routes::values;
+use crate::error::Failure;
+use crate::output::{Format, Output, print};
+
+/// Which device, and where it is now.
+#[derive(Args, Debug)]
+pub(crate) struct MoveArguments {
+    #[command(flatten)]
+    device: DeviceArguments,
+    /// The edge gateway that serves it from now on; '' for any.
+    #[arg(long, visible_alias = "edge", value_name = "EDGE")]
+    gateway: String,
+    /// The address of its routes at that edge; without a port, each route's port stays [default:
+    /// the address in the edge's bounds, if they have exactly one].
+    #[arg(long, value_name = "IP[:PORT]", value_parser = listen)]
+    listen: Option<Listen>,
+    /// The device's new address or network, if it has changed too; may be repeated.
+    #[arg(long, value_name = "IP|any", value_parser = sources)]
+    from: Vec<String>,
+    #[command(flatten)]
+    wait: WaitArgument,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Listen {
+    ip: IpAddr,
+    port: Option<u16>,
+}
+
+/// Moves the device and its routes in one change.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &MoveArguments,
+) -> Result<(), Failure> {
+    let id = arguments.device.id.as_str();
+    let changes_routes = arguments.listen.is_some() || !arguments.from.is_empty();
+    match client.list_routes(Some(id)).await {
+        Ok(list) if !list.routes.is_empty() => {
+            return with_routes(client, format, arguments, &list).await;
+        }
+        Ok(_) if changes_routes => {
+            known(client, id, client.describe_device(id)).await?;
+            return Err(invalid(format!(
+                "{id} has no route in the cluster: leave out --listen and --from, and change its \
+                 [[route]] in the gateway.toml of both edges"
+            )));
+        }
+        Err(error) if changes_routes || error.reason().may_pass() => return Err(error.into()),
+        // Older nodes list no routes; newer ones refuse this move for a device that has some.
+        Ok(_) | Err(_) => {}
+    }
+    let gateway = Some(arguments.gateway.as_str()).filter(|gateway| !gateway.is_empty());
+    let device = known(client, id, client.move_device(id, gateway)).await?;
+    print(format, &DeviceView::from(device))
+}
+
+async fn with_routes(
+    client: &Client,
+    format: Format,
+    arguments: &MoveArguments,
+    before: &RouteList,
+) -> Result<(), Failure> {
+    let id = arguments.device.id.as_str();
+    let routes = moved_routes(before, arguments)?;
+    let is_stored = |route: &Route| before.routes.iter().any(|(stored, _)| stored == route);
+    let (unchanged, changed): (Vec<_>, _) = routes.iter().cloned().partition(is_stored);
+    let change = Change {
+        before,
+        device: Some(id),
+        changes: RouteChanges {
+            routes: changed,
+            move_devices: true,
+            ..RouteChanges::default()
+        },
+        unchanged: unchanged.iter().map(Route::name).collect(),
+    };
+    let rollout = change.roll_out(client, arguments.wait).await?;
+    let view = MoveView {
+        device: client.describe_device(id).await?.into(),
+        routes,
+        rollout,
+    };
+    print(format, &view)?;
+    view.rollout.into_result()
+}
+
+/// The device's routes as they are after the move.
+fn moved_routes(list: &RouteList, arguments: &MoveArguments) -> Result<Vec<Route>, Failure> {
+    let (id, edge) = (&arguments.device.id, &arguments.gateway);
+    if edge.is_empty() {
+        return Err(invalid(format!(
+            "{id} has routes, and a route is at one edge gateway: name it with --gateway"
+        )));
+    }
+    if list.routes.len() > 1 && arguments.listen.is_some_and(|it| it.port.is_some()) {
+        return Err(invalid(format!(
+            "{id} has several routes: give --listen without a port, and change ports with `ward \
+             route edit`"
+        )));
+    }
+    let mut routes: Vec<_> = list.routes.iter().map(|(it, _)| it.clone()).collect();
+    for route in &mut routes {
+        let Listen { ip, port } = match arguments.listen {
+            Some(listen) => listen,
+            None if route.edge == *edge => route.listen.into(),
+            None => only_address(list, edge)?,
+        };
+        route.listen = SocketAddr::new(ip, port.unwrap_or(route.listen.port()));
+        route.edge.clone_from(edge);
+        if !arguments.from.is_empty() {
+            route.from = all_sources(&arguments.from)?;
+        }
+    }
+    Ok(routes)
+}
+
+/// The one address that an edge may listen on.
+fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
+    let edges = || {
+        list.gateways
+            .iter()
+            .filter(|it| it.role == GatewayRole::Edge)
+    };
+    let Some(gateway) = edges().find(|it| it.gateway_id == edge) else {
+        let known: Vec<_> = edges().map(|it| &*it.gateway_id).collect();
+        let known = known.join(", ");
+        return Err(invalid(format!(
+            "no edge gateway {edge} has started: the edges are {known}"
+        )));
+    };
+    let sentence = match &*gateway.bounds {
+        [] => format!(
+            "{edge} takes no routes from the cluster: add [bounds] to its gateway.toml, and reload \
+             it"
+        ),
+        bounds => match (parse_network(&bounds[0]), bounds.len()) {
+            (Ok(it), 1)
+                if it.prefix_len() == it.max_prefix_len() && !it.addr().is_unspecified() =>
+            {
+                let (ip, port) = (it.addr(), None);
+                return Ok(Listen { ip, port });
+            }
+            _ => format!(
+                "name the address that the device connects to with --listen IP[:PORT]: {edge} may \
+                 listen on {}",
+                bounds.join(", ")
+            ),
+        },
+    };
+    Err(invalid(sentence))
+}
+
+fn listen(text: &str) -> Result<Listen, String> {
+    match text.trim().parse() {
+        Ok(ip) => Ok(Listen { ip, port: None }),
+        Err(_) => values::listen(text).map(Listen::from),
+    }
+}
+
+impl From<SocketAddr> for Listen {
+    fn from(address: SocketAddr) -> Self {
+        let (ip, port) = (address.ip(), Some(address.port()));
+        Self { ip, port }
+    }
+}
+
+/// A device that was moved with its routes.
+#[derive(Serialize)]
+struct MoveView {
+    #[serde(flatten)]
+    device: DeviceView,
+    routes: Vec<Route>,
+    rollout: Rollout,
+}
+
+impl Output for MoveView {
+    fn text(&self) -> String {
+        let lines = self.routes.iter().map(|route| {
+            let (name, edge, from) = (route.name(), &route.edge, route.from.join(" "));
+            format!("{name} is at {edge} {} from {from}\n", route.listen)
+        });
+        lines.chain([self.rollout.text()]).collect()
+    }
+}

@@ -1,0 +1,76 @@
+//! The examples with which every `--help` begins. They are in `examples.txt`: a line `[COMMAND]`,
+//! then its command lines and `#` comments. A command that only groups others and has no section
+//! shows the first example of its first three.
+
+use clap::Command;
+
+/// Puts the examples at the top of the help of every command.
+pub(crate) fn in_help(root: Command) -> Command {
+    attach(root, "", &|command, text| command.before_help(text))
+}
+
+/// Puts them into the last section of every manual page, which has no place at its top.
+pub(crate) fn in_manual(root: Command) -> Command {
+    attach(root, "", &|command, text| command.after_help(text))
+}
+
+/// The lines of a command's own section; `path` is `route add`, or empty for the tool.
+pub(super) fn section(path: &str) -> impl Iterator<Item = &'static str> + use<> {
+    let section = EXAMPLES.split_once(&format!("\n[{path}]\n"));
+    let lines = section.map_or("", |(_, rest)| rest).lines();
+    lines.take_while(|line| !line.is_empty() && !line.starts_with('['))
+}
+
+/// The path of a command below another.
+pub(super) fn path_below(path: &str, name: &str) -> String {
+    format!("{path} {name}").trim_start().to_owned()
+}
+
+fn attach(command: Command, path: &str, put: &dyn Fn(Command, String) -> Command) -> Command {
+    let lines: Vec<_> = lines(&command, path).into_iter().map(wrapped).collect();
+    let heading = if lines.len() == 1 {
+        "Example"
+    } else {
+        "Examples"
+    };
+    put(command, format!("{heading}:\n{}", lines.join("\n"))).mut_subcommands(|below| {
+        let path = path_below(path, below.get_name());
+        attach(below, &path, put)
+    })
+}
+
+fn lines(command: &Command, path: &str) -> Vec<&'static str> {
+    let own: Vec<_> = section(path).collect();
+    if !own.is_empty() {
+        return own;
+    }
+    let first = |below: &Command| {
+        let lines = lines(below, &path_below(path, below.get_name()));
+        lines.into_iter().find(|line| !line.starts_with('#'))
+    };
+    command
+        .get_subcommands()
+        .take(3)
+        .filter_map(first)
+        .collect()
+}
+
+/// Indents a line, and continues it with `\` before the option that would not fit.
+fn wrapped(line: &str) -> String {
+    let mut options = line.split(" --");
+    let mut text = format!("  {}", options.next().unwrap_or_default());
+    for option in options {
+        let width = text.len() - text.rfind('\n').map_or(0, |at| at + 1);
+        text += match width + option.len() > COLUMNS_MAX - " -- \\".len() {
+            true => " \\\n    --",
+            false => " --",
+        };
+        text += option;
+    }
+    text
+}
+
+/// clap would break longer lines on a narrow terminal, without the `\`.
+const COLUMNS_MAX: usize = 80;
+
+pub(super) const EXAMPLES: &str = include_str!("examples.txt");

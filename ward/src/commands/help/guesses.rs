@@ -1,0 +1,165 @@
+//! What people guess, and what it is called in Ward. Names are separated by blanks.
+
+/// The command below which a name is guessed, the names, and the answer.
+pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
+    (
+        "",
+        "user users operator operators people role roles app apps whoami",
+        IDENTITIES,
+    ),
+    (
+        "",
+        "cert certs certificate certificates identities",
+        IDENTITIES,
+    ),
+    ("", "search find grep query message messages", SEARCH),
+    (
+        "",
+        "replay resend export",
+        "`ward archive --help` shows how to export or replay messages",
+    ),
+    ("", "log logs history readers", LOGS),
+    ("", "status health", "it is `ward cluster status`"),
+    ("", "add connect import", CONNECT),
+    (
+        "",
+        "server servers upstream",
+        "servers are called services: `ward service list`",
+    ),
+    ("", "start run", "`ward up` runs everything on this machine"),
+    ("", "invite", INVITE),
+    ("device", "add create new register connect import", CONNECT),
+    (
+        "device",
+        "remove delete rm del decommission unenroll deregister",
+        RETIRE,
+    ),
+    (
+        "device",
+        "disable block isolate quarantine stop disconnect",
+        CONTAIN,
+    ),
+    (
+        "device",
+        "enable unblock",
+        "`ward device describe ID` shows the order that contains it",
+    ),
+    ("device", "log logs history messages", SEARCH),
+    (
+        "route",
+        "delete rm del",
+        "`ward route remove DEVICE` removes a route; the device stays",
+    ),
+    (
+        "route",
+        "move",
+        "it is `ward device move ID --gateway EDGE`",
+    ),
+    (
+        "service",
+        "delete rm del",
+        "`ward service remove NAME` removes one that has no routes",
+    ),
+    ("identity", "add create new invite enroll", INVITE),
+    ("identity", "remove delete rm del disable", REVOKE),
+    ("identity", "show describe roles", IDENTITIES),
+    (
+        "identity",
+        "edit update grant set-role role",
+        "it is `ward identity set-roles`",
+    ),
+    ("archive", "search find grep query", SEARCH),
+    ("archive", "readers who", LOGS),
+    (
+        "archive",
+        "send resend",
+        "`ward archive replay --help` shows how; it asks before it sends",
+    ),
+    ("audit", "list show search log who reads", LOGS),
+    (
+        "gateway",
+        "list ls",
+        "`ward cluster status` lists the gateways",
+    ),
+];
+
+/// The same for options, without their `--`; `*` is every command.
+pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
+    ("*", "json format", "it is --output json"),
+    (
+        "archive list",
+        "last",
+        "it is --from, such as --from 'yesterday 14:00'",
+    ),
+    ("route list", "csv", "it is `ward route export`"),
+    ("route add", "upstream server to", SERVER),
+    ("route edit", "upstream server to", SERVER),
+    (
+        "route add",
+        "location vendor model serial",
+        "that is set by `ward device update ID`",
+    ),
+    (
+        "device update",
+        "gateway edge",
+        "it is `ward device move ID --gateway EDGE`",
+    ),
+    (
+        "device update",
+        "listen from service protocol",
+        "that is set by `ward route edit DEVICE`",
+    ),
+    ("device enroll", "listen from service protocol", CONNECT),
+];
+
+/// Names of commands that mean the same: the first that exists is suggested.
+pub(super) const SIMILAR_COMMANDS: [&str; 5] = [
+    "list ls all search find",
+    "show describe status get info view inspect cat print read",
+    "add create put new connect",
+    "edit update change modify set",
+    "import load upload",
+];
+
+/// The same for options.
+pub(super) const SIMILAR_OPTIONS: [&str; 15] = [
+    "from last since after start begin",
+    "to until before end",
+    "from source src ip device-ip",
+    "listen port address bind",
+    "upstream server host target address",
+    "edge gateway to",
+    "message type kind",
+    "state status",
+    "dry-run dryrun check test simulate preview",
+    "reason why case purpose",
+    "older-than age older max-age",
+    "software-version firmware software",
+    "location room ward",
+    "sort sort-by order order-by",
+    "as roles",
+];
+
+/// Commands, options and values that interrupt devices, remove a protection, or cannot be undone.
+pub(super) const DANGEROUS: &str = "revoke revoke-gateway retire contain isolate release \
+    allow-plaintext plain destroy disable set-minimum-version set-minimum seal remove delete \
+    restore replay drain approve reject --yes --force --forget --plaintext --include-orders \
+    --delete-backups --allow-older --restore --take-over --anew";
+
+const IDENTITIES: &str = "`ward identity list` shows people, applications and gateways, with \
+    their roles and certificates";
+const INVITE: &str = "`ward token create --role operator --id ID --as ROLE` invites a person";
+const REVOKE: &str = "`ward identity set-roles` gives a person fewer rights; `ward identity \
+    revoke` ends all access permanently, and asks first";
+const SEARCH: &str = "`ward archive list --device ID --from TIME --to TIME` finds messages, and \
+    `ward archive show` shows one";
+const LOGS: &str = "`ward audit readers device/ID` shows who read a device's messages, `ward audit \
+    tail` the latest records";
+const CONNECT: &str = "`ward route add` connects a device and enrols it, `ward route import` \
+    connects many; `ward device enroll` only enrols one";
+const RETIRE: &str = "`ward device retire ID` takes a device out of service: it asks first, and \
+    the archive stays; `ward route remove ID` removes only its route";
+const CONTAIN: &str = "`ward device contain --help` shows how to observe or cut off a device until \
+    it is released";
+const SERVER: &str = "a route leads to a --service, which has the server's address: `ward service \
+    list`";

@@ -1,0 +1,173 @@
+//! Adds to clap's usage errors what to write instead. A command or option that interrupts devices,
+//! or that cannot be undone, is never suggested because its name is similar.
+
+use std::ffi::OsString;
+
+use clap::Command;
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use super::examples::{path_below, section};
+use super::guesses::{COMMANDS, DANGEROUS, OPTIONS, SIMILAR_COMMANDS, SIMILAR_OPTIONS};
+use crate::commands::routes::values::FROM_REQUIRED;
+
+/// Adds tips to an error of the command line `args`; `root` is the tool's definition.
+pub(crate) fn with_hint(
+    mut error: clap::Error,
+    mut root: Command,
+    args: &[OsString],
+) -> clap::Error {
+    if !error.use_stderr() {
+        return error;
+    }
+    if error.kind() == ErrorKind::UnknownArgument
+        && let Some(problem) = wait_apart(args)
+    {
+        return root.error(ErrorKind::UnknownArgument, problem);
+    }
+    root.build();
+    let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    let [name, argument, value] = TYPED.map(context);
+    let typed = Typed::find(&root, args, &name);
+    let tip = match error.kind() {
+        ErrorKind::InvalidSubcommand => typed.command_tip(&name.to_lowercase()),
+        ErrorKind::UnknownArgument => typed.option_tip(&argument),
+        ErrorKind::MissingRequiredArgument | ErrorKind::InvalidValue => {
+            typed.value_tip(&argument, &value)
+        }
+        _ => return error,
+    };
+    for kind in SUGGESTIONS {
+        let suggested = error.get(kind).map(ToString::to_string).unwrap_or_default();
+        if tip.is_some() || suggested.split([' ', ',', '\'']).any(is_dangerous) {
+            error.remove(kind);
+        }
+    }
+    let has_suggestion = SUGGESTIONS.iter().any(|kind| error.get(*kind).is_some());
+    let tip = tip.or_else(|| (!has_suggestion).then(|| typed.general_tip(error.kind())));
+    if let Some(tip) = tip {
+        let tips = ContextValue::StyledStrs(vec![StyledStr::from(tip)]);
+        error.insert(ContextKind::Suggested, tips);
+    }
+    error
+}
+
+/// `--wait 5` leaves a stray argument 5, since the value of --wait is optional.
+pub(crate) fn wait_apart(args: &[OsString]) -> Option<String> {
+    let number = |arg: &OsString| arg.to_str().is_some_and(|arg| arg.parse::<u32>().is_ok());
+    let mut pairs = args.windows(2);
+    let apart = pairs.find(|pair| pair[0] == "--wait" && number(&pair[1]))?;
+    Some(format!("write --wait={} (with `=`)", apart[1].display()))
+}
+
+/// The command that was typed, as far as it exists.
+struct Typed<'a> {
+    /// Such as `route add`.
+    path: String,
+    command: &'a Command,
+}
+
+impl<'a> Typed<'a> {
+    /// Follows the arguments up to the name that is not a command.
+    fn find(root: &'a Command, args: &[OsString], unknown: &str) -> Self {
+        let (mut path, mut command) = (String::new(), root);
+        let mut args = args.iter().skip(1).map(|arg| arg.to_string_lossy());
+        while let Some(arg) = args.next() {
+            let option = arg
+                .strip_prefix("--")
+                .and_then(|it| find_option(command, it));
+            if option.is_some_and(|option| option.get_action().takes_values()) {
+                args.next();
+            } else if let Some(below) = command.find_subcommand(&*arg) {
+                (path, command) = (path_below(&path, below.get_name()), below);
+            } else if arg == unknown {
+                break;
+            }
+        }
+        Self { path, command }
+    }
+
+    fn command_tip(&self, name: &str) -> Option<String> {
+        self.listed_tip(&COMMANDS, name).or_else(|| {
+            let exists = |it: &&str| self.command.find_subcommand(it).is_some();
+            let meant = similar(&SIMILAR_COMMANDS, name).find(exists)?;
+            Some(format!("it is `ward {}`", path_below(&self.path, meant)))
+        })
+    }
+
+    fn option_tip(&self, argument: &str) -> Option<String> {
+        let name = argument.strip_prefix("--")?.split('=').next()?;
+        self.listed_tip(&OPTIONS, name).or_else(|| {
+            let exists = |it: &&str| find_option(self.command, it).is_some();
+            match similar(&SIMILAR_OPTIONS, name).find(exists) {
+                Some(meant) => Some(format!("it is --{meant}")),
+                // The option of a value that this command takes by its position.
+                None if ["device", "id", "name", "file", "key"].contains(&name) => {
+                    Some(self.general_tip(ErrorKind::UnknownArgument))
+                }
+                None => None,
+            }
+        })
+    }
+
+    /// For an argument that is missing, or whose value is not one of those that it takes.
+    fn value_tip(&self, argument: &str, value: &str) -> Option<String> {
+        let role = value.parse::<common::operator_role::OperatorRole>();
+        match (&*self.path, role) {
+            ("route add", _) if argument.contains("--from") => {
+                Some(format!("after --from, {FROM_REQUIRED}"))
+            }
+            ("token create", Ok(role)) => Some(format!("write --role operator --as {role}")),
+            _ => None,
+        }
+    }
+
+    /// The command's first example, or where its commands are listed.
+    fn general_tip(&self, kind: ErrorKind) -> String {
+        let example = section(&self.path).find(|line| !line.starts_with('#'));
+        match example.filter(|_| kind != ErrorKind::InvalidSubcommand) {
+            Some(example) => format!("for example: {example}"),
+            None => format!("`ward {}` has examples", path_below(&self.path, "--help")),
+        }
+    }
+
+    fn listed_tip(&self, table: &[(&str, &str, &str)], name: &str) -> Option<String> {
+        let found = table.iter().find(|(path, names, _)| {
+            (*path == "*" || *path == self.path) && names.split(' ').any(|it| it == name)
+        });
+        found.map(|(_, _, tip)| (*tip).to_owned())
+    }
+}
+
+fn find_option<'a>(command: &'a Command, name: &str) -> Option<&'a clap::Arg> {
+    command
+        .get_arguments()
+        .find(|it| it.get_long() == Some(name))
+}
+
+/// All names of the groups that have this one.
+fn similar<'a>(groups: &'a [&str], name: &'a str) -> impl Iterator<Item = &'a str> {
+    let groups = groups.iter().map(|group| group.split(' '));
+    groups
+        .filter(move |group| group.clone().any(|it| it == name))
+        .flatten()
+}
+
+pub(super) fn is_dangerous(name: &str) -> bool {
+    DANGEROUS.split(' ').any(|it| it == name)
+}
+
+/// Where clap has what was typed.
+const TYPED: [ContextKind; 3] = [
+    ContextKind::InvalidSubcommand,
+    ContextKind::InvalidArg,
+    ContextKind::InvalidValue,
+];
+
+/// Where it has its own suggestions.
+const SUGGESTIONS: [ContextKind; 4] = [
+    ContextKind::SuggestedSubcommand,
+    ContextKind::SuggestedArg,
+    ContextKind::SuggestedValue,
+    ContextKind::Suggested,
+];

@@ -1,0 +1,136 @@
+//! Every command has an example that can be typed, and wrong guesses get a safe answer.
+
+use std::ffi::OsString;
+
+use clap::Command;
+
+use super::examples::{EXAMPLES, path_below, section};
+use super::guesses::{COMMANDS, OPTIONS};
+use super::hints::is_dangerous;
+use crate::commands::Cli;
+
+/// Parses a line as a shell would, with values in place of the placeholders.
+fn parse(line: &str) -> Result<Cli, clap::Error> {
+    let line = line.replace("CA_SHA256", &"0".repeat(64));
+    let line = line.replace("SIGNATURE", "AAAA").replace("CODE", "AAAA");
+    let ids = ["OBJECT_ID", "IMPORT_ID", "BACKUP_ID"];
+    let line = ids
+        .iter()
+        .fold(line, |it, id| it.replace(id, &"0".repeat(32)));
+    let command = line.split(['<', '>']).next().unwrap();
+    let parts = command.split('\'').enumerate();
+    let args = parts.flat_map(|(index, part)| match index % 2 {
+        0 => part.split_whitespace().collect(),
+        _ => vec![part],
+    });
+    Cli::read(args.map(OsString::from))
+}
+
+/// Every command with its path.
+fn commands(command: &Command, path: &str) -> Vec<(String, Command)> {
+    let below = command.get_subcommands();
+    let below = below.flat_map(|it| commands(it, &path_below(path, it.get_name())));
+    below.chain([(path.to_owned(), command.clone())]).collect()
+}
+
+/// The tips of the error for a line.
+fn tips(line: &str) -> String {
+    let refusal = parse(line).unwrap_err().to_string();
+    let tips = refusal.lines().filter(|line| line.contains("tip: "));
+    tips.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn the_help_of_every_command_begins_with_its_example() {
+    for (path, _) in commands(&Cli::definition(), "") {
+        let help = parse(&format!("ward {path} --help"))
+            .unwrap_err()
+            .to_string();
+        let (examples, _) = help.split_once("\n\n").unwrap();
+        let is_example = examples.contains(&format!("\n  ward {path}"));
+        let remedy = format!("add [{path}] to examples.txt");
+        assert!(examples.starts_with("Example") && is_example, "{remedy}");
+        assert!(examples.lines().all(|it| it.len() <= 80), "{examples}");
+    }
+}
+
+#[test]
+fn every_example_can_be_typed() {
+    let examples = EXAMPLES.lines().filter(|line| line.starts_with("ward"));
+    let examples = examples.filter(|line| cfg!(feature = "demo") || *line != "ward demo");
+    let refused = examples.filter_map(|line| Some(format!("{line}: {}", parse(line).err()?)));
+    assert_eq!(refused.collect::<String>(), "");
+    assert_eq!(section("route show").count(), 1);
+}
+
+#[test]
+fn a_wrong_guess_is_answered_with_the_right_command() {
+    for (line, expected) in [
+        ("ward device remove mon-1", "`ward device retire ID`"),
+        (
+            "ward --data-dir route device delete x",
+            "`ward device retire",
+        ),
+        ("ward device add mon-1", "`ward route add`"),
+        ("ward device connect mon-1", "`ward route add`"),
+        ("ward device show mon-1", "`ward device describe`"),
+        ("ward device edit mon-1", "`ward device update`"),
+        ("ward device update mon-1 --gateway e", "`ward device move"),
+        ("ward route delete mon-1", "`ward route remove"),
+        ("ward route update mon-1", "`ward route edit`"),
+        ("ward route show --device mon-1", "ward route show mon-13"),
+        ("ward route add m --service s --listen 10.0.0.1:1", "`any`"),
+        ("ward route import f --check", "--dry-run"),
+        ("ward archive list --since 14:00", "--from"),
+        ("ward archive search", "`ward archive list"),
+        ("ward search", "`ward archive list"),
+        ("ward user list", "`ward identity list`"),
+        ("ward devices", "'device'"),
+        ("ward key ls", "`ward key list`"),
+        ("ward key list --json", "--output json"),
+        (
+            "ward token create --role viewer",
+            "--role operator --as viewer",
+        ),
+    ] {
+        assert!(tips(line).contains(expected), "{line}: {}", tips(line));
+    }
+}
+
+// Mutation: clap's own suggestions are left as they are.
+#[test]
+fn nothing_dangerous_is_suggested_for_its_similar_name() {
+    let mut lines: Vec<_> = [
+        "ward send",
+        "ward device renew mon-1",
+        "ward device reload",
+        "ward key deploy k",
+        "ward key destroy k --for 30d",
+        "ward device contain mon-1 --level remove",
+    ]
+    .map(String::from)
+    .into();
+    let all = commands(&Cli::definition(), "");
+    let dangerous = all.iter().filter(|(_, it)| is_dangerous(it.get_name()));
+    lines.extend(dangerous.map(|(path, _)| format!("ward {path}x")));
+    for line in lines {
+        let tips = tips(&line);
+        let mut quoted = tips.split('\'').skip(1).step_by(2);
+        assert!(!quoted.any(is_dangerous), "{line}: {tips}");
+    }
+    assert!(!tips("ward device remove mon-1").contains("revoke"));
+}
+
+#[test]
+fn the_commands_that_tips_name_exist() {
+    let all = commands(&Cli::definition(), "");
+    let exists = |path: &str| all.iter().any(|(known, _)| known == path);
+    for (path, _, tip) in COMMANDS.iter().chain(&OPTIONS) {
+        assert!(*path == "*" || exists(path), "{path}");
+        for named in tip.split('`').skip(1).step_by(2) {
+            let names = named.split(' ').skip(1).take(2);
+            let names: Vec<_> = names.filter(|name| !name.starts_with('-')).collect();
+            assert!(exists(&names.join(" ")), "{named}");
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! `ward identity list`.
+
+use std::time::Duration;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, ValueEnum};
+use kms_client::Client;
+use kms_client::model::{KnownIdentity, OperatorRole};
+use serde::Serialize;
+
+use super::{name, roles_text};
+use crate::duration::{self, approximate};
+use crate::error::Failure;
+use crate::listing::{self, count_line};
+use crate::output::{Format, Output, print};
+use crate::text::{Table, time};
+use crate::time::local;
+
+/// Which identities, in which order.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    /// Only those of this kind, or the people with this role.
+    #[arg(long, value_name = "ROLE", value_parser = kind_or_role())]
+    role: Option<String>,
+    /// Only those in this state.
+    #[arg(long, value_name = "STATE", value_parser = [ACTIVE, EXPIRED, REVOKED])]
+    state: Option<String>,
+    /// Only active ones whose certificate ends within this time: 12h, 30d.
+    #[arg(long, value_name = "TIME", value_parser = duration::span)]
+    ends_within: Option<Duration>,
+    /// Sort by this column; by age the oldest come first, by end the earliest.
+    #[arg(long, value_name = "COLUMN", value_enum)]
+    sort: Option<Order>,
+    /// Reverse the order.
+    #[arg(long)]
+    reverse: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Order {
+    Identity,
+    Roles,
+    State,
+    Age,
+    #[value(alias = "ends")]
+    End,
+}
+
+/// Prints the identities that match.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &ListArguments,
+) -> Result<(), Failure> {
+    let (known, now_ms) = (client.list_identities().await?, sys::clock::wall_ms());
+    let views = known.iter().map(|it| IdentityView::new(it, now_ms));
+    let mut identities: Vec<_> = views.filter(|it| arguments.matches(it)).collect();
+    let key = arguments.sort.map(|order| {
+        move |view: &IdentityView<'_>| match order {
+            Order::Identity => view.identity.clone(),
+            Order::Roles => roles_text(view.roles),
+            Order::State => view.state.to_owned(),
+            Order::Age => view.known.issued_ms.unwrap_or(u64::MAX).to_string(),
+            Order::End => view.known.not_after_ms.unwrap_or(u64::MAX).to_string(),
+        }
+    });
+    listing::sort(&mut identities, key, arguments.reverse);
+    let all = known.len();
+    print(format, &IdentityList { identities, all })
+}
+
+impl ListArguments {
+    fn matches(&self, view: &IdentityView<'_>) -> bool {
+        let has = |role: &str| view.role == role || view.roles.iter().any(|it| it.as_str() == role);
+        self.role.as_deref().is_none_or(has)
+            && self.state.as_deref().is_none_or(|it| it == view.state)
+            && (self.ends_within).is_none_or(|time| view.remaining.is_some_and(|it| it <= time))
+    }
+}
+
+fn kind_or_role() -> PossibleValuesParser {
+    let roles = OperatorRole::ALL.map(OperatorRole::as_str);
+    PossibleValuesParser::new(["operator", "app", "gateway"].into_iter().chain(roles))
+}
+
+/// An identity, as shown.
+#[derive(Serialize)]
+struct IdentityView<'a> {
+    identity: String,
+    role: &'static str,
+    id: &'a str,
+    /// Those of a person.
+    roles: &'a [OperatorRole],
+    state: &'static str,
+    /// Of its newest certificate; null where the cluster has no record of one.
+    issued: Option<String>,
+    expires: Option<String>,
+    #[serde(skip)]
+    known: &'a KnownIdentity,
+    #[serde(skip)]
+    age: Option<Duration>,
+    /// Until its certificate ends, while it is active.
+    #[serde(skip)]
+    remaining: Option<Duration>,
+}
+
+impl<'a> IdentityView<'a> {
+    fn new(known: &'a KnownIdentity, now_ms: u64) -> Self {
+        let (state, remaining) = match known.not_after_ms.map(|end| end.checked_sub(now_ms)) {
+            _ if known.revoked => (REVOKED, None),
+            Some(None) => (EXPIRED, None),
+            remaining_ms => (ACTIVE, remaining_ms.flatten().map(Duration::from_millis)),
+        };
+        let since = |ms| Duration::from_millis(now_ms.saturating_sub(ms));
+        Self {
+            identity: name(known),
+            role: known.role.as_str(),
+            id: &known.id,
+            roles: &known.operator_roles,
+            state,
+            issued: known.issued_ms.map(time),
+            expires: known.not_after_ms.map(time),
+            known,
+            age: known.issued_ms.map(since),
+            remaining,
+        }
+    }
+}
+
+/// Identities, as shown: one JSON array.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct IdentityList<'a> {
+    identities: Vec<IdentityView<'a>>,
+    #[serde(skip)]
+    all: usize,
+}
+
+impl Output for IdentityList<'_> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["IDENTITY", "ROLES", "STATE", "CERTIFICATE AGE", "ENDS"]);
+        for view in &self.identities {
+            let end = view.known.not_after_ms.map(local).unwrap_or_default();
+            table.row([
+                view.identity.clone(),
+                roles_text(view.roles),
+                view.state.to_owned(),
+                view.age.map(approximate).unwrap_or_default(),
+                match view.remaining {
+                    Some(remaining) => format!("{end} (in {})", approximate(remaining)),
+                    None => end,
+                },
+            ]);
+        }
+        table.text() + &count_line(self.identities.len(), self.all, "identity")
+    }
+}
+
+const ACTIVE: &str = "active";
+const EXPIRED: &str = "expired";
+const REVOKED: &str = "revoked";

@@ -1,0 +1,170 @@
+//! `ward identity …`: the people, applications and gateways that have joined the cluster.
+
+mod list;
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args, Subcommand};
+use common::identity::Role;
+use kms_client::Client;
+use kms_client::model::{KnownIdentity, OperatorRole};
+use kms_server::nearest::nearest;
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::confirm;
+use crate::commands::gateways::revoke::{self, RevokeGatewayArguments};
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+
+/// What to do with identities.
+#[derive(Debug, Subcommand)]
+pub(crate) enum IdentityVerb {
+    /// List people, applications and gateways, with roles and the age and end of certificates.
+    List(list::ListArguments),
+    /// Replace the roles of a person; in force for their next request.
+    SetRoles(RolesArguments),
+    /// Revoke a person, application or gateway: its certificates are refused permanently.
+    ///
+    /// Asks for confirmation at a terminal. A new token lets its id join again.
+    Revoke(RevokeArguments),
+}
+
+/// Whose roles, and which.
+#[derive(Args, Debug)]
+pub(crate) struct RolesArguments {
+    /// The person, as `ward identity list` shows it.
+    #[arg(value_name = "operator:ID", value_parser = operator_id)]
+    id: String,
+    /// All roles that the person has from now on.
+    #[arg(value_name = "ROLE", required = true, value_delimiter = ',', value_parser = role())]
+    roles: Vec<OperatorRole>,
+}
+
+/// Whom to revoke.
+#[derive(Args, Debug)]
+pub(crate) struct RevokeArguments {
+    /// operator:ID, app:ID or gateway:ID, as `ward identity list` shows it.
+    #[arg(value_name = "ROLE:ID", value_parser = revocable)]
+    identity: (Role, String),
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+}
+
+/// Does what was typed after `ward identity`.
+pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<(), Failure> {
+    let client = client(global)?;
+    match verb {
+        IdentityVerb::List(arguments) => list::run(&client, global.format(), &arguments).await,
+        IdentityVerb::SetRoles(RolesArguments { id, mut roles }) => {
+            check_known(&client, Role::Operator, &id).await?;
+            roles.sort();
+            roles.dedup();
+            client.set_operator_roles(&id, &roles).await?;
+            let identity = format!("operator:{id}");
+            print(global.format(), &RolesView { identity, roles })
+        }
+        IdentityVerb::Revoke(RevokeArguments { identity, yes }) => {
+            let (role, id) = identity;
+            check_known(&client, role, &id).await?;
+            let identity = format!("{}:{id}", role.as_str());
+            if role == Role::Gateway {
+                revoke::run(global, &RevokeGatewayArguments { id, yes }).await?;
+            } else {
+                if !yes {
+                    confirm::confirm_identity(&identity)?;
+                }
+                client.revoke_identity(role, &id).await?;
+            }
+            let state = "revoked";
+            print(global.format(), &RevokedView { identity, state })
+        }
+    }
+}
+
+/// Fails for a mistyped name, with the most similar one. Without permission to list identities,
+/// the cluster's own check applies.
+async fn check_known(client: &Client, role: Role, id: &str) -> Result<(), Failure> {
+    let known = match client.list_identities().await {
+        Ok(known) => known,
+        Err(error) if error.reason().may_pass() => return Err(error.into()),
+        Err(_) => return Ok(()),
+    };
+    let typed = format!("{}:{id}", role.as_str());
+    let names: Vec<_> = known.iter().map(name).collect();
+    let meant = match nearest(&typed, names.iter().map(String::as_str)) {
+        _ if names.contains(&typed) => return Ok(()),
+        Some(meant) => format!("; did you mean {meant}?"),
+        None => String::new(),
+    };
+    let sentence = format!("there is no {typed}: `ward identity list` shows who has joined{meant}");
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+/// As it is typed: `app:portal`.
+fn name(identity: &KnownIdentity) -> String {
+    format!("{}:{}", identity.role.as_str(), identity.id)
+}
+
+/// Reads a role of a person; `--help` shows what each is for.
+pub(super) fn role() -> impl TypedValueParser<Value = OperatorRole> {
+    let described = |role: OperatorRole| {
+        PossibleValue::new(role.as_str()).help(match role {
+            OperatorRole::Viewer => "sees devices, routes, keys and the cluster",
+            OperatorRole::ClinicalEngineer => "connects and retires devices, reads what they sent",
+            OperatorRole::Security => "contains devices, revokes identities, reads audit logs",
+            OperatorRole::Auditor => "reads audit logs, policies and identities",
+            OperatorRole::Administrator => "may do everything",
+        })
+    };
+    PossibleValuesParser::new(OperatorRole::ALL.map(described)).try_map(|name| name.parse())
+}
+
+/// Roles in one line.
+pub(super) fn roles_text(roles: &[OperatorRole]) -> String {
+    Vec::from_iter(roles.iter().map(|role| role.as_str())).join(", ")
+}
+
+fn operator_id(text: &str) -> Result<String, &'static str> {
+    match text.split_once(':') {
+        Some(("operator", id)) => Ok(id.to_owned()),
+        None => Ok(text.to_owned()),
+        Some(_) => Err("only people have roles: write operator:ID; policies decide for the others"),
+    }
+}
+
+fn revocable(text: &str) -> Result<(Role, String), &'static str> {
+    match text.split_once(':') {
+        Some(("operator", id)) => Ok((Role::Operator, id.to_owned())),
+        Some(("app", id)) => Ok((Role::App, id.to_owned())),
+        Some(("gateway", id)) => Ok((Role::Gateway, id.to_owned())),
+        Some(("device", _)) => Err("devices have their own commands: `ward device --help`"),
+        Some(("node", _)) => Err("nodes have their own commands: `ward node --help`"),
+        _ => Err("write operator:ID, app:ID or gateway:ID, as `ward identity list` shows it"),
+    }
+}
+
+#[derive(Serialize)]
+struct RolesView {
+    identity: String,
+    roles: Vec<OperatorRole>,
+}
+
+impl Output for RolesView {
+    fn text(&self) -> String {
+        format!("{} is now: {}\n", self.identity, roles_text(&self.roles))
+    }
+}
+
+#[derive(Serialize)]
+struct RevokedView {
+    identity: String,
+    state: &'static str,
+}
+
+impl Output for RevokedView {
+    fn text(&self) -> String {
+        format!("{} is revoked: its requests are refused\n", self.identity)
+    }
+}

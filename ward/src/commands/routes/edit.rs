@@ -1,0 +1,235 @@
+//! `ward route add`, `edit` and `remove`.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use clap::{ArgGroup, Args};
+use common::route::Route;
+use kms_client::model::EntryStatus;
+
+use super::fields::Field;
+use super::lookup::{self, invalid};
+use super::outcome::{Edit, Editor, Entry};
+use super::rollout::WaitArgument;
+use super::values;
+use crate::error::{Failure, Reason};
+
+/// A new route.
+#[derive(Args, Debug)]
+pub(crate) struct AddArguments {
+    /// The device's id: 1 to 64 of a-z 0-9 - . _
+    #[arg(value_name = "DEVICE", value_parser = values::device)]
+    device: String,
+    /// The service that it sends to, as `ward service list` shows it.
+    #[arg(long, value_name = "SERVICE", value_parser = values::name)]
+    service: String,
+    /// The address at the edge gateway that the device connects to.
+    #[arg(long, value_name = "IP:PORT", value_parser = values::listen)]
+    listen: SocketAddr,
+    /// The device's own address or network, which says whose connection it is; may be repeated.
+    /// With `any`, everybody who reaches the listener passes for the device.
+    #[arg(long, value_name = "IP|any", required = true, value_parser = sources)]
+    from: Vec<String>,
+    #[command(flatten)]
+    options: RouteOptions,
+    #[command(flatten)]
+    wait: WaitArgument,
+}
+
+/// The fields that `add` and `edit` both leave optional.
+#[derive(Args, Debug)]
+struct RouteOptions {
+    /// The edge gateway that listens for it; needed where there are several.
+    #[arg(long, value_name = "EDGE", value_parser = values::name)]
+    edge: Option<String>,
+    /// hl7, dicom, mqtt, astm, http, tls or tcp [default: that of the service].
+    #[arg(long, value_name = "PROTOCOL", value_parser = values::protocol)]
+    protocol: Option<String>,
+    /// A `[route_profile.NAME]` of the edge's gateway.toml: TLS, plain text, proxies.
+    #[arg(long, value_name = "NAME", value_parser = values::profile)]
+    profile: Option<String>,
+    /// What the device may send, such as 'hl7=ORU^R01,ADT^*'; may be repeated. The rules are hl7,
+    /// calling_ae, called_ae, sop_classes, mqtt_publish, mqtt_subscribe and http.
+    #[arg(long, value_name = "RULE=VALUES", value_parser = values::allow)]
+    allow: Vec<(String, Vec<String>)>,
+    /// KiB that are kept for a failure of the network between the gateways [default: 1024 for hl7
+    /// and dicom].
+    #[arg(long, value_name = "KIB")]
+    replay_kib: Option<u16>,
+    /// How long the device may be silent before its connection is reset [default: 7200].
+    #[arg(long, value_name = "SECONDS")]
+    tcp_user_timeout_seconds: Option<u64>,
+}
+
+/// Which route.
+#[derive(Args, Debug)]
+pub(crate) struct RouteName {
+    /// The device's id.
+    #[arg(value_name = "DEVICE", value_parser = values::device)]
+    pub(super) device: String,
+    /// Which of its routes, if it has several.
+    #[arg(long, value_name = "SERVICE", value_parser = values::name)]
+    pub(super) service: Option<String>,
+}
+
+/// Which route, and what changes.
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("change").required(true).multiple(true).args([
+    "listen", "from", "new_service", "edge", "protocol", "profile", "allow", "replay_kib",
+    "tcp_user_timeout_seconds", "unset",
+]))]
+pub(crate) struct EditArguments {
+    #[command(flatten)]
+    route: RouteName,
+    /// The address at the edge gateway that the device connects to.
+    #[arg(long, value_name = "IP:PORT", value_parser = values::listen)]
+    listen: Option<SocketAddr>,
+    /// The device's own address or network, or `any`; may be repeated. Replaces the former ones.
+    #[arg(long, value_name = "IP|any", value_parser = sources)]
+    from: Vec<String>,
+    /// Let the route lead to this service instead.
+    #[arg(long, value_name = "SERVICE", value_parser = values::name)]
+    new_service: Option<String>,
+    #[command(flatten)]
+    options: RouteOptions,
+    /// Remove an option: profile, allow_hl7 or another rule, replay_kib, tcp_user_timeout_seconds.
+    #[arg(long, value_name = "OPTION", value_parser = option)]
+    unset: Vec<Field>,
+    /// Only if it still has this revision, which `ward route show` prints.
+    #[arg(long, value_name = "N")]
+    revision: Option<u64>,
+    #[command(flatten)]
+    wait: WaitArgument,
+}
+
+/// Which route to remove.
+#[derive(Args, Debug)]
+pub(crate) struct RemoveArguments {
+    #[command(flatten)]
+    route: RouteName,
+    #[command(flatten)]
+    wait: WaitArgument,
+}
+
+/// Adds a route; one that exists with the same fields is left as it is.
+pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<(), Failure> {
+    let (device, service) = (&arguments.device, &arguments.service);
+    let list = editor.client.list_routes(Some(device)).await?;
+    let edge = match &arguments.options.edge {
+        Some(edge) => Ok(edge.clone()),
+        None => lookup::default_edge(&list, device),
+    };
+    let mut route = Route {
+        device: device.clone(),
+        service: service.clone(),
+        protocol: (lookup::service(&list, service).map_err(invalid)?.0.protocol).clone(),
+        edge: edge.map_err(|problem| invalid(problem).of("--edge is missing"))?,
+        listen: arguments.listen,
+        from: all_sources(&arguments.from)?,
+        profile: None,
+        allow: BTreeMap::new(),
+        replay_kib: None,
+        tcp_user_timeout_seconds: None,
+    };
+    arguments.options.apply_to(&mut route);
+    let existing = lookup::route(&list, device, Some(service)).ok();
+    let edit = Edit::route(existing.map(|(route, _)| route), route);
+    if let Some(fields) = edit.changed_fields() {
+        return Err(invalid(format!(
+            "{device} has a route to {service} already, and this one differs ({fields}): change \
+             it with `ward route edit {device} --service {service}`"
+        )));
+    }
+    editor.apply(&list, edit, arguments.wait).await
+}
+
+/// Changes the fields that were given.
+pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Result<(), Failure> {
+    let RouteName { device, service } = &arguments.route;
+    let list = editor.client.list_routes(Some(device)).await?;
+    let (before, status) = lookup::route(&list, device, service.as_deref())?;
+    check_revision(status, arguments.revision)?;
+    let mut route = before.clone();
+    for option in arguments.unset {
+        option.set(&mut route, "").map_err(invalid)?;
+    }
+    if let Some(name) = arguments.new_service.filter(|it| *it != before.service) {
+        if lookup::route(&list, device, Some(&name)).is_ok() {
+            return Err(invalid(format!(
+                "{device} has a route to {name} already: remove one of the two"
+            )));
+        }
+        let (service, _) = lookup::service(&list, &name).map_err(invalid)?;
+        (route.service, route.protocol) = (name, service.protocol.clone());
+    }
+    route.listen = arguments.listen.unwrap_or(route.listen);
+    if !arguments.from.is_empty() {
+        route.from = all_sources(&arguments.from)?;
+    }
+    arguments.options.apply_to(&mut route);
+    let edit = Edit::route(Some(before), route);
+    editor.apply(&list, edit, arguments.wait).await
+}
+
+/// Removes a route; its device stays enrolled.
+pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> Result<(), Failure> {
+    let RouteName { device, service } = &arguments.route;
+    let list = editor.client.list_routes(Some(device)).await?;
+    let (route, _) = lookup::route(&list, device, service.as_deref())?;
+    let removal = Edit::removal(Entry::Route(route.clone()));
+    editor.apply(&list, removal, arguments.wait).await
+}
+
+/// Fails if the entry has changed since the operator saw it.
+pub(super) fn check_revision(status: &EntryStatus, expected: Option<u64>) -> Result<(), Failure> {
+    let Some(expected) = expected.filter(|it| *it != status.revision) else {
+        return Ok(());
+    };
+    let sentence = format!(
+        "it has revision {}, not {expected}: {} changed it at {}; nothing was stored: look at it \
+         with `show`, then repeat the command",
+        status.revision,
+        crate::text::identity(&status.changed_by),
+        crate::time::local(status.changed_ms)
+    );
+    Err(Failure::new(Reason::CONFLICT, sentence))
+}
+
+impl RouteOptions {
+    fn apply_to(self, route: &mut Route) {
+        let mut rules = BTreeMap::<_, Vec<_>>::new();
+        for (rule, values) in self.allow {
+            rules.entry(rule).or_default().extend(values);
+        }
+        route.allow.extend(rules);
+        if let Some(edge) = self.edge {
+            route.edge = edge;
+        }
+        if let Some(protocol) = self.protocol {
+            route.protocol = protocol;
+        }
+        route.profile = self.profile.or(route.profile.take());
+        route.replay_kib = self.replay_kib.or(route.replay_kib);
+        let timeout = &mut route.tcp_user_timeout_seconds;
+        *timeout = self.tcp_user_timeout_seconds.or(*timeout);
+    }
+}
+
+/// The value of one `--from`.
+pub(crate) fn sources(text: &str) -> Result<String, String> {
+    Ok(values::from(text)?.join(" "))
+}
+
+/// The values of all `--from`.
+pub(crate) fn all_sources(typed: &[String]) -> Result<Vec<String>, Failure> {
+    values::from(&typed.join(" ")).map_err(|problem| invalid(problem).of("--from"))
+}
+
+fn option(text: &str) -> Result<Field, String> {
+    let name = text.replace(['-', '.'], "_");
+    let found = Field::options().find(|it| it.to_string() == name);
+    found.ok_or_else(|| {
+        let names: Vec<_> = Field::options().map(|it| it.to_string()).collect();
+        format!("write one of {}", names.join(", "))
+    })
+}

@@ -1,0 +1,163 @@
+//! The columns of a file of routes, and the route that a row describes.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use common::route::Route;
+use kms_server::nearest::nearest;
+
+use crate::commands::routes::fields::Field;
+use crate::commands::routes::values;
+use crate::spreadsheet::{Row, conversions};
+
+/// Where each field is in a row.
+pub(super) struct Columns {
+    fields: Vec<(Field, usize)>,
+    upstream: Option<usize>,
+    /// How many cells the header has.
+    width: usize,
+    /// The names of the columns that are not read.
+    pub(super) ignored: Vec<String>,
+}
+
+/// What a row says.
+pub(super) struct ParsedRow {
+    /// Fields that are missing or wrong are empty.
+    pub(super) route: Route,
+    pub(super) upstream: Option<String>,
+    pub(super) errors: Vec<String>,
+}
+
+impl Columns {
+    /// Whether a cell of a header names a column that is read.
+    pub(super) fn is_known(cell: &str) -> bool {
+        let name = column_name(cell);
+        name == UPSTREAM || Field::all().any(|field| field.to_string() == name)
+    }
+
+    /// Reads a header.
+    pub(super) fn of(header: &Row) -> Result<Self, String> {
+        let names: Vec<_> = header.cells.iter().map(|it| column_name(it)).collect();
+        let line = header.line;
+        let position = |name: &str| {
+            let mut found = (0..names.len()).filter(|index| names[*index] == name);
+            match (found.next(), found.next()) {
+                (first, None) => Ok(first),
+                (_, Some(_)) => Err(format!(
+                    "line {line} has two columns for {name}: remove one"
+                )),
+            }
+        };
+        let (mut fields, mut missing) = (Vec::new(), Vec::new());
+        for field in Field::all() {
+            match position(&field.to_string())? {
+                Some(index) => fields.push((field, index)),
+                None if REQUIRED.contains(&field) => missing.push(field.to_string()),
+                None => {}
+            }
+        }
+        if !missing.is_empty() {
+            let missing = missing.join(", ");
+            return Err(format!("line {line} has no column {missing}: {HEADER}"));
+        }
+        let named = header.cells.iter().filter(|cell| !cell.is_empty());
+        let unknown = named.filter(|cell| !Self::is_known(cell));
+        Ok(Self {
+            fields,
+            upstream: position(UPSTREAM)?,
+            width: names.len(),
+            ignored: unknown.map(|cell| with_suggestion(cell)).collect(),
+        })
+    }
+
+    /// Whether the file has a column for this field.
+    pub(super) fn has(&self, field: Field) -> bool {
+        self.fields.iter().any(|(known, _)| *known == field)
+    }
+
+    /// Reads a row, with all its errors.
+    pub(super) fn parse(&self, row: &Row) -> ParsedRow {
+        let cell = |index: usize| row.cells.get(index).map_or("", String::as_str);
+        let (mut route, mut errors) = (empty_route(), Vec::new());
+        if row.cells.iter().skip(self.width).any(|it| !it.is_empty()) {
+            errors.push(
+                "the row has more cells than the header: put a value that has the separator in \
+                 quotation marks"
+                    .to_owned(),
+            );
+        }
+        for (field, index) in &self.fields {
+            errors.extend(set(*field, &mut route, cell(*index)).err());
+        }
+        let upstream = self.upstream.map(cell).filter(|text| !text.is_empty());
+        let upstream = upstream.and_then(|text| {
+            let refused = |problem| errors.push(format!("upstream `{text}`: {problem}"));
+            values::upstream(text).map_err(refused).ok()
+        });
+        ParsedRow {
+            route,
+            upstream,
+            errors,
+        }
+    }
+}
+
+fn set(field: Field, route: &mut Route, text: &str) -> Result<(), String> {
+    let is_id = [Field::Device, Field::Edge, Field::Service].contains(&field);
+    let is_address = [Field::Listen, Field::From].contains(&field);
+    let problem = match text {
+        "" if field == Field::From => {
+            return Err(format!("from is empty: {}", values::FROM_REQUIRED));
+        }
+        "" if REQUIRED.contains(&field) => return Err(format!("{field} is empty")),
+        "" => None,
+        // A date such as 2026-03-01 would be a valid id.
+        _ if is_id => conversions::of_id(text).or_else(|| field.set(route, text).err()),
+        _ => field.set(route, text).err().map(|problem| {
+            let converted = conversions::of_address(text).filter(|_| is_address);
+            converted.unwrap_or(problem)
+        }),
+    };
+    problem.map_or(Ok(()), |it| Err(format!("{field} `{text}`: {it}")))
+}
+
+fn empty_route() -> Route {
+    Route {
+        device: String::new(),
+        service: String::new(),
+        protocol: String::new(),
+        edge: String::new(),
+        listen: SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
+        from: Vec::new(),
+        profile: None,
+        allow: [].into(),
+        replay_kib: None,
+        tcp_user_timeout_seconds: None,
+    }
+}
+
+/// `Device ID` is `device`, `Allow HL7` is `allow_hl7`.
+fn column_name(cell: &str) -> String {
+    let cell = cell.to_lowercase();
+    let parts = cell.split(|c: char| !c.is_alphanumeric());
+    let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
+    match parts.join("_") {
+        name if name == "device_id" => "device".to_owned(),
+        name => name,
+    }
+}
+
+/// A mistyped option must not be overlooked among the columns that are ignored on purpose.
+fn with_suggestion(cell: &str) -> String {
+    let known: Vec<_> = Field::all().map(|field| field.to_string()).collect();
+    let name = column_name(cell);
+    match nearest(&name, known.iter().map(String::as_str)) {
+        Some(meant) => format!("{cell} (did you mean {meant}?)"),
+        None if name.starts_with("allow") => format!("{cell} (rules are named like allow_hl7)"),
+        None => cell.to_owned(),
+    }
+}
+
+/// What a header must be.
+pub(super) const HEADER: &str = "the header is device,protocol,edge,listen,from,service";
+const REQUIRED: [Field; 4] = [Field::Device, Field::Listen, Field::From, Field::Service];
+const UPSTREAM: &str = "upstream";

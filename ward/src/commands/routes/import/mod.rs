@@ -1,0 +1,129 @@
+//! `ward route import`: reads a file, compares it with the cluster, lets the cluster check the
+//! changes, and stores all of them or none.
+
+mod columns;
+mod plan;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use common::route::CHANGE_ENTRIES_MAX;
+use kms_client::Client;
+
+use self::columns::{Columns, HEADER};
+use self::plan::Plan;
+use self::report::ImportView;
+use super::lookup::invalid;
+use super::rollout::{Change, WaitArgument};
+use crate::error::Failure;
+use crate::output::{Format, print, print_note};
+use crate::spreadsheet::{self, Row, Sheet};
+use crate::text::counted;
+
+/// Which file.
+#[derive(Args, Debug)]
+pub(crate) struct ImportArguments {
+    /// The CSV file, as a spreadsheet saves it; - for standard input.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Show what is new, what differs and what is wrong, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    wait: WaitArgument,
+}
+
+/// Imports the file; fails if any row is wrong, also in a dry run.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &ImportArguments,
+) -> Result<(), Failure> {
+    let in_file = |problem| invalid(problem).of(arguments.file.display());
+    let (columns, rows) = table(&spreadsheet::read(&arguments.file)?).map_err(in_file)?;
+    if !columns.ignored.is_empty() {
+        let ignored = columns.ignored.join(", ");
+        print_note(format_args!("these columns are ignored: {ignored}"));
+    }
+    let before = &client.list_routes(None).await?;
+    let mut plan = Plan::new(before, &columns, &rows);
+    let new_devices = check(client, &mut plan).await?;
+    warn_of_numbers(&new_devices);
+    let errors = errors(&plan);
+    if errors.is_some() || arguments.dry_run {
+        print(format, &ImportView::new(&plan, &new_devices, None))?;
+        if errors.is_none() {
+            print_note("nothing was changed: repeat it without --dry-run");
+        }
+        return errors.map(in_file).map_or(Ok(()), Err);
+    }
+    let change = Change {
+        before,
+        device: None,
+        changes: plan.changes(),
+        unchanged: plan.unchanged(),
+    };
+    let rollout = change.roll_out(client, arguments.wait).await?;
+    let view = ImportView::new(&plan, &new_devices, Some(&rollout));
+    print(format, &view)?;
+    rollout.into_result()
+}
+
+fn table(text: &str) -> Result<(Columns, Vec<Row>), String> {
+    let sheet = Sheet::find(text, Columns::is_known)?;
+    let sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
+    let columns = Columns::of(&sheet.header)?;
+    match sheet.rows.is_empty() {
+        true => Err("there is no row below the header".to_owned()),
+        false => Ok((columns, sheet.rows)),
+    }
+}
+
+/// Adds what the cluster would refuse to the plan; returns the devices that it would enrol.
+async fn check(client: &Client, plan: &mut Plan) -> Result<Vec<String>, Failure> {
+    if plan.changes().move_devices {
+        plan.refuse_hidden_moves(&client.list_devices().await?);
+    }
+    let changes = plan.changes();
+    match changes.routes.len() + changes.services.len() {
+        0 => Ok(Vec::new()),
+        1..=CHANGE_ENTRIES_MAX => {
+            let checked = client.check_routes(&changes).await?;
+            plan.add_errors(checked.errors);
+            Ok(checked.new_devices)
+        }
+        count => Err(invalid(format!(
+            "the file has {count} changes, and one import may have {CHANGE_ENTRIES_MAX}: split it"
+        ))),
+    }
+}
+
+/// The sentence for a plan with errors.
+fn errors(plan: &Plan) -> Option<String> {
+    let lines = plan.rows.iter().map(|row| (row.line, &row.errors));
+    let in_rows =
+        lines.flat_map(|(line, all)| all.iter().map(move |it| format!("line {line}: {it}")));
+    let mut errors = in_rows.chain(plan.other_errors.iter().cloned());
+    let first = errors.next()?;
+    Some(match errors.count() as u64 {
+        0 => format!("nothing was changed: {first}"),
+        more => format!(
+            "nothing was changed: {}, the first is {first}",
+            counted(more + 1, "error")
+        ),
+    })
+}
+
+/// An id of digits is valid, but may be what a spreadsheet has left of another.
+fn warn_of_numbers(new_devices: &[String]) {
+    let is_number = |id: &&String| id.bytes().all(|byte| byte.is_ascii_digit());
+    if let Some(id) = new_devices.iter().find(is_number) {
+        print_note(format_args!(
+            "warning: check the ids that are numbers, such as {id}: spreadsheets drop leading \
+             zeros, and store dates as numbers"
+        ));
+    }
+}

@@ -1,0 +1,235 @@
+//! Compares the rows of a file with the routes of the cluster: what is new, differs, or is wrong.
+
+use std::collections::BTreeMap;
+
+use common::route::{EntryError, EntryName, Route, Service};
+use kms_client::model::{Device, RouteChanges, RouteList};
+
+use super::columns::{Columns, ParsedRow};
+use crate::commands::routes::fields::{self, Difference, Field, Fields};
+use crate::commands::routes::lookup;
+use crate::spreadsheet::Row;
+
+/// What an import would do.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// In the order of the file.
+    pub(super) rows: Vec<PlannedRow>,
+    /// The services to add, each with the line that has its upstream first.
+    pub(super) services: BTreeMap<String, (usize, Service)>,
+    /// What the cluster refuses in entries that no row has.
+    pub(super) other_errors: Vec<String>,
+}
+
+/// What it would do with one row.
+pub(super) struct PlannedRow {
+    pub(super) line: usize,
+    pub(super) route: Route,
+    pub(super) comparison: Comparison,
+    pub(super) errors: Vec<String>,
+}
+
+/// How a row compares with the cluster and with the rows above it.
+pub(super) enum Comparison {
+    New,
+    Differs(Vec<Difference>),
+    Unchanged,
+    /// It is the same as the row in this line.
+    Repeats(usize),
+}
+
+impl Plan {
+    /// Plans all rows.
+    pub(super) fn new(list: &RouteList, columns: &Columns, rows: &[Row]) -> Self {
+        let mut plan = Self::default();
+        let mut parsed: Vec<_> = rows.iter().map(|it| (it.line, columns.parse(it))).collect();
+        // A service's upstream may be in any one of its rows.
+        for (line, row) in &mut parsed {
+            row.errors.extend(plan.add_service(list, *line, row).err());
+        }
+        let stored = list.routes.iter().map(|(route, _)| (route.name(), route));
+        let stored: BTreeMap<_, _> = stored.collect();
+        let mut first_rows = BTreeMap::new();
+        for (line, mut row) in parsed {
+            row.errors.extend(plan.complete(list, &mut row.route));
+            let name = row.route.name();
+            let mut planned = PlannedRow::new(line, row, columns, stored.get(&name).copied());
+            if planned.errors.is_empty() {
+                let first = *first_rows.entry(name).or_insert(plan.rows.len());
+                if let Some(first) = plan.rows.get(first) {
+                    planned.compare_with(first);
+                }
+            }
+            plan.rows.push(planned);
+        }
+        plan
+    }
+
+    /// Plans the service of a row that has an upstream. An existing service is never changed.
+    fn add_service(
+        &mut self,
+        list: &RouteList,
+        line: usize,
+        row: &ParsedRow,
+    ) -> Result<(), String> {
+        let (name, protocol) = (&row.route.service, &row.route.protocol);
+        let Some(upstream) = row.upstream.as_ref().filter(|_| !name.is_empty()) else {
+            return Ok(());
+        };
+        let stored = list.services.iter().find(|it| it.0.name == *name);
+        match (stored, self.services.get(name)) {
+            (Some((known, _)), _) | (_, Some((_, known))) if known.upstream == *upstream => Ok(()),
+            (Some((known, _)), _) => Err(format!(
+                "service {name} has the upstream {}, not {upstream}: an import changes no service; \
+                 use `ward service edit {name}`",
+                known.upstream
+            )),
+            (None, Some((first, known))) => Err(format!(
+                "line {first} has the upstream {} for service {name}, not {upstream}",
+                known.upstream
+            )),
+            (None, None) if protocol.is_empty() => {
+                Err(format!("the new service {name} needs a protocol"))
+            }
+            (None, None) => {
+                let service = Service {
+                    name: name.clone(),
+                    protocol: protocol.clone(),
+                    upstream: upstream.clone(),
+                    cores: Vec::new(),
+                    profile: None,
+                    tcp_user_timeout_seconds: None,
+                };
+                self.services.insert(name.clone(), (line, service));
+                Ok(())
+            }
+        }
+    }
+
+    /// Fills in the protocol and the edge where their cells are empty; returns the errors.
+    fn complete(&self, list: &RouteList, route: &mut Route) -> Vec<String> {
+        let mut errors = Vec::new();
+        if route.device.is_empty() || route.service.is_empty() {
+            return errors;
+        }
+        let service = match self.services.get(&route.service) {
+            Some((_, service)) => Ok(service),
+            None => lookup::service(list, &route.service).map(|(service, _)| service),
+        };
+        match service {
+            Ok(service) if route.protocol.is_empty() => route.protocol = service.protocol.clone(),
+            Ok(_) => {}
+            Err(problem) => errors.push(problem),
+        }
+        if route.edge.is_empty() {
+            match lookup::default_edge(list, &route.device) {
+                Ok(edge) => route.edge = edge,
+                Err(problem) => errors.push(problem),
+            }
+        }
+        errors
+    }
+
+    /// The changes of the rows that have no error.
+    pub(super) fn changes(&self) -> RouteChanges {
+        let rows = self.rows.iter().filter(|row| row.is_change());
+        RouteChanges {
+            routes: rows.map(|row| row.route.clone()).collect(),
+            services: self.services.values().map(|it| it.1.clone()).collect(),
+            move_devices: self.rows.iter().any(PlannedRow::moves_device),
+            ..RouteChanges::default()
+        }
+    }
+
+    /// A change that moves one device may move all. So this refuses the rows that would move a
+    /// device although no difference shows it.
+    pub(super) fn refuse_hidden_moves(&mut self, devices: &[Device]) {
+        let assigned = devices.iter();
+        let assigned = assigned.filter_map(|it| Some((&it.id, it.gateway.as_ref()?)));
+        let mut assigned: BTreeMap<_, _> = assigned.collect();
+        for row in self.rows.iter().filter(|row| row.moves_device()) {
+            assigned.remove(&row.route.device);
+        }
+        for row in self.rows.iter_mut().filter(|row| row.is_change()) {
+            let Route { device, edge, .. } = &row.route;
+            if let Some(other) = assigned.get(device).filter(|other| **other != edge) {
+                row.errors.push(format!(
+                    "{device} is assigned to {other}: first `ward device move {device} --gateway \
+                     {edge}`"
+                ));
+            }
+        }
+    }
+
+    /// Adds the errors of the cluster's check to their rows.
+    pub(super) fn add_errors(&mut self, errors: Vec<EntryError>) {
+        let services = self.services.iter();
+        let services = services.map(|(name, (line, _))| (EntryName::Service(name.clone()), *line));
+        // The first row of a route counts.
+        let routes = self.rows.iter().rev().map(|it| (it.route.name(), it.line));
+        let lines: BTreeMap<_, _> = routes.chain(services).collect();
+        for error in errors {
+            let line = lines.get(&error.entry);
+            let index = line.map(|line| self.rows.binary_search_by_key(line, |row| row.line));
+            match (index.and_then(Result::ok), &error.entry) {
+                (Some(at), EntryName::Route { .. }) => self.rows[at].errors.push(error.message),
+                (Some(at), EntryName::Service(_)) => self.rows[at].errors.push(error.to_string()),
+                (None, _) => self.other_errors.push(error.to_string()),
+            }
+        }
+    }
+
+    /// The routes that the cluster has as the file has them.
+    pub(super) fn unchanged(&self) -> Vec<EntryName> {
+        let rows = self.rows.iter();
+        let rows = rows.filter(|row| matches!(row.comparison, Comparison::Unchanged));
+        rows.map(|row| row.route.name()).collect()
+    }
+}
+
+impl PlannedRow {
+    /// A stored route retains the options for which the file has no column.
+    fn new(line: usize, mut row: ParsedRow, columns: &Columns, stored: Option<&Route>) -> Self {
+        let comparison = stored.map_or(Comparison::New, |stored| {
+            for option in Field::options().filter(|option| !columns.has(*option)) {
+                let retained = option.set(&mut row.route, &option.text(stored));
+                row.errors.extend(retained.err());
+            }
+            match stored.differences(&row.route) {
+                differences if differences.is_empty() => Comparison::Unchanged,
+                differences => Comparison::Differs(differences),
+            }
+        });
+        Self {
+            line,
+            route: row.route,
+            comparison,
+            errors: row.errors,
+        }
+    }
+
+    /// Compares it with an earlier row of the same device and service.
+    fn compare_with(&mut self, first: &Self) {
+        match &*first.route.differences(&self.route) {
+            [] => self.comparison = Comparison::Repeats(first.line),
+            differences => self.errors.push(format!(
+                "line {} has the same device and service, and this row differs ({}): remove one \
+                 of them",
+                first.line,
+                fields::joined(differences)
+            )),
+        }
+    }
+
+    fn is_change(&self) -> bool {
+        let differs = matches!(self.comparison, Comparison::New | Comparison::Differs(_));
+        differs && self.errors.is_empty()
+    }
+
+    fn moves_device(&self) -> bool {
+        let Comparison::Differs(differences) = &self.comparison else {
+            return false;
+        };
+        self.errors.is_empty() && differences.iter().any(|it| it.field == "edge")
+    }
+}

@@ -1,0 +1,131 @@
+//! What `ward route import` prints: a line for each row that is not unchanged, and a summary.
+
+use common::route::Service;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::plan::{Comparison, Plan, PlannedRow};
+use crate::commands::routes::fields::{self, Difference};
+use crate::commands::routes::rollout::Rollout;
+use crate::output::Output;
+use crate::text::{counted, grouped};
+
+/// The result of an import, or of its dry run.
+#[derive(Serialize)]
+pub(super) struct ImportView<'a> {
+    rows: Vec<RowView<'a>>,
+    /// Errors that belong to no row.
+    other_errors: &'a [String],
+    new_services: Vec<&'a Service>,
+    new_devices: &'a [String],
+    /// Null if nothing was stored: after a dry run, or with errors.
+    rollout: Option<&'a Rollout>,
+}
+
+#[derive(Serialize)]
+struct RowView<'a> {
+    line: usize,
+    result: &'static str,
+    device: &'a str,
+    service: &'a str,
+    differences: &'a [Difference],
+    errors: &'a [String],
+    #[serde(skip)]
+    row: &'a PlannedRow,
+}
+
+impl<'a> ImportView<'a> {
+    pub(super) fn new(
+        plan: &'a Plan,
+        new_devices: &'a [String],
+        rollout: Option<&'a Rollout>,
+    ) -> Self {
+        Self {
+            rows: plan.rows.iter().map(RowView::new).collect(),
+            other_errors: &plan.other_errors,
+            new_services: plan.services.values().map(|(_, it)| it).collect(),
+            new_devices,
+            rollout,
+        }
+    }
+
+    fn summary(&self) -> String {
+        let counts = RESULTS.into_iter().filter_map(|result| {
+            let count = self.rows.iter().filter(|row| row.result == result).count();
+            (count > 0 || result != "repeated")
+                .then(|| format!("{} {result}", grouped(count as u64)))
+        });
+        let rows = counted(self.rows.len() as u64, "row");
+        let mut text = format!("{rows}: {}", counts.collect::<Vec<_>>().join(", "));
+        if !self.new_devices.is_empty() {
+            let devices = counted(self.new_devices.len() as u64, "device");
+            text += &match self.rollout {
+                Some(_) => format!("; {devices} enrolled"),
+                None => format!("; {devices} to enrol"),
+            };
+        }
+        text + "\n"
+    }
+}
+
+impl Output for ImportView<'_> {
+    fn text(&self) -> String {
+        let mut lines = Vec::new();
+        for service in &self.new_services {
+            let (name, protocol, upstream) = (&service.name, &service.protocol, &service.upstream);
+            lines.push(format!("new service {name}: {protocol} at {upstream}"));
+        }
+        // Errors come last, where a terminal still shows them.
+        for result in RESULTS {
+            let rows = self.rows.iter().filter(|row| row.result == result);
+            lines.extend(rows.flat_map(RowView::lines));
+        }
+        lines.extend(self.other_errors.iter().map(|it| format!("wrong: {it}")));
+        let lines = lines
+            .iter()
+            .map(|line| format!("{}\n", visible_value(line)));
+        let rollout = self.rollout.map(Rollout::text).unwrap_or_default();
+        lines.chain([self.summary(), rollout]).collect()
+    }
+}
+
+impl<'a> RowView<'a> {
+    fn new(row: &'a PlannedRow) -> Self {
+        let (result, differences) = match &row.comparison {
+            _ if !row.errors.is_empty() => ("wrong", &[][..]),
+            Comparison::New => ("new", &[][..]),
+            Comparison::Differs(differences) => ("differs", &**differences),
+            Comparison::Unchanged => ("unchanged", &[][..]),
+            Comparison::Repeats(_) => ("repeated", &[][..]),
+        };
+        Self {
+            line: row.line,
+            result,
+            device: &row.route.device,
+            service: &row.route.service,
+            differences,
+            errors: &row.errors,
+            row,
+        }
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let details = match &self.row.comparison {
+            _ if !self.errors.is_empty() => self.errors.to_vec(),
+            Comparison::New => vec![fields::summary(&self.row.route)],
+            Comparison::Differs(differences) => vec![fields::joined(differences)],
+            Comparison::Unchanged => Vec::new(),
+            Comparison::Repeats(line) => vec![format!("the same as line {line}")],
+        };
+        let name = match (self.device, self.service) {
+            ("", _) => String::new(),
+            (device, "") => format!("{device}: "),
+            (device, service) => format!("{device} → {service}: "),
+        };
+        let position = format!("line {}:", self.line);
+        let line = |detail| format!("{position:<10} {:<8} {name}{detail}", self.result);
+        details.iter().map(line).collect()
+    }
+}
+
+const RESULTS: [&str; 5] = ["new", "differs", "unchanged", "repeated", "wrong"];

@@ -1,0 +1,135 @@
+//! What an import makes of a file, before the cluster checks it.
+
+use common::route::{Route, Service};
+use kms_client::model::{EntryStatus, GatewayRole, GatewayRoutes, RouteList};
+
+use super::*;
+use crate::output::Output;
+
+/// One edge, the service lab, and a route of mon-1 that has a rule.
+fn cluster() -> RouteList {
+    let status = EntryStatus {
+        revision: 1,
+        changed_ms: 0,
+        changed_by: String::new(),
+        pending: Vec::new(),
+        errors: Vec::new(),
+    };
+    let route = r#"{"device": "mon-1", "service": "lab", "protocol": "hl7", "edge": "edge-1",
+        "listen": "10.0.0.4:1", "from": ["10.0.0.64/32"], "allow": {"hl7": ["ORU^R01"]}}"#;
+    let service = r#"{"name": "lab", "protocol": "hl7", "upstream": "lis:2575"}"#;
+    RouteList {
+        routes: vec![(
+            serde_json::from_str::<Route>(route).unwrap(),
+            status.clone(),
+        )],
+        services: vec![(serde_json::from_str::<Service>(service).unwrap(), status)],
+        gateways: vec![GatewayRoutes {
+            gateway_id: "edge-1".to_owned(),
+            role: GatewayRole::Edge,
+            revision: Some(1),
+            bounds: vec!["10.0.0.4".to_owned()],
+        }],
+    }
+}
+
+fn plan(text: &str) -> Plan {
+    let (columns, rows) = table(text).unwrap();
+    Plan::new(&cluster(), &columns, &rows)
+}
+
+#[track_caller]
+fn check_report(text: &str, expected: &[&str]) {
+    let report = ImportView::new(&plan(text), &[], None).text();
+    let report = report.split(' ').filter(|part| !part.is_empty());
+    let report = report.collect::<Vec<_>>().join(" ");
+    for part in expected {
+        assert!(report.contains(part), "{part:?} is not in\n{report}");
+    }
+}
+
+#[test]
+fn an_option_is_removed_by_an_empty_cell_and_not_by_a_missing_column() {
+    let without_column = "device,listen,from,service\nmon-1,10.0.0.4:2,10.0.0.64,lab";
+    assert_eq!(plan(without_column).changes().routes[0].allow.len(), 1);
+    check_report(without_column, &["listen 10.0.0.4:1 → 10.0.0.4:2\n"]);
+    let empty_cell = "device,listen,from,service,Allow HL7\nmon-1,10.0.0.4:1,10.0.0.64,lab,";
+    check_report(empty_cell, &["allow_hl7 ORU^R01 → (not set)\n"]);
+}
+
+#[test]
+fn a_doubled_row_is_noted_and_a_contradicting_one_is_wrong() {
+    let text = "device,listen,from,service\n\
+                mon-2,10.0.0.4:2,any,lab\n\
+                mon-2, 10.0.0.4 : 2 ,ANY,Lab\n\
+                mon-2,10.0.0.4:3,any,lab\n\
+                mon-1,10.0.0.4:1,10.0.0.64,lab";
+    let expected = [
+        "line 2: new mon-2 → lab: hl7 at edge-1 10.0.0.4:2 from any",
+        "line 3: repeated mon-2 → lab: the same as line 2",
+        "line 4: wrong mon-2 → lab: line 2 has the same device and service",
+        "4 rows: 1 new, 0 differs, 1 unchanged, 1 repeated, 1 wrong",
+    ];
+    check_report(text, &expected);
+    assert_eq!(plan(text).changes().routes.len(), 1);
+}
+
+#[test]
+fn every_error_of_every_row_is_reported() {
+    let text = "device,protocol,listen,from,service\n\
+                2026-03-01,hl8,edge-1:2,192168100200,lab\n\
+                mon-3,hl7,10.0.0.4:2,,lba\n\
+                mon-4,hl7,10.0.0.4:2,10.0.0.1,10.0.0.2,lab\n\
+                mon-\u{1b}[2J,hl7";
+    let expected = [
+        "line 2: wrong device `2026-03-01`: a spreadsheet has probably turned it into a date",
+        "line 2: wrong protocol `hl8`: unknown protocol",
+        "line 2: wrong listen `edge-1:2`: host names are not looked up",
+        "line 2: wrong from `192168100200`: a spreadsheet has probably turned it into a number",
+        "line 3: wrong mon-3 → lba: from is empty",
+        "no service lba (did you mean lab?)",
+        "more cells than the header",
+        "line 5: wrong device `mon-\\u{1b}[2J`",
+        "line 5: wrong listen is empty",
+    ];
+    check_report(text, &expected);
+    assert_eq!(plan(text).changes().routes, []);
+}
+
+#[test]
+fn an_upstream_adds_a_service_and_changes_none() {
+    let text = "device,protocol,listen,from,service,upstream\n\
+                ct-1,,10.0.0.4:2,any,pacs,\n\
+                ct-2,DICOM,10.0.0.4:3,any,pacs,pacs:104\n\
+                ct-3,dicom,10.0.0.4:4,any,pacs,pacs:105\n\
+                mon-2,hl7,10.0.0.4:5,any,lab,other:2575";
+    let expected = [
+        "new service pacs: dicom at pacs:104",
+        "line 2: new ct-1 → pacs: dicom",
+        "line 4: wrong ct-3 → pacs: line 3 has the upstream pacs:104",
+        "line 5: wrong mon-2 → lab: service lab has the upstream lis:2575",
+    ];
+    check_report(text, &expected);
+}
+
+#[test]
+fn a_wrong_header_says_what_is_expected() {
+    for (text, expected) in [
+        ("", "no line names the columns"),
+        ("mon-1,hl7,edge-1,10.0.0.4:1,any,lab", "no line names"),
+        (
+            "Title\ndevice,listen,service\n",
+            "line 2 has no column from",
+        ),
+        ("device,listen,from,service,From\n", "two columns for from"),
+        ("device,listen,from,service\n,,,\n", "no row below"),
+    ] {
+        let problem = table(text).err().unwrap();
+        assert!(problem.contains(expected), "{problem}");
+    }
+    let (columns, _) = table("Device ID;LISTEN ;from;service;Room;alow_hl7\nx").unwrap();
+    assert_eq!(
+        columns.ignored,
+        ["Room", "alow_hl7 (did you mean allow_hl7?)"]
+    );
+}

@@ -1,0 +1,191 @@
+//! `ward route list`, `show` and `export`.
+
+use std::collections::BTreeSet;
+
+use clap::{Args, ValueEnum};
+use common::route::Route;
+use kms_client::Client;
+use kms_client::model::RouteList;
+use serde::Serialize;
+
+use super::edit::RouteName;
+use super::fields::Field;
+use super::status::{Shown, State};
+use super::{lookup, values};
+use crate::error::Failure;
+use crate::listing::{self, count_line, is_in_location};
+use crate::output::{self, Format, Output, print};
+use crate::spreadsheet;
+use crate::text::Table;
+
+/// Which routes, in which order.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    /// Only those of this device.
+    #[arg(long, value_name = "ID", value_parser = values::device)]
+    device: Option<String>,
+    /// Only those to this service.
+    #[arg(long, value_name = "SERVICE", value_parser = values::name)]
+    service: Option<String>,
+    /// Only those at this edge gateway.
+    #[arg(long, visible_alias = "gateway", value_name = "EDGE", value_parser = values::name)]
+    edge: Option<String>,
+    /// Only those with this protocol.
+    #[arg(long, value_name = "PROTOCOL", value_parser = values::protocol)]
+    protocol: Option<String>,
+    /// Only those of devices whose location has this part, such as ICU-2.
+    #[arg(long, value_name = "TEXT")]
+    location: Option<String>,
+    /// Only those in this state.
+    #[arg(long, value_name = "STATE", value_enum)]
+    state: Option<State>,
+    /// Sort by this column.
+    #[arg(long, value_name = "COLUMN", value_enum)]
+    sort: Option<Order>,
+    /// Reverse the order.
+    #[arg(long)]
+    reverse: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Order {
+    Device,
+    Service,
+    Protocol,
+    Edge,
+    Listen,
+    From,
+    State,
+    Changed,
+}
+
+/// Prints the routes that match.
+pub(super) async fn list(
+    client: &Client,
+    format: Format,
+    arguments: &ListArguments,
+) -> Result<(), Failure> {
+    let list = client.list_routes(arguments.device.as_deref()).await?;
+    let routes = select(client, &list, arguments).await?;
+    let all = list.routes.len();
+    print(format, &RouteTable { routes, all })
+}
+
+/// Prints them as CSV that `import` reads, with the options that any of them has.
+pub(super) async fn export(client: &Client, arguments: &ListArguments) -> Result<(), Failure> {
+    let list = client.list_routes(arguments.device.as_deref()).await?;
+    let routes = select(client, &list, arguments).await?;
+    let is_used = |option: &Field| routes.iter().any(|it| !option.text(it.entry).is_empty());
+    let options = Field::options().filter(is_used);
+    let columns: Vec<_> = Field::MAIN.into_iter().chain(options).collect();
+    let header = columns.iter().map(ToString::to_string).collect();
+    let row = |route: &Shown<'_, Route>| columns.iter().map(|it| it.text(route.entry)).collect();
+    let rows = std::iter::once(header).chain(routes.iter().map(row));
+    output::stored(&spreadsheet::write(rows)?)
+}
+
+/// Prints the routes of one device.
+pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> Result<(), Failure> {
+    let list = client.list_routes(Some(&name.device)).await?;
+    let routes = match (&name.service, list.routes.len()) {
+        (None, 1..) => list.routes.iter().map(Shown::new).collect(),
+        (service, _) => {
+            let route = lookup::route(&list, &name.device, service.as_deref())?;
+            vec![Shown::new(route)]
+        }
+    };
+    let list = &list;
+    print(format, &Descriptions { routes, list })
+}
+
+async fn select<'a>(
+    client: &Client,
+    list: &'a RouteList,
+    arguments: &ListArguments,
+) -> Result<Vec<Shown<'a, Route>>, Failure> {
+    let located = match &arguments.location {
+        Some(part) => Some(devices_in(client, part).await?),
+        None => None,
+    };
+    let is = |filter: &Option<String>, value: &str| filter.as_ref().is_none_or(|it| it == value);
+    let matching = list.routes.iter().filter(|(route, status)| {
+        is(&arguments.service, &route.service)
+            && is(&arguments.edge, &route.edge)
+            && is(&arguments.protocol, &route.protocol)
+            && arguments.state.is_none_or(|it| it == State::of(status))
+            && located.as_ref().is_none_or(|it| it.contains(&route.device))
+    });
+    let mut routes: Vec<_> = matching.map(Shown::new).collect();
+    let key = arguments.sort.map(|order| {
+        move |route: &Shown<'_, Route>| match order {
+            Order::Device => route.entry.device.clone(),
+            Order::Service => route.entry.service.clone(),
+            Order::Protocol => route.entry.protocol.clone(),
+            Order::Edge => route.entry.edge.clone(),
+            Order::Listen => route.entry.listen.to_string(),
+            Order::From => route.entry.from.join(" "),
+            Order::State => (State::of(route.status) as u8).to_string(),
+            Order::Changed => route.status.changed_ms.to_string(),
+        }
+    });
+    listing::sort(&mut routes, key, arguments.reverse);
+    Ok(routes)
+}
+
+async fn devices_in(client: &Client, part: &str) -> Result<BTreeSet<String>, Failure> {
+    let devices = client.list_devices().await?.into_iter();
+    let located = devices.filter(|device| {
+        let inventory = device.inventory.as_ref();
+        inventory.is_some_and(|it| is_in_location(&it.location, part))
+    });
+    Ok(located.map(|device| device.id).collect())
+}
+
+/// Routes, as listed: one JSON array.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct RouteTable<'a> {
+    routes: Vec<Shown<'a, Route>>,
+    #[serde(skip)]
+    all: usize,
+}
+
+impl Output for RouteTable<'_> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&[
+            "DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE", "STATE",
+        ]);
+        for shown in &self.routes {
+            let route = shown.entry;
+            table.row([
+                route.device.clone(),
+                route.protocol.clone(),
+                route.edge.clone(),
+                route.listen.to_string(),
+                route.from.join(" "),
+                route.service.clone(),
+                shown.state(),
+            ]);
+        }
+        table.text() + &count_line(self.routes.len(), self.all, "route")
+    }
+}
+
+/// The routes of a device, as shown: one JSON array.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Descriptions<'a> {
+    routes: Vec<Shown<'a, Route>>,
+    #[serde(skip)]
+    list: &'a RouteList,
+}
+
+impl Output for Descriptions<'_> {
+    fn text(&self) -> String {
+        let texts = self.routes.iter().map(|route| {
+            let service = lookup::service(self.list, &route.entry.service).ok();
+            route.description(service.map(|(it, _)| ("upstream", it.upstream.clone())))
+        });
+        texts.collect::<Vec<_>>().join("\n")
+    }
+}

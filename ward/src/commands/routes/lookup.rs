@@ -1,0 +1,81 @@
+//! Finds the route, service or edge that a command means, or says which ones there are.
+
+use common::route::{Route, Service};
+use kms_client::model::{EntryStatus, GatewayRole, RouteList};
+use kms_server::nearest::nearest;
+
+use crate::error::{Failure, Reason};
+
+/// The route of a device; `service` is needed only where it has several.
+pub(super) fn route<'a>(
+    list: &'a RouteList,
+    device: &str,
+    service: Option<&str>,
+) -> Result<&'a (Route, EntryStatus), Failure> {
+    let of_device = || list.routes.iter().filter(|it| it.0.device == device);
+    let mut found = of_device().filter(|it| service.is_none_or(|name| it.0.service == name));
+    let services: Vec<_> = of_device().map(|it| &*it.0.service).collect();
+    let services = services.join(", ");
+    let sentence = match (found.next(), found.next(), service) {
+        (Some(route), None, _) => return Ok(route),
+        (Some(_), Some(_), _) => {
+            format!("{device} has routes to {services}: name one with --service")
+        }
+        (None, _, Some(service)) if !services.is_empty() => format!(
+            "{device} has no route to {service}, only to {services}; `ward route edit {device} \
+             --new-service {service}` changes the service of a route"
+        ),
+        (None, _, _) => format!(
+            "{device} has no route in the cluster: `ward route list` shows which devices have; \
+             routes in a gateway.toml are changed there"
+        ),
+    };
+    Err(invalid(sentence))
+}
+
+/// The service of this name.
+pub(super) fn service<'a>(
+    list: &'a RouteList,
+    name: &str,
+) -> Result<&'a (Service, EntryStatus), String> {
+    let found = list.services.iter().find(|it| it.0.name == name);
+    found.ok_or_else(|| {
+        let meant = nearest(name, list.services.iter().map(|it| &*it.0.name));
+        let meant = meant.map_or(String::new(), |meant| format!(" (did you mean {meant}?)"));
+        format!(
+            "there is no service {name}{meant}: `ward service list` shows the services, `ward \
+             service add {name} --protocol PROTOCOL --upstream HOST:PORT` adds it"
+        )
+    })
+}
+
+/// The edge of a route that names none: that of the device's other routes, or the only one.
+pub(super) fn default_edge(list: &RouteList, device: &str) -> Result<String, String> {
+    if let Some((route, _)) = list.routes.iter().find(|it| it.0.device == device) {
+        return Ok(route.edge.clone());
+    }
+    let edges: Vec<_> = gateways(list, GatewayRole::Edge).collect();
+    match *edges {
+        [edge] => Ok(edge.to_owned()),
+        [] => Err("name the edge gateway; none has started yet".to_owned()),
+        _ => Err(format!("name the edge gateway: {}", edges.join(", "))),
+    }
+}
+
+/// The cores that serve a service.
+pub(super) fn cores(list: &RouteList, service: &Service) -> Vec<String> {
+    match service.cores.is_empty() {
+        true => gateways(list, GatewayRole::Core).map(Into::into).collect(),
+        false => service.cores.clone(),
+    }
+}
+
+fn gateways(list: &RouteList, role: GatewayRole) -> impl Iterator<Item = &str> {
+    let of_role = list.gateways.iter().filter(move |it| it.role == role);
+    of_role.map(|gateway| &*gateway.gateway_id)
+}
+
+/// The failure for an argument that cannot be used.
+pub(crate) fn invalid(sentence: impl Into<String>) -> Failure {
+    Failure::new(Reason::INVALID_ARGUMENT, sentence)
+}

@@ -1,0 +1,60 @@
+//! `ward route …` and `ward service …`: the routes and services that gateways take from the cluster.
+
+pub(super) mod edit;
+mod fields;
+mod import;
+mod list;
+pub(super) mod lookup;
+mod outcome;
+pub(super) mod rollout;
+pub(super) mod services;
+mod status;
+pub(super) mod values;
+
+use clap::Subcommand;
+
+use self::outcome::Editor;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::Failure;
+
+/// What to do with routes.
+#[derive(Debug, Subcommand)]
+pub(crate) enum RouteVerb {
+    /// Connect a device to a service; enrols the device if it is new.
+    ///
+    /// The service comes first: `ward service add`. Exits with 1 if a gateway cannot apply the
+    /// route. No connection of another route is touched.
+    Add(edit::AddArguments),
+    /// Add and change many routes from a CSV file, all or nothing.
+    ///
+    /// The columns are device, protocol, edge, listen, from and service, in any order. Optional:
+    /// profile, allow_hl7 and the other rules, replay_kib, tcp_user_timeout_seconds, and upstream,
+    /// which adds a service that is missing. Routes that are not in the file stay as they are.
+    Import(import::ImportArguments),
+    /// List routes, and whether the gateways have applied them.
+    List(list::ListArguments),
+    /// Show the routes of one device.
+    Show(edit::RouteName),
+    /// Change a route; only the fields that are given change.
+    Edit(edit::EditArguments),
+    /// Remove a route; the device stays enrolled, and its archive stays.
+    Remove(edit::RemoveArguments),
+    /// Write routes to standard output as CSV that `import` reads.
+    Export(list::ListArguments),
+}
+
+/// Does what was typed after `ward route`.
+pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), Failure> {
+    let (client, format) = (&client(global)?, global.format());
+    let editor = &Editor { client, format };
+    match verb {
+        RouteVerb::Add(arguments) => edit::add(editor, arguments).await,
+        RouteVerb::Import(arguments) => import::run(client, format, &arguments).await,
+        RouteVerb::List(arguments) => list::list(client, format, &arguments).await,
+        RouteVerb::Show(name) => list::show(client, format, &name).await,
+        RouteVerb::Edit(arguments) => edit::edit(editor, arguments).await,
+        RouteVerb::Remove(arguments) => edit::remove(editor, arguments).await,
+        RouteVerb::Export(arguments) => list::export(client, &arguments).await,
+    }
+}

@@ -1,0 +1,256 @@
+//! The values of routes and services as people type them, in flags and in CSV. Each is returned in
+//! one spelling, so that equal routes compare equal. Errors say what to write.
+
+use std::net::{IpAddr, SocketAddr};
+
+use common::route::{ALLOW_RULES, FROM_ANY};
+use gateway_proxy::config::parse_network;
+use protocols::protocol::Protocol;
+
+use crate::route::DeviceName;
+
+/// The id of a device, which may be new: another case is refused rather than changed.
+pub(crate) fn device(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    let problem = match text.parse::<DeviceName>() {
+        Ok(_) => return Ok(text.to_owned()),
+        Err(problem) => problem,
+    };
+    let lower = text.to_lowercase();
+    let meant = lower.split_whitespace().collect::<Vec<_>>().join("-");
+    Err(match meant.parse::<DeviceName>() {
+        Ok(meant) => format!("{problem}; write {meant}"),
+        Err(_) => problem,
+    })
+}
+
+/// The name of a service or gateway. The cluster checks its characters.
+pub(crate) fn name(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "" => Err("it is empty".to_owned()),
+        name => Ok(name.to_lowercase()),
+    }
+}
+
+/// The name of a profile, as a `gateway.toml` has it.
+pub(crate) fn profile(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "" => Err("it is empty; `edit --unset profile` removes a profile".to_owned()),
+        name => Ok(name.to_owned()),
+    }
+}
+
+/// The name of a protocol, in any case.
+pub(crate) fn protocol(text: &str) -> Result<String, String> {
+    match text.trim().to_lowercase().parse::<Protocol>() {
+        Ok(protocol) => Ok(protocol.as_str().to_owned()),
+        Err(unknown) => Err(unknown.to_string()),
+    }
+}
+
+/// `IP:PORT` of an edge gateway.
+pub(crate) fn listen(text: &str) -> Result<SocketAddr, String> {
+    const EXAMPLE: &str = "the edge's IP address and a port, such as 10.20.0.4:2587";
+    let text = without_blanks_around(text, &['.', ':', '[', ']']);
+    match text.parse::<SocketAddr>() {
+        Ok(address) if address.port() > 0 => return Ok(address),
+        Err(_) if text.parse::<IpAddr>().is_ok() => {
+            return Err(format!("it has no port: write {EXAMPLE}"));
+        }
+        Ok(_) | Err(_) => {}
+    }
+    let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
+    if host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
+        return Err("write a port from 1 to 65535, and an IPv6 address in brackets".to_owned());
+    }
+    Err(match without_leading_zeros(host) {
+        Some(ip) => format!("leading zeros are ambiguous: write {ip}:{port}"),
+        None if is_host_name(host) => format!("host names are not looked up: write {EXAMPLE}"),
+        None => format!("write {EXAMPLE}"),
+    })
+}
+
+/// `HOST:PORT` of a server.
+pub(crate) fn upstream(text: &str) -> Result<String, String> {
+    let text = without_blanks_around(text, &['.', ':', '[', ']']);
+    if text.contains("://") {
+        return Err("write HOST:PORT, without a scheme such as http://".to_owned());
+    }
+    let address = crate::address::parse(&text)?;
+    match address.port() {
+        0 => Err("write a port from 1 to 65535".to_owned()),
+        _ => Ok(address.to_string()),
+    }
+}
+
+/// The addresses and networks that a device may have, or `any`.
+pub(crate) fn from(text: &str) -> Result<Vec<String>, String> {
+    let text = without_blanks_around(text, &['.', '/']);
+    let items = text.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';' | '|'));
+    let items = items.filter(|item| !item.is_empty()).map(source);
+    let mut sources = items.collect::<Result<Vec<_>, _>>()?;
+    sources.sort();
+    sources.dedup();
+    match sources.len() {
+        0 => Err(FROM_REQUIRED.to_owned()),
+        2.. if sources.iter().any(|it| it == FROM_ANY) => {
+            Err("`any` includes every address: write either it or addresses".to_owned())
+        }
+        _ => Ok(sources),
+    }
+}
+
+/// What to do about a route without `from`.
+pub(crate) const FROM_REQUIRED: &str = "write the device's own IP address, which says whose \
+    connection it is; or `any`, if the device is alone on its listener and everybody who reaches \
+    that may pass for it";
+
+fn source(text: &str) -> Result<String, String> {
+    if text.eq_ignore_ascii_case(FROM_ANY) {
+        return Ok(FROM_ANY.to_owned());
+    }
+    let problem = match parse_network(text) {
+        Ok(it) if it.prefix_len() == it.max_prefix_len() => return Ok(it.addr().to_string()),
+        Ok(network) => return Ok(network.to_string()),
+        Err(problem) => problem,
+    };
+    Err(
+        match (text.parse::<SocketAddr>(), without_leading_zeros(text)) {
+            (Ok(address), _) => format!("write it without a port: {}", address.ip()),
+            (_, Some(ip)) => format!("leading zeros are ambiguous: write {ip}"),
+            _ if is_host_name(text) => {
+                "host names are not looked up: write the device's IP address, such as 10.20.0.64"
+                    .into()
+            }
+            _ => problem,
+        },
+    )
+}
+
+/// `RULE=VALUE,VALUE`: one setting of `[route.allow]`.
+pub(crate) fn allow(text: &str) -> Result<(String, Vec<String>), String> {
+    let (rule, values) = text.split_once('=').unwrap_or((text, ""));
+    let rule = rule.trim().replace('-', "_");
+    if !text.contains('=') || !ALLOW_RULES.contains(&&*rule) {
+        let rules = ALLOW_RULES.join(", ");
+        return Err(format!(
+            "write RULE=VALUES, such as hl7=ORU^R01; the rules are {rules}"
+        ));
+    }
+    Ok((rule, allowed(values)?))
+}
+
+/// The values of a rule, separated by commas or lines; `none` is the rule that allows nothing. A
+/// comma within a value is `\,`.
+pub(crate) fn allowed(text: &str) -> Result<Vec<String>, String> {
+    if text.trim() == NONE {
+        return Ok(Vec::new());
+    }
+    let text = text.replace("\\,", "\0");
+    let values = text.split([',', '\n']).map(str::trim);
+    let values = values.filter(|value| !value.is_empty());
+    let values: Vec<_> = values.map(|value| value.replace('\0', ",")).collect();
+    match values.is_empty() {
+        true => Err("write what is allowed, separated by commas, or `none`".to_owned()),
+        false => Ok(values),
+    }
+}
+
+/// The values of a rule as [`allowed`] reads them.
+pub(crate) fn allowed_text(values: &[String]) -> String {
+    let escaped: Vec<_> = values.iter().map(|it| it.replace(',', "\\,")).collect();
+    match values.is_empty() {
+        true => NONE.to_owned(),
+        false => escaped.join(", "),
+    }
+}
+
+const NONE: &str = "none";
+
+/// A whole number; spreadsheets may write it with decimals that are zero.
+pub(crate) fn number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
+    let suffixes = [".0", ".00", ",0", ",00"].into_iter();
+    let mut whole = suffixes.filter_map(|zeros| text.strip_suffix(zeros));
+    let number = whole.next().unwrap_or(text).parse();
+    number.map_err(|_| "write a whole number in its range, without separators or a unit".to_owned())
+}
+
+/// Blanks between digits stay: `10.20.0.4 2587` is not 10.20.0.42587.
+fn without_blanks_around(text: &str, marks: &[char]) -> String {
+    let mut joined = String::new();
+    for part in text.split_whitespace() {
+        if !(joined.is_empty() || joined.ends_with(marks) || part.starts_with(marks)) {
+            joined.push(' ');
+        }
+        joined.push_str(part);
+    }
+    joined
+}
+
+/// The address that `010.020.000.064` probably is; some programs read such parts as octal.
+fn without_leading_zeros(text: &str) -> Option<IpAddr> {
+    let parts: Option<Vec<u8>> = text.split('.').map(|part| part.parse().ok()).collect();
+    Some(<[u8; 4]>::try_from(parts?).ok()?.into())
+}
+
+fn is_host_name(text: &str) -> bool {
+    text.starts_with(char::is_alphabetic) && !text.contains([':', '/'])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn blanks_and_other_spellings_give_the_same_value() {
+        for text in [
+            " 10.20.0.4:2587 ",
+            "10. 20.0.4 : 2587",
+            "10.20.0.4:\u{a0}2587",
+        ] {
+            assert_eq!(listen(text).unwrap().to_string(), "10.20.0.4:2587");
+        }
+        for text in [
+            "10.0.1.0/24,10.0.0.7",
+            "10.0.0.7/32; 10.0.1.0 / 24 10.0.0.7",
+        ] {
+            assert_eq!(from(text).unwrap(), ["10.0.0.7", "10.0.1.0/24"]);
+        }
+        assert_eq!(from("FD00:0::1 fd00::").unwrap(), ["fd00::", "fd00::1"]);
+        assert_eq!(from("Any").unwrap(), ["any"]);
+        assert_eq!(upstream("lis.example : 2575").unwrap(), "lis.example:2575");
+    }
+
+    #[test]
+    fn errors_say_what_to_write() {
+        for (problem, expected) in [
+            (listen("edge-1:2587").err(), "host names"),
+            (listen("10.20.0.4").err(), "no port"),
+            (listen("10.20.0.4 2587").err(), "such as 10.20.0.4:2587"),
+            (listen("10.20.0.4:0").err(), "1 to 65535"),
+            (listen("10.20.0.4:70000").err(), "1 to 65535"),
+            (listen("010.020.000.004:1").err(), "write 10.20.0.4:1"),
+            (from("mon-1.example").err(), "host names"),
+            (from("10.0.0.7:2587").err(), "without a port: 10.0.0.7"),
+            (from("10.0.0.7/24").err(), "write 10.0.0.0/24"),
+            (from("any 10.0.0.7").err(), "either"),
+            (from(" ").err(), "whose connection"),
+            (device("Mon 13").err(), "write mon-13"),
+            (upstream("http://lis:80").err(), "scheme"),
+            (allow("ORU^R01").err(), "RULE=VALUES"),
+            (allow("hl7=").err(), "`none`"),
+            (number::<u16>("1.000").err(), "whole number"),
+        ] {
+            let problem = problem.unwrap_or_default();
+            assert!(problem.contains(expected), "{expected}: {problem}");
+        }
+    }
+
+    #[test]
+    fn the_values_of_a_rule_are_read_back() {
+        for values in [&["GET /a,b", "ORU^R01"][..], &[]] {
+            let values: Vec<_> = values.iter().map(ToString::to_string).collect();
+            assert_eq!(allowed(&allowed_text(&values)).unwrap(), values);
+        }
+    }
+}
