@@ -16,6 +16,7 @@ pub mod identity;
 pub mod ids;
 pub mod join;
 pub mod limiter;
+pub mod networks;
 pub mod operator_role;
 #[cfg(feature = "pages")]
 pub mod page_server;

@@ -157,3 +157,9 @@ pub const ROUTES_MAX: usize = 10_000;
 
 /// Routes and services of one change.
 pub const CHANGE_ENTRIES_MAX: usize = 2_500;
+
+/// Errors of one report of a gateway.
+pub const REPORTED_ERRORS_MAX: usize = 1_000;
+
+/// The longest message of such an error.
+pub const MESSAGE_BYTES_MAX: usize = 400;

@@ -137,3 +137,14 @@ const _: () = assert!(HANDSHAKE_TIMEOUT.as_secs() <= REQUEST_DEADLINE.as_secs())
 pub(crate) const KEY_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a member may take to try its seals, which may be in a slow token.
 pub(crate) const SEAL_TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// One route or service, encoded.
+pub(crate) const ROUTE_ENTRY_BYTES_MAX: usize = 4 * 1_024;
+/// All of them: a core gateway may get them in one response.
+pub(crate) const ROUTE_TABLE_BYTES_MAX: usize = 3 * 1_024 * 1_024;
+/// Services of a cluster.
+pub(crate) const SERVICES_MAX: usize = 1_000;
+/// How long a gateway's request waits for a change of routes.
+pub(crate) const ROUTE_WAIT_MAX: Duration = Duration::from_secs(5);
+/// Addresses and networks in a gateway's report of its bounds; further ones are left out.
+pub(crate) const REPORTED_BOUNDS_MAX: usize = 256;

@@ -26,7 +26,14 @@ const MAY_KNOW: [(&str, &[&str]); 13] = [
     ),
     (
         "kms-server",
-        &["archive", "common", "envelope", "sys", "ward-proto"],
+        &[
+            "archive",
+            "common",
+            "envelope",
+            "protocols",
+            "sys",
+            "ward-proto",
+        ],
     ),
     (
         "gateway-proxy",

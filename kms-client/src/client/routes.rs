@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use common::error::Error;
+use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX};
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -53,9 +54,17 @@ impl Client {
     ///
     /// Only those of every verb: no node answered before the deadline.
     pub async fn list_routes(&self, device_id: Option<&str>) -> Result<RouteList, Error> {
-        let device_id = device_id.unwrap_or_default().to_owned();
-        let response = self.call(admin::ListRoutesRequest { device_id }).await?;
-        response.try_into()
+        let request = |page_token| admin::ListRoutesRequest {
+            device_id: device_id.unwrap_or_default().to_owned(),
+            page_token,
+        };
+        let mut list = self.call(request(String::new())).await?;
+        while !list.next_page_token.is_empty() {
+            let page = self.call(request(list.next_page_token)).await?;
+            list.routes.extend(page.routes);
+            list.next_page_token = page.next_page_token;
+        }
+        list.try_into()
     }
 
     /// Returns this gateway's routes and services, or `None` when their revision is still
@@ -90,10 +99,17 @@ impl Client {
     ///
     /// `DENIED` before the gateway has announced itself.
     pub async fn report_routes(&self, report: &RouteReport) -> Result<(), Error> {
+        let errors = report.errors.iter().take(REPORTED_ERRORS_MAX).map(|error| {
+            let mut error = v1::EntryError::from(error);
+            let end = error.message.floor_char_boundary(MESSAGE_BYTES_MAX);
+            error.message.truncate(end);
+            error
+        });
         let request = v1::ReportRoutesRequest {
             revision: report.revision,
             bounds: report.bounds.clone(),
-            errors: report.errors.iter().map(Into::into).collect(),
+            errors: errors.collect(),
+            more_errors: report.errors.len() > REPORTED_ERRORS_MAX,
         };
         self.call(request).await.map(drop)
     }

@@ -58,6 +58,10 @@ pub(crate) struct NodeContext {
     pub(crate) backups: NodeBackups,
     /// The shortest waiting period of a destruction, in seconds.
     pub(crate) destruction_wait_min_s: u32,
+    /// Whether one operator may change a service that is in use.
+    pub(crate) one_machine: bool,
+    /// Locked while a change of routes is decided and proposed.
+    pub(crate) route_changes: tokio::sync::Mutex<()>,
     /// Decides who may do what.
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.

@@ -14,6 +14,7 @@ use crate::api::gateways::{anchor, containment, orders};
 use crate::api::identities::{issue, join};
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report;
+use crate::api::routes::follow;
 
 /// Executes one; see `api::context::Execute`.
 pub(crate) fn execute(
@@ -58,6 +59,11 @@ async fn call_handler(
                 ForwardedResult::Reported,
                 orders::on_leader(&call, command).await?,
             ))
+        }
+        ForwardedWrite::ReportRoutes(caller, report) => {
+            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
+            let index = follow::on_leader(&call, report).await?;
+            Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::AnchorArchive(caller, ledger) => {
             let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);

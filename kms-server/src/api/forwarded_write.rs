@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{AdoptOrders, AnchorArchive, ReportArchive};
-use crate::state::{Addresses, GatewayRole, NodeId, SpkiHash};
+use crate::state::{Addresses, GatewayRole, NodeId, RouteReportRecord, SpkiHash};
 
 /// A write for the leader. Both nodes have the same version or successive ones: new variants are
 /// added at the end.
@@ -28,6 +28,8 @@ pub(crate) enum ForwardedWrite {
     AnchorArchive(ForwardedCaller, ReportedLedger),
     /// ReportOrders.
     ReportOrders(ForwardedCaller, AdoptOrders),
+    /// ReportRoutes.
+    ReportRoutes(ForwardedCaller, RouteReportRecord),
 }
 
 /// The leader's result.
@@ -41,7 +43,7 @@ pub(crate) enum ForwardedResult {
     Joined(JoinResult),
     /// To AcknowledgeContainment.
     Acknowledged,
-    /// To ReportArchive, AnchorArchive and ReportOrders.
+    /// To ReportArchive, AnchorArchive, ReportOrders and ReportRoutes.
     Reported,
 }
 

@@ -40,6 +40,8 @@ pub(crate) mod recent_readers;
 pub(crate) mod request;
 pub(crate) mod request_limits;
 pub(crate) mod rewraps;
+mod route_entries;
+mod routes;
 mod seals;
 pub(crate) mod server;
 mod unknown;

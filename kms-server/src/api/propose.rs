@@ -300,6 +300,7 @@ fn changed_key(outcome: &Outcome) -> Option<KeyId> {
         | Outcome::ArchiveAnchored
         | Outcome::DeviceMoved
         | Outcome::Stored
+        | Outcome::RoutesChanged { .. }
         | Outcome::FormatRaised => None,
     }
 }

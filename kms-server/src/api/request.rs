@@ -35,7 +35,7 @@ pub(crate) fn principal_named(node: &NodeContext, role: Role, id: &str) -> Princ
         Role::Gateway => PrincipalKind::Gateway(announced_role(node, id)),
         Role::Device => PrincipalKind::Device,
         Role::App => PrincipalKind::App,
-        Role::Operator => PrincipalKind::Operator,
+        Role::Operator => PrincipalKind::Operator(node.replica.read(|it| it.operator_roles(id))),
     };
     Principal {
         kind,

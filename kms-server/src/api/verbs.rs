@@ -17,7 +17,7 @@ use crate::api::context::Api;
 use crate::api::request::RequestContext;
 use crate::api::{
     approvals, audit, backups, cluster, crypto, destructions, devices, gateways, identities, keys,
-    policies, quotas, rewraps, seals,
+    policies, quotas, rewraps, routes, seals,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -194,6 +194,11 @@ services! {
         rewrap_data_keys(RewrapDataKeysRequest) -> RewrapDataKeysResponse:
             KeyUse = crypto::data_keys::rewrap;
     }
+    v1::route_service_server::{RouteService, RouteServiceServer}, Unsealed, BATCH_BYTES_MAX {
+        get_route_table(GetRouteTableRequest) -> GetRouteTableResponse:
+            Read = routes::follow::table;
+        report_routes(ReportRoutesRequest) -> ReportRoutesResponse: Read = routes::follow::report;
+    }
     v1::audit_service_server::{AuditService, AuditServiceServer}, Unsealed, REQUEST_BYTES_MAX {
         list_audit_files(ListAuditFilesRequest) -> ListAuditFilesResponse: Read = audit::list;
         read_audit_file(ReadAuditFileRequest) -> ReadAuditFileResponse: Read = audit::read;
@@ -255,6 +260,21 @@ services! {
     Leader, REQUEST_BYTES_MAX {
         create_join_token(CreateJoinTokenRequest) -> CreateJoinTokenResponse:
             Write = identities::create_token::create;
+    }
+    admin::identity_admin_service_server::{IdentityAdminService, IdentityAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        list_identities(ListIdentitiesRequest) -> ListIdentitiesResponse:
+            Read = identities::manage::list;
+        revoke_identity(RevokeIdentityRequest) -> RevokeIdentityResponse:
+            Write = identities::manage::revoke;
+        set_operator_roles(SetOperatorRolesRequest) -> SetOperatorRolesResponse:
+            Write = identities::manage::set_roles;
+    }
+    admin::route_admin_service_server::{RouteAdminService, RouteAdminServiceServer},
+    Leader, BATCH_BYTES_MAX {
+        change_routes(ChangeRoutesRequest) -> ChangeRoutesResponse: Write = routes::change::change;
+        check_routes(CheckRoutesRequest) -> CheckRoutesResponse: Read = routes::change::check;
+        list_routes(ListRoutesRequest) -> ListRoutesResponse: Read = routes::list::list;
     }
     admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
@@ -402,7 +422,8 @@ impl Verb {
             || self.renews_certificates()
             // Whatever made the operator seal must be removable before keys are used again.
             || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
-                "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy"].contains(&self.name)
+                "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy", "ListIdentities",
+                "RevokeIdentity"].contains(&self.name)
     }
 
     /// Whether a caller whose certificate has expired may use it.

@@ -107,6 +107,9 @@ impl From<Refusal> for ApiError {
             | Refusal::BackupNotFound
             | Refusal::BackupsFull
             | Refusal::KeyRingFull
+            | Refusal::LastAdministrator
+            | Refusal::RoutedElsewhere
+            | Refusal::IdentityUnknown
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit => Reason::Denied,

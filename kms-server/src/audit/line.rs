@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use common::archive_read::ArchiveRead;
 use envelope::id::KeyId;
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
@@ -153,6 +154,7 @@ pub(super) fn call(record: &AuditRecord, head: &mut ChainHead) -> Vec<u8> {
         outcome: record.outcome,
         reason: record.reason.as_deref().map(cut),
         order: record.order.as_deref().map(cut),
+        read: record.read.as_deref(),
         policies: record
             .policies
             .iter()
@@ -263,6 +265,8 @@ struct CallLine<'a> {
     reason: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     order: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    read: Option<&'a ArchiveRead>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     policies: Vec<Cow<'a, str>>,
     applied_index: u64,

@@ -1,5 +1,6 @@
 //! The audit record of a call. Handlers fill it in; it has no field for secrets.
 
+use common::archive_read::ArchiveRead;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 
@@ -38,6 +39,8 @@ pub struct AuditRecord {
     /// Details: level, services and case of a containment order; what an approver signed; the
     /// approval of a change.
     pub order: Option<String>,
+    /// What the reader of an archive declared; its texts are bounded.
+    pub read: Option<Box<ArchiveRead>>,
     /// The policies that decided.
     pub policies: Vec<String>,
     /// The node's applied index when it was decided.
@@ -110,6 +113,7 @@ impl AuditRecord {
             outcome: Outcome::Allowed,
             reason: None,
             order: None,
+            read: None,
             policies: Vec::new(),
             applied_index: 0,
             text: None,

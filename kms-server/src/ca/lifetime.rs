@@ -15,7 +15,7 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// One day for clients of the cluster: they renew by themselves, and the cluster checks their
 /// status on every request anyway. One year for nodes: they must serve again after weeks without
 /// power, when nobody could renew.
-pub(super) const fn of(role: Role) -> u64 {
+pub(crate) const fn of(role: Role) -> u64 {
     match role {
         Role::Node => 365 * DAY_MS,
         Role::Gateway | Role::Device | Role::App | Role::Operator => DAY_MS,

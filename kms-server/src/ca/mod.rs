@@ -20,4 +20,5 @@ mod statement;
 mod tests;
 #[cfg(test)]
 mod wycheproof;
+pub(crate) use lifetime::of as lifetime_ms;
 pub use statement::Statement;

@@ -94,6 +94,8 @@ pub(super) async fn assemble(
         keys: NodeKeys::new(config.seals.clone(), EraseKeys::new(layout.root())),
         backups: NodeBackups::new(config.backup.clone()),
         destruction_wait_min_s: config.destruction_wait_min_s,
+        one_machine: config.one_machine,
+        route_changes: tokio::sync::Mutex::default(),
         policies: policy::Engine::built_in().map_err(NodeError::Policy)?,
         quotas: Quotas::default(),
         audit,

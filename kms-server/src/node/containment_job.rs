@@ -55,6 +55,7 @@ impl ContainmentJob<'_> {
             Event::Everything => self.scanned = None,
             Event::Key(_)
             | Event::Policy
+            | Event::Routes
             | Event::Gateway(_)
             | Event::Identity(..)
             | Event::FormerGateway(_) => {}

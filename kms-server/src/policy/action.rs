@@ -41,7 +41,9 @@ enum Kind {
     /// Whether a second operator approved it: it changes the state, and does more than take
     /// something away.
     Change,
-    /// Neither.
+    /// What the reader of an archive declares.
+    Read,
+    /// None of these.
     Other,
 }
 
@@ -208,6 +210,30 @@ actions! {
     ReadDestructions, Other;
     /// Adopts the orders that a gateway has from before a restore.
     ReportOrders, Other;
+    /// Stores or removes routes.
+    PutRoutes, Change;
+    /// Stores or removes services.
+    PutServices, Change;
+    /// Changes the server or the profile of a service that has routes.
+    RedirectService, Change;
+    /// Lists routes and services.
+    ReadRoutes, Other;
+    /// Sends a gateway its routes, and records what it has made of them.
+    FollowRoutes, Other;
+    /// Replaces the inventory of a device.
+    UpdateDevice, Change;
+    /// Takes a device out of service.
+    RetireDevice, Change;
+    /// Lists operators, applications and gateways.
+    ReadIdentities, Other;
+    /// Revokes an operator or an application.
+    RevokeIdentity, Other;
+    /// Replaces the roles of an operator.
+    SetOperatorRoles, Change;
+    /// Opens a data key of a device's archive.
+    ReadArchive, Read;
+    /// Opens it in order to send the objects again.
+    ReplayArchive, Read;
 }
 
 impl Action {
@@ -222,6 +248,12 @@ impl Action {
     #[must_use]
     pub fn has_context(self) -> bool {
         self.kind() == Kind::Use
+    }
+
+    /// Whether policies see what the reader of an archive declares.
+    #[must_use]
+    pub fn is_archive_read(self) -> bool {
+        self.kind() == Kind::Read
     }
 
     /// Whether a policy may make it wait for a second operator.

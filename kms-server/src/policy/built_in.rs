@@ -33,7 +33,11 @@ impl BuiltIn {
                 file::add(&mut policies, policy.clone(), text.name)?;
             }
         }
-        let relevance = RelevantAttributes::of(policies.policies());
+        let relevance = RelevantAttributes {
+            // These permit it to everybody.
+            archive_reads: false,
+            ..RelevantAttributes::of(policies.policies())
+        };
         let flows = flows::of(policies.policies());
         Ok(Self {
             policies,
@@ -49,7 +53,8 @@ pub fn built_in_text() -> String {
     BUILT_IN.map(|file| file.text).join("\n")
 }
 
-const BUILT_IN: [PolicyText<'static>; 5] = [
+const BUILT_IN: [PolicyText<'static>; 6] = [
+    policy_file("roles.cedar", include_str!("builtin/roles.cedar")),
     policy_file("operator.cedar", include_str!("builtin/operator.cedar")),
     policy_file("gateway.cedar", include_str!("builtin/gateway.cedar")),
     policy_file("app.cedar", include_str!("builtin/app.cedar")),

@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use common::operator_role::OperatorRole;
 use ring::digest::{Context, SHA256};
 
 use super::relevance::RelevantAttributes;
@@ -60,6 +61,9 @@ impl Fingerprint {
         };
         part(kind_name(request.principal.kind).as_bytes());
         part(request.principal.id.as_bytes());
+        if let PrincipalKind::Operator(roles) = request.principal.kind {
+            part(&OperatorRole::ALL.map(|role| u8::from(roles.contains(role))));
+        }
         part(request.action.name().as_bytes());
         match request.resource {
             Resource::Cluster => part(b"cluster"),
@@ -91,6 +95,16 @@ impl Fingerprint {
             RequestAttributes::Invite { role } => {
                 part(b"invite");
                 part(role.as_bytes());
+            }
+            RequestAttributes::Read {
+                purpose,
+                reason,
+                plaintext,
+            } => {
+                part(b"read");
+                part(purpose.as_bytes());
+                part(reason.as_bytes());
+                part(&[u8::from(plaintext)]);
             }
         }
         let RequestEnvironment { now_ms, approved } = request.circumstances;
@@ -135,7 +149,7 @@ fn kind_name(kind: PrincipalKind) -> &'static str {
         PrincipalKind::Gateway(Some(GatewayRole::Core)) => "gateway/core",
         PrincipalKind::Device => "device",
         PrincipalKind::App => "app",
-        PrincipalKind::Operator => "operator",
+        PrincipalKind::Operator(_) => "operator",
     }
 }
 
@@ -164,7 +178,7 @@ mod tests {
         PrincipalKind::Gateway(Some(GatewayRole::Core)),
         PrincipalKind::Device,
         PrincipalKind::App,
-        PrincipalKind::Operator,
+        PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR),
     ];
 
     fn resources(labels: &[Labels; 2]) -> [Resource<'_>; 8] {
@@ -274,7 +288,7 @@ mod tests {
             encryption.insert(pair.0, pair.1).unwrap();
             let request = Request {
                 principal: &Principal {
-                    kind: PrincipalKind::Operator,
+                    kind: PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR),
                     id: "a".to_owned(),
                 },
                 action: Action::Encrypt,

@@ -91,6 +91,13 @@ impl Engine {
         Arc::clone(&self.current.load().set.flows)
     }
 
+    /// Whether a policy of the hospital names the action ReadArchive. Until one does it is not
+    /// asked: policies that forbid all but some actions were written without it.
+    #[must_use]
+    pub fn decides_archive_reads(&self) -> bool {
+        self.current.load().set.relevance.archive_reads
+    }
+
     /// Decides one request.
     ///
     /// # Errors

@@ -1,6 +1,6 @@
 //! Translates a [`Request`] for Cedar. Only the engine calls it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::str::FromStr;
 use std::sync::LazyLock;
 
@@ -34,7 +34,7 @@ impl CedarRequest {
         let action = uid(&TYPES.action, request.action.name());
         // A principal that is the resource's gateway or application is the same entity twice:
         // Cedar refuses that, and the principal's is the one with all attributes.
-        let mut seen = std::collections::HashSet::new();
+        let mut seen = HashSet::new();
         known.retain(|entity| seen.insert(entity.uid()));
         let request =
             cedar_policy::Request::new(principal, action, resource, context, Some(set.schema))
@@ -52,10 +52,12 @@ fn principal_entity(principal: &Principal) -> Result<Entity, DenialReason> {
     if let PrincipalKind::Gateway(Some(role)) = principal.kind {
         attributes.insert("role".into(), Expression::new_string(role.name().into()));
     }
-    entity(
-        uid(principal_type(principal.kind), &principal.id),
-        attributes,
-    )
+    let mut groups = HashSet::new();
+    if let PrincipalKind::Operator(roles) = principal.kind {
+        groups.extend(roles.iter().map(|role| uid(&TYPES.role, role.as_str())));
+    }
+    let uid = uid(principal_type(principal.kind), &principal.id);
+    Entity::new(uid, attributes, groups).map_err(|_| DenialReason::Evaluation)
 }
 
 fn resource_entities(
@@ -121,6 +123,21 @@ fn context(
         RequestAttributes::Invite { role } => {
             vec![("role".to_owned(), Expression::new_string((*role).into()))]
         }
+        RequestAttributes::Read {
+            purpose,
+            reason,
+            plaintext,
+        } => vec![
+            (
+                "purpose".to_owned(),
+                Expression::new_string((*purpose).into()),
+            ),
+            (
+                "reason".to_owned(),
+                Expression::new_string((*reason).into()),
+            ),
+            ("plaintext".to_owned(), Expression::new_bool(*plaintext)),
+        ],
         RequestAttributes::Use { encryption, count } => {
             let request = uid(&TYPES.encryption_context, "request");
             let tags = encryption
@@ -151,8 +168,7 @@ fn context(
 }
 
 fn entity(uid: EntityUid, attributes: Attributes) -> Result<Entity, DenialReason> {
-    Entity::new(uid, attributes, std::collections::HashSet::new())
-        .map_err(|_| DenialReason::Evaluation)
+    Entity::new(uid, attributes, HashSet::new()).map_err(|_| DenialReason::Evaluation)
 }
 
 fn uid(kind: &EntityTypeName, id: &str) -> EntityUid {
@@ -165,7 +181,7 @@ fn principal_type(kind: PrincipalKind) -> &'static EntityTypeName {
         PrincipalKind::Gateway(_) => &TYPES.gateway,
         PrincipalKind::Device => &TYPES.device,
         PrincipalKind::App => &TYPES.app,
-        PrincipalKind::Operator => &TYPES.operator,
+        PrincipalKind::Operator(_) => &TYPES.operator,
     }
 }
 
@@ -177,6 +193,7 @@ struct Types {
     device: EntityTypeName,
     app: EntityTypeName,
     operator: EntityTypeName,
+    role: EntityTypeName,
     key: EntityTypeName,
     cluster: EntityTypeName,
     encryption_context: EntityTypeName,
@@ -195,6 +212,7 @@ static TYPES: LazyLock<Types> = LazyLock::new(|| {
         device: name("Ward::Device"),
         app: name("Ward::App"),
         operator: name("Ward::Operator"),
+        role: name("Ward::Role"),
         key: name("Ward::Key"),
         cluster: name("Ward::Cluster"),
         encryption_context: name("Ward::EncryptionContext"),

@@ -12,6 +12,8 @@ pub(super) struct RelevantAttributes {
     pub(super) key: bool,
     /// The pairs of an encryption context.
     pub(super) encryption: bool,
+    /// What readers of archives declare.
+    pub(super) archive_reads: bool,
 }
 
 impl RelevantAttributes {
@@ -26,6 +28,7 @@ impl RelevantAttributes {
             clock: false,
             key: false,
             encryption: false,
+            archive_reads: false,
         };
         for policy in policies {
             let encoded = policy.to_json().map(|json| json.to_string());
@@ -39,6 +42,7 @@ impl RelevantAttributes {
             relevance.clock |= has("\"now\"");
             relevance.key |= has("\"name\"") || types.any(|it| it == "Ward::Key");
             relevance.encryption |= has("\"encryption\"");
+            relevance.archive_reads |= has("\"ReadArchive\"");
         }
         relevance
     }
@@ -49,6 +53,7 @@ impl RelevantAttributes {
             clock: self.clock || other.clock,
             key: self.key || other.key,
             encryption: self.encryption || other.encryption,
+            archive_reads: self.archive_reads || other.archive_reads,
         }
     }
 }
@@ -66,6 +71,7 @@ mod tests {
             clock: false,
             key: false,
             encryption: false,
+            archive_reads: false,
         };
         assert_eq!(relevance, nothing);
     }

@@ -4,7 +4,7 @@
 use envelope::context::EncryptionContext;
 
 use super::Action;
-use crate::state::Labels;
+use crate::state::{Labels, OperatorRoles};
 
 /// A request to the [`Engine`](super::Engine).
 #[derive(Clone, Copy)]
@@ -50,8 +50,8 @@ pub enum PrincipalKind {
     Device,
     /// An application.
     App,
-    /// An operator.
-    Operator,
+    /// An operator, with their roles.
+    Operator(OperatorRoles),
 }
 
 /// Which half of the pair a gateway is.
@@ -150,15 +150,31 @@ pub enum RequestAttributes<'a> {
         /// The role of the identity invited.
         role: &'a str,
     },
+    /// A reading of an archive.
+    Read {
+        /// What for, or empty.
+        purpose: &'a str,
+        /// Why, or empty.
+        reason: &'a str,
+        /// Whether a replay is sent without TLS.
+        plaintext: bool,
+    },
 }
 
 impl RequestAttributes<'_> {
+    /// A reading of which nothing was declared.
+    pub const UNDECLARED_READ: Self = Self::Read {
+        purpose: "",
+        reason: "",
+        plaintext: false,
+    };
+
     /// How many data keys are asked for; 1 elsewhere.
     #[must_use]
     pub fn count(&self) -> u32 {
         match self {
             Self::Use { count, .. } => *count,
-            Self::None | Self::Invite { .. } => 1,
+            Self::None | Self::Invite { .. } | Self::Read { .. } => 1,
         }
     }
 }

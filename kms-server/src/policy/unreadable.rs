@@ -78,7 +78,8 @@ const REPAIRS: &str = r#"principal is Ward::Operator && action in [
     Ward::Action::"RenewCertificate", Ward::Action::"GetClusterStatus", Ward::Action::"ReadAudit",
     Ward::Action::"ListDevices", Ward::Action::"DescribeDevice", Ward::Action::"ContainDevice",
     Ward::Action::"RevokeDevice", Ward::Action::"DescribeContainment",
-    Ward::Action::"RevokeGateway", Ward::Action::"DisableKey", Ward::Action::"DisableKeyVersion"
+    Ward::Action::"RevokeGateway", Ward::Action::"DisableKey", Ward::Action::"DisableKeyVersion",
+    Ward::Action::"ReadIdentities", Ward::Action::"RevokeIdentity"
 ]"#;
 const FORWARDERS: &str = "principal is Ward::Gateway || principal is Ward::Node";
 

@@ -30,6 +30,8 @@ pub enum Event {
     Acknowledged(String),
     /// A gateway was revoked, or can no longer forward.
     FormerGateway(String),
+    /// A route or a service.
+    Routes,
     /// Everything may have: a snapshot was installed.
     Everything,
 }

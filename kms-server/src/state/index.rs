@@ -9,6 +9,8 @@ pub(crate) mod incarnations;
 mod key_ring;
 pub(crate) mod keys;
 pub(crate) mod policies;
+mod roles;
+mod routes;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -254,6 +256,15 @@ impl Index {
     pub(crate) fn tokens_for(&self, role: Role, id: &str) -> impl Iterator<Item = [u8; 16]> {
         self.tokens().filter_map(move |(token_id, token)| {
             (token.role == role && token.id == id).then_some(token_id)
+        })
+    }
+
+    /// Join tokens for operators that this operator made or approved.
+    pub(crate) fn tokens_made_by(&self, operator: &str) -> impl Iterator<Item = [u8; 16]> {
+        let tokens = self.tokens().map(|(token_id, _)| token_id);
+        tokens.filter(move |token_id| {
+            let makers = self.token_makers(token_id);
+            makers.is_some_and(|makers| makers.iter().any(|maker| maker == operator))
         })
     }
 

@@ -58,6 +58,8 @@ pub use records::keys::{
 pub use records::outcome::Outcome;
 pub use records::policies::{POLICY_TTL_MAX_MS, PolicyRecord};
 pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};
+pub use records::roles::OperatorRoles;
+pub use records::routes::{EntryRecord, ReportedError, RouteKey, RouteReportRecord};
 pub use records::sealed::Sealed;
 pub use records::{Record, RecordId};
 pub use refusal::Refusal;
@@ -67,9 +69,12 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 7;
+const NEWEST: u32 = 8;
 /// The version that brought seals, backups and destruction.
 pub(crate) const FORMAT_BACKUPS: u32 = 7;
+
+/// The version that brought routes and roles.
+pub(crate) const FORMAT_ROUTES: u32 = 8;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

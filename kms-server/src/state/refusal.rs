@@ -182,4 +182,13 @@ pub enum Refusal {
     /// As many seals or unfinished rotations as there may be.
     #[error("a cluster has at most 8 seals and 64 unfinished rotations; remove a seal, or wait")]
     KeyRingFull,
+    /// No administrator would remain.
+    #[error("this is the last administrator; make another operator an administrator first")]
+    LastAdministrator,
+    /// The routes of the device are at another edge.
+    #[error("the device has routes at another edge; move it with them: `ward device move`")]
+    RoutedElsewhere,
+    /// No such operator or application.
+    #[error("no such identity; `ward identity list` shows them")]
+    IdentityUnknown,
 }

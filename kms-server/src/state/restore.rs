@@ -43,9 +43,23 @@ impl NewGeneration {
         }
         self.key_ring.revision += 1;
         self.key_ring.erased_by.clear();
+        // Gateways may know revisions that the backup lacks; none of them is given again.
+        let routes_revision = (index.routes_revision() + 1).max(self.now_ms);
+        // Whoever restores is an administrator, whatever that id was before.
+        for identity in self
+            .identities
+            .iter()
+            .filter(|it| it.role == Role::Operator)
+        {
+            index.put(RecordId::OperatorRoles(identity.id.clone()), None);
+        }
         let mut put = |id, record| drop(index.put(id, Some(record)));
         put(RecordId::Counters, Record::Counters(counters));
         put(RecordId::Changes, Record::Changes(changes));
+        put(
+            RecordId::RoutesRevision,
+            Record::RoutesRevision(routes_revision),
+        );
         put(RecordId::KeyRing, Record::KeyRing(Box::new(self.key_ring)));
         put(
             RecordId::Node(self.node.node_id),

@@ -20,6 +20,11 @@ impl Writes {
         self.0.push((id, Some(record)));
     }
 
+    /// Adds changes of other ids than these, without comparing them.
+    pub(crate) fn append_new(&mut self, others: Self) {
+        self.0.extend(others.0);
+    }
+
     /// The records that are put.
     pub(crate) fn records(&self) -> impl Iterator<Item = (&RecordId, &Record)> {
         let writes = self.0.iter();

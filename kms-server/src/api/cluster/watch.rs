@@ -264,6 +264,7 @@ impl Watcher {
             Event::Device(_)
             | Event::Acknowledged(_)
             | Event::Gateway(_)
+            | Event::Routes
             | Event::FormerGateway(_)
             | Event::Identity(..) => None,
         }

@@ -12,7 +12,9 @@ use ward_proto::v1::{
     RewrapDataKeysResponse, RewrapItem, RewrapResult, UnwrapDataKeyRequest, UnwrapDataKeyResponse,
 };
 
-use super::{PendingResponse, begin_record, open_failed, single_use, use_key, use_key_of_blob};
+use super::{
+    PendingResponse, archive_read, begin_record, open_failed, single_use, use_key, use_key_of_blob,
+};
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup};
@@ -179,6 +181,11 @@ pub(crate) async fn unwrap_data_key(
 ) -> Result<PendingResponse<UnwrapDataKeyResponse>, ApiError> {
     let context = convert::context(request.context)?;
     let mut record = begin_record(call, Action::UnwrapDataKey, &context);
+    record.read = request
+        .archive_read
+        .map(archive_read::parse)
+        .transpose()?
+        .map(Box::new);
     let opened = open(call, &request.wrapped, &context, &mut record).await;
     let ((data_key, used), durable) = call.finish(record, opened).await?;
     let data_key = data_key.release(&durable);
@@ -202,6 +209,7 @@ async fn open(
     let barrier = call.barrier().await?;
     let action = Action::UnwrapDataKey;
     let used = use_key_of_blob(call, &barrier, action, wrapped, single_use(context), record)?;
+    archive_read::authorize(call, &used, record.read.as_deref())?;
     let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
     let opened = call
         .node

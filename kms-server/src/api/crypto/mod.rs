@@ -3,6 +3,7 @@
 //!
 //! Here are Encrypt, Decrypt and ReEncrypt, and below them what all of these verbs share.
 
+mod archive_read;
 pub(crate) mod batch;
 pub(crate) mod data_keys;
 pub(crate) mod signatures;
@@ -172,6 +173,8 @@ async fn move_blob(
     let attributes = single_use(source_context);
     let action = Action::ReEncryptFrom;
     let from = use_key_of_blob(call, &barrier, action, blob, attributes, &mut records.from)?;
+    // Under another key, a data key would open without any declaration.
+    archive_read::authorize(call, &from, None)?;
     let destination = destination.unwrap_or_else(|| own_key(&from));
     let to = use_key(
         call,

@@ -1,5 +1,6 @@
 //! EnrollDevice and MoveDevice. A device is enrolled together with its key, in one command.
 
+use common::case_id::RETIRED;
 use envelope::id::{KeyId, KeyVersion};
 use ward_proto::admin::v1::{
     EnrollDeviceRequest, EnrollDeviceResponse, MoveDeviceRequest, MoveDeviceResponse,
@@ -35,7 +36,8 @@ pub(crate) async fn enroll(
     let key_id = KeyId::random();
     let decide = |_barrier: &_| match request.anew {
         true => decide_replacement(call, &request),
-        false => decide(call, &request, key_id),
+        false => decide_enrollment(call, &request, key_id)
+            .map(|(authorized, command)| (authorized, Command::EnrollDevice(command))),
     };
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, decide).await;
     let (made, _durable) = call.finish(record, made).await?;
@@ -55,7 +57,7 @@ fn enrolled_resource(request: &EnrollDeviceRequest) -> Resource<'_> {
 }
 
 /// Enrols a device in place of a revoked one, whose key gets another version. That ends the
-/// revocation, so the caller must also be permitted to release the device.
+/// revocation, so the caller must also be permitted to release the device, unless it was retired.
 fn decide_replacement(
     call: &RequestContext,
     request: &EnrollDeviceRequest,
@@ -68,11 +70,14 @@ fn decide_replacement(
     let id = &request.device_id;
     // The release is of the revoked device, at its own gateway.
     let revoked = resource::of(call, id);
-    drop(call.authorize(
-        Action::ReleaseDevice,
-        revoked.as_resource(),
-        RequestAttributes::None,
-    )?);
+    let order = call.node.replica.read(|index| index.containment(id));
+    if order.case_id != RETIRED {
+        drop(call.authorize(
+            Action::ReleaseDevice,
+            revoked.as_resource(),
+            RequestAttributes::None,
+        )?);
+    }
     let found = call.node.replica.read(|index| {
         let device = index.device(id)?.clone();
         let key = index.key(&device.key_id)?.clone();
@@ -107,11 +112,12 @@ fn decide_replacement(
     Ok((authorized, Command::ReenrollDevice(Box::new(command))))
 }
 
-fn decide(
+/// Authorizes the enrolment of a new device, and makes its key.
+pub(crate) fn decide_enrollment(
     call: &RequestContext,
     request: &EnrollDeviceRequest,
     key_id: KeyId,
-) -> Result<(Authorized, Command), ApiError> {
+) -> Result<(Authorized, EnrollDevice), ApiError> {
     let authorized = call.authorize(
         Action::EnrollDevice,
         enrolled_resource(request),
@@ -134,7 +140,7 @@ fn decide(
             name,
         },
     };
-    Ok((authorized, Command::EnrollDevice(command)))
+    Ok((authorized, command))
 }
 
 /// Serves MoveDevice. The caller must be permitted to enrol devices at both gateways.
@@ -151,21 +157,7 @@ pub(crate) async fn move_to(
     let mut record = call.record(VERB, device_id);
     record.order = Some(format!("gateway={gateway}"));
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
-        let resource = Resource::Device(DeviceRef {
-            id: device_id,
-            gateway: (!gateway.is_empty()).then_some(gateway.as_str()),
-        });
-        let authorized = call.authorize(Action::EnrollDevice, resource, RequestAttributes::None)?;
-        let present = resource::of(call, device_id);
-        drop(call.authorize(
-            Action::EnrollDevice,
-            present.as_resource(),
-            RequestAttributes::None,
-        )?);
-        let command = MoveDevice {
-            device_id: device_id.clone(),
-            gateway: gateway.clone(),
-        };
+        let (authorized, command) = decide_move(call, device_id, gateway)?;
         Ok((authorized, Command::MoveDevice(command)))
     });
     let made = made.await;
@@ -175,6 +167,30 @@ pub(crate) async fn move_to(
         device: Some(reads::unopened(call, device.record()?)),
         applied: convert::applied(made.index),
     })
+}
+
+/// Authorizes a move at both gateways.
+pub(crate) fn decide_move(
+    call: &RequestContext,
+    device_id: &str,
+    gateway: &str,
+) -> Result<(Authorized, MoveDevice), ApiError> {
+    let resource = Resource::Device(DeviceRef {
+        id: device_id,
+        gateway: (!gateway.is_empty()).then_some(gateway),
+    });
+    let authorized = call.authorize(Action::EnrollDevice, resource, RequestAttributes::None)?;
+    let present = resource::of(call, device_id);
+    drop(call.authorize(
+        Action::EnrollDevice,
+        present.as_resource(),
+        RequestAttributes::None,
+    )?);
+    let command = MoveDevice {
+        device_id: device_id.to_owned(),
+        gateway: gateway.to_owned(),
+    };
+    Ok((authorized, command))
 }
 
 const VERB: &str = "MoveDevice";

@@ -434,7 +434,7 @@ fn concerns(change: &Change, device_id: &str) -> bool {
     match &change.event {
         Event::Device(changed) | Event::Acknowledged(changed) => changed == device_id,
         Event::Everything | Event::FormerGateway(_) | Event::Identity(..) => true,
-        Event::Key(_) | Event::Policy | Event::Gateway(_) => false,
+        Event::Key(_) | Event::Policy | Event::Routes | Event::Gateway(_) => false,
     }
 }
 

@@ -1,20 +1,93 @@
 //! UpdateDevice and RetireDevice.
 
-use ward_proto::admin::v1 as admin;
+use ward_proto::admin::v1::{
+    RetireDeviceRequest, RetireDeviceResponse, UpdateDeviceRequest, UpdateDeviceResponse,
+};
 
+use super::{reads, resource};
+use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::request::RequestContext;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::{RequestContext, record_text};
+use crate::api::route_entries::describe_change;
+use crate::policy::{Action, RequestAttributes};
+use crate::state::commands::{Command, RetireDevice, UpdateDevice};
+use crate::state::{ContainLevel, Refusal};
 
+/// Serves UpdateDevice.
 pub(crate) async fn update(
-    _: &RequestContext,
-    _: admin::UpdateDeviceRequest,
-) -> Result<admin::UpdateDeviceResponse, ApiError> {
-    Err(ApiError::invalid("this node cannot update devices"))
+    call: &RequestContext,
+    request: UpdateDeviceRequest,
+) -> Result<UpdateDeviceResponse, ApiError> {
+    let (action, id) = (Action::UpdateDevice, &request.device_id);
+    check_id(id)?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), id);
+    let inventory = request.inventory.clone().unwrap_or_default();
+    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
+        let device = resource::of(call, id);
+        let authorized = call.authorize(action, device.as_resource(), RequestAttributes::None)?;
+        let device = device.record()?;
+        if reads::unopened(call, device).revision != request.revision {
+            return Err(Refusal::Conflict.into());
+        }
+        let revision = device.sealed.revision + 1;
+        let command = UpdateDevice {
+            device_id: id.clone(),
+            sealed_inventory: reads::seal(call, id, device.key_id, &inventory, revision)?,
+        };
+        Ok((authorized, Command::UpdateDevice(command)))
+    });
+    let made = made.await;
+    let (made, _durable) = call.finish(record, made).await?;
+    Ok(UpdateDeviceResponse {
+        device: Some(reads::unopened(call, resource::of(call, id).record()?)),
+        applied: convert::applied(made.index),
+    })
 }
 
+/// Serves RetireDevice. The id of a retired device can be enrolled anew without a release, so the
+/// caller must be permitted to release a device that is contained.
 pub(crate) async fn retire(
-    _: &RequestContext,
-    _: admin::RetireDeviceRequest,
-) -> Result<admin::RetireDeviceResponse, ApiError> {
-    Err(ApiError::invalid("this node cannot retire devices"))
+    call: &RequestContext,
+    request: RetireDeviceRequest,
+) -> Result<RetireDeviceResponse, ApiError> {
+    let (action, id) = (Action::RetireDevice, &request.device_id);
+    check_id(id)?;
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), id);
+    let mut removed = String::new();
+    let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
+        let device = resource::of(call, id);
+        let authorize =
+            |action| call.authorize(action, device.as_resource(), RequestAttributes::None);
+        let authorized = authorize(action)?;
+        let order = call.node.replica.read(|index| {
+            let routes = index.routes_of(id);
+            let routes = routes.map(|(key, route)| describe_change(key, &route.message, &[]));
+            removed = routes.collect();
+            index.containment(id)
+        });
+        // A revocation stays as it is.
+        if !matches!(order.level, ContainLevel::None | ContainLevel::Revoke) {
+            drop(authorize(Action::ReleaseDevice)?);
+        }
+        let command = RetireDevice {
+            device_id: id.clone(),
+            expected_epoch: order.epoch,
+            by: call.caller.id.to_string(),
+        };
+        Ok((authorized, Command::RetireDevice(command)))
+    });
+    let made = made.await;
+    let text_recorded = match made.is_ok() && !removed.is_empty() {
+        true => record_text(&call.node, &record, &removed).await,
+        false => Ok(()),
+    };
+    let (made, _durable) = call.finish(record, made).await?;
+    text_recorded?;
+    Ok(RetireDeviceResponse {
+        device: Some(reads::unopened(call, resource::of(call, id).record()?)),
+        applied: convert::applied(made.index),
+    })
 }

@@ -8,13 +8,14 @@ use ward_proto::admin::v1::{CreateJoinTokenRequest, CreateJoinTokenResponse};
 use zeroize::Zeroizing;
 
 use super::authority;
+use super::manage::{parse_roles, roles_note};
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::policy::{Action, RequestAttributes, Resource};
-use crate::state::NodeId;
-use crate::state::commands::{Command, CreateJoinToken};
+use crate::state::commands::{Command, CreateJoinToken, InviteOperator};
+use crate::state::{NodeId, OperatorRoles};
 
 /// Serves CreateJoinToken.
 ///
@@ -30,10 +31,9 @@ pub(crate) async fn create(
         .parse()
         .map_err(|_| ApiError::invalid("a token is for role node, gateway, app or operator"))?;
     check_id(call, role, &request.id)?;
+    check_options(role, &request)?;
     let replaces = (request.replaces != 0).then_some(NodeId(request.replaces));
-    if replaces.is_some() && role != Role::Node {
-        return Err(ApiError::invalid("only a node can replace a node"));
-    }
+    let roles = parse_roles(&request.operator_roles)?;
     let token = new_token(call, role, &request)?;
     let expires_ms = token.expires_ms;
     let resource = match replaces {
@@ -41,6 +41,7 @@ pub(crate) async fn create(
         None => format!("{role}/{}", request.id),
     };
     let mut record = call.record(action.name(), &resource);
+    record.order = roles.map(roles_note);
     let facts = RequestAttributes::Invite {
         role: role.as_str(),
     };
@@ -59,14 +60,14 @@ pub(crate) async fn create(
                     RequestAttributes::None,
                 )?);
             }
-            let command = CreateJoinToken {
+            let token = CreateJoinToken {
                 secret_sha256: secret_hash(&token.secret),
                 role: role.into(),
                 id: request.id.clone(),
                 replaces,
                 expires_ms,
             };
-            Ok((authorized, Command::CreateJoinToken(command)))
+            Ok((authorized, invitation(token, roles)))
         },
     )
     .await;
@@ -80,6 +81,23 @@ pub(crate) async fn create(
         expires_ms,
         applied,
     })
+}
+
+fn invitation(token: CreateJoinToken, roles: Option<OperatorRoles>) -> Command {
+    match roles {
+        Some(roles) => Command::InviteOperator(InviteOperator { token, roles }),
+        None => Command::CreateJoinToken(token),
+    }
+}
+
+fn check_options(role: Role, request: &CreateJoinTokenRequest) -> Result<(), ApiError> {
+    if request.replaces != 0 && role != Role::Node {
+        return Err(ApiError::invalid("only a node can replace a node"));
+    }
+    if !request.operator_roles.is_empty() && role != Role::Operator {
+        return Err(ApiError::invalid("only operators have roles"));
+    }
+    Ok(())
 }
 
 fn check_id(call: &RequestContext, role: Role, id: &str) -> Result<(), ApiError> {

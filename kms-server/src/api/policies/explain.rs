@@ -150,6 +150,7 @@ impl ExplainedRequest {
                 encryption: &self.context,
                 count: self.count,
             },
+            None if self.action.is_archive_read() => RequestAttributes::UNDECLARED_READ,
             None => RequestAttributes::None,
         };
         Request {

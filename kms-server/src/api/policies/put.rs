@@ -12,14 +12,17 @@ use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::policy_refresh::{PutError, try_policy};
 use crate::api::propose::{OnConflict, WriteIntent, propose};
-use crate::api::request::{RequestContext, finish_revocation, principal, principal_named};
+use crate::api::request::{
+    RequestContext, finish_revocation, principal, principal_named, record_text,
+};
 use crate::api::unknown;
+use crate::audit::AuditRecord;
 use crate::policy::{
     Action, Authorized, Engine, PolicySet, PolicyText, Request, RequestAttributes,
     RequestEnvironment, Resource,
 };
 use crate::state::commands::{Command, DeletePolicy, PutEndingPolicy, PutPolicy};
-use crate::state::{IdentityState, Index, RecordPath, Refusal, Role};
+use crate::state::{IdentityState, Index, RecordPath, Refusal, Role, Sealed};
 
 /// Serves PutPolicy.
 pub(crate) async fn put(
@@ -34,7 +37,7 @@ pub(crate) async fn put(
     let made = propose(call, &intent, OnConflict::Retry, &mut record, decide).await;
     // The audit log keeps the text, since the policy may be replaced or deleted later.
     let text_recorded = if made.is_ok() {
-        crate::api::request::record_text(&call.node, &record, &request.text).await
+        record_text(&call.node, &record, &request.text).await
     } else {
         Ok(())
     };
@@ -112,17 +115,16 @@ pub(crate) async fn delete(
     check_id(policy_id)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), policy_id);
+    let mut deleted = None;
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let is_order = plaintext::is_order_id(policy_id);
         let required = if is_order { Action::EndPlain } else { action };
         let authorized = call.authorize(required, Resource::Cluster, RequestAttributes::None)?;
-        if call
+        let stored = call
             .node
             .replica
-            .read(|index| index.policy(policy_id).is_none())
-        {
-            return Err(Refusal::PolicyNotFound.into());
-        }
+            .read(|index| index.policy(policy_id).cloned());
+        deleted = Some(stored.ok_or(Refusal::PolicyNotFound)?.sealed);
         if !is_order {
             check_author_can_undo(call, try_policy(&call.node, policy_id, "")?)?;
         }
@@ -133,13 +135,34 @@ pub(crate) async fn delete(
         ))
     })
     .await;
+    let text_recorded = match deleted.filter(|_| made.is_ok()) {
+        Some(sealed) => record_deleted(call, &record, &sealed).await,
+        None => Ok(()),
+    };
     let made = match plaintext::is_order_id(&request.policy_id) {
         true => finish_revocation(&call.node, record, made).await?,
-        false => call.finish(record, made).await?.0,
+        false => {
+            let (made, _durable) = call.finish(record, made).await?;
+            text_recorded?;
+            made
+        }
     };
     Ok(DeletePolicyResponse {
         applied: convert::applied(made.index),
     })
+}
+
+/// Writes the text of a deleted policy into the audit log: the file that has it from when it was put
+/// may have expired.
+async fn record_deleted(
+    call: &RequestContext,
+    record: &AuditRecord,
+    sealed: &Sealed,
+) -> Result<(), ApiError> {
+    let path = RecordPath::policy(&record.resource);
+    let text = call.node.crypto.open_record(&path, sealed)?;
+    let text = String::from_utf8_lossy(text.expose());
+    Ok(record_text(&call.node, record, &text).await?)
 }
 
 /// Refuses an id or a text beyond the limits.

@@ -95,7 +95,7 @@ impl Fixture {
         let principal = Principal {
             kind: match action == Action::RewrapDataKeys {
                 true => PrincipalKind::Gateway(Some(GatewayRole::Core)),
-                false => PrincipalKind::Operator,
+                false => PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR),
             },
             id: "me".to_owned(),
         };

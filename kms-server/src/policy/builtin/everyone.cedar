@@ -23,3 +23,11 @@ permit (
 ) when {
   principal is Ward::Gateway || principal is Ward::App || principal is Ward::Operator
 };
+
+// Who may read is decided by UnwrapDataKey. A `forbid` of the hospital can demand a reason.
+@id("ward:readers-need-no-reason")
+permit (
+  principal,
+  action == Ward::Action::"ReadArchive",
+  resource
+);

@@ -89,3 +89,10 @@ permit (
   ],
   resource
 );
+
+@id("ward:gateway-follows-routes")
+permit (
+  principal is Ward::Gateway,
+  action == Ward::Action::"FollowRoutes",
+  resource
+) when { principal has role };

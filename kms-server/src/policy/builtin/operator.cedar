@@ -1,8 +1,8 @@
-// Operators administer. Each policy stands alone: taking one away takes away only what it names.
+// Administrators may do everything. Each policy stands alone: taking one away takes away only what it names.
 
 @id("ward:operator-manages-keys")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"CreateKey",
     Ward::Action::"RotateKey",
@@ -21,14 +21,14 @@ permit (
 
 @id("ward:operator-imports-keys")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"GetImportParameters", Ward::Action::"ImportKey"],
   resource
 );
 
 @id("ward:operator-sees-keys")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"DescribeKey",
     Ward::Action::"ListKeys",
@@ -40,7 +40,7 @@ permit (
 
 @id("ward:operator-encrypts")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"Encrypt",
     Ward::Action::"GenerateDataKey",
@@ -51,63 +51,63 @@ permit (
 
 @id("ward:operator-decrypts")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"Decrypt",
   resource
 );
 
 @id("ward:operator-re-encrypts")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"ReEncryptFrom", Ward::Action::"ReEncryptTo"],
   resource
 );
 
 @id("ward:operator-opens-data-keys")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"UnwrapDataKey",
   resource
 );
 
 @id("ward:operator-signs")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"Sign", Ward::Action::"GenerateMac"],
   resource
 );
 
 @id("ward:operator-verifies")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"Verify", Ward::Action::"VerifyMac"],
   resource
 );
 
 @id("ward:operator-takes-random-bytes")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"GenerateRandom",
   resource
 );
 
 @id("ward:operator-enrols-devices")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"EnrollDevice",
   resource
 );
 
 @id("ward:operator-sees-devices")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"DescribeDevice", Ward::Action::"ListDevices"],
   resource
 );
 
 @id("ward:operator-invites")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"CreateJoinToken",
   resource
 );
@@ -115,7 +115,7 @@ permit (
 // Any one operator: an incident does not wait for a second one.
 @id("ward:operator-contains")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"ContainDevice",
     Ward::Action::"ReleaseDevice",
@@ -128,35 +128,35 @@ permit (
 
 @id("ward:operator-sets-allowances")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"SetOfflineAllowance",
   resource
 );
 
 @id("ward:operator-reads-audit")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"ReadAudit",
   resource
 );
 
 @id("ward:operator-removes-nodes")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"RemoveNode",
   resource
 );
 
 @id("ward:operator-moves-leadership")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action == Ward::Action::"TransferLeadership",
   resource
 );
 
 @id("ward:operator-puts-policies")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"PutPolicy",
     Ward::Action::"DeletePolicy",
@@ -168,7 +168,7 @@ permit (
 // Plain text on the wire, for a while: never by one alone. One alone ends it.
 @id("ward:operator-orders-plain")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [Ward::Action::"OrderPlain", Ward::Action::"EndPlain"],
   resource
 );
@@ -182,7 +182,7 @@ forbid (
 
 @id("ward:operator-sets-quotas")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"PutQuota",
     Ward::Action::"DeleteQuota",
@@ -194,7 +194,7 @@ permit (
 // Whose request it is, and who invited whom, is looked at beside the policies.
 @id("ward:operator-approves")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"ReadApprovals",
     Ward::Action::"ApproveRequest",
@@ -205,7 +205,7 @@ permit (
 
 @id("ward:operator-rewraps")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"StartRewrap",
     Ward::Action::"CancelRewrap",
@@ -216,7 +216,7 @@ permit (
 
 @id("ward:operator-manages-seals")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"ReadSeals",
     Ward::Action::"AddSeal",
@@ -229,7 +229,7 @@ permit (
 
 @id("ward:operator-seals-the-cluster")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"SealCluster",
     Ward::Action::"UnsealCluster"
@@ -239,7 +239,7 @@ permit (
 
 @id("ward:operator-manages-backups")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"SaveBackup",
     Ward::Action::"ReadBackups",
@@ -251,11 +251,59 @@ permit (
 
 @id("ward:operator-destroys-keys")
 permit (
-  principal is Ward::Operator,
+  principal in Ward::Role::"administrator",
   action in [
     Ward::Action::"ScheduleDestruction",
     Ward::Action::"CancelDestruction",
     Ward::Action::"ReadDestructions"
   ],
+  resource
+);
+
+@id("ward:operator-manages-routes")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"PutRoutes",
+    Ward::Action::"PutServices",
+    Ward::Action::"RedirectService",
+    Ward::Action::"ReadRoutes"
+  ],
+  resource
+);
+
+// Or one stolen identity could have what devices send delivered to a host of its own.
+@id("ward:redirect-takes-two")
+forbid (
+  principal,
+  action == Ward::Action::"RedirectService",
+  resource
+) unless { context.approved };
+
+@id("ward:operator-maintains-devices")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"UpdateDevice",
+    Ward::Action::"RetireDevice"
+  ],
+  resource
+);
+
+@id("ward:operator-manages-identities")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"ReadIdentities",
+    Ward::Action::"RevokeIdentity",
+    Ward::Action::"SetOperatorRoles"
+  ],
+  resource
+);
+
+@id("ward:operator-replays")
+permit (
+  principal in Ward::Role::"administrator",
+  action == Ward::Action::"ReplayArchive",
   resource
 );

@@ -29,7 +29,10 @@ fn principal(kind: PrincipalKind, id: &str) -> Principal {
 }
 
 fn operator() -> Principal {
-    principal(PrincipalKind::Operator, "me")
+    principal(
+        PrincipalKind::Operator(crate::state::OperatorRoles::ADMINISTRATOR),
+        "me",
+    )
 }
 
 fn app(id: &str) -> Principal {

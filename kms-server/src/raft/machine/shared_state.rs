@@ -168,7 +168,9 @@ fn event_of(id: &RecordId) -> Option<Event> {
         }
         RecordId::Acknowledgement(device_id, _) => Some(Event::Acknowledged(device_id.clone())),
         RecordId::FormerGateway(gateway_id) => Some(Event::FormerGateway(gateway_id.clone())),
-        RecordId::Policy(_) => Some(Event::Policy),
+        // Other roles are other permissions.
+        RecordId::Policy(_) | RecordId::OperatorRoles(_) => Some(Event::Policy),
+        RecordId::RoutesRevision => Some(Event::Routes),
         // Caches must drop every key.
         RecordId::ManualSeal => Some(Event::Everything),
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
@@ -218,6 +220,9 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::DestructionDue(..)
         | RecordId::UncertifiedDestruction(..)
         | RecordId::LastUse(..)
-        | RecordId::AwaitedOrders(_) => None,
+        | RecordId::AwaitedOrders(_)
+        | RecordId::RouteEntry(_)
+        | RecordId::RouteReport(_)
+        | RecordId::TokenRoles(_) => None,
     }
 }

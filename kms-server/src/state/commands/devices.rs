@@ -155,6 +155,15 @@ pub struct MoveDevice {
 
 impl MoveDevice {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let mut routes = context.index.routes_of(&self.device_id);
+        if !self.gateway.is_empty() && routes.any(|(_, route)| route.edge != self.gateway) {
+            return Err(Refusal::RoutedElsewhere);
+        }
+        self.assign(context)
+    }
+
+    /// Moves the device, wherever its routes are.
+    pub(super) fn assign(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let device = context.index.device(&self.device_id);
         let mut device = device.ok_or(Refusal::DeviceNotFound)?.clone();
         if device.state == DeviceState::Revoked {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;
 use super::incarnations::{self, are_counted, begin_next};
+use super::roles;
 use crate::state::context::ApplyContext;
 use crate::state::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::state::names::is_id;
@@ -94,6 +95,9 @@ impl ConsumeJoinToken {
             None => token.id.clone(),
         };
         self.put_identity(context, token.role, &id)?;
+        if let Some(given) = context.index.token_roles(&token_id(&self.secret_sha256)) {
+            roles::set(context, &id, given)?;
+        }
         if let Some(makers) = context.index.token_makers(&token_id(&self.secret_sha256)) {
             // With a new invitation, the inviters are replaced.
             let inviters = Record::Inviters(makers.clone());
@@ -167,6 +171,8 @@ impl ConsumeJoinToken {
                     revoked_record(context, id);
                 }
                 begin_next(context, role, id, is_revoked);
+            } else if is_revoked {
+                begin_next(context, role, id, true);
             }
         }
         context.writes.put(
@@ -239,8 +245,7 @@ impl CreateJoinToken {
             .expired_tokens(context.now_ms)
             .take(TOKEN_SWEEP_MAX)
         {
-            context.writes.remove(RecordId::Token(ended));
-            context.writes.remove(RecordId::TokenMakers(ended));
+            remove_token(context, ended);
         }
         context.writes.put(
             RecordId::Token(token_id),
@@ -256,14 +261,14 @@ impl CreateJoinToken {
         Ok(Outcome::TokenCreated)
     }
 
-    /// Lets only this token enrol the id of a revoked gateway again. Earlier tokens are deleted:
+    /// Lets only this token enrol a revoked id again. Earlier tokens are deleted:
     /// they would become valid again with the id.
     fn readmit(&self, context: &mut ApplyContext<'_>, token_id: [u8; 16]) -> Result<(), Refusal> {
-        if self.role != Role::Gateway || !incarnations::are_counted(context) {
+        if self.role == Role::Node || !incarnations::are_counted(context) {
             return Err(Refusal::IdentityRevoked);
         }
         for former in context.index.tokens_for(self.role, &self.id) {
-            context.writes.remove(RecordId::Token(former));
+            remove_token(context, former);
         }
         let known = context.index.incarnation(self.role, &self.id);
         let readmitting = IncarnationRecord {
@@ -283,6 +288,16 @@ impl CreateJoinToken {
             let id = RecordId::TokenMakers(token_id);
             context.writes.put(id, Record::TokenMakers(makers));
         }
+    }
+}
+
+/// Removes a token with what belongs to it.
+pub(super) fn remove_token(context: &mut ApplyContext<'_>, token_id: [u8; 16]) {
+    context.writes.remove(RecordId::Token(token_id));
+    context.writes.remove(RecordId::TokenMakers(token_id));
+    // Members of an older format cannot read this id, also in a removal.
+    if context.index.token_roles(&token_id).is_some() {
+        context.writes.remove(RecordId::TokenRoles(token_id));
     }
 }
 

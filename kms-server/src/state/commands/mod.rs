@@ -16,11 +16,13 @@ mod backups;
 mod cluster;
 mod containment;
 mod destructions;
+mod device_lifecycle;
 mod devices;
 mod gateways;
 mod identities;
 pub(crate) mod imports;
 mod incarnations;
+mod invitations;
 mod key_names;
 mod key_ring;
 mod keys;
@@ -28,6 +30,8 @@ mod orders;
 pub(crate) mod policies;
 mod quotas;
 mod revision;
+mod roles;
+mod routes;
 mod sealed;
 #[macro_use]
 mod table;
@@ -54,11 +58,13 @@ pub use containment::{
 pub use destructions::{
     AdvanceDestruction, DestructionStep, KeyUse, RecordKeyUses, ScheduleDestruction,
 };
+pub use device_lifecycle::{RetireDevice, UpdateDevice};
 pub use devices::{EnrollDevice, MoveDevice, ReenrollDevice};
 pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
 pub(crate) use identities::TokenClaim;
 pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
 pub use imports::{CreateImport, ImportKey};
+pub use invitations::{InviteOperator, RevokeIdentity};
 pub use key_names::{DeleteAlias, PutAlias, SetKeyLabels};
 pub(crate) use key_names::{check_delete, check_put};
 pub use key_ring::{AdvanceRotation, ChangeKeyRing, Rewrapped, SetManualSeal, StagedTerm};
@@ -69,6 +75,8 @@ pub use keys::{
 pub use orders::{AdoptOrders, EndedGateway};
 pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
+pub use roles::SetOperatorRoles;
+pub use routes::{ChangeRoutes, ChangedEntry, ReportRoutes};
 use table::{none, urgent, waits};
 
 // A row: number in the log and name in logs and metrics, command, format of the state that brought
@@ -202,9 +210,27 @@ commands! {
     49 record_key_uses: RecordKeyUses(RecordKeyUses), 7, waits, none;
     /// Adopts what a gateway knows from a former generation.
     50 adopt_orders: AdoptOrders(AdoptOrders), 7, urgent, none;
+    /// Stores and removes routes and services.
+    51 change_routes: ChangeRoutes(Box<ChangeRoutes>), 8, waits,
+        |it, index| it.entries_revision(index);
+    /// Records what a gateway has made of its routes.
+    52 report_routes: ReportRoutes(Box<ReportRoutes>), 8, waits, none;
+    /// Replaces the inventory of a device.
+    53 update_device: UpdateDevice(UpdateDevice), 8, waits,
+        |it, index| revision::device(index, &it.device_id);
+    /// Revokes a device and removes its routes.
+    54 retire_device: RetireDevice(RetireDevice), 8, waits,
+        |it, index| revision::order(index, &it.device_id);
+    /// Stores the hash of a join token for an operator with roles.
+    55 invite_operator: InviteOperator(InviteOperator), 8, waits,
+        |it, index| revision::identity(index, it.token.role, &it.token.id);
+    /// Replaces the roles of an operator.
+    56 set_operator_roles: SetOperatorRoles(SetOperatorRoles), 8, waits, none;
+    /// Revokes an operator or an application.
+    57 revoke_identity: RevokeIdentity(RevokeIdentity), 8, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    51 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    58 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -214,6 +240,8 @@ impl Command {
         !matches!(
             self.effective(),
             Self::CreateJoinToken(_)
+                | Self::InviteOperator(_)
+                | Self::ReportRoutes(_)
                 | Self::RecordCertificate(_)
                 | Self::AnnounceGateway(_)
                 | Self::AcknowledgeContainment(_)

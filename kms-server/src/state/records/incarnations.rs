@@ -15,8 +15,8 @@ pub struct IncarnationRecord {
     pub current: u32,
     /// Up to this one all are refused; 0 for none.
     pub ended: u32,
-    /// The id of the join token that may enrol the id of a revoked gateway again. Every other one
-    /// was made before the revocation.
+    /// The id of the join token that may enrol a revoked id again. Every other one was made
+    /// before the revocation.
     pub readmission: Option<[u8; 16]>,
 }
 

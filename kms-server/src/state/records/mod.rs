@@ -20,6 +20,8 @@ pub(crate) mod keys;
 pub(crate) mod outcome;
 pub(crate) mod policies;
 pub(crate) mod quotas;
+pub(crate) mod roles;
+pub(crate) mod routes;
 pub(crate) mod sealed;
 
 use envelope::id::KeyId;
@@ -28,10 +30,11 @@ use serde::{Deserialize, Serialize};
 use super::{
     AliasRecord, AnchoredArchives, ApprovalId, ApprovalRecord, ArchiveReport, AuditAnchors,
     BackupId, BackupRecord, ClusterRecord, ContainmentRecord, Counters, DepartedNode,
-    DestructionRecord, DeviceRecord, GatewayRecord, HeldKey, IdempotencyRecord, IdentityRecord,
-    ImportId, ImportRecord, IncarnationRecord, KeyCensus, KeyRecord, KeyRingRecord, KeyRotation,
-    KeyTraits, Labels, ManualSeal, NodeId, NodeRecord, Operators, PolicyRecord, QuotaRecord,
-    RevokedGateway, RewrapProgress, RewrapRecord, Role, Sealed, TokenRecord, VersionRecord,
+    DestructionRecord, DeviceRecord, EntryRecord, GatewayRecord, HeldKey, IdempotencyRecord,
+    IdentityRecord, ImportId, ImportRecord, IncarnationRecord, KeyCensus, KeyRecord, KeyRingRecord,
+    KeyRotation, KeyTraits, Labels, ManualSeal, NodeId, NodeRecord, OperatorRoles, Operators,
+    PolicyRecord, QuotaRecord, RevokedGateway, RewrapProgress, RewrapRecord, Role, RouteKey,
+    RouteReportRecord, Sealed, TokenRecord, VersionRecord,
 };
 
 /// Where a record is found. The order of the variants is the order of a snapshot.
@@ -145,6 +148,16 @@ pub enum RecordId {
     LastUse(#[serde(with = "super::wire::id16")] KeyId, u32),
     /// That a gateway has not reported its orders since the restore.
     AwaitedOrders(String),
+    /// The revision of all routes and services.
+    RoutesRevision,
+    /// A route or a service.
+    RouteEntry(RouteKey),
+    /// What a gateway has made of its routes and services.
+    RouteReport(String),
+    /// The roles of an operator; none of an administrator who was never given any.
+    OperatorRoles(String),
+    /// The roles that a join token gives, by the token's id.
+    TokenRoles([u8; 16]),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -259,11 +272,19 @@ pub enum Record {
     LastUse(u64),
     /// Nothing but its id.
     AwaitedOrders,
+    /// The revision.
+    RoutesRevision(u64),
+    /// A route or a service.
+    RouteEntry(Box<EntryRecord>),
+    /// What a gateway has made of its routes and services.
+    RouteReport(Box<RouteReportRecord>),
+    /// The roles of an operator, or of a join token.
+    OperatorRoles(OperatorRoles),
 }
 
 impl RecordId {
-    /// Whether backups have this record. Tokens, approvals, imports and stored answers are valid
-    /// for a short time and in one generation only.
+    /// Whether backups have this record. Tokens, approvals, imports, stored answers and reports on
+    /// routes are valid for a short time and in one generation only.
     pub(crate) fn is_backed_up(&self) -> bool {
         !matches!(
             self,
@@ -271,6 +292,8 @@ impl RecordId {
                 | Self::IdempotencyExpiry(..)
                 | Self::Token(_)
                 | Self::TokenMakers(_)
+                | Self::TokenRoles(_)
+                | Self::RouteReport(_)
                 | Self::Import(_)
                 | Self::ImportExpiry(..)
                 | Self::Approval(_)
@@ -304,7 +327,9 @@ macro_rules! sealed_field {
             | Record::Incarnation(_) | Record::HeldKeys(_) | Record::KeyRing(_)
             | Record::ManualSeal(_) | Record::DepartedNode(_) | Record::Changes(_)
             | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
-            | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders => None,
+            | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
+            | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
+            | Record::OperatorRoles(_) => None,
         }
     };
 }

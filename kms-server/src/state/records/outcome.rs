@@ -146,4 +146,11 @@ pub enum Outcome {
     DeviceMoved,
     /// The change is stored; the state has its result.
     Stored,
+    /// The routes and services are stored.
+    RoutesChanged {
+        /// The revision that has them.
+        revision: u64,
+        /// How many devices were enrolled.
+        enrolled: u32,
+    },
 }

@@ -1,0 +1,138 @@
+//! Networks of addresses, as `from` writes them: who may connect, and to which route a connection
+//! belongs.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+/// Where connections may come from: everywhere, unless networks are named.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AllowedSources(Vec<IpNet>);
+
+/// Reads one address, or a network by its first address.
+///
+/// # Errors
+/// What to write instead.
+pub fn parse_network(text: &str) -> Result<IpNet, String> {
+    const EXPECTED: &str = "write an address or a network, such as 10.20.0.7 or 10.20.0.0/24";
+    let (address, prefix) = match text.split_once('/') {
+        Some((address, prefix)) => (address, Some(prefix)),
+        None => (text, None),
+    };
+    let address: IpAddr = address.parse().map_err(|_| EXPECTED)?;
+    let width = if address.is_ipv4() { 32 } else { 128 };
+    let prefix = prefix.map_or(Ok(width), str::parse).map_err(|_| EXPECTED)?;
+    let network = IpNet::new(address, prefix);
+    let network = network.map_err(|_| format!("{text} has more than {width} bits"))?;
+    let first = network.network();
+    if first != address {
+        return Err(format!("{text} begins at {first}: write {first}/{prefix}"));
+    }
+    Ok(network)
+}
+
+impl AllowedSources {
+    /// Whether a connection may come from this address.
+    pub fn contains(&self, ip: IpAddr) -> bool {
+        self.is_everywhere() || self.lists(ip)
+    }
+
+    /// Whether the address is in one that is named.
+    pub fn lists(&self, ip: IpAddr) -> bool {
+        self.0.iter().any(|network| network.contains(&ip))
+    }
+
+    /// Whether none are named.
+    pub fn is_everywhere(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Those that are named.
+    pub fn iter(&self) -> impl Iterator<Item = &IpNet> {
+        self.0.iter()
+    }
+}
+
+impl FromIterator<IpNet> for AllowedSources {
+    fn from_iter<I: IntoIterator<Item = IpNet>>(networks: I) -> Self {
+        Self(networks.into_iter().collect())
+    }
+}
+
+/// Finds two networks with an address in common, with what belongs to each.
+pub fn in_common<T: Copy>(mut networks: Vec<(IpNet, T)>) -> Option<[(IpNet, T); 2]> {
+    networks.sort_by_key(|(network, _)| *network);
+    // What is part of a network begins behind it, and before whatever is not.
+    let pair = networks
+        .windows(2)
+        .find(|pair| pair[0].0.contains(&pair[1].0.network()))?;
+    Some([pair[0], pair[1]])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn network(text: &str) -> IpNet {
+        parse_network(text).unwrap()
+    }
+
+    #[test]
+    fn a_network_has_its_addresses_and_no_others() {
+        for (text, inside, outside) in [
+            ("10.20.0.7", "10.20.0.7", "10.20.0.8"),
+            ("10.20.0.0/24", "10.20.0.255", "10.20.1.0"),
+            ("10.20.0.128/25", "10.20.0.128", "10.20.0.127"),
+            ("0.0.0.0/0", "203.0.113.9", "::1"),
+            ("2001:db8::/32", "2001:db8:ffff::1", "2001:db9::"),
+            ("::/0", "::ffff:1", "10.0.0.1"),
+            ("::1", "::1", "0.0.0.1"),
+        ] {
+            let network = network(text);
+            assert!(
+                network.contains(&inside.parse::<IpAddr>().unwrap()),
+                "{text} {inside}"
+            );
+            assert!(
+                !network.contains(&outside.parse::<IpAddr>().unwrap()),
+                "{text} {outside}"
+            );
+        }
+    }
+
+    #[test]
+    fn invalid_networks_are_refused_with_what_to_write() {
+        for (text, remedy) in [
+            ("", "write an address"),
+            ("mon-1", "write an address"),
+            ("10.20.0", "write an address"),
+            ("10.20.0.0/", "write an address"),
+            ("10.20.0.0/-1", "write an address"),
+            ("10.20.0.0/24/24", "write an address"),
+            ("10.20.0.0/33", "more than 32 bits"),
+            ("::/129", "more than 128 bits"),
+            ("10.20.0.7/24", "write 10.20.0.0/24"),
+            ("2001:db8::1/32", "write 2001:db8::/32"),
+            ("1.2.3.4/0", "write 0.0.0.0/0"),
+        ] {
+            let refused = parse_network(text).unwrap_err();
+            assert!(refused.contains(remedy), "{text:?}: {refused}");
+        }
+    }
+
+    #[test]
+    fn overlapping_networks_are_found_in_any_order() {
+        for (networks, common) in [
+            (["10.0.0.1", "10.0.0.1", "10.0.0.9"], true),
+            (["10.0.0.0/8", "10.0.0.5", "10.0.0.7"], true),
+            (["10.0.0.5", "10.0.0.7", "10.0.0.0/8"], true),
+            (["10.0.0.0/24", "10.0.0.128/25", "9.0.0.0"], true),
+            (["10.0.0.0/25", "10.0.0.128/25", "9.0.0.0"], false),
+            (["::/0", "0.0.0.0/0", "::1"], true),
+            (["::1", "0.0.0.0/0", "::2"], false),
+        ] {
+            let all = networks.map(|text| (network(text), ()));
+            assert_eq!(in_common(all.into()).is_some(), common, "{networks:?}");
+        }
+    }
+}

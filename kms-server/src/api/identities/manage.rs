@@ -1,0 +1,114 @@
+//! ListIdentities, RevokeIdentity and SetOperatorRoles.
+
+use common::operator_role::OperatorRole;
+use ward_proto::admin::v1::{
+    Identity, ListIdentitiesRequest, ListIdentitiesResponse, RevokeIdentityRequest,
+    RevokeIdentityResponse, SetOperatorRolesRequest, SetOperatorRolesResponse,
+};
+
+use crate::api::convert::{self, check_id};
+use crate::api::error::ApiError;
+use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::request::{RequestContext, finish_revocation};
+use crate::ca::lifetime_ms;
+use crate::policy::Action;
+use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
+use crate::state::{IdentityRecord, IdentityState, Index, OperatorRoles, Role};
+
+/// Serves ListIdentities.
+pub(crate) async fn list(
+    call: &RequestContext,
+    _request: ListIdentitiesRequest,
+) -> Result<ListIdentitiesResponse, ApiError> {
+    let action = Action::ReadIdentities;
+    call.authorize_read(call.record(action.name(), "cluster"), action)
+        .await?;
+    let applied = convert::applied(call.node.replica.applied_index());
+    let identities = call.node.replica.read(|index| {
+        let roles = [Role::Operator, Role::App, Role::Gateway].into_iter();
+        let all = roles.flat_map(|role| index.identities(role));
+        all.map(|identity| describe(index, identity)).collect()
+    });
+    Ok(ListIdentitiesResponse {
+        identities,
+        applied,
+    })
+}
+
+fn describe(index: &Index, identity: &IdentityRecord) -> Identity {
+    let ends = identity.keys.iter().map(|key| key.not_after_ms);
+    let not_after_ms = ends.max().unwrap_or_default();
+    let roles = (identity.role == Role::Operator).then(|| index.operator_roles(&identity.id));
+    Identity {
+        role: identity.role.as_str().to_owned(),
+        id: identity.id.clone(),
+        revoked: identity.state == IdentityState::Revoked,
+        operator_roles: roles.map(role_names).unwrap_or_default(),
+        issued_ms: not_after_ms.saturating_sub(lifetime_ms(identity.role.into())),
+        not_after_ms,
+    }
+}
+
+/// Serves RevokeIdentity.
+pub(crate) async fn revoke(
+    call: &RequestContext,
+    request: RevokeIdentityRequest,
+) -> Result<RevokeIdentityResponse, ApiError> {
+    let role = [Role::Operator, Role::App]
+        .into_iter()
+        .find(|it| it.as_str() == request.role);
+    let role = role.ok_or_else(|| {
+        ApiError::invalid(
+            "this revokes an operator or app; gateways and devices have verbs of their own",
+        )
+    })?;
+    check_id(&request.id)?;
+    let (action, id) = (Action::RevokeIdentity, request.id.clone());
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), &format!("{role}/{id}"));
+    let command = Ok(Command::RevokeIdentity(RevokeIdentity { role, id }));
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let made = finish_revocation(&call.node, record, made).await?;
+    Ok(RevokeIdentityResponse {
+        applied: convert::applied(made.index),
+    })
+}
+
+/// Serves SetOperatorRoles.
+pub(crate) async fn set_roles(
+    call: &RequestContext,
+    request: SetOperatorRolesRequest,
+) -> Result<SetOperatorRolesResponse, ApiError> {
+    check_id(&request.id)?;
+    let roles = parse_roles(&request.operator_roles)?;
+    let roles = roles.ok_or_else(|| ApiError::invalid("name at least one role"))?;
+    let (action, id) = (Action::SetOperatorRoles, request.id.clone());
+    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
+    let mut record = call.record(action.name(), &format!("operator/{id}"));
+    record.order = Some(roles_note(roles));
+    let command = Ok(Command::SetOperatorRoles(SetOperatorRoles { id, roles }));
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let (made, _durable) = call.finish(record, made).await?;
+    Ok(SetOperatorRolesResponse {
+        applied: convert::applied(made.index),
+    })
+}
+
+/// The roles of a request; none where it names none.
+///
+/// # Errors
+/// INVALID_ARGUMENT for an unknown role.
+pub(super) fn parse_roles(names: &[String]) -> Result<Option<OperatorRoles>, ApiError> {
+    let roles = names.iter().map(|name| name.parse::<OperatorRole>());
+    let roles = roles.collect::<Result<_, _>>().map_err(ApiError::invalid)?;
+    Ok((!names.is_empty()).then_some(roles))
+}
+
+/// How audit records name roles.
+pub(super) fn roles_note(roles: OperatorRoles) -> String {
+    format!("roles={}", role_names(roles).join(","))
+}
+
+fn role_names(roles: OperatorRoles) -> Vec<String> {
+    roles.iter().map(|role| role.to_string()).collect()
+}

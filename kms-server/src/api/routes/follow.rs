@@ -1,0 +1,177 @@
+//! GetRouteTable and ReportRoutes: how gateways follow routes and services. Reading leaves no audit
+//! record: each gateway does it every second.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX};
+use tokio::sync::broadcast::error::RecvError;
+use ward_proto::v1::{
+    self, GetRouteTableRequest, GetRouteTableResponse, ReportRoutesRequest, ReportRoutesResponse,
+};
+
+use crate::api::error::ApiError;
+use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite};
+use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::request::RequestContext;
+use crate::api::rewraps::report::authorize_gateway;
+use crate::api::route_entries::decode;
+use crate::api::{convert, forward};
+use crate::limits::{REPORTED_BOUNDS_MAX, ROUTE_WAIT_MAX};
+use crate::policy::Action;
+use crate::state::commands::{Command, ReportRoutes};
+use crate::state::{
+    Event, FORMAT_ROUTES, GatewayRole, Index, Refusal, ReportedError, RouteKey, RouteReportRecord,
+    is_id,
+};
+
+/// Serves GetRouteTable.
+pub(crate) async fn table(
+    call: &RequestContext,
+    request: GetRouteTableRequest,
+) -> Result<GetRouteTableResponse, ApiError> {
+    let replica = &call.node.replica;
+    authorize_gateway(call, Action::FollowRoutes).await?;
+    let mut changes = replica.changes();
+    let is_known = |index: &Index| request.known_revision == Some(index.routes_revision());
+    let changed = async {
+        while replica.read(is_known) {
+            loop {
+                match changes.recv().await.map(|change| change.event) {
+                    Ok(Event::Routes | Event::Everything) | Err(RecvError::Lagged(_)) => break,
+                    Ok(_) => {}
+                    Err(RecvError::Closed) => return,
+                }
+            }
+        }
+    };
+    let wait = Duration::from_millis(request.wait_ms.into()).min(ROUTE_WAIT_MAX);
+    // Without a change, the response has the known revision.
+    drop(tokio::time::timeout(wait, changed).await);
+    call.check_caller()?;
+    let applied = convert::applied(replica.applied_index());
+    replica.read(|index| {
+        let (routes, services) = match is_known(index) {
+            true => Default::default(),
+            false => entries_of(index, call.caller.id.id())?,
+        };
+        Ok(GetRouteTableResponse {
+            revision: index.routes_revision(),
+            routes,
+            services,
+            applied,
+        })
+    })
+}
+
+/// An edge learns only its own routes and their services.
+fn entries_of(
+    index: &Index,
+    gateway_id: &str,
+) -> Result<(Vec<v1::Route>, Vec<v1::Service>), ApiError> {
+    let role = index.gateway(gateway_id).map(|gateway| gateway.role);
+    let is_core = role == Some(GatewayRole::Core);
+    let services = index.routes_of("").map(|(_, it)| decode(&it.message));
+    let mut services = services.collect::<Result<Vec<v1::Service>, _>>()?;
+    if is_core {
+        services.retain(|it| it.cores.is_empty() || it.cores.iter().any(|core| core == gateway_id));
+    }
+    let names: BTreeSet<_> = services.iter().map(|it| it.name.clone()).collect();
+    let routes = index
+        .route_entries(RouteKey::service(""))
+        .filter(|(key, route)| {
+            !key.is_service()
+                && names.contains(&key.service)
+                && (is_core || route.edge == gateway_id)
+        });
+    let routes = routes.map(|(_, route)| decode(&route.message));
+    let routes = routes.collect::<Result<Vec<v1::Route>, _>>()?;
+    if !is_core {
+        let used: BTreeSet<_> = routes.iter().map(|route| &route.service).collect();
+        services.retain(|service| used.contains(&service.name));
+    }
+    Ok((routes, services))
+}
+
+/// Serves ReportRoutes. A report that is stored already is not written again.
+pub(crate) async fn report(
+    call: &RequestContext,
+    request: ReportRoutesRequest,
+) -> Result<ReportRoutesResponse, ApiError> {
+    authorize_gateway(call, Action::FollowRoutes).await?;
+    let (replica, report) = (&call.node.replica, read(request)?);
+    let (is_stored, format) = replica.read(|index| {
+        let stored = index.route_report(call.caller.id.id());
+        (stored == Some(&report), index.format_version())
+    });
+    // An older leader could not read the forwarded write.
+    if format < FORMAT_ROUTES {
+        return Err(Refusal::FormatNewer.into());
+    }
+    let index = match is_stored {
+        true => replica.applied_index(),
+        false => {
+            let caller = ForwardedCaller::of(&call.caller, call.peer);
+            let write = ForwardedWrite::ReportRoutes(caller, report);
+            forward::to_leader(&call.node, write).await?.1
+        }
+    };
+    Ok(ReportRoutesResponse {
+        applied: convert::applied(index),
+    })
+}
+
+/// Records a report, on the leader.
+///
+/// # Errors
+/// DENIED for callers that are not gateways; CONFLICT for a revision that does not exist yet.
+pub(crate) async fn on_leader(
+    call: &RequestContext,
+    report: RouteReportRecord,
+) -> Result<u64, ApiError> {
+    let gateway_id = call.caller.id.id().to_owned();
+    let mut record = call.record("ReportRoutes", &gateway_id);
+    record.order = Some(format!(
+        "revision={} errors={}",
+        report.revision,
+        report.errors.len()
+    ));
+    let command = Ok(Command::ReportRoutes(Box::new(ReportRoutes {
+        gateway_id,
+        report,
+    })));
+    let (intent, action) = (WriteIntent::repeatable(), Action::FollowRoutes);
+    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    Ok(call.finish(record, made).await?.0.index)
+}
+
+fn read(request: ReportRoutesRequest) -> Result<RouteReportRecord, ApiError> {
+    let errors = request.errors.into_iter().map(|error| {
+        let v1::EntryName { device_id, service } = error.entry.unwrap_or_default();
+        let is_name = is_id(&service) && (device_id.is_empty() || is_id(&device_id));
+        is_name.then(|| ReportedError {
+            entry: RouteKey { device_id, service },
+            message: printable(&error.message),
+        })
+    });
+    let errors: Option<Vec<_>> = errors.collect();
+    let mut errors = errors
+        .filter(|errors| errors.len() <= REPORTED_ERRORS_MAX)
+        .ok_or_else(|| {
+            ApiError::invalid("a report has at most 1 000 errors, each of a route or service")
+        })?;
+    errors.sort_by(|one, other| one.entry.cmp(&other.entry));
+    let bounds = request.bounds.iter().take(REPORTED_BOUNDS_MAX);
+    Ok(RouteReportRecord {
+        revision: request.revision,
+        bounds: bounds.map(|text| printable(text)).collect(),
+        errors,
+        more_errors: request.more_errors,
+    })
+}
+
+/// A gateway's text as operators' terminals may show it.
+fn printable(text: &str) -> String {
+    let text = &text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)];
+    text.replace(char::is_control, " ")
+}

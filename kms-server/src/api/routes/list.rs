@@ -1,0 +1,154 @@
+//! ListRoutes: routes and services, each with the gateways at which it is not in force.
+
+use std::collections::BTreeMap;
+
+use prost::Message;
+use ward_proto::admin::v1::{
+    EntryStatus, GatewayError, GatewayRoutes, ListRoutesRequest, ListRoutesResponse, StoredRoute,
+    StoredService,
+};
+use ward_proto::v1;
+
+use crate::api::convert;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::api::route_entries::decode;
+use crate::limits::PAGE_BYTES_MAX;
+use crate::policy::Action;
+use crate::state::{EntryRecord, GatewayRecord, GatewayRole, IdentityState, Index, Role, RouteKey};
+
+/// Serves ListRoutes.
+pub(crate) async fn list(
+    call: &RequestContext,
+    request: ListRoutesRequest,
+) -> Result<ListRoutesResponse, ApiError> {
+    let action = Action::ReadRoutes;
+    call.authorize_read(call.record(action.name(), "routes"), action)
+        .await?;
+    let applied = convert::applied(call.node.replica.applied_index());
+    let page = call.node.replica.read(|index| page(index, &request))?;
+    Ok(ListRoutesResponse { applied, ..page })
+}
+
+fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse, ApiError> {
+    let mut page = ListRoutesResponse::default();
+    let mut services = BTreeMap::new();
+    for (key, entry) in index.routes_of("") {
+        let service: v1::Service = decode(&entry.message)?;
+        let cores = cores_of(index, &service);
+        if request.page_token.is_empty() {
+            page.services.push(StoredService {
+                service: Some(service),
+                status: Some(status(index, entry, entry.revision, &[key], &cores)),
+            });
+        }
+        services.insert(key.service.as_str(), (key, entry.revision, cores));
+    }
+    if request.page_token.is_empty() {
+        page.gateways = gateways(index).map(|it| report_of(index, it)).collect();
+    }
+    // A token is the key of the page's first route.
+    let token = request.page_token.split_once('/');
+    let (device_id, service) = token.unwrap_or((&request.device_id, ""));
+    let first = RouteKey {
+        device_id: device_id.to_owned(),
+        service: service.to_owned(),
+    };
+    let routes = index
+        .route_entries(first)
+        .filter(|(key, _)| !key.is_service());
+    let is_wanted =
+        |key: &RouteKey| request.device_id.is_empty() || key.device_id == request.device_id;
+    let mut bytes = page.encoded_len();
+    for (key, entry) in routes.take_while(|(key, _)| is_wanted(key)) {
+        if bytes > PAGE_BYTES_MAX {
+            page.next_page_token = format!("{}/{}", key.device_id, key.service);
+            break;
+        }
+        let service = services.get(key.service.as_str());
+        let (service, revision, cores) =
+            service.ok_or_else(|| ApiError::internal("a stored route has no service"))?;
+        let concerned = [&[entry.edge.clone()][..], cores].concat();
+        let revision = entry.revision.max(*revision);
+        let route = StoredRoute {
+            route: Some(decode(&entry.message)?),
+            status: Some(status(index, entry, revision, &[key, service], &concerned)),
+        };
+        bytes += route.encoded_len();
+        page.routes.push(route);
+    }
+    Ok(page)
+}
+
+/// The cores that must apply a service; an empty id where there is none.
+fn cores_of(index: &Index, service: &v1::Service) -> Vec<String> {
+    if !service.cores.is_empty() {
+        return service.cores.clone();
+    }
+    let cores = gateways(index).filter(|it| it.role == GatewayRole::Core);
+    let cores: Vec<_> = cores.map(|it| it.gateway_id.clone()).collect();
+    match cores.is_empty() {
+        true => vec![String::new()],
+        false => cores,
+    }
+}
+
+/// An entry is in force at a gateway that has reported `revision` and no error for any of `keys`.
+fn status(
+    index: &Index,
+    entry: &EntryRecord,
+    revision: u64,
+    keys: &[&RouteKey],
+    gateways: &[String],
+) -> EntryStatus {
+    let mut status = EntryStatus {
+        revision: entry.revision,
+        changed_ms: entry.changed_ms,
+        changed_by: entry.by.clone(),
+        ..EntryStatus::default()
+    };
+    for gateway_id in gateways {
+        let report = index.route_report(gateway_id);
+        let report = report.filter(|report| report.revision >= revision);
+        let reported = report.and_then(|it| keys.iter().find_map(|key| it.error(key)));
+        let message = match (reported, report) {
+            _ if gateway_id.is_empty() => "no core gateway has announced itself; start one",
+            _ if !is_accepted(index, gateway_id) => "this gateway is revoked",
+            (Some(message), _) => message,
+            (None, Some(report)) if report.bounds.is_empty() => {
+                "its gateway.toml has no `[bounds]`, so it takes no routes from the cluster"
+            }
+            (None, Some(report)) if !report.more_errors => continue,
+            (None, Some(_) | None) => {
+                status.pending.push(gateway_id.clone());
+                continue;
+            }
+        };
+        status.errors.push(GatewayError {
+            gateway_id: gateway_id.clone(),
+            message: message.to_owned(),
+        });
+    }
+    status
+}
+
+fn report_of(index: &Index, gateway: &GatewayRecord) -> GatewayRoutes {
+    let report = index.route_report(&gateway.gateway_id);
+    GatewayRoutes {
+        gateway_id: gateway.gateway_id.clone(),
+        core: gateway.role == GatewayRole::Core,
+        revision: report.map(|report| report.revision),
+        bounds: report.map(|it| it.bounds.clone()).unwrap_or_default(),
+    }
+}
+
+/// The gateways that have announced themselves and are not revoked.
+fn gateways(index: &Index) -> impl Iterator<Item = &GatewayRecord> {
+    let all = index.gateways();
+    all.filter(|gateway| is_accepted(index, &gateway.gateway_id))
+}
+
+fn is_accepted(index: &Index, gateway_id: &str) -> bool {
+    let identity = index.identity(Role::Gateway, gateway_id);
+    identity.is_some_and(|identity| identity.state == IdentityState::Active)
+}

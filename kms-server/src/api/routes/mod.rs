@@ -1,0 +1,7 @@
+//! Routes and services: operators change and list them, gateways follow them (ADR 0052).
+
+pub(crate) mod change;
+mod check;
+mod fields;
+pub(crate) mod follow;
+pub(crate) mod list;

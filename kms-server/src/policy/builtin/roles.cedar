@@ -1,0 +1,82 @@
+// What the roles other than administrator may do. A policy of the hospital can permit a role more,
+// or forbid it some of this.
+
+@id("ward:every-role-views")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"DescribeKey",
+    Ward::Action::"ListKeys",
+    Ward::Action::"ListAliases",
+    Ward::Action::"GetPublicKey",
+    Ward::Action::"DescribeDevice",
+    Ward::Action::"ListDevices",
+    Ward::Action::"DescribeContainment",
+    Ward::Action::"ReadRoutes",
+    Ward::Action::"ReadCensus"
+  ],
+  resource
+) unless { principal in Ward::Role::"administrator" };
+
+@id("ward:clinical-engineer-connects-devices")
+permit (
+  principal in Ward::Role::"clinical-engineer",
+  action in [
+    Ward::Action::"EnrollDevice",
+    Ward::Action::"UpdateDevice",
+    Ward::Action::"RetireDevice",
+    Ward::Action::"SetOfflineAllowance",
+    Ward::Action::"PutRoutes",
+    Ward::Action::"PutServices",
+    Ward::Action::"RedirectService",
+    Ward::Action::"ReadApprovals"
+  ],
+  resource
+);
+
+@id("ward:clinical-engineer-reads-archives")
+permit (
+  principal in Ward::Role::"clinical-engineer",
+  action in [
+    Ward::Action::"UnwrapDataKey",
+    Ward::Action::"ReplayArchive"
+  ],
+  resource
+) when { resource has device };
+
+@id("ward:security-responds")
+permit (
+  principal in Ward::Role::"security",
+  action in [
+    Ward::Action::"ContainDevice",
+    Ward::Action::"ReleaseDevice",
+    Ward::Action::"RevokeDevice",
+    Ward::Action::"RevokeGateway",
+    Ward::Action::"RevokeIdentity",
+    Ward::Action::"DisableKey",
+    Ward::Action::"DisableKeyVersion",
+    Ward::Action::"RotateKey",
+    Ward::Action::"CancelDestruction",
+    Ward::Action::"SealCluster",
+    Ward::Action::"EndPlain",
+    Ward::Action::"ApproveRequest",
+    Ward::Action::"RejectRequest"
+  ],
+  resource
+);
+
+@id("ward:security-and-auditor-read-records")
+permit (
+  principal is Ward::Operator,
+  action in [
+    Ward::Action::"ReadAudit",
+    Ward::Action::"ReadPolicies",
+    Ward::Action::"ReadIdentities",
+    Ward::Action::"ReadApprovals",
+    Ward::Action::"ReadQuotas",
+    Ward::Action::"ReadSeals",
+    Ward::Action::"ReadBackups",
+    Ward::Action::"ReadDestructions"
+  ],
+  resource
+) when { principal in [Ward::Role::"security", Ward::Role::"auditor"] };
