@@ -8,6 +8,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
+use common::route::EntryError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -120,6 +121,24 @@ pub struct Status {
     /// What it does not do for devices that it should serve.
     #[serde(default)]
     pub faults: Vec<Fault>,
+    /// What it has of the cluster's routes and services.
+    #[serde(default)]
+    pub cluster_routes: RoutesState,
+}
+
+/// The cluster's routes and services at a gateway.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub struct RoutesState {
+    /// Of the table that it has applied; none while it runs by the saved one.
+    pub revision: Option<u64>,
+    /// The addresses and networks of its bounds; empty where it takes nothing from the cluster.
+    pub bounds: Vec<String>,
+    /// How many routes are in force.
+    pub routes: usize,
+    /// How many services are, at a core.
+    pub services: usize,
+    /// What it cannot apply.
+    pub errors: Vec<EntryError>,
 }
 
 /// Something that a gateway does not do for some of its devices.

@@ -17,4 +17,4 @@ mod telemetry;
 pub mod tunnel;
 
 pub use flow::access_log::FlowState;
-pub use process::{StartOptions, inherited_listeners, is_running, run};
+pub use process::{OneMachine, StartOptions, inherited_listeners, is_running, run};

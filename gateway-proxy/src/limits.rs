@@ -6,8 +6,30 @@ use std::time::Duration;
 /// Largest configuration file that is read.
 pub const CONFIG_BYTES_MAX: u64 = 1 << 20;
 
-/// Most routes of an edge, and most services of a core.
+/// Most routes of an edge's settings file, and most services of a core's. Those of the cluster
+/// come on top.
 pub const ROUTES_MAX: usize = 10_000;
+
+/// Largest file of the cluster's routes that is read.
+pub const ROUTES_FILE_BYTES_MAX: u64 = 256 << 20;
+
+/// How often routes of the cluster that could not be applied are tried again, and how often a KMS
+/// that has none yet, by its version, is asked.
+pub const ROUTE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long new routes wait for the KMS's news of their devices, and new services for the name
+/// server. They are then applied, or tried again, without delaying others.
+pub const ROUTE_PREPARE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The report of routes waits while devices get their certificates, until none has got one for so
+/// long.
+pub const ROUTE_REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How often devices are checked during these waits.
+pub const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Host names of services that are looked up at a time.
+pub const LOOKUPS_MAX: usize = 64;
 
 /// Plaintext of one full TLS record (RFC 8446 §5.1).
 pub const RECORD_PLAINTEXT_BYTES: usize = 16_384;

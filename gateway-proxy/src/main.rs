@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use gateway_proxy::StartOptions;
 use gateway_proxy::config::LoadedConfig;
+use gateway_proxy::{OneMachine, StartOptions};
 
 /// Every freed block is wiped, so that keys that are no longer in use are not found in memory.
 #[global_allocator]
@@ -24,6 +24,8 @@ struct Arguments {
     /// Takes over from the gateway that runs with these settings, without refusing a connection.
     #[arg(long, conflicts_with = "supervised")]
     take_over: bool,
+    #[command(flatten)]
+    machine: OneMachine,
     /// What to log: a level, or directives such as `info,gateway_proxy=debug`.
     #[arg(long, value_name = "FILTER", env = "WARD_LOG", default_value = sys::log::FILTER)]
     log: String,
@@ -48,6 +50,7 @@ fn main() -> ExitCode {
         handed,
         supervised: arguments.supervised,
         take_over: arguments.take_over,
+        machine: arguments.machine,
     };
     match handed.and_then(|handed| gateway_proxy::run(start(handed))) {
         Ok(()) => ExitCode::SUCCESS,

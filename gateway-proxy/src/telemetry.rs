@@ -151,6 +151,17 @@ pub(crate) fn reloaded(taken: bool) {
     gauge!("ward_reload_refused").set(u8::from(!taken));
 }
 
+/// How many routes and services of the cluster are in force, and how many cannot be applied.
+pub(crate) fn cluster_routes(in_force: usize, errors: usize) {
+    gauge!("ward_route_entries").set(in_force as f64);
+    gauge!("ward_route_errors").set(errors as f64);
+}
+
+/// The host name of a service of the cluster has led outside the bounds.
+pub(crate) fn connect_out_of_bounds() {
+    counter!("ward_connects_out_of_bounds_total").increment(1);
+}
+
 /// When the first of a segment's certificates ends, in ms since 1970. The label is a name out of
 /// the settings.
 pub(crate) fn segment_certificate_expires(segment: &str, not_after_ms: u64) {

@@ -1,7 +1,7 @@
 //! Where everything of one machine's stack is. `DIR` below is the data directory of `ward up`.
 //!
 //! ```text
-//! DIR/ward.lock   DIR/cluster.toml   DIR/seal/root
+//! DIR/ward.lock   DIR/cluster.toml   DIR/seal/root    DIR/routes.toml
 //! DIR/node-N/     DIR/edge/          DIR/core/        DIR/operator/
 //! DIR/run/*.pid   DIR/log/*.log
 //! ```
@@ -70,6 +70,11 @@ impl Layout {
     /// What is fixed about the cluster, and the ports.
     pub(crate) fn cluster_file(&self) -> PathBuf {
         self.root.join("cluster.toml")
+    }
+
+    /// What `--route` and `--reverse-route` gave last.
+    pub(crate) fn routes_file(&self) -> PathBuf {
+        self.root.join("routes.toml")
     }
 
     /// The folder of the seal secret.

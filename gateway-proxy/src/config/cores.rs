@@ -11,6 +11,7 @@ use super::{ConfigError, Core, address, file, meaningless, parse};
 use crate::limits::CORES_MAX;
 
 /// Every `[[core]]` with its priority.
+#[derive(Clone, Debug)]
 pub(super) struct Cores(Vec<(u8, Core)>);
 
 /// What a route says of its cores.
@@ -46,6 +47,10 @@ impl Cores {
             cores.push((written.priority.unwrap_or(1), core));
         }
         Ok(Self(cores))
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Core> {
+        self.0.iter().map(|(_, core)| core)
     }
 
     /// The cores of a device's route, the one that it prefers first.

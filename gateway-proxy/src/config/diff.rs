@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 /// What a running gateway can apply. Everything else needs a restart.
-const LIVE: [&str; 7] = [
+const LIVE: [&str; 10] = [
+    "bounds",
+    "route_profile",
+    "service_profile",
     "tls",
     "core",
     "route",

@@ -23,6 +23,23 @@ pub struct ConfigFile {
     pub state_dir: PathBuf,
     /// Metrics and health.
     pub ops: Ops,
+    /// Where routes and services of the cluster may make it listen or connect; it takes none of
+    /// them when this is not given.
+    pub bounds: Option<BoundsSection>,
+    /// Edge: options for routes of the cluster, by the names that these give them.
+    #[serde(
+        default,
+        rename = "route_profile",
+        skip_serializing_if = "BTreeMap::is_empty"
+    )]
+    pub route_profiles: BTreeMap<String, RouteProfile>,
+    /// Core: the same for services of the cluster.
+    #[serde(
+        default,
+        rename = "service_profile",
+        skip_serializing_if = "BTreeMap::is_empty"
+    )]
+    pub service_profiles: BTreeMap<String, ServiceProfile>,
     /// Edge: how the TLS of devices ends here, by the names that routes give it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tls: BTreeMap<String, TlsProfileSection>,
@@ -73,6 +90,50 @@ pub struct Ops {
     /// Whether `listen` may be every address of this host.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
+}
+
+/// `[bounds]`
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct BoundsSection {
+    /// Edge: the addresses and networks that it may listen on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub listen: Vec<String>,
+    /// Core: the addresses and networks that it may connect to.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub connect: Vec<String>,
+    /// The ports there: `"104"` or `"2575-2999"`.
+    #[serde(default)]
+    pub ports: Vec<String>,
+}
+
+/// `[route_profile.NAME]`
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct RouteProfile {
+    /// As of a `[[route]]`.
+    pub tls: Option<String>,
+    /// As of a `[[route]]`.
+    pub plain: Option<String>,
+    /// As of a `[[route]]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accept_proxy: Vec<String>,
+    /// As of a `[[route]]`.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub transparent: bool,
+}
+
+/// `[service_profile.NAME]`
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct ServiceProfile {
+    /// As of a `[[service]]`.
+    pub send_proxy: Option<ProxyVersion>,
+    /// As of a `[[service]]`.
+    #[serde(default, rename = "keep_source", skip_serializing_if = "Not::not")]
+    pub preserve_source: bool,
+    /// As of a `[[service]]`.
+    pub tls: Option<ServerTls>,
 }
 
 /// `[[core]]`
@@ -300,7 +361,7 @@ pub enum LegacyTls {
 }
 
 /// `[service.tls]`
-#[derive(Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerTls {
     /// Authorities that the server's certificate may be from: a PEM file.

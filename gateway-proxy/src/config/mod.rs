@@ -1,16 +1,20 @@
 //! The configuration as meant: every value checked, before a port is bound. Made from
 //! [`file::ConfigFile`]; taken by `process`.
 
+mod bounds;
+mod cluster;
 mod cores;
 mod listen;
+pub(crate) mod merge;
 mod networks;
 mod replay;
 mod reverse;
 mod routes;
+mod saved_routes;
 mod tls;
 mod user_timeout;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -19,7 +23,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::writer;
+pub use bounds::{Bounds, OwnAddress};
+pub use cluster::ClusterSettings;
 use common::address::HostPort;
+use common::identity::IdentityDir;
 use common::ids::{DeviceId, GatewayId, ServiceName};
 pub use diff::{ChangeKind, ConfigChange, ConfigDiff};
 pub use file::CertificateFiles;
@@ -28,6 +35,7 @@ pub use load::{ConfigErrors, LoadedConfig};
 pub use networks::{AllowedSources, parse_network};
 use protocols::protocol::Protocol;
 use protocols::rules::Rules;
+pub use saved_routes::SavedRoutes;
 pub use tls::{ServerTls, TlsProfile, TrustAnchor};
 
 use self::file::{ConfigFile, ProxyVersion, Role};
@@ -54,6 +62,8 @@ pub struct Config {
     pub memory_max: Option<usize>,
     /// What this half of the pair does.
     pub role: RoleConfig,
+    /// What it provides for routes and services of the cluster.
+    pub cluster: ClusterSettings,
 }
 
 /// What one half of the pair does.
@@ -179,6 +189,10 @@ pub struct Service {
     pub devices: HashSet<DeviceId>,
     /// The addresses they may have.
     pub from: AllowedSources,
+    /// Of a service of the cluster: the addresses that each device may have, by its route.
+    pub from_by_device: HashMap<DeviceId, AllowedSources>,
+    /// Of a service of the cluster: what the server's addresses are held to at each connect.
+    pub bounds: Option<Arc<Bounds>>,
     /// How the device's address is passed to the server, if it is.
     pub send_proxy: Option<ProxyVersion>,
     /// Whether the server is connected to from the device's own address.
@@ -245,6 +259,7 @@ impl Config {
         };
         Ok(Self {
             id: parse("id", &written.id)?,
+            cluster: ClusterSettings::check(&written)?,
             identity_dir: written.identity_dir,
             state_dir: written.state_dir,
             ops_listen: listen::checked("ops.listen", written.ops.listen, written.ops.any_address)?,
@@ -253,6 +268,32 @@ impl Config {
             memory_max: memory_max(written.memory_max_mib)?,
             role,
         })
+    }
+
+    /// Where processes of Ward listen, as far as the settings and the identity's folder say.
+    pub(crate) fn own_addresses(&self) -> Vec<OwnAddress> {
+        let mut own = vec![OwnAddress::from(self.ops_listen)];
+        match &self.role {
+            RoleConfig::Edge(edge) => {
+                let cores = edge.routes.iter().flat_map(|route| &route.cores);
+                let cores = cores.chain(edge.reverse.iter().map(|route| &route.core));
+                let cores = cores.chain(self.cluster.cores());
+                own.extend(cores.map(|core| OwnAddress::from(&core.address)));
+            }
+            RoleConfig::Core(core) => {
+                own.push(core.tunnel_listen.into());
+                own.extend(core.reverse.iter().map(|it| OwnAddress::from(it.listen)));
+            }
+        }
+        // A gateway does not start without them.
+        let nodes = IdentityDir::new(&self.identity_dir).load_endpoints();
+        let nodes = nodes.into_iter().flatten();
+        let nodes = nodes.flat_map(|node| [Some(node.api), node.join]).flatten();
+        let nodes = nodes.filter_map(|address| address.parse::<HostPort>().ok());
+        own.extend(nodes.map(|address| OwnAddress::from(&address)));
+        own.sort_unstable();
+        own.dedup();
+        own
     }
 
     /// Whether it is a core that writes an archive, which only one process may.
@@ -269,6 +310,20 @@ impl Service {
     /// Whether the server ends TLS, of the gateway or of the device.
     pub fn speaks_tls(&self) -> bool {
         self.tls.is_some() || self.protocol == Protocol::Tls
+    }
+
+    /// The addresses that this device may have.
+    pub fn sources_of(&self, device: &DeviceId) -> &AllowedSources {
+        self.from_by_device.get(device).unwrap_or(&self.from)
+    }
+
+    /// The setting by which the server learns the device's address, if it does.
+    fn passes_source_by(&self) -> Option<&'static str> {
+        match (self.preserve_source, self.send_proxy) {
+            (true, _) => Some("keep_source"),
+            (false, Some(_)) => Some("send_proxy"),
+            (false, None) => None,
+        }
     }
 }
 
@@ -311,12 +366,8 @@ fn core(written: &ConfigFile) -> Result<CoreConfig, ConfigError> {
 
 fn service((index, written): (usize, &file::Service)) -> Result<Service, ConfigError> {
     let field = |name: &str| format!("service[{index}].{name}");
-    let passes_on = match (written.preserve_source, written.send_proxy) {
-        (true, _) => Some("keep_source"),
-        (false, Some(_)) => Some("send_proxy"),
-        (false, None) => None,
-    };
-    if let Some(setting) = passes_on
+    let service = named_service(written, field)?;
+    if let Some(setting) = service.passes_source_by()
         && written.from.is_empty()
     {
         let message = format!(
@@ -325,6 +376,14 @@ fn service((index, written): (usize, &file::Service)) -> Result<Service, ConfigE
         );
         return meaningless(field("from"), message);
     }
+    Ok(service)
+}
+
+/// One service, whose fields are called so.
+fn named_service(
+    written: &file::Service,
+    field: impl Fn(&str) -> String + Copy,
+) -> Result<Service, ConfigError> {
     let devices = written
         .devices
         .iter()
@@ -339,6 +398,8 @@ fn service((index, written): (usize, &file::Service)) -> Result<Service, ConfigE
         upstream,
         devices: devices.collect::<Result<_, _>>()?,
         from: listen::networks(&field("from"), &written.from)?,
+        from_by_device: HashMap::new(),
+        bounds: None,
         send_proxy: written.send_proxy,
         preserve_source: written.preserve_source,
         tls: tls.transpose()?,

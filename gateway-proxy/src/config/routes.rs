@@ -45,7 +45,15 @@ pub(super) fn route(
     (index, written): (usize, &file::Route),
     cores: &Cores,
 ) -> Result<Route, ConfigError> {
-    let field = |name: &str| format!("route[{index}].{name}");
+    named_route(written, cores, |name| format!("route[{index}].{name}"))
+}
+
+/// One route, whose fields are called so. Its TLS profile is not filled in.
+pub(super) fn named_route(
+    written: &file::Route,
+    cores: &Cores,
+    field: impl Fn(&str) -> String + Copy,
+) -> Result<Route, ConfigError> {
     let protocol = parse(&field("protocol"), &written.protocol)?;
     let device = parse(&field("device"), &written.device)?;
     let named = CoreReference {
@@ -65,7 +73,11 @@ pub(super) fn route(
         transparent: written.transparent,
         tls: None,
         service: parse(&field("service"), &written.service)?,
-        plain: plain(written, &field("plain"))?,
+        plain: plain(
+            written.plain.as_deref(),
+            written.tls.is_some(),
+            &field("plain"),
+        )?,
         replay_kib: replay::kib(field("replay_kib"), written.replay_kib, protocol)?,
         rules: rules.transpose()?.map(Arc::new),
         user_timeout: user_timeout::checked(
@@ -78,13 +90,16 @@ pub(super) fn route(
 }
 
 /// Where connections go that an order lets go in plain text.
-fn plain(written: &file::Route, field: &str) -> Result<Option<HostPort>, ConfigError> {
-    if written.plain.is_some() && written.tls.is_some() {
+pub(super) fn plain(
+    server: Option<&str>,
+    has_tls: bool,
+    field: &str,
+) -> Result<Option<HostPort>, ConfigError> {
+    if server.is_some() && has_tls {
         let message = "data that the device sends in TLS would go in clear: remove `plain` or \
             `tls`";
         return meaningless(field.into(), message.into());
     }
-    let server = written.plain.as_deref();
     server.map(|server| address(field, server)).transpose()
 }
 
@@ -93,10 +108,7 @@ fn origin(route: &Route, field: impl Fn(&str) -> String) -> Result<(), ConfigErr
     let refuse = |name: &str, message: &str| meaningless(field(name), message.into());
     let is_proxied = route.accept_proxy != AllowedSources::default();
     if is_proxied && route.transparent {
-        return refuse(
-            "accept_proxy",
-            "an intercepted connection has no PROXY header: remove one of the two",
-        );
+        return refuse("accept_proxy", NO_PROXY_HEADER);
     }
     if is_proxied && route.from.is_everywhere() {
         return refuse(
@@ -158,3 +170,7 @@ fn share(routes: &[(usize, Route)]) -> Result<(), ConfigError> {
     }
     Ok(())
 }
+
+/// Why `accept_proxy` and `transparent` do not go together.
+pub(super) const NO_PROXY_HEADER: &str =
+    "an intercepted connection has no PROXY header: remove one of the two";

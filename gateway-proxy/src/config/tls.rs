@@ -59,7 +59,9 @@ impl TlsProfile {
 }
 
 /// The segments of an edge, by name.
-fn segments(written: &ConfigFile) -> Result<BTreeMap<&str, Arc<TlsProfile>>, ConfigError> {
+pub(super) fn segments(
+    written: &ConfigFile,
+) -> Result<BTreeMap<String, Arc<TlsProfile>>, ConfigError> {
     let segment = |name: &String, tls: &file::TlsProfileSection| {
         if tls.certificates.is_empty() {
             let message = "write `{ chain = FILE, key = FILE }`, one at least".to_owned();
@@ -78,7 +80,7 @@ fn segments(written: &ConfigFile) -> Result<BTreeMap<&str, Arc<TlsProfile>>, Con
         }))
     };
     let segments = written.tls.iter();
-    let segments = segments.map(|(name, tls)| Ok((name.as_str(), segment(name, tls)?)));
+    let segments = segments.map(|(name, tls)| Ok((name.clone(), segment(name, tls)?)));
     segments.collect()
 }
 
@@ -93,15 +95,25 @@ pub(super) fn tls_profile(
             continue;
         };
         let field = format!("route[{index}].tls");
-        let Some(segment) = segments.get(name.as_str()) else {
-            return meaningless(field, format!("there is no `[tls.{name}]`: write one"));
-        };
-        if let Some(message) = contradiction(segment, route.protocol) {
-            return meaningless(field, message.to_owned());
-        }
-        route.tls = Some(Arc::clone(segment));
+        route.tls = Some(named(&segments, name, route.protocol, field)?);
     }
     Ok(())
+}
+
+/// The TLS profile of this name, for a route of this protocol.
+pub(super) fn named(
+    profiles: &BTreeMap<String, Arc<TlsProfile>>,
+    name: &str,
+    protocol: Protocol,
+    field: String,
+) -> Result<Arc<TlsProfile>, ConfigError> {
+    let Some(profile) = profiles.get(name) else {
+        return meaningless(field, format!("there is no `[tls.{name}]`: write one"));
+    };
+    match contradiction(profile, protocol) {
+        Some(message) => meaningless(field, message.to_owned()),
+        None => Ok(Arc::clone(profile)),
+    }
 }
 
 fn contradiction(segment: &TlsProfile, protocol: Protocol) -> Option<&'static str> {

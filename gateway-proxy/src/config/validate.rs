@@ -6,7 +6,8 @@ use common::ids::GatewayId;
 use super::cores::Cores;
 use super::file::{ConfigFile, Role};
 use super::{
-    Config, ConfigError, drain, memory_max, one_line, parse, reverse, routes, service, threads,
+    ClusterSettings, Config, ConfigError, drain, memory_max, one_line, parse, reverse, routes,
+    service, threads,
 };
 use crate::limits::CONFIG_BYTES_MAX;
 
@@ -51,6 +52,7 @@ impl Config {
                     let reversed = written.reverse_routes.iter().enumerate();
                     let wrong = reversed.filter_map(|entry| reverse::route(entry, &cores).err());
                     problems.extend(wrong);
+                    problems.extend(ClusterSettings::check(&written).err());
                 }
                 // Without them it is not known whether a route is right.
                 Err(problem) => problems.push(problem),
@@ -60,6 +62,7 @@ impl Config {
                 problems.extend(services.filter_map(|entry| service(entry).err()));
                 let listeners = written.reverse_listeners.iter().enumerate();
                 problems.extend(listeners.filter_map(|entry| reverse::listener(entry).err()));
+                problems.extend(ClusterSettings::check(&written).err());
             }
         }
         if problems.is_empty() {

@@ -53,6 +53,17 @@ pub struct PreparedServices {
     reverse: Vec<Arc<ReverseListener>>,
 }
 
+impl PreparedServices {
+    /// Makes sure that every server that speaks TLS can be verified.
+    ///
+    /// # Errors
+    /// Certificate files cannot be used.
+    pub fn check_tls(&self) -> Result<(), FilesError> {
+        let mut verified = self.services.values().filter_map(|it| it.tls.as_ref());
+        verified.try_for_each(|tls| tls.check())
+    }
+}
+
 impl CoreContext {
     /// Puts together what a checked configuration says.
     pub fn new(
@@ -76,14 +87,11 @@ impl CoreContext {
     }
 
     /// Reads what another configuration names. Nothing changes yet.
-    ///
-    /// # Errors
-    /// Certificate files cannot be used.
-    pub fn open(&self, config: &CoreConfig) -> Result<PreparedServices, FilesError> {
-        Ok(PreparedServices {
-            services: self.services.open(config)?,
+    pub fn open(&self, config: &CoreConfig) -> PreparedServices {
+        PreparedServices {
+            services: self.services.open(config),
             reverse: config.reverse.clone(),
-        })
+        }
     }
 
     /// Goes over to another configuration, with what [`open`](Self::open) has made of it: flows

@@ -13,7 +13,6 @@ use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
 use crate::flow::serve::ConnectTarget;
 use crate::limits::UPSTREAM_CONNECT_TIMEOUT;
-use crate::socket::tls::files::FilesError;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::{LocalOptions, proxy_protocol};
 use crate::tunnel::frame::Open;
@@ -41,16 +40,8 @@ impl Services {
     }
 
     /// Opens those of another configuration.
-    ///
-    /// # Errors
-    /// Certificate files cannot be used.
-    pub(super) fn open(&self, config: &CoreConfig) -> Result<ServiceMap, FilesError> {
-        let next = by_name(config, &self.0.load());
-        let verified = next.values().filter_map(|known| known.tls.as_ref());
-        for tls in verified {
-            tls.check()?;
-        }
-        Ok(next)
+    pub(super) fn open(&self, config: &CoreConfig) -> ServiceMap {
+        by_name(config, &self.0.load())
     }
 
     /// Takes others in their place, for flows that are opened from now on.
@@ -80,8 +71,9 @@ impl Services {
             return Err(RejectReason::UpstreamTls);
         }
         // The device address that the edge reports is trusted within these networks.
-        let may_have = |source: SocketAddr| service.from.contains(source.ip());
-        if !service.from.is_everywhere() && !open.source.is_some_and(may_have) {
+        let from = service.sources_of(device);
+        let may_have = |source: SocketAddr| from.contains(source.ip());
+        if !from.is_everywhere() && !open.source.is_some_and(may_have) {
             return Err(RejectReason::SourceDenied);
         }
         Ok(known.clone())
@@ -100,6 +92,7 @@ impl ResolvedService {
         ConnectTarget {
             source: source.map(|source| source.ip()),
             header: header.unwrap_or_default(),
+            bounds: service.bounds.as_deref(),
             // A device's own TLS is not put into another.
             tls: self.tls.clone().filter(|_| open.protocol != Protocol::Tls),
             ..ConnectTarget::to(&service.upstream, options, UPSTREAM_CONNECT_TIMEOUT)

@@ -33,7 +33,7 @@ use crate::limits::{
 use crate::socket::tls::session::TUNNEL_PROTOCOLS;
 use crate::telemetry;
 
-/// Every device of an edge.
+/// Every device of an edge, in the order of their ids.
 #[derive(Clone, Default)]
 pub struct DeviceCertificates(Arc<Vec<DeviceCertificate>>);
 
@@ -87,8 +87,12 @@ impl LoadingCertificates<'_> {
             let before = self.before.get(&store.device);
             let known_in = before.map_or(0, |it| it.known_in.load(Ordering::Relaxed));
             store.known_in.store(known_in, Ordering::Relaxed);
+            let compared_at = before.map_or(0, |it| it.compared_at.load(Ordering::Relaxed));
             let opened = match before.and_then(|before| before.identity()) {
-                Some(identity) => store.publish(&identity, |it| it.current().is_none()),
+                Some(identity) => {
+                    store.compared_at.store(compared_at, Ordering::Relaxed);
+                    store.publish(&identity, |it| it.current().is_none())
+                }
                 None if store.dir.has_certificate() => store
                     .dir
                     .load()
@@ -127,6 +131,8 @@ impl DeviceCertificates {
     /// refuses do not keep others waiting.
     pub async fn obtain_missing(&self, client: &Client, device_table: &DeviceTable) {
         let here = Here::new(client, device_table);
+        // A device that comes back to this edge finds the certificate of its former stay.
+        self.0.iter().for_each(DeviceCertificate::forget_refused);
         while !self.0.iter().all(|store| store.is_settled(&here)) {
             let missing = self.0.iter().filter(|store| !store.is_settled(&here));
             stream::iter(missing)
@@ -148,6 +154,12 @@ impl DeviceCertificates {
     /// Whether every device has a certificate that is still valid.
     pub fn are_all_certified(&self) -> bool {
         self.0.iter().all(DeviceCertificate::is_valid)
+    }
+
+    /// Whether this device has a certificate that the cores accept.
+    pub(crate) fn is_accepted(&self, device: &DeviceId) -> bool {
+        let found = self.0.binary_search_by(|store| store.device.cmp(device));
+        found.is_ok_and(|at| self.0[at].is_valid() && !self.0[at].is_refused())
     }
 
     /// Devices without a certificate that is still valid.
@@ -349,14 +361,8 @@ impl DeviceCertificate {
     /// Removes key and certificate where the cores refuse them by now: the device was moved or
     /// enrolled again, or this gateway was. The next certificate is for another key.
     fn forget_refused(&self) {
-        let former = self.cores.former();
-        let changes = former.changes();
-        if self.compared_at.load(Ordering::Relaxed) == changes {
-            return;
-        }
-        let in_use = self.identity();
-        let lineage = in_use.and_then(|identity| Lineage::read(identity.certificate()).ok());
-        if lineage.is_some_and(|lineage| former.refuses(&lineage)) {
+        let changes = self.cores.former().changes();
+        if self.is_refused() {
             if let Err(error) = self.dir.forget() {
                 tracing::warn!(device = %self.device, reason = %error.reason(),
                     "the device's former key could not be deleted: {error}");
@@ -370,6 +376,17 @@ impl DeviceCertificate {
                 "the device's certificate is no longer accepted; its key was removed");
         }
         self.compared_at.store(changes, Ordering::Relaxed);
+    }
+
+    /// Whether an incarnation of its certificate has ended since they were last compared.
+    fn is_refused(&self) -> bool {
+        let former = self.cores.former();
+        if self.compared_at.load(Ordering::Relaxed) == former.changes() {
+            return false;
+        }
+        let in_use = self.identity();
+        let lineage = in_use.and_then(|identity| Lineage::read(identity.certificate()).ok());
+        lineage.is_some_and(|lineage| former.refuses(&lineage))
     }
 
     fn identity(&self) -> Option<Identity> {

@@ -190,11 +190,6 @@ impl TunnelPool {
         }
     }
 
-    /// Whether this is the pool of that way.
-    pub(super) fn uses(&self, connector: &Arc<CoreConnector>) -> bool {
-        Arc::ptr_eq(&self.connector, connector)
-    }
-
     /// How its core is reached.
     pub(super) fn connector(&self) -> &Arc<CoreConnector> {
         &self.connector

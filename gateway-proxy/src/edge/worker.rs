@@ -1,6 +1,7 @@
 //! What one data thread of an edge keeps while its routes change: idle tunnels, and those on offer.
 //! What the new routes need as well stays as it is, so that a reload costs no handshake.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use sys::task::AbortOnDrop;
@@ -16,9 +17,12 @@ use crate::socket::listener::Listener;
 pub struct EdgeWorker {
     shared: EdgeContext,
     drain: Drain,
-    pools: Vec<OwnedPool>,
+    pools: Pools,
     offers: Vec<ActiveReverseRoute>,
 }
+
+/// By the address of the connector, which its pool keeps alive.
+type Pools = HashMap<usize, OwnedPool>;
 
 /// A pool, with the task that sweeps it.
 struct OwnedPool {
@@ -47,7 +51,7 @@ impl EdgeWorker {
         Self {
             shared,
             drain,
-            pools: Vec::new(),
+            pools: Pools::new(),
             offers: Vec::new(),
         }
     }
@@ -84,17 +88,13 @@ impl EdgeWorker {
         accepting
     }
 
-    fn pool(
-        &mut self,
-        former: &mut Vec<OwnedPool>,
-        connector: &Arc<CoreConnector>,
-    ) -> Arc<TunnelPool> {
-        let is_it = |owned: &OwnedPool| owned.pool.uses(connector);
-        if let Some(owned) = self.pools.iter().find(|owned| is_it(owned)) {
+    fn pool(&mut self, former: &mut Pools, connector: &Arc<CoreConnector>) -> Arc<TunnelPool> {
+        let key = Arc::as_ptr(connector).addr();
+        if let Some(owned) = self.pools.get(&key) {
             return Arc::clone(&owned.pool);
         }
-        let owned = match former.iter().position(is_it) {
-            Some(at) => former.swap_remove(at),
+        let owned = match former.remove(&key) {
+            Some(owned) => owned,
             None => {
                 let pool = Arc::new(TunnelPool::new(Arc::clone(connector)));
                 OwnedPool {
@@ -104,7 +104,7 @@ impl EdgeWorker {
             }
         };
         let pool = Arc::clone(&owned.pool);
-        self.pools.push(owned);
+        self.pools.insert(key, owned);
         pool
     }
 

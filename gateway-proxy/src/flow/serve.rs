@@ -3,7 +3,7 @@
 //! waits.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -11,11 +11,12 @@ use std::time::Duration;
 use archive::tap::{FlowInfo, TapFactory};
 use common::ids::{DeviceId, GatewayId};
 use sys::connect::{first, resolve};
-use sys::log::Line;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::io::Interest;
 
 use crate::admission::refusal::{RejectReason, RejectedFlow, flow_refused, refusal_line};
 use crate::admission::{AdmittedFlow, FlowGuard};
+use crate::config::Bounds;
 use crate::flow::access_log::{OpenFlowGauge, flow_ended};
 use crate::flow::registry::{FlowRecord, log_flow};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
@@ -252,6 +253,8 @@ pub(crate) enum ConnectError {
 pub(crate) struct ConnectTarget<'a> {
     /// Whichever of this host's addresses answers first.
     pub(crate) address: &'a HostPort,
+    /// Which of them may be tried, where the cluster has named the host.
+    pub(crate) bounds: Option<&'a Bounds>,
     /// The device's address, where the connection is to come from it; this host's own otherwise.
     pub(crate) source: Option<IpAddr>,
     /// Sent before the flow's first byte.
@@ -269,6 +272,7 @@ impl<'a> ConnectTarget<'a> {
     pub(crate) fn to(address: &'a HostPort, options: LocalOptions, limit: Duration) -> Self {
         Self {
             address,
+            bounds: None,
             source: None,
             header: Vec::new(),
             tls: None,
@@ -366,7 +370,10 @@ async fn secure(
 }
 
 async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> {
-    let addresses = resolve(target.address.host(), target.address.port()).await?;
+    let mut addresses = resolve(target.address.host(), target.address.port()).await?;
+    if let Some(bounds) = target.bounds {
+        addresses = within(bounds, target.address, addresses)?;
+    }
     let connected = first(addresses, async |address| match target.source {
         None => LocalConnection::connect(address).await,
         Some(source) => LocalConnection::connect_as(source, address).await,
@@ -377,4 +384,26 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
             "server unreachable from the device's own address");
     }
     connected
+}
+
+/// Those addresses of a server that the bounds permit: a name server cannot lead outside them.
+fn within(
+    bounds: &Bounds,
+    server: &HostPort,
+    mut addresses: Vec<SocketAddr>,
+) -> io::Result<Vec<SocketAddr>> {
+    static REFUSED: Repeats<HostPort> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    let mut refusal = None;
+    addresses.retain(|address| {
+        let permitted = bounds.permit(*address);
+        permitted.map_err(|why| refusal = Some(why)).is_ok()
+    });
+    let Some(refusal) = refusal.filter(|_| addresses.is_empty()) else {
+        return Ok(addresses);
+    };
+    telemetry::connect_out_of_bounds();
+    if let Some(Line { left_out }) = REFUSED.next(server.clone()) {
+        tracing::warn!(%server, left_out, "server not connected to: {refusal}");
+    }
+    Err(io::ErrorKind::PermissionDenied.into())
 }

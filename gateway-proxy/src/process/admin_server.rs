@@ -16,9 +16,10 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::task::AbortOnDrop;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
 
+use super::cluster_routes::{Outcome, RouteEvent};
 use super::draining::CHECK_INTERVAL;
 use crate::admin::{self, AdminResponse, MemoryState, Request, SOCKET, SocketPath, Status};
 use crate::admission::{DeviceTable, OrderId};
@@ -45,6 +46,14 @@ pub(super) enum AdminCommand {
     SendListeners(UnixStream),
     /// That process is prepared: let it accept.
     HandOff(UnixStream),
+    /// Apply the routes and services of the cluster.
+    Routes(RouteEvent),
+}
+
+impl From<RouteEvent> for AdminCommand {
+    fn from(event: RouteEvent) -> Self {
+        Self::Routes(event)
+    }
 }
 
 /// Where the answer goes.
@@ -57,6 +66,7 @@ pub(super) struct AdminState {
     pub(super) health: Health,
     pub(super) device_table: DeviceTable,
     pub(super) cores: HealthChecker,
+    pub(super) routes: watch::Receiver<Arc<Outcome>>,
     pub(super) since: Instant,
     pub(super) drain: Drain,
     pub(super) orders: mpsc::Sender<AdminCommand>,
@@ -189,6 +199,7 @@ impl AdminState {
             memory: self.memory(),
             devices: now.devices,
             faults: now.faults,
+            cluster_routes: self.routes.borrow().state(),
         }
     }
 

@@ -168,6 +168,26 @@ impl Health {
         }
     }
 
+    /// Why a device that has a route here cannot connect yet, and what to do.
+    pub(crate) fn obstacle(&self, device: &DeviceId) -> Option<&'static str> {
+        match self.0.device_table.leave(device) {
+            Leave::Forbidden => None,
+            Leave::Unknown => {
+                Some("the KMS has not sent its device yet; check that it is enrolled")
+            }
+            Leave::Over => Some("the gateway has no lease; see `ward gateway status` on its host"),
+            Leave::Given => {
+                let edge = self.0.edge_routes.load();
+                // A core has no routes of this kind, and needs no certificates.
+                let lacks_one = !edge.routes.is_empty() && !edge.devices.is_accepted(device);
+                lacks_one.then_some(
+                    "its device has no certificate yet; check that it is enrolled at this edge, \
+                     and the gateway's log",
+                )
+            }
+        }
+    }
+
     /// The condition for the KMS.
     pub(crate) fn condition(&self) -> GatewayCondition {
         let now = self.check();

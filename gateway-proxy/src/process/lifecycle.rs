@@ -20,6 +20,8 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
 
 use super::admin_server::{self, AdminCommand, AdminReply, AdminState};
+use super::bound_config::BoundConfig;
+use super::cluster_routes::ClusterRoutes;
 use super::control_plane::{self, ControlPlane};
 use super::listeners::Listeners;
 use super::watchdog::Watchdog;
@@ -44,6 +46,7 @@ pub(super) struct GatewayProcess {
     pub(super) file: Arc<ArcSwap<LoadedConfig>>,
     pub(super) state: Progress,
     pub(super) bound: Listeners,
+    pub(super) routes: ClusterRoutes,
     pub(super) gateway: ControlPlane,
     pub(super) threads: Workers,
     pub(super) upgrade: HotRestart,
@@ -66,14 +69,15 @@ struct ExclusiveResources {
 
 impl GatewayProcess {
     /// Does everything but to accept: what can fail fails here, and what takes time takes it here.
-    pub(super) async fn prepare(
-        file: LoadedConfig,
-        bound: Listeners,
-        supervised: bool,
-    ) -> Result<Self, Error> {
-        let config = &file.meant;
+    pub(super) async fn prepare(start: BoundConfig, supervised: bool) -> Result<Self, Error> {
+        let BoundConfig {
+            file,
+            routes,
+            config,
+            bound,
+        } = start;
         memory::limit_to(config.memory_max);
-        let mut gateway = control_plane::prepare(config).await?;
+        let mut gateway = control_plane::prepare(&config).await?;
         let drain = Drain::default();
         let watchdog = Watchdog::new(sys::notify::watchdog(), config.threads);
         let threads = Workers::start(config.threads, &drain, &watchdog)
@@ -92,6 +96,7 @@ impl GatewayProcess {
             health: gateway.health().clone(),
             device_table: gateway.device_table(),
             cores: gateway.cores(),
+            routes: routes.outcome(),
             since: sys::clock::monotonic(),
             drain: drain.clone(),
             orders: sender.clone(),
@@ -100,6 +105,7 @@ impl GatewayProcess {
             file,
             state,
             bound,
+            routes,
             gateway,
             threads,
             upgrade: HotRestart::new(supervised, sender),
@@ -128,6 +134,9 @@ impl GatewayProcess {
         let state_dir = self.state_dir();
         self.gateway.acknowledge_orders(&state_dir);
         self.accept().await?;
+        self.routes.save_and_report(&state_dir);
+        self.gateway
+            .follow_routes(self.desk.orders.clone(), self.routes.outcome());
         match admin_server::serve(&state_dir, self.desk.clone()) {
             Ok(admin) => self.admin = Some(admin),
             // No reason to keep devices waiting.
@@ -219,6 +228,7 @@ impl GatewayProcess {
                 });
             }
             AdminCommand::Upgrade(within, reply) => self.start_successor(within, reply).await,
+            AdminCommand::Routes(event) => self.update_routes(event).await,
             AdminCommand::SendListeners(stream) => self.send_listeners(stream),
             AdminCommand::HandOff(stream) => return self.hand_off(stream).await,
         }

@@ -2,11 +2,14 @@
 //! that exist already are taken over: from a service manager, from a predecessor, or from this
 //! gateway before a reload.
 
+use std::collections::HashSet;
 use std::io;
 use std::net::SocketAddr;
+use std::num::NonZeroUsize;
 
 use common::error::Error;
 use common::reason::Reason;
+use rustix::process::{Resource, getrlimit};
 
 use crate::config::{Config, CoreConfig, EdgeConfig, RoleConfig, Route};
 use crate::socket::{self, BoundListener, InheritedListeners, SocketKind};
@@ -20,6 +23,16 @@ pub(super) struct Listeners {
     pub(super) data: Vec<(SocketAddr, BoundListener)>,
     /// What a service manager has and no setting names any more.
     spare: InheritedListeners,
+}
+
+/// Listeners for routes of the cluster. They are bound one by one before the others, so that a port
+/// in use costs only its own routes.
+pub(super) struct NewListeners {
+    /// The addresses that the gateway has, these included.
+    held: HashSet<SocketAddr>,
+    bound: InheritedListeners,
+    /// How many it has file descriptors for.
+    held_max: usize,
 }
 
 /// Takes the listeners that a service manager hands over to this process. To be called once, before
@@ -51,9 +64,10 @@ impl Listeners {
     }
 
     /// Binds what another configuration names and this one does not. What both name is the same
-    /// listener, with the connections in its queue.
-    pub(super) fn rebound(&self, config: &Config) -> Result<Self, Error> {
+    /// listener, with the connections in its queue. `new` are bound for it already.
+    pub(super) fn rebound(&self, config: &Config, new: InheritedListeners) -> Result<Self, Error> {
         let handed = self.spare.try_clone().and_then(|mut handed| {
+            handed.append(new);
             for (address, listening) in &self.data {
                 let is_managers = listening.early.is_some();
                 handed.add(*address, listening.tcp.try_clone()?, is_managers);
@@ -65,6 +79,12 @@ impl Listeners {
         let data = bind_data(config, &mut handed)?;
         let spare = managers(handed);
         Ok(Self { ops, data, spare })
+    }
+
+    /// Begins to bind others beside these.
+    pub(super) fn extension(&self, threads: NonZeroUsize) -> NewListeners {
+        let data = self.data.iter().map(|(address, _)| *address);
+        NewListeners::beside(data.chain(self.spare.left()), threads)
     }
 
     /// Other descriptors for all of them.
@@ -84,6 +104,49 @@ impl Listeners {
     pub(super) fn close(&mut self) {
         self.data.clear();
         self.spare = InheritedListeners::default();
+    }
+}
+
+impl NewListeners {
+    /// For a gateway that has listeners at these addresses.
+    pub(super) fn beside(
+        held: impl IntoIterator<Item = SocketAddr>,
+        threads: NonZeroUsize,
+    ) -> Self {
+        let files = getrlimit(Resource::Nofile).current;
+        let files = files.and_then(|files| usize::try_from(files).ok());
+        // The gateway and each data thread have a descriptor for a listener, and two while routes
+        // change. A quarter of all is left to flows.
+        let each = 2 * (threads.get() + 1);
+        Self {
+            held: held.into_iter().collect(),
+            bound: InheritedListeners::default(),
+            held_max: files.unwrap_or(usize::MAX) / 4 * 3 / each,
+        }
+    }
+
+    /// Binds an address, unless the gateway has it.
+    pub(super) fn bind(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String> {
+        if self.held.contains(&address) {
+            return Ok(());
+        }
+        if self.held.len() >= self.held_max {
+            return Err(format!(
+                "the gateway has open files for {} listeners; raise its limit (LimitNOFILE), or \
+                 let devices share a listener",
+                self.held_max
+            ));
+        }
+        let bound = bind_one(&mut self.bound, address, route_kind(transparent));
+        let bound = bound.map_err(|error| error.message().to_owned())?;
+        self.bound.add(address, bound.tcp, false);
+        self.held.insert(address);
+        Ok(())
+    }
+
+    /// Those that were bound.
+    pub(super) fn finish(self) -> InheritedListeners {
+        self.bound
     }
 }
 
@@ -124,13 +187,17 @@ fn bind_edge(
     let first = shared.filter_map(<[_]>::first);
     first
         .map(|route| {
-            let kind = match route.transparent {
-                true => SocketKind::Transparent,
-                false => SocketKind::Local,
-            };
+            let kind = route_kind(route.transparent);
             Ok((route.listen, bind_one(handed, route.listen, kind)?))
         })
         .collect()
+}
+
+fn route_kind(transparent: bool) -> SocketKind {
+    match transparent {
+        true => SocketKind::Transparent,
+        false => SocketKind::Local,
+    }
 }
 
 fn bind_core(
@@ -187,5 +254,5 @@ fn port_remedy(handed: &InheritedListeners, address: SocketAddr) -> String {
 const LOW_PORTS: &str = "ports below 1024 need CAP_NET_BIND_SERVICE";
 
 /// What to do where the kernel allows only this host's addresses.
-const NET_ADMIN: &str =
+pub(super) const NET_ADMIN: &str =
     "addresses of other hosts need CAP_NET_ADMIN: install ward-gateway-transparent.conf";

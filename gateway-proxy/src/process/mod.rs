@@ -2,6 +2,8 @@
 //! here; bytes move on the data threads of [`threads`].
 
 mod admin_server;
+mod bound_config;
+mod cluster_routes;
 mod containment_sync;
 mod control_plane;
 pub(crate) mod data_keys;
@@ -21,6 +23,7 @@ mod workers;
 use std::io;
 use std::time::Duration;
 
+pub use cluster_routes::OneMachine;
 use common::error::Error;
 use common::reason::Reason;
 pub(crate) use data_keys::KmsDataKeys;
@@ -30,8 +33,8 @@ pub use lock::is_running;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::task::AbortOnDrop;
 
+use self::bound_config::BoundConfig;
 use self::lifecycle::GatewayProcess;
-use self::listeners::Listeners;
 use self::successor::Predecessor;
 use crate::config::LoadedConfig;
 use crate::socket::InheritedListeners;
@@ -46,6 +49,8 @@ pub struct StartOptions {
     pub supervised: bool,
     /// Whether it takes over from the gateway that runs with the same settings.
     pub take_over: bool,
+    /// Whether everything runs on this machine.
+    pub machine: OneMachine,
 }
 
 /// What a gateway process does after a command.
@@ -81,8 +86,8 @@ async fn live(start: StartOptions) -> Result<(), Error> {
     let running = match start.take_over {
         false => {
             let lock = lock::take(&start.file.meant.state_dir)?;
-            let bound = Listeners::start(&start.file.meant, start.handed)?;
-            let mut running = GatewayProcess::prepare(start.file, bound, start.supervised).await?;
+            let bound = BoundConfig::bind(start.file, start.machine, start.handed).await?;
+            let mut running = GatewayProcess::prepare(bound, start.supervised).await?;
             running.begin(lock).await?;
             running
         }

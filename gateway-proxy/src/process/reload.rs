@@ -1,14 +1,17 @@
-//! Taking up the settings file again. Everything that may fail comes first; then all of it is
-//! taken, and until then nothing has changed (ADR 0034).
+//! Taking up the settings file again, or the cluster's routes. Everything that may fail comes
+//! first; then all of it is taken, and until then nothing has changed (ADR 0034).
 
 use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
 
+use super::cluster_routes::{RouteEvent, RoutePlan};
+use super::control_plane::PreparedConfig;
 use super::internal;
 use super::lifecycle::GatewayProcess;
-use crate::config::{ConfigDiff, LoadedConfig};
+use super::listeners::Listeners;
+use crate::config::{Config, ConfigDiff, LoadedConfig};
 use crate::telemetry;
 
 impl GatewayProcess {
@@ -64,18 +67,97 @@ impl GatewayProcess {
             return refuse(Reason::InvalidArgument, &message);
         }
         if changes.is_empty() {
+            self.update_routes(RouteEvent::Retry).await;
             return Ok(changes);
         }
-        let bound = self.bound.rebound(&next.meant)?;
-        let opened = self.gateway.open(&next.meant).await?;
+        self.refuse_conflicts(&next.meant)?;
+        let listeners = self.bound.extension(next.meant.threads);
+        let mut plan = self.routes.plan(&next.meant, listeners).await;
+        let (bound, opened) = self.open(&mut plan).await?;
+        opened.check_tls()?;
+        self.gateway.certify(&opened).await;
+        self.switch_to(plan.config(), bound, opened).await?;
+        self.file.store(Arc::new(next));
+        self.routes.commit(plan);
+        self.routes.save_and_report(&self.state_dir());
+        Ok(changes)
+    }
+
+    /// Narrower bounds are the administrator's decision, and end the entries outside them. Anything
+    /// else that would end one is taken for a mistake.
+    fn refuse_conflicts(&self, next: &Config) -> Result<(), Error> {
+        let listeners = self.bound.extension(next.threads);
+        let conflicts = self.routes.conflicts_with(next, listeners);
+        let Some(first) = conflicts.first() else {
+            return Ok(());
+        };
+        let others = match conflicts.len() - 1 {
+            0 => String::new(),
+            others => format!(" (and {others} more)"),
+        };
+        let message = format!(
+            "{} would end the cluster's {}{others}, which is in force: {}",
+            self.file.load().path().display(),
+            first.entry,
+            first.message
+        );
+        refuse(Reason::InvalidArgument, &message)
+    }
+
+    /// Applies what can be applied of the cluster's routes and services, and reports the rest.
+    pub(super) async fn update_routes(&mut self, event: RouteEvent) {
+        let file = self.file.load_full();
+        let file = &file.meant;
+        match event {
+            RouteEvent::Table(generation, table) => self.routes.receive(generation, table, file),
+            RouteEvent::Retry => {}
+        }
+        // A successor has the listeners of now, and reads the saved routes. Should it fail, the
+        // next retry applies the table.
+        if self.state.is_stopping() || self.upgrade.is_in_progress() {
+            return;
+        }
+        if self.routes.needs_plan(file) {
+            let listeners = self.bound.extension(file.threads);
+            let mut plan = self.routes.plan(file, listeners).await;
+            match self.apply_routes(&mut plan).await {
+                Ok(()) => self.routes.commit(plan),
+                Err(error) => self.routes.abandon(plan, error.message()),
+            }
+        }
+        self.routes.save_and_report(&file.state_dir);
+    }
+
+    /// Waits for no certificate: one device would delay all others. The report does.
+    async fn apply_routes(&mut self, plan: &mut RoutePlan) -> Result<(), Error> {
+        if !self.routes.is_changed_by(plan) {
+            return Ok(());
+        }
+        let (bound, opened) = self.open(plan).await?;
+        self.switch_to(plan.config(), bound, opened).await
+    }
+
+    /// Binds and reads what a plan names. Nothing changes yet.
+    async fn open(&self, plan: &mut RoutePlan) -> Result<(Listeners, PreparedConfig), Error> {
+        let new = plan.take_listeners();
+        let bound = self.bound.rebound(plan.config(), new)?;
+        Ok((bound, self.gateway.open(plan.config()).await?))
+    }
+
+    /// Changes all or nothing.
+    async fn switch_to(
+        &mut self,
+        config: &Config,
+        bound: Listeners,
+        opened: PreparedConfig,
+    ) -> Result<(), Error> {
         let threads = self.threads.prepare(opened.role.clone(), &bound.data);
         let threads = threads.map_err(|error| internal("the listeners cannot be shared", error))?;
         // From here on nothing fails.
-        self.gateway.apply(&next.meant, opened);
+        self.gateway.apply(config, opened);
         self.threads.apply(threads).await;
         self.bound = bound;
-        self.file.store(Arc::new(next));
-        Ok(changes)
+        Ok(())
     }
 }
 

@@ -10,8 +10,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
+use super::bound_config::BoundConfig;
 use super::lifecycle::{GatewayProcess, PREPARED, SERVING, YOURS};
-use super::listeners::Listeners;
 use super::{StartOptions, control_plane, fd_passing, lock};
 use crate::admin::{self, Request, SOCKET, SocketPath};
 use crate::config::LoadedConfig;
@@ -48,21 +48,24 @@ impl Predecessor {
     /// Takes over from it.
     pub(super) async fn take_over(mut self, start: StartOptions) -> Result<GatewayProcess, Error> {
         let StartOptions {
-            file, supervised, ..
+            file,
+            supervised,
+            machine,
+            ..
         } = start;
         let state_dir = file.meant.state_dir.clone();
         // What can fail is better known before that one ends.
-        let bound = Listeners::start(&file.meant, std::mem::take(&mut self.listeners))?;
-        if file.meant.archives() {
-            control_plane::open_client(&file.meant)?;
-            let limit = file.meant.drain + ARCHIVE_TIMEOUT;
+        let bound = BoundConfig::bind(file, machine, std::mem::take(&mut self.listeners)).await?;
+        if bound.config.archives() {
+            control_plane::open_client(&bound.config)?;
+            let limit = bound.config.drain + ARCHIVE_TIMEOUT;
             self.request_hand_off(limit).await?;
             let lock = lock::take(&state_dir)?;
-            let mut running = GatewayProcess::prepare(file, bound, supervised).await?;
+            let mut running = GatewayProcess::prepare(bound, supervised).await?;
             running.begin(lock).await?;
             return Ok(running);
         }
-        let mut running = GatewayProcess::prepare(file, bound, supervised).await?;
+        let mut running = GatewayProcess::prepare(bound, supervised).await?;
         let prepared = timeout(TAKE_OVER_TIMEOUT / 2, running.gateway.prepared());
         if prepared.await.is_err() {
             let message = "the new process got no answer of the KMS in time; the running gateway \

@@ -62,6 +62,11 @@ impl InheritedListeners {
         });
     }
 
+    /// Adds those of another set.
+    pub fn append(&mut self, mut other: Self) {
+        self.0.append(&mut other.0);
+    }
+
     /// The listener at this address, made as if it had been bound here; or binds it.
     ///
     /// # Errors

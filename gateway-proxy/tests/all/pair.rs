@@ -414,6 +414,8 @@ fn start_core(
         upstream: upstream.to_string().parse().unwrap(),
         devices: [setup.allowed.parse().unwrap()].into(),
         from: AllowedSources::default(),
+        from_by_device: std::collections::HashMap::new(),
+        bounds: None,
         send_proxy: setup.send_proxy,
         preserve_source: false,
         tls: setup.server_tls.clone(),

@@ -50,6 +50,8 @@ pub(crate) struct ServeGatewayArguments {
     /// `ward gateway upgrade` performs the whole procedure.
     #[arg(long, conflicts_with_all = ["check", "supervised"])]
     pub(crate) take_over: bool,
+    #[command(flatten)]
+    pub(crate) machine: gateway_proxy::OneMachine,
 }
 
 // By hand: derived, the settings would be demanded of the verbs too.

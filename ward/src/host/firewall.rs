@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use common::ids::GatewayId;
-use gateway_proxy::config::{Config, CoreConfig, EdgeConfig, RoleConfig};
+use gateway_proxy::config::{AllowedSources, Config, CoreConfig, EdgeConfig, RoleConfig};
 
 /// The script for this gateway. `closed`: nobody else gets past it to the same servers.
 pub(crate) fn script(config: &Config, closed: bool) -> String {
@@ -45,7 +45,7 @@ END
         "\
 #!/bin/sh
 # What the kernel must know for gateway `{id}`. Run it as root at each start of the host, and
-# again when the gateway's settings have changed. To undo it:
+# again when the gateway's settings or its routes in the cluster have changed. To undo it:
 #
 #   nft delete table inet {table}
 {undo}#
@@ -131,7 +131,8 @@ fn answers(core: &CoreConfig, family: Family) -> Option<String> {
         .services
         .iter()
         .filter(|service| service.preserve_source);
-    let networks = keeping.flat_map(|service| service.from.iter());
+    let sources = keeping.flat_map(|it| it.from_by_device.values().chain([&it.from]));
+    let networks = sources.flat_map(AllowedSources::iter);
     let devices: BTreeSet<_> = networks.filter(|from| family.has(from.addr())).collect();
     let mut devices: Vec<_> = devices.into_iter().collect();
     // Services may name a network and a subnet of it, which nft refuses; the subnet sorts later.

@@ -53,8 +53,12 @@ pub(crate) struct Exit {
 }
 
 impl Child {
-    /// Starts `name` from this same binary and records its process id.
-    pub(crate) fn start(layout: &Layout, name: ProcessName) -> Result<Self, Failure> {
+    /// Starts `name` from this same binary, with more `flags`, and records its process id.
+    pub(crate) fn start(
+        layout: &Layout,
+        name: ProcessName,
+        flags: &[String],
+    ) -> Result<Self, Failure> {
         let (log, out) = LogMark::open(&layout.log(name))?;
         let (readiness, address) =
             Listener::bind().map_err(|error| Failure::io("the readiness socket", &error))?;
@@ -71,6 +75,7 @@ impl Child {
             .arg("--config")
             .arg(layout.config(name))
             .arg("--supervised")
+            .args(flags)
             .env(VARIABLE, address)
             .env_remove("WARD_HOME")
             .current_dir(layout.root())

@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
+use kms_client::model::RouteList;
+
 use super::plan::Plan;
 use super::route_listeners::RouteDirection;
 use crate::output::print_note;
 use crate::ports::local;
 use crate::stack::ArchiveMode;
 
-/// Prints that everything is up.
-pub(crate) fn running(plan: &Plan, took: Duration) {
+/// Prints that everything is up. `listed` are the cluster's routes, if it has said.
+pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, took: Duration) {
     let cluster = plan.cluster();
     let dir = plan.layout().root().display();
     print_note(format_args!(
@@ -33,8 +35,28 @@ pub(crate) fn running(plan: &Plan, took: Duration) {
         ArchiveMode::On => print_note("Archive: on"),
         ArchiveMode::Off => print_note("Archive: off, payloads are not stored"),
     }
-    if plan.listeners().is_empty() {
-        print_note("No routes. Protect a port with --route DEVICE:PROTOCOL@LISTEN=UPSTREAM.");
+    if plan.listeners().is_empty() && listed.as_ref().is_none_or(|it| it.routes.is_empty()) {
+        print_note(
+            "No routes. Protect a port with --route DEVICE:PROTOCOL@LISTEN=UPSTREAM, or while it \
+             runs with `ward service add` and `ward route add`.",
+        );
+    }
+    print_given_routes(plan);
+    listed.iter().for_each(print_cluster_routes);
+    print_note(format_args!(
+        "Try, in another terminal:\n  export WARD_HOME={dir}"
+    ));
+    for command in ["ward cluster status", "ward key list", "ward archive list"] {
+        print_note(format_args!("  {command}"));
+    }
+    print_note("Ctrl-C stops everything; the same command brings it back.");
+}
+
+fn print_given_routes(plan: &Plan) {
+    if plan.has_saved_routes() && !plan.listeners().is_empty() {
+        print_note(
+            "As given at an earlier start (--route replaces them, --forget-routes ends them):",
+        );
     }
     for listener in plan.listeners() {
         let route = &listener.route;
@@ -51,11 +73,19 @@ pub(crate) fn running(plan: &Plan, took: Duration) {
             )),
         }
     }
-    print_note(format_args!(
-        "Try, in another terminal:\n  export WARD_HOME={dir}"
-    ));
-    for command in ["ward cluster status", "ward key list", "ward archive list"] {
-        print_note(format_args!("  {command}"));
-    }
-    print_note("Ctrl-C stops everything; the same command brings it back.");
 }
+
+fn print_cluster_routes(listed: &RouteList) {
+    for (route, _) in listed.routes.iter().take(ROUTES_SHOWN_MAX) {
+        let (device, listen, protocol) = (&route.device, route.listen, &route.protocol);
+        print_note(format_args!(
+            "  device {device}: connect it to {listen} ({protocol}); service {}",
+            route.service
+        ));
+    }
+    if let more @ 1.. = listed.routes.len().saturating_sub(ROUTES_SHOWN_MAX) {
+        print_note(format_args!("  and {more} more: `ward route list`"));
+    }
+}
+
+const ROUTES_SHOWN_MAX: usize = 20;

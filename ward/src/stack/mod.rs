@@ -13,6 +13,7 @@ mod plan;
 mod ready_file;
 mod route_listeners;
 mod running;
+mod saved_routes;
 mod settings;
 mod stale_processes;
 mod start;
@@ -64,8 +65,13 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
         earlier.remove()?;
     }
     let cluster = create_cluster::load_or_plan(&layout, arguments.nodes)?;
+    let routes_are_saved = listeners.is_empty() && !arguments.forget_routes;
     let options = UpOptions {
-        listeners,
+        listeners: match routes_are_saved {
+            true => saved_routes::load(&layout)?,
+            false => listeners,
+        },
+        routes_are_saved,
         archive: arguments.archive,
         core_address: arguments.core_address,
     };
@@ -115,7 +121,14 @@ async fn bring_up(
     stale_processes::clear(plan.layout(), &names).await?;
     route_listeners::check(plan.listeners())?;
     let client = start::start(stack).await?;
-    messages::running(plan, begun.elapsed());
+    // Only now: a start that fails leaves the routes of the last one that worked.
+    if !plan.has_saved_routes() {
+        saved_routes::store(plan.layout(), plan.listeners())?;
+    }
+    let took = begun.elapsed();
+    // They are listed for people only, so a policy or a slow node does not stop the start.
+    let listed = tokio::time::timeout(LIST_TIMEOUT, client.list_routes(None)).await;
+    messages::running(plan, listed.ok().and_then(Result::ok), took);
     if let Some(file) = ready_file {
         file.write(plan)?;
     }
@@ -140,3 +153,5 @@ fn lock(layout: &Layout) -> Result<Lock, Failure> {
         Failure::new(Reason::LOCKED, sentence)
     })
 }
+
+const LIST_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);

@@ -22,6 +22,8 @@ pub(crate) enum ArchiveMode {
 pub(crate) struct UpOptions {
     /// The device routes, each with the number behind its LISTEN.
     pub(crate) listeners: Vec<RouteListener>,
+    /// Whether they are those of an earlier start.
+    pub(crate) routes_are_saved: bool,
     /// Whether there is an archive.
     pub(crate) archive: ArchiveMode,
     /// Where the edge reaches the core, when not at its own port.
@@ -44,6 +46,10 @@ pub(crate) struct UpArguments {
     /// the edge connects to DEVICE_ADDRESS. May be repeated.
     #[arg(long, value_name = "ROUTE")]
     pub(crate) reverse_route: Vec<Route>,
+    /// Forget what --route and --reverse-route gave at an earlier start; a start without any of the
+    /// three goes on with it. What `ward route add` gave stays.
+    #[arg(long, conflicts_with_all = ["route", "reverse_route"])]
+    pub(crate) forget_routes: bool,
     /// Allow LISTEN to be every address of this machine (0.0.0.0, [::]); refused otherwise, since
     /// networks that are attached later would reach it too.
     #[arg(long)]

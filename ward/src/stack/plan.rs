@@ -102,6 +102,30 @@ impl Plan {
         settings.write(name)
     }
 
+    /// The flags of `name` beyond those of every process.
+    pub(crate) fn flags(&self, name: ProcessName) -> Vec<String> {
+        if let ProcessName::Node(_) = name {
+            return Vec::new();
+        }
+        let mut cluster = self.cluster();
+        let names = cluster
+            .node_names()
+            .chain([ProcessName::Edge, ProcessName::Core]);
+        let mut ports = Vec::new();
+        for name in names {
+            ports.extend(cluster.ports_of(name).iter().map(ToString::to_string));
+        }
+        vec![
+            "--one-machine".to_owned(),
+            format!("--reserved-ports={}", ports.join(",")),
+        ]
+    }
+
+    /// Whether the routes are those of an earlier start, whose devices were enrolled then.
+    pub(crate) fn has_saved_routes(&self) -> bool {
+        self.options.routes_are_saved
+    }
+
     /// Judges why `name` ended before it was ready: a failure when starting it again will not
     /// help, with the sentence for the user.
     pub(crate) fn classify_exit(&self, name: ProcessName, why: &Failure) -> Option<Failure> {

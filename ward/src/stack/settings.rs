@@ -106,6 +106,12 @@ impl Settings<'_> {
             tcp_user_timeout_seconds: None,
         };
         gateway::ConfigFile {
+            // For the routes of the cluster.
+            cores: vec![gateway::Core {
+                id: ProcessName::Core.to_string(),
+                address: core.to_string(),
+                priority: None,
+            }],
             routes: self
                 .listeners_of(RouteDirection::ToService)
                 .map(route)
@@ -185,6 +191,9 @@ impl Settings<'_> {
                 listen: local(ops),
                 any_address: false,
             },
+            bounds: None,
+            route_profiles: BTreeMap::new(),
+            service_profiles: BTreeMap::new(),
             tls: BTreeMap::new(),
             cores: Vec::new(),
             routes: Vec::new(),
@@ -330,6 +339,7 @@ mod tests {
         listeners.push(RouteListener::find(back, RouteDirection::ToDevice).unwrap());
         let options = UpOptions {
             listeners,
+            routes_are_saved: false,
             archive: ArchiveMode::On,
             core_address: None,
         };

@@ -77,7 +77,10 @@ async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<Client, Failur
     for gateway in [ProcessName::Core, ProcessName::Edge] {
         retry(last, || join::gateway(&plan, &status, &client, gateway)).await?;
     }
-    retry(last, || join::devices(&plan, &client)).await?;
+    // A device that was retired since is not enrolled again unless its route is given again.
+    if !plan.has_saved_routes() {
+        retry(last, || join::devices(&plan, &client)).await?;
+    }
     stack.start(ProcessName::Core);
     stack.start(ProcessName::Edge);
     status.ready(&[ProcessName::Core, ProcessName::Edge]).await;

@@ -111,7 +111,8 @@ impl SupervisionLoop {
         self.plan.prepare(self.name)?;
         // The settings that were just written have the present port.
         self.tunnel.mark_unchanged();
-        let mut child = Child::start(self.plan.layout(), self.name)?;
+        let flags = self.plan.flags(self.name);
+        let mut child = Child::start(self.plan.layout(), self.name, &flags)?;
         match self.follow(&mut child).await? {
             RunOutcome::Died(exit) => Ok(self.died(&exit)),
             RunOutcome::Restart => {

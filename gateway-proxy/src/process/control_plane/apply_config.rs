@@ -1,5 +1,5 @@
 //! Going over to another configuration: first what may take time or fail, then what changes. Called
-//! by a reload.
+//! by a reload, and for the cluster's routes.
 
 use common::error::Error;
 use common::identity::{FormerIncarnations, Identity, Role as SpiffeRole};
@@ -36,7 +36,6 @@ impl PreparedConfig {
                 RoleConfig::Edge(_),
             ) => {
                 let edge_routes = open_routes(config, identity, former, &edge_routes);
-                edge_routes.check_segments().map_err(unusable)?;
                 let role = DataPlane::Edge {
                     shared,
                     edge_routes,
@@ -44,8 +43,7 @@ impl PreparedConfig {
                 Ok(Self { role, core: None })
             }
             (DataPlane::Core { shared, .. }, RoleConfig::Core(core)) => {
-                let (next, reverse) = (shared.open(core), core.reverse.clone());
-                let core = Some(next.map_err(unusable)?);
+                let (core, reverse) = (Some(shared.open(core)), core.reverse.clone());
                 let role = DataPlane::Core { shared, reverse };
                 Ok(Self { role, core })
             }
@@ -54,6 +52,16 @@ impl PreparedConfig {
                 Err(Error::new(Reason::InvalidArgument, "`role` cannot change"))
             }
         }
+    }
+
+    /// Makes sure that all certificate files can be used.
+    pub(in crate::process) fn check_tls(&self) -> Result<(), Error> {
+        if let DataPlane::Edge { edge_routes, .. } = &self.role {
+            edge_routes.check_segments().map_err(unusable)?;
+        }
+        let core = self.core.as_ref();
+        core.map_or(Ok(()), PreparedServices::check_tls)
+            .map_err(unusable)
     }
 }
 
@@ -74,17 +82,20 @@ impl DataPlane {
 }
 
 impl ControlPlane {
-    /// What it would do by another configuration. Nothing changes yet, and new devices are given
-    /// a moment to get their certificates.
+    /// What it would do by another configuration. Nothing changes yet.
     pub(in crate::process) async fn open(&self, config: &Config) -> Result<PreparedConfig, Error> {
         let (config, identity) = (config.clone(), self.client.identity());
         let (now, client) = (self.role.clone(), self.client.clone());
         let open =
             move || PreparedConfig::open(&config, &identity, client.former_incarnations(), now);
-        let next = tokio::task::spawn_blocking(open).await.map_err(|error| {
+        tokio::task::spawn_blocking(open).await.map_err(|error| {
             let message = "the certificates could not be read";
             Error::new(Reason::Internal, message).with_source(error)
-        })??;
+        })?
+    }
+
+    /// Gives the new devices of another configuration a moment to get their certificates.
+    pub(in crate::process) async fn certify(&self, next: &PreparedConfig) {
         if let DataPlane::Edge { edge_routes, .. } = &next.role
             && *self.announced.borrow()
         {
@@ -99,7 +110,6 @@ impl ControlPlane {
                 tracing::warn!("a device has no certificate yet; it is served once it has one");
             }
         }
-        Ok(next)
     }
 
     /// Goes over to another configuration, with what [`open`](Self::open) has made of it.

@@ -24,9 +24,11 @@ use kms_client::model::{ContainLevel, GatewayRole};
 use rustls::ServerConfig;
 use sys::task::AbortOnDrop;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
+pub(super) use self::apply_config::PreparedConfig;
 use self::apply_config::open_routes;
+use super::cluster_routes::{Outcome, RouteEvent, follow_loop, report_loop, retry_loop};
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
 use super::{internal, spawn_owned};
@@ -66,7 +68,7 @@ pub(super) struct ControlPlane {
     certificates: Option<AbortOnDrop<()>>,
     /// An edge's cores.
     cores: HealthChecker,
-    /// Keep the orders of the KMS and acknowledge them.
+    /// Keep the orders and routes of the KMS, and acknowledge them.
     answers: Vec<AbortOnDrop<()>>,
     archive: Option<ArchiveWriter>,
     leases: Option<Arc<KmsDataKeys>>,
@@ -199,6 +201,28 @@ impl ControlPlane {
         self.containment.load_saved();
         let predecessors = DrainingProcesses::find(state_dir);
         self.answers = self.containment.answer(predecessors);
+    }
+
+    /// Follows the cluster's routes and reports what comes of them, as the one process of this
+    /// gateway that does. Called after [`acknowledge_orders`](Self::acknowledge_orders).
+    pub(super) fn follow_routes(
+        &mut self,
+        events: mpsc::Sender<impl From<RouteEvent> + Send + 'static>,
+        outcome: watch::Receiver<Arc<Outcome>>,
+    ) {
+        let follow = follow_loop(self.client.clone(), self.device_table(), events.clone());
+        let report = report_loop(self.client.clone(), self.health().clone(), outcome);
+        let mut announced = self.announced.subscribe();
+        let follow = async move {
+            // Only a known gateway has routes. When the sender is dropped, so is this gateway.
+            drop(announced.wait_for(|announced| *announced).await);
+            follow.await;
+        };
+        self.answers.extend([
+            spawn_owned("routes", follow),
+            spawn_owned("route retries", retry_loop(events)),
+            spawn_owned("route reports", report),
+        ]);
     }
 
     /// Leaves to another process what only one may do. Orders and leases are followed as before.

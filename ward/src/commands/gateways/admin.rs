@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use gateway_proxy::admin::{self, AdminResponse, Fault, MemoryState, Request, Status};
+use gateway_proxy::admin::{self, AdminResponse, Fault, MemoryState, Request, RoutesState, Status};
 use gateway_proxy::config::{ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
@@ -157,6 +157,7 @@ impl Output for StatusView {
         for fault in faults {
             text += &fault_line(fault, *devices);
         }
+        text += &routes_lines(&self.now.cluster_routes);
         for core in cores {
             text += &core_line(core, cores);
         }
@@ -168,6 +169,33 @@ impl Output for StatusView {
         }
         text
     }
+}
+
+/// What the gateway has of the cluster's routes; nothing where it has nothing to do with them.
+fn routes_lines(state: &RoutesState) -> String {
+    /// `--output json` has all.
+    const ERRORS_SHOWN_MAX: usize = 10;
+    if state.bounds.is_empty() && state.errors.is_empty() {
+        return String::new();
+    }
+    let source = match state.revision {
+        Some(revision) => format!("revision {revision}"),
+        None => "as saved; the KMS has not answered yet".to_owned(),
+    };
+    let mut text = format!(
+        "routes of the cluster: {} in force ({source})\n",
+        state.routes
+    );
+    for error in state.errors.iter().take(ERRORS_SHOWN_MAX) {
+        text += &format!(
+            "NOT APPLIED: {}\n",
+            sys::talk::visible_value(&error.to_string())
+        );
+    }
+    if let more @ 1.. = state.errors.len().saturating_sub(ERRORS_SHOWN_MAX) {
+        text += &format!("NOT APPLIED: {more} more; --output json lists all\n");
+    }
+    text
 }
 
 /// Which devices are not served, and why.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use gateway_proxy::config::LoadedConfig;
+use gateway_proxy::config::{LoadedConfig, SavedRoutes};
 
 use crate::commands::{RulesArguments, ServeGatewayArguments};
 use crate::error::Failure;
@@ -21,12 +21,25 @@ pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Res
         handed,
         supervised: serve.supervised,
         take_over: arguments.take_over,
+        machine: arguments.machine.clone(),
     })?)
 }
 
 /// Prints the firewall rules of the gateway's host.
 pub(crate) fn rules(arguments: &RulesArguments) -> Result<(), Failure> {
-    let config = load(&arguments.config)?.meant;
+    let file = load(&arguments.config)?.meant;
+    let saved = SavedRoutes::load(&file.state_dir).map_err(|error| {
+        let path = SavedRoutes::path(&file.state_dir);
+        Failure::io(
+            format!("cannot read the cluster's routes in {}", path.display()),
+            &error,
+        )
+    });
+    // Without bounds there are none, and whoever may read the settings may print the rules.
+    let config = match file.cluster.bounds {
+        Some(_) => saved?.merged_with(&file).0,
+        None => file,
+    };
     line(firewall::script(&config, arguments.closed).trim_end())
 }
 

@@ -1,0 +1,309 @@
+//! Where the cluster may make this gateway listen or connect (ADR 0052). What the settings file
+//! itself names is not held to the bounds.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::ops::RangeInclusive;
+
+use common::address::HostPort;
+use ipnet::IpNet;
+
+use super::file::{BoundsSection, Role};
+use super::{ConfigError, meaningless, parse_network};
+
+/// `[bounds]`, checked, and the addresses that are refused whatever it says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Bounds {
+    /// The setting that names the networks: `listen` or `connect`.
+    setting: &'static str,
+    /// The networks as they are written.
+    written: Vec<String>,
+    networks: Vec<IpNet>,
+    ports: Vec<RangeInclusive<u16>>,
+    allows_loopback: bool,
+    /// Where processes of Ward listen.
+    own: Vec<OwnAddress>,
+}
+
+/// An address at which a process of Ward listens.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct OwnAddress {
+    /// Unspecified for every address of this host. `None` for a host name: it may lead anywhere at
+    /// any time, so its port is refused on every host.
+    ip: Option<IpAddr>,
+    port: u16,
+}
+
+impl Bounds {
+    pub(super) fn check(written: &BoundsSection, role: Role) -> Result<Self, ConfigError> {
+        let ((setting, networks), (other, misplaced)) = match role {
+            Role::Edge => (("listen", &written.listen), ("connect", &written.connect)),
+            Role::Core => (("connect", &written.connect), ("listen", &written.listen)),
+        };
+        if !misplaced.is_empty() {
+            let message = format!("belongs to the other role; write `{setting}` here");
+            return meaningless(format!("bounds.{other}"), message);
+        }
+        Ok(Self {
+            setting,
+            written: networks.clone(),
+            networks: each(setting, networks, parse_network)?,
+            ports: each("ports", &written.ports, parse_ports)?,
+            allows_loopback: false,
+            own: Vec::new(),
+        })
+    }
+
+    /// Every address and port, but for those that are always refused.
+    pub(crate) fn unlimited() -> Self {
+        let networks = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
+        let networks = networks.map(|ip| IpNet::new_assert(ip, 0));
+        Self {
+            setting: "listen",
+            written: networks.iter().map(ToString::to_string).collect(),
+            networks: networks.into(),
+            ports: vec![1..=u16::MAX],
+            allows_loopback: false,
+            own: Vec::new(),
+        }
+    }
+
+    /// The same on a host where Ward listens at these addresses.
+    pub(crate) fn on_host(self, own: Vec<OwnAddress>, allows_loopback: bool) -> Self {
+        Self {
+            allows_loopback,
+            own,
+            ..self
+        }
+    }
+
+    /// The addresses and networks, as they are written.
+    #[must_use]
+    pub fn written(&self) -> &[String] {
+        &self.written
+    }
+
+    /// The networks that allow nothing, since all of their addresses are always refused.
+    pub fn useless(&self) -> impl Iterator<Item = &IpNet> {
+        self.networks.iter().filter(|network| {
+            let ends = [network.network(), network.broadcast()];
+            let [first, last] = ends.map(|ip| self.forbidden_kind(ip));
+            first.is_some() && first == last
+        })
+    }
+
+    /// Decides on an address.
+    ///
+    /// # Errors
+    /// Why it is refused, and what to do.
+    pub fn permit(&self, address: SocketAddr) -> Result<(), String> {
+        let (ip, port) = (address.ip().to_canonical(), address.port());
+        if let Some(kind) = self.forbidden_kind(ip) {
+            return Err(format!(
+                "{address} is {kind} address, which no bounds allow; choose another address"
+            ));
+        }
+        if self.own.iter().any(|own| own.covers(ip, port)) {
+            return Err(format!(
+                "{address} is a port of Ward itself, which no bounds allow; choose another port"
+            ));
+        }
+        if !self.networks.iter().any(|network| network.contains(&ip)) {
+            let (setting, written) = (self.setting, self.written.join(", "));
+            return Err(format!(
+                "{ip} is outside this gateway's bounds ({written}); choose another address, or \
+                 add it to `bounds.{setting}` in gateway.toml"
+            ));
+        }
+        self.permit_port(port)
+    }
+
+    /// Decides on a port alone.
+    pub(crate) fn permit_port(&self, port: u16) -> Result<(), String> {
+        if self.ports.iter().any(|ports| ports.contains(&port)) {
+            return Ok(());
+        }
+        let shown = self.ports.iter().map(|ports| match ports.len() {
+            1 => ports.start().to_string(),
+            _ => format!("{}-{}", ports.start(), ports.end()),
+        });
+        Err(format!(
+            "port {port} is outside this gateway's bounds ({}); choose another port, or add it to \
+             `bounds.ports` in gateway.toml",
+            shown.collect::<Vec<_>>().join(", ")
+        ))
+    }
+
+    fn forbidden_kind(&self, ip: IpAddr) -> Option<&'static str> {
+        let (is_unspecified, is_link_local, is_broadcast) = match ip {
+            // All of 0.0.0.0/8 means "this network" (RFC 1122 §3.2.1.3).
+            IpAddr::V4(ip) => (ip.octets()[0] == 0, ip.is_link_local(), ip.is_broadcast()),
+            IpAddr::V6(ip) => (ip.is_unspecified(), ip.is_unicast_link_local(), false),
+        };
+        let kinds = [
+            (ip.is_loopback() && !self.allows_loopback, "a loopback"),
+            (is_unspecified, "an unspecified"),
+            (is_link_local, "a link-local"),
+            (ip.is_multicast(), "a multicast"),
+            (is_broadcast, "the broadcast"),
+        ];
+        kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
+    }
+}
+
+impl OwnAddress {
+    /// This port on every address of this host.
+    pub(crate) fn local_port(port: u16) -> Self {
+        SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)).into()
+    }
+
+    fn covers(self, ip: IpAddr, port: u16) -> bool {
+        let is_host = |own: IpAddr| own == ip || (own.is_unspecified() && is_local(ip));
+        self.port == port && self.ip.is_none_or(is_host)
+    }
+}
+
+impl From<SocketAddr> for OwnAddress {
+    fn from(address: SocketAddr) -> Self {
+        Self {
+            ip: Some(address.ip().to_canonical()),
+            port: address.port(),
+        }
+    }
+}
+
+impl From<&HostPort> for OwnAddress {
+    fn from(address: &HostPort) -> Self {
+        Self {
+            ip: address
+                .host()
+                .parse()
+                .ok()
+                .map(|ip: IpAddr| ip.to_canonical()),
+            port: address.port(),
+        }
+    }
+}
+
+/// Whether this host has the address; true where the kernel does not say.
+fn is_local(ip: IpAddr) -> bool {
+    let bound = UdpSocket::bind((ip, 0));
+    !bound.is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+}
+
+fn each<T>(
+    setting: &str,
+    written: &[String],
+    parse: fn(&str) -> Result<T, String>,
+) -> Result<Vec<T>, ConfigError> {
+    let field = format!("bounds.{setting}");
+    if written.is_empty() {
+        let message = "nothing would be allowed: list what the cluster may use, or remove \
+                       `[bounds]`";
+        return meaningless(field, message.into());
+    }
+    let parsed: Result<_, _> = written.iter().map(|text| parse(text)).collect();
+    parsed.or_else(|message| meaningless(field, message))
+}
+
+fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, String> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    match [first, last].map(|port| port.trim().parse::<u16>()) {
+        [Ok(first), Ok(last)] if 0 < first && first <= last => Ok(first..=last),
+        _ => Err(format!(
+            "{text:?} is no port or range: write \"104\" or \"2575-2999\", from 1 to 65535"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn checked(text: &str) -> Result<Bounds, String> {
+        Bounds::check(&toml::from_str(text).unwrap(), Role::Core).map_err(|it| it.to_string())
+    }
+
+    fn check(bounds: &Bounds, address: &str, expected: Option<&str>) {
+        match (bounds.permit(address.parse().unwrap()), expected) {
+            (Ok(()), None) => {}
+            (Err(refusal), Some(expected)) if refusal.contains(expected) => {}
+            (decided, _) => panic!("{address}: {decided:?}"),
+        }
+    }
+
+    #[test]
+    fn only_what_is_listed_is_permitted() {
+        let text = "connect = ['10.20.0.4', '2001:db8::/32']\nports = ['2575-2999', '104']";
+        let bounds = checked(text).unwrap();
+        for (address, expected) in [
+            ("10.20.0.4:104", None),
+            ("10.20.0.4:2575", None),
+            ("[::ffff:10.20.0.4]:2999", None),
+            ("[2001:db8::7]:104", None),
+            ("10.20.0.4:3000", Some("bounds (2575-2999, 104)")),
+            ("10.20.0.4:0", Some("`bounds.ports`")),
+            ("10.20.0.5:104", Some("`bounds.connect`")),
+            ("[::ffff:10.20.0.5]:104", Some("`bounds.connect`")),
+        ] {
+            check(&bounds, address, expected);
+        }
+    }
+
+    #[test]
+    fn some_addresses_are_refused_whatever_the_bounds_say() {
+        let own = ["192.0.2.1:7100", "kms.example:7102"].map(|it| it.parse::<HostPort>().unwrap());
+        let mut own: Vec<_> = own.iter().map(OwnAddress::from).collect();
+        own.push(OwnAddress::local_port(7200));
+        for allows_loopback in [false, true] {
+            let bounds = Bounds::unlimited().on_host(own.clone(), allows_loopback);
+            let loopback = (!allows_loopback).then_some("loopback");
+            for (address, expected) in [
+                ("127.8.0.1:80", loopback),
+                ("[::1]:80", loopback),
+                ("[::ffff:127.0.0.1]:80", loopback),
+                ("169.254.0.7:80", Some("link-local")),
+                ("[::ffff:169.254.0.7]:80", Some("link-local")),
+                ("[fe80::1]:80", Some("link-local")),
+                ("0.0.0.0:80", Some("unspecified")),
+                ("[::ffff:0.0.0.0]:80", Some("unspecified")),
+                ("[::]:80", Some("unspecified")),
+                ("224.0.0.1:80", Some("multicast")),
+                ("[ff02::1]:80", Some("multicast")),
+                ("255.255.255.255:80", Some("broadcast")),
+                ("192.0.2.1:7100", Some("Ward itself")),
+                ("[::ffff:192.0.2.1]:7100", Some("Ward itself")),
+                ("192.0.2.2:7100", None),
+                ("192.0.2.2:7102", Some("Ward itself")),
+                ("127.0.0.2:7200", loopback.or(Some("Ward itself"))),
+            ] {
+                check(&bounds, address, expected);
+            }
+        }
+    }
+
+    #[test]
+    fn invalid_bounds_are_refused_with_what_to_write() {
+        for (text, expected) in [
+            ("ports = ['104']", "bounds.connect: nothing would"),
+            ("connect = ['10.0.0.0/8']", "bounds.ports: nothing would"),
+            (
+                "listen = ['10.0.0.1']",
+                "bounds.listen: belongs to the other",
+            ),
+            ("connect = ['lab']", "bounds.connect: write an address"),
+            (
+                "connect = ['::1']\nports = ['9-8']",
+                "bounds.ports: \"9-8\"",
+            ),
+            (
+                "connect = ['::1']\nports = ['0-8']",
+                "bounds.ports: \"0-8\"",
+            ),
+            ("connect = ['::1']\nports = ['70000']", "bounds.ports"),
+        ] {
+            let refused = checked(text).unwrap_err();
+            assert!(refused.starts_with(expected), "{text}: {refused}");
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! What the settings file provides for the cluster's routes and services, and what one of these
+//! means here. Each is checked as if it were written in the file, with its profile filled in.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use common::route::{self, FROM_ANY};
+use protocols::protocol::Protocol;
+
+use super::cores::Cores;
+use super::file::{self, ConfigFile, Role, RouteProfile, ServiceProfile};
+use super::{
+    AllowedSources, Bounds, ConfigError, Core, Route, Service, TlsProfile, address, listen,
+    meaningless, named_service, refuse_other_role, routes, tls,
+};
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub struct ClusterSettings {
+    /// `None` where the gateway takes nothing from the cluster.
+    pub bounds: Option<Bounds>,
+    cores: Cores,
+    tls: BTreeMap<String, Arc<TlsProfile>>,
+    route_profiles: BTreeMap<String, RouteProfile>,
+    service_profiles: BTreeMap<String, ServiceProfile>,
+}
+
+impl ClusterSettings {
+    pub(super) fn check(written: &ConfigFile) -> Result<Self, ConfigError> {
+        let is_edge = written.role == Role::Edge;
+        let misplaced = !is_edge && !written.route_profiles.is_empty();
+        refuse_other_role(misplaced, "route_profile", "edge")?;
+        let misplaced = is_edge && !written.service_profiles.is_empty();
+        refuse_other_role(misplaced, "service_profile", "core")?;
+        let bounds = written.bounds.as_ref();
+        let bounds = bounds.map(|bounds| Bounds::check(bounds, written.role));
+        let settings = Self {
+            bounds: bounds.transpose()?,
+            cores: Cores::check(&written.cores)?,
+            tls: tls::segments(written)?,
+            route_profiles: written.route_profiles.clone(),
+            service_profiles: written.service_profiles.clone(),
+        };
+        for (name, profile) in &settings.route_profiles {
+            settings.check_route_profile(name, profile)?;
+        }
+        for (name, profile) in &settings.service_profiles {
+            let field = |setting: &str| format!("service_profile.{name}.{setting}");
+            if let Some(written) = &profile.tls {
+                // Server and protocol are those of each service; any will do for the rest.
+                let upstream = address("upstream", "server.invalid:1")?;
+                tls::server(written, Protocol::Tcp, &upstream, field)?;
+            }
+        }
+        Ok(settings)
+    }
+
+    /// Every `[[core]]`.
+    pub(crate) fn cores(&self) -> impl Iterator<Item = &Core> {
+        self.cores.iter()
+    }
+
+    /// A route at an edge. `cores` are those of its service; all when empty.
+    pub(super) fn route(&self, route: &route::Route, cores: &[String]) -> Result<Route, String> {
+        let profile = profile(&self.route_profiles, "route", route.profile.as_ref())?;
+        let written = file::Route {
+            device: route.device.clone(),
+            protocol: route.protocol.clone(),
+            listen: route.listen,
+            any_address: false,
+            from: written_from(route)?,
+            accept_proxy: profile.accept_proxy,
+            transparent: profile.transparent,
+            tls: profile.tls,
+            core: None,
+            core_id: None,
+            cores: self.known_cores(cores)?,
+            service: route.service.clone(),
+            plain: profile.plain,
+            replay_kib: route.replay_kib,
+            allow: allow(&route.allow)?,
+            tcp_user_timeout_seconds: route.tcp_user_timeout_seconds,
+        };
+        let check = || {
+            let mut route = routes::named_route(&written, &self.cores, str::to_owned)?;
+            if let Some(name) = &written.tls {
+                route.tls = Some(tls::named(&self.tls, name, route.protocol, "tls".into())?);
+            }
+            Ok(route)
+        };
+        check().map_err(|error: ConfigError| error.to_string())
+    }
+
+    /// A service at a core, without devices.
+    pub(super) fn service(&self, service: &route::Service) -> Result<Service, String> {
+        let profile = profile(&self.service_profiles, "service", service.profile.as_ref())?;
+        let written = file::Service {
+            name: service.name.clone(),
+            protocol: service.protocol.clone(),
+            upstream: service.upstream.clone(),
+            devices: Vec::new(),
+            from: Vec::new(),
+            send_proxy: profile.send_proxy,
+            preserve_source: profile.preserve_source,
+            tls: profile.tls,
+            tcp_user_timeout_seconds: service.tcp_user_timeout_seconds,
+        };
+        named_service(&written, str::to_owned).map_err(|error| error.to_string())
+    }
+
+    fn known_cores(&self, named: &[String]) -> Result<Vec<String>, String> {
+        let ids = self.cores().map(|core| core.id.to_string());
+        let known: Vec<_> = ids
+            .filter(|id| named.is_empty() || named.contains(id))
+            .collect();
+        if known.is_empty() {
+            let which = match named {
+                [] => "a core gateway".to_owned(),
+                named => named.join(" or "),
+            };
+            return Err(format!(
+                "this edge does not know where {which} is; write a `[[core]]` with its `id` and \
+                 `address` in gateway.toml, and reload"
+            ));
+        }
+        Ok(known)
+    }
+
+    fn check_route_profile(&self, name: &str, profile: &RouteProfile) -> Result<(), ConfigError> {
+        let field = |setting: &str| format!("route_profile.{name}.{setting}");
+        listen::networks(&field("accept_proxy"), &profile.accept_proxy)?;
+        if profile.transparent && !profile.accept_proxy.is_empty() {
+            return meaningless(field("accept_proxy"), routes::NO_PROXY_HEADER.into());
+        }
+        routes::plain(
+            profile.plain.as_deref(),
+            profile.tls.is_some(),
+            &field("plain"),
+        )?;
+        if let Some(tls) = &profile.tls {
+            // The protocol is that of each route; this one goes with every TLS profile.
+            tls::named(&self.tls, tls, Protocol::Hl7, field("tls"))?;
+        }
+        Ok(())
+    }
+}
+
+/// The addresses that the device of a route may have.
+pub(super) fn sources(route: &route::Route) -> Result<AllowedSources, String> {
+    listen::networks("from", &written_from(route)?).map_err(|error| error.to_string())
+}
+
+fn written_from(route: &route::Route) -> Result<Vec<String>, String> {
+    match &route.from[..] {
+        // In a settings file this would mean every address.
+        [] => Err(format!("from: give the device's address, or `{FROM_ANY}`")),
+        _ if route.is_from_any() => Ok(Vec::new()),
+        from => Ok(from.to_vec()),
+    }
+}
+
+fn profile<P: Clone + Default>(
+    profiles: &BTreeMap<String, P>,
+    kind: &str,
+    name: Option<&String>,
+) -> Result<P, String> {
+    let Some(name) = name else {
+        return Ok(P::default());
+    };
+    profiles.get(name).cloned().ok_or_else(|| {
+        format!(
+            "gateway.toml has no `[{kind}_profile.{name}]`; write it there and reload, or name \
+             another profile"
+        )
+    })
+}
+
+/// A rule that this version does not know is an error: without it the device could say more.
+fn allow(rules: &BTreeMap<String, Vec<String>>) -> Result<Option<file::Allow>, String> {
+    if rules.is_empty() {
+        return Ok(None);
+    }
+    let allow = serde_json::to_value(rules).and_then(serde_json::from_value);
+    allow.map_err(|error| format!("allow: {error}; update this gateway"))
+}

@@ -1,0 +1,247 @@
+//! Adds the cluster's routes and services to those of the settings file, each by itself: one that
+//! cannot be applied does not stop the others (ADR 0052).
+//!
+//! Where two cannot both be in force, the earlier of this list wins:
+//!
+//! 1. the settings file;
+//! 2. entries that are in force and unchanged;
+//! 3. new and changed entries;
+//! 4. the former version of an entry whose change cannot be applied, so that a mistake in a change
+//!    does not cut a device off.
+
+mod core;
+mod edge;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use common::address::HostPort;
+use common::route::{self, EntryName, RouteTable};
+use serde::{Deserialize, Serialize};
+
+use super::{Bounds, Config, RoleConfig, ServerTls, TlsProfile};
+
+/// Routes and services of the cluster, as one gateway needs them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Entries {
+    /// By device and service.
+    pub routes: Vec<RouteEntry>,
+    /// By name; an edge has none.
+    pub services: Vec<route::Service>,
+}
+
+/// A route of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct RouteEntry {
+    /// As the cluster has it.
+    pub route: route::Route,
+    /// At an edge: the cores of its service; all when empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cores: Vec<String>,
+    /// At an edge: its service's server is the route's own listener.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub loops: bool,
+}
+
+/// What a gateway runs by.
+pub(crate) struct Merged {
+    /// The settings file with what is in force of the cluster's.
+    pub(crate) config: Config,
+    pub(crate) in_force: Entries,
+    /// Why the others are not.
+    pub(crate) refusals: BTreeMap<EntryName, Refusal>,
+}
+
+/// Why an entry is not applied, and what to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Refusal {
+    pub(crate) message: String,
+    /// The host's administrator forbids it, which is no mistake.
+    pub(crate) is_out_of_bounds: bool,
+}
+
+/// What only the host can say of an entry. Each error says what to do.
+pub(crate) trait Host {
+    /// Makes sure that the gateway can listen there.
+    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String>;
+    /// Makes sure that the files can be used.
+    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), String>;
+    /// The same for a server.
+    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), String>;
+    /// Makes sure that the gateway may use addresses of other hosts.
+    fn foreign_addresses(&mut self) -> Result<(), String>;
+    /// The addresses of a host name; `None` for that of a service in force, which is not looked up.
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>>;
+}
+
+impl Entries {
+    /// Those of a table, for a gateway with these settings.
+    pub(crate) fn of(table: RouteTable, config: &Config) -> Self {
+        let is_edge = matches!(config.role, RoleConfig::Edge(_));
+        let services = table.services.iter().filter(|_| is_edge);
+        let services: BTreeMap<_, _> = services.map(|it| (&it.name, it)).collect();
+        let entry = |route: route::Route| {
+            let service = services.get(&route.service);
+            RouteEntry {
+                cores: service.map(|it| it.cores.clone()).unwrap_or_default(),
+                loops: service.is_some_and(|it| it.upstream.parse() == Ok(route.listen)),
+                route,
+            }
+        };
+        let routes = table.routes.into_iter().map(entry).collect();
+        let services = if is_edge { Vec::new() } else { table.services };
+        Self { routes, services }
+    }
+
+    /// The names of all.
+    pub(crate) fn names(&self) -> impl Iterator<Item = EntryName> {
+        let services = self.services.iter().map(Entry::name);
+        services.chain(self.routes.iter().map(Entry::name))
+    }
+
+    /// The names of those that `other` lacks, or has in another version.
+    pub(crate) fn differing_from(&self, other: &Self) -> Vec<EntryName> {
+        let mut names = differing(&self.services, &other.services);
+        names.extend(differing(&self.routes, &other.routes));
+        names
+    }
+}
+
+impl From<String> for Refusal {
+    fn from(message: String) -> Self {
+        Self {
+            message,
+            is_out_of_bounds: false,
+        }
+    }
+}
+
+impl Refusal {
+    fn out_of_bounds(message: String) -> Self {
+        Self {
+            message,
+            is_out_of_bounds: true,
+        }
+    }
+}
+
+/// Adds what can be applied of `wanted` to the `file`. `before` is in force now.
+pub(crate) fn merge(
+    file: &Config,
+    bounds: Option<&Arc<Bounds>>,
+    [wanted, before]: [&Entries; 2],
+    host: &mut dyn Host,
+) -> Merged {
+    let mut merged = Merged {
+        config: file.clone(),
+        in_force: Entries::default(),
+        refusals: BTreeMap::new(),
+    };
+    let Some(bounds) = bounds else {
+        let refusal = Refusal::out_of_bounds(no_bounds(&file.role));
+        merged.refusals = wanted.names().map(|it| (it, refusal.clone())).collect();
+        return merged;
+    };
+    let (in_force, refusals) = (&mut merged.in_force, &mut merged.refusals);
+    match &mut merged.config.role {
+        RoleConfig::Edge(config) => {
+            let mut edge = edge::EdgeMerge::new(config, &file.cluster, bounds, host);
+            in_force.routes = choose(&wanted.routes, &before.routes, refusals, |it| edge.add(it));
+            edge.finish();
+        }
+        RoleConfig::Core(config) => {
+            let mut core = core::CoreMerge::new(config, &file.cluster, bounds, host);
+            let add = |service: &route::Service| core.add_service(service);
+            in_force.services = choose(&wanted.services, &before.services, refusals, add);
+            let add = |entry: &RouteEntry| core.add_route(&entry.route);
+            in_force.routes = choose(&wanted.routes, &before.routes, refusals, add);
+            core.finish();
+        }
+    }
+    merged
+}
+
+/// A route or a service.
+trait Entry: Clone + PartialEq {
+    fn name(&self) -> EntryName;
+    /// What an operator must know of a version that stays in force.
+    fn summary(&self) -> String;
+}
+
+impl Entry for RouteEntry {
+    fn name(&self) -> EntryName {
+        self.route.name()
+    }
+
+    fn summary(&self) -> String {
+        let route = &self.route;
+        format!("listen {}, from {}", route.listen, route.from.join(" "))
+    }
+}
+
+impl Entry for route::Service {
+    fn name(&self) -> EntryName {
+        EntryName::Service(self.name.clone())
+    }
+
+    fn summary(&self) -> String {
+        format!("upstream {}", self.upstream)
+    }
+}
+
+/// Offers the entries to `add` in the order of the module's list, and returns those that it took.
+fn choose<E: Entry>(
+    wanted: &[E],
+    before: &[E],
+    refusals: &mut BTreeMap<EntryName, Refusal>,
+    mut add: impl FnMut(&E) -> Result<(), Refusal>,
+) -> Vec<E> {
+    let before = by_name(before);
+    let (unchanged, changed): (Vec<_>, Vec<_>) = by_name(wanted)
+        .into_iter()
+        .partition(|(name, entry)| before.get(name) == Some(entry));
+    let (mut taken, mut refused) = (BTreeMap::new(), Vec::new());
+    for (name, entry) in unchanged.into_iter().chain(changed) {
+        match add(entry) {
+            Ok(()) => drop(taken.insert(name, entry)),
+            Err(refusal) => refused.push((name, entry, refusal)),
+        }
+    }
+    for (name, entry, mut refusal) in refused {
+        match before.get(&name).filter(|former| **former != entry) {
+            Some(former) if add(former).is_ok() => {
+                let former_version = former.summary();
+                refusal.message += &format!("; its former version stays ({former_version})");
+                taken.insert(name.clone(), former);
+            }
+            Some(_) | None => {}
+        }
+        refusals.insert(name, refusal);
+    }
+    taken.into_values().cloned().collect()
+}
+
+fn by_name<E: Entry>(entries: &[E]) -> BTreeMap<EntryName, &E> {
+    entries.iter().map(|entry| (entry.name(), entry)).collect()
+}
+
+fn differing<E: Entry>(these: &[E], others: &[E]) -> Vec<EntryName> {
+    let others = by_name(others);
+    let these = by_name(these).into_iter();
+    let differing = these.filter(|(name, entry)| others.get(name) != Some(entry));
+    differing.map(|(name, _)| name).collect()
+}
+
+fn no_bounds(role: &RoleConfig) -> String {
+    let setting = match role {
+        RoleConfig::Edge(_) => "`listen` (the addresses that it may listen on)",
+        RoleConfig::Core(_) => "`connect` (the networks that it may connect to)",
+    };
+    format!(
+        "this gateway takes no routes from the cluster; write `[bounds]` with {setting} and \
+         `ports` in its gateway.toml, and reload"
+    )
+}

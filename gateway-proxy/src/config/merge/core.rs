@@ -1,0 +1,129 @@
+//! Adds services of the cluster to a core, and then the devices of their routes, one by one.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use common::address::HostPort;
+use common::ids::DeviceId;
+use common::route;
+
+use super::{Host, Refusal};
+use crate::config::{Bounds, ClusterSettings, CoreConfig, Service, cluster};
+
+/// A core's settings, and the services that were added.
+pub(super) struct CoreMerge<'a> {
+    config: &'a mut CoreConfig,
+    settings: &'a ClusterSettings,
+    bounds: &'a Arc<Bounds>,
+    host: &'a mut dyn Host,
+    added: BTreeMap<String, Service>,
+    /// Why each of the others was not.
+    refused: BTreeMap<String, Refusal>,
+}
+
+impl<'a> CoreMerge<'a> {
+    pub(super) fn new(
+        config: &'a mut CoreConfig,
+        settings: &'a ClusterSettings,
+        bounds: &'a Arc<Bounds>,
+        host: &'a mut dyn Host,
+    ) -> Self {
+        Self {
+            config,
+            settings,
+            bounds,
+            host,
+            added: BTreeMap::new(),
+            refused: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn add_service(&mut self, entry: &route::Service) -> Result<(), Refusal> {
+        let name = entry.name.clone();
+        match self.service(entry) {
+            Ok(service) => {
+                self.added.insert(name, service);
+                Ok(())
+            }
+            Err(refusal) => Err(self.refused.entry(name).or_insert(refusal).clone()),
+        }
+    }
+
+    pub(super) fn add_route(&mut self, route: &route::Route) -> Result<(), Refusal> {
+        let Some(service) = self.added.get_mut(&route.service) else {
+            let unknown = || Refusal::from("this core does not serve it".to_owned());
+            let refusal = self.refused.get(&route.service).cloned();
+            let mut refusal = refusal.unwrap_or_else(unknown);
+            refusal.message = format!("service {}: {}", route.service, refusal.message);
+            return Err(refusal);
+        };
+        if service.protocol.as_str() != route.protocol {
+            let (name, protocol) = (&service.name, service.protocol);
+            return Err(format!("service {name} speaks {protocol} here; correct it first").into());
+        }
+        let device = route.device.parse::<DeviceId>();
+        let device = device.map_err(|error| format!("device: {error}"))?;
+        let from = cluster::sources(route)?;
+        if let Some(setting) = service.passes_source_by()
+            && from.is_everywhere()
+        {
+            return Err(format!(
+                "the profile of its service has `{setting}`, so the server trusts any address \
+                 that the edge names; give the device's address as `from`"
+            )
+            .into());
+        }
+        service.devices.insert(device.clone());
+        service.from_by_device.insert(device, from);
+        Ok(())
+    }
+
+    pub(super) fn finish(self) {
+        self.config.services.extend(self.added.into_values());
+    }
+
+    fn service(&mut self, entry: &route::Service) -> Result<Service, Refusal> {
+        let upstream = entry.upstream.parse();
+        self.check_bounds(&upstream.map_err(|error| format!("upstream: {error}"))?)?;
+        let mut in_file = self.config.services.iter();
+        if in_file.any(|service| service.name.as_str() == entry.name) {
+            return Err(format!(
+                "both the cluster and a `[[service]]` of gateway.toml define {}; remove or rename \
+                 one of them",
+                entry.name
+            )
+            .into());
+        }
+        let service = self.settings.service(entry)?;
+        if let Some(tls) = &service.tls {
+            self.host.server_tls(tls)?;
+        }
+        if service.preserve_source {
+            self.host.foreign_addresses()?;
+        }
+        Ok(Service {
+            bounds: Some(Arc::clone(self.bounds)),
+            ..service
+        })
+    }
+
+    /// For the operator's sake. What protects the host is the check at each connect.
+    fn check_bounds(&self, upstream: &HostPort) -> Result<(), Refusal> {
+        let bounds = self.bounds;
+        if let Ok(ip) = upstream.host().parse() {
+            let permitted = bounds.permit(SocketAddr::new(ip, upstream.port()));
+            return permitted.map_err(Refusal::out_of_bounds);
+        }
+        let permitted = bounds.permit_port(upstream.port());
+        permitted.map_err(Refusal::out_of_bounds)?;
+        let Some(addresses) = self.host.addresses(upstream) else {
+            return Ok(());
+        };
+        let decided = addresses?.into_iter().map(|address| bounds.permit(address));
+        let decided = decided
+            .reduce(|first, next| next.or(first))
+            .unwrap_or(Ok(()));
+        decided.map_err(|why| Refusal::out_of_bounds(format!("{}: {why}", upstream.host())))
+    }
+}

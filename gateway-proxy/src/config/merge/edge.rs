@@ -1,0 +1,157 @@
+//! Adds routes of the cluster to an edge, one by one.
+
+use std::collections::{BTreeMap, HashSet};
+use std::net::SocketAddr;
+
+use common::ids::{DeviceId, ServiceName};
+use ipnet::IpNet;
+
+use super::{Host, Refusal, RouteEntry};
+use crate::config::{Bounds, ClusterSettings, EdgeConfig, Route};
+
+/// An edge's routes: first those of the file, then those that were added.
+pub(super) struct EdgeMerge<'a> {
+    config: &'a mut EdgeConfig,
+    settings: &'a ClusterSettings,
+    bounds: &'a Bounds,
+    host: &'a mut dyn Host,
+    /// How many routes the file has.
+    file_routes: usize,
+    file_names: HashSet<(DeviceId, ServiceName)>,
+    listeners: BTreeMap<SocketAddr, SharedListener>,
+}
+
+/// The routes of one listener, by their place in the list.
+struct SharedListener {
+    first: usize,
+    /// They have no address in common.
+    sources: BTreeMap<IpNet, usize>,
+}
+
+impl<'a> EdgeMerge<'a> {
+    pub(super) fn new(
+        config: &'a mut EdgeConfig,
+        settings: &'a ClusterSettings,
+        bounds: &'a Bounds,
+        host: &'a mut dyn Host,
+    ) -> Self {
+        let routes = std::mem::take(&mut config.routes);
+        let mut merge = Self {
+            config,
+            settings,
+            bounds,
+            host,
+            file_routes: routes.len(),
+            file_names: routes.iter().map(name).collect(),
+            listeners: BTreeMap::new(),
+        };
+        routes.into_iter().for_each(|route| merge.push(route));
+        merge
+    }
+
+    pub(super) fn add(&mut self, entry: &RouteEntry) -> Result<(), Refusal> {
+        let listen = entry.route.listen;
+        self.bounds.permit(listen).map_err(Refusal::out_of_bounds)?;
+        if listen.ip() != listen.ip().to_canonical() {
+            let ip = listen.ip().to_canonical();
+            return Err(format!("{listen} is an address of IPv4; write it as {ip}").into());
+        }
+        let route = self.settings.route(&entry.route, &entry.cores)?;
+        if entry.loops && !route.transparent {
+            let message = "is also the server of its service, so flows would loop";
+            return Err(format!("{listen} {message}; choose another port").into());
+        }
+        self.check_conflicts(&route)?;
+        if let Some(tls) = &route.tls {
+            self.host.device_tls(tls)?;
+        }
+        if route.transparent {
+            self.host.foreign_addresses()?;
+        }
+        self.host.listen(listen, route.transparent)?;
+        self.push(route);
+        Ok(())
+    }
+
+    /// Puts routes that share a listener next to each other.
+    pub(super) fn finish(self) {
+        self.config.routes.sort_by_key(|route| route.listen);
+    }
+
+    fn push(&mut self, route: Route) {
+        let at = self.config.routes.len();
+        let listener = self.listeners.entry(route.listen);
+        let listener = listener.or_insert_with(|| SharedListener {
+            first: at,
+            sources: BTreeMap::new(),
+        });
+        let sources = route.from.iter().map(|network| (*network, at));
+        listener.sources.extend(sources);
+        self.config.routes.push(route);
+    }
+
+    fn check_conflicts(&self, route: &Route) -> Result<(), String> {
+        if self.file_names.contains(&name(route)) {
+            let (device, service) = (&route.device, &route.service);
+            return Err(format!(
+                "both the cluster and a `[[route]]` of gateway.toml lead {device} to {service}; \
+                 remove one of them"
+            ));
+        }
+        let Some((other, remedy)) = self.listener_conflict(route) else {
+            return Ok(());
+        };
+        let place = match other < self.file_routes {
+            true => "gateway.toml",
+            false => "the cluster",
+        };
+        let other = &self.config.routes[other];
+        Err(format!(
+            "its listener {} in the cluster is also that of route {} → {} in {place}; {remedy}",
+            route.listen, other.device, other.service
+        ))
+    }
+
+    /// The route with which this one cannot share its listener, and what to do.
+    fn listener_conflict(&self, route: &Route) -> Option<(usize, &'static str)> {
+        let everywhere = match route.listen {
+            SocketAddr::V4(at) => SocketAddr::from(([0; 4], at.port())),
+            SocketAddr::V6(at) => SocketAddr::from(([0_u16; 8], at.port())),
+        };
+        if let Some(listener) = self.listeners.get(&everywhere) {
+            return Some((listener.first, "choose another port"));
+        }
+        let listener = self.listeners.get(&route.listen)?;
+        let first = &self.config.routes[listener.first];
+        if first.from.is_everywhere() || route.from.is_everywhere() {
+            let remedy = "choose another port, or give each the address of its device as `from`";
+            return Some((listener.first, remedy));
+        }
+        if (&first.accept_proxy, first.transparent) != (&route.accept_proxy, route.transparent) {
+            let remedy = "choose another port, or the same `accept_proxy` and `transparent`";
+            return Some((listener.first, remedy));
+        }
+        let other = route.from.iter().find_map(|it| listener.overlapping(it))?;
+        Some((
+            other,
+            "their `from` have an address in common: assign it to one of them",
+        ))
+    }
+}
+
+impl SharedListener {
+    /// A route that has an address of this network. Only its neighbours in the order can.
+    fn overlapping(&self, network: &IpNet) -> Option<usize> {
+        let before = self.sources.range(..network).next_back();
+        let mut neighbours = before
+            .into_iter()
+            .chain(self.sources.range(network..).next());
+        let found =
+            neighbours.find(|(other, _)| other.contains(network) || network.contains(*other));
+        found.map(|(_, at)| *at)
+    }
+}
+
+fn name(route: &Route) -> (DeviceId, ServiceName) {
+    (route.device.clone(), route.service.clone())
+}

@@ -1,0 +1,98 @@
+//! Asks the KMS for this gateway's routes and services, and hands each table to the gateway's own
+//! task.
+
+use std::collections::HashSet;
+
+use common::generation::Generation;
+use common::ids::DeviceId;
+use common::reason::Reason;
+use common::route::{Route, RouteTable};
+use kms_client::Client;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use crate::admission::DeviceTable;
+use crate::limits::{
+    KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PREPARE_TIMEOUT, ROUTE_RETRY_INTERVAL,
+};
+use crate::process::kms_fault;
+
+/// Why the gateway looks at the cluster's routes.
+pub(in crate::process) enum RouteEvent {
+    /// The KMS has sent a table.
+    Table(Generation, RouteTable),
+    /// Time has passed: a port may be free by now, or a file there.
+    Retry,
+}
+
+/// Follows the KMS until the gateway takes no more events.
+pub(in crate::process) async fn follow_loop(
+    client: Client,
+    device_table: DeviceTable,
+    events: mpsc::Sender<impl From<RouteEvent>>,
+) {
+    let (mut known, mut placed, mut is_kms_older) = (None, HashSet::new(), false);
+    loop {
+        let generation = client.generation();
+        // A restored cluster may use the same revision for another table.
+        let revision = known.and_then(|(of, revision)| (of == generation).then_some(revision));
+        match client.route_table(revision).await {
+            // It is not known which of them has answered.
+            Ok(_) if client.generation() != generation => {}
+            Ok(None) => {}
+            Ok(Some(table)) => {
+                known = Some((generation, table.revision));
+                placed = wait_for_devices(&device_table, &table.routes, &placed).await;
+                let event = RouteEvent::Table(generation, table);
+                if events.send(event.into()).await.is_err() {
+                    return;
+                }
+            }
+            Err(error) if error.reason() == Reason::VersionNewer => {
+                if !std::mem::replace(&mut is_kms_older, true) {
+                    tracing::info!("the KMS stores no routes until all its nodes are upgraded");
+                }
+                sleep(ROUTE_RETRY_INTERVAL).await;
+            }
+            Err(error) => {
+                kms_fault("routes of the cluster not available", &error);
+                sleep(KMS_RETRY_INTERVAL).await;
+            }
+        }
+    }
+}
+
+/// Sends [`RouteEvent::Retry`] now and from time to time, with or without a KMS.
+pub(in crate::process) async fn retry_loop(events: mpsc::Sender<impl From<RouteEvent>>) {
+    while events.send(RouteEvent::Retry.into()).await.is_ok() {
+        sleep(ROUTE_RETRY_INTERVAL).await;
+    }
+}
+
+/// Devices, each with the edge of its routes.
+type Placements = HashSet<(DeviceId, String)>;
+
+/// Gives the watch a moment to bring the devices that were enrolled or moved with these routes: an
+/// edge requests no certificate for a device that it takes to be elsewhere.
+async fn wait_for_devices(
+    device_table: &DeviceTable,
+    routes: &[Route],
+    before: &Placements,
+) -> Placements {
+    let placement = |route: &Route| Some((route.device.parse().ok()?, route.edge.clone()));
+    let placed: Placements = routes.iter().filter_map(placement).collect();
+    let arrived = async {
+        for (device, edge) in placed.difference(before) {
+            let is_there = || {
+                let known = device_table.containment(device);
+                known.is_some_and(|it| it.gateway.is_none_or(|gateway| gateway == *edge))
+            };
+            while !is_there() {
+                sleep(ROUTE_CHECK_INTERVAL).await;
+            }
+        }
+    };
+    // A device that comes later is served from then on.
+    timeout(ROUTE_PREPARE_TIMEOUT, arrived).await.unwrap_or(());
+    placed
+}

@@ -1,0 +1,100 @@
+//! Tries on this host what a route or service of the cluster needs: its port, its files, its name.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use common::address::HostPort;
+use common::error::with_causes;
+
+use super::lookups::FoundAddresses;
+use crate::config::merge::Host;
+use crate::config::{ServerTls, TlsProfile};
+use crate::process::listeners::{NET_ADMIN, NewListeners};
+use crate::socket::tls::files::CertificateSource;
+use crate::socket::{self, InheritedListeners};
+
+/// For one merge.
+pub(super) struct HostChecks<'a> {
+    listeners: NewListeners,
+    before: &'a UsableTls,
+    device_tls: Tried<Arc<TlsProfile>>,
+    server_tls: Tried<ServerTls>,
+    found: FoundAddresses,
+}
+
+/// Settings whose files the gateway has read. It goes on with what it has read when they vanish.
+#[derive(Default)]
+pub(super) struct UsableTls {
+    devices: Vec<Arc<TlsProfile>>,
+    servers: Vec<ServerTls>,
+}
+
+/// The files of a profile are read once, however many routes name it.
+struct Tried<S>(Vec<(S, Result<(), String>)>);
+
+impl<'a> HostChecks<'a> {
+    pub(super) fn new(
+        listeners: NewListeners,
+        before: &'a UsableTls,
+        found: FoundAddresses,
+    ) -> Self {
+        Self {
+            listeners,
+            before,
+            device_tls: Tried(Vec::new()),
+            server_tls: Tried(Vec::new()),
+            found,
+        }
+    }
+
+    /// What was bound, and what was read.
+    pub(super) fn finish(self) -> (InheritedListeners, UsableTls) {
+        let usable = UsableTls {
+            devices: self.device_tls.usable(),
+            servers: self.server_tls.usable(),
+        };
+        (self.listeners.finish(), usable)
+    }
+}
+
+impl Host for HostChecks<'_> {
+    fn listen(&mut self, address: SocketAddr, transparent: bool) -> Result<(), String> {
+        self.listeners.bind(address, transparent)
+    }
+
+    fn device_tls(&mut self, tls: &Arc<TlsProfile>) -> Result<(), String> {
+        self.device_tls.check(tls, &self.before.devices)
+    }
+
+    fn server_tls(&mut self, tls: &ServerTls) -> Result<(), String> {
+        self.server_tls.check(tls, &self.before.servers)
+    }
+
+    fn foreign_addresses(&mut self) -> Result<(), String> {
+        let checked = socket::check_transparent();
+        checked.map_err(|error| format!("its profile cannot be used: {error}; {NET_ADMIN}"))
+    }
+
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>> {
+        self.found.get(name).cloned()
+    }
+}
+
+impl<S: CertificateSource + Clone + PartialEq> Tried<S> {
+    fn check(&mut self, source: &S, in_use: &[S]) -> Result<(), String> {
+        if let Some((_, result)) = self.0.iter().find(|(tried, _)| tried == source) {
+            return result.clone();
+        }
+        let result = match in_use.contains(source) {
+            true => Ok(()),
+            false => source.make().map(drop).map_err(|error| with_causes(&error)),
+        };
+        self.0.push((source.clone(), result.clone()));
+        result
+    }
+
+    fn usable(self) -> Vec<S> {
+        let usable = self.0.into_iter().filter(|(_, result)| result.is_ok());
+        usable.map(|(source, _)| source).collect()
+    }
+}

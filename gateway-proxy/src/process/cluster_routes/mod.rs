@@ -1,0 +1,275 @@
+//! The cluster's routes and services at this gateway: what is wanted, what is in force, and why the
+//! rest is not (ADR 0052). Owned by the gateway's own task, which applies them as it does a reload.
+//!
+//! ```text
+//!   KMS ──▶ follow ──▶ receive ──▶ plan ──▶ (the gateway applies it) ──▶ commit ──▶ report ──▶ KMS
+//!                     gateway.toml ─┘                                      └─▶ routes.json
+//! ```
+
+mod follow;
+mod host;
+mod lookups;
+mod report;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use common::generation::Generation;
+use common::route::{EntryError, EntryName, RouteTable};
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use tokio::sync::watch;
+
+pub(super) use self::follow::{RouteEvent, follow_loop, retry_loop};
+use self::host::{HostChecks, UsableTls};
+use self::lookups::{FoundAddresses, Lookups};
+pub(super) use self::report::{Outcome, report_loop};
+use super::listeners::NewListeners;
+use crate::config::merge::{Entries, Merged, Refusal, merge};
+use crate::config::{Bounds, Config, OwnAddress, SavedRoutes};
+use crate::socket::InheritedListeners;
+use crate::telemetry;
+
+/// A gateway whose devices, servers and KMS are on its own machine, as under `ward up`. These are
+/// flags and no settings: a settings file that is copied to another host cannot lift the ban.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct OneMachine {
+    /// Let routes and services of the cluster use loopback addresses, and without `[bounds]` every
+    /// address and port, as under `ward up`.
+    #[arg(long)]
+    pub one_machine: bool,
+    /// With --one-machine: ports of other processes of Ward, which routes and services may not use.
+    #[arg(
+        long,
+        value_name = "PORTS",
+        value_delimiter = ',',
+        requires = "one_machine"
+    )]
+    pub reserved_ports: Vec<u16>,
+}
+
+/// See the module.
+pub(super) struct ClusterRoutes {
+    machine: OneMachine,
+    /// Of the table that is wanted; `None` until the KMS has sent one to this process.
+    revision: Option<(Generation, u64)>,
+    current: SavedRoutes,
+    /// What a restart would find.
+    on_disk: SavedRoutes,
+    /// Those that the entries in force were checked against.
+    bounds: Option<Arc<Bounds>>,
+    refusals: BTreeMap<EntryName, Refusal>,
+    /// A table was received since the last plan.
+    has_new_table: bool,
+    usable_tls: UsableTls,
+    lookups: Lookups,
+    outcome: watch::Sender<Arc<Outcome>>,
+}
+
+/// What would be in force. Its new listeners are bound already.
+pub(super) struct RoutePlan {
+    merged: Merged,
+    bounds: Option<Arc<Bounds>>,
+    usable_tls: UsableTls,
+    listeners: InheritedListeners,
+}
+
+impl ClusterRoutes {
+    /// Begins with what was saved. Nothing of it is in force before the first plan.
+    pub(super) fn load(state_dir: &Path, machine: OneMachine) -> Self {
+        let saved = SavedRoutes::load(state_dir).unwrap_or_else(|error| {
+            tracing::warn!(%error, path = %SavedRoutes::path(state_dir).display(),
+                "saved routes of the cluster not readable; waiting for the KMS");
+            SavedRoutes::default()
+        });
+        Self {
+            machine,
+            revision: None,
+            current: saved.clone(),
+            on_disk: saved,
+            bounds: None,
+            refusals: BTreeMap::new(),
+            has_new_table: false,
+            usable_tls: UsableTls::default(),
+            lookups: Lookups::default(),
+            outcome: watch::Sender::default(),
+        }
+    }
+
+    /// Sees what came of each table.
+    pub(super) fn outcome(&self) -> watch::Receiver<Arc<Outcome>> {
+        self.outcome.subscribe()
+    }
+
+    /// Takes a table of the KMS, whatever its revision: that of a restored cluster may be lower.
+    pub(super) fn receive(&mut self, generation: Generation, table: RouteTable, file: &Config) {
+        self.revision = Some((generation, table.revision));
+        let wanted = Entries::of(table, file);
+        self.has_new_table |= wanted != self.current.wanted;
+        self.current.wanted = wanted;
+    }
+
+    /// Whether a plan might differ from what is in force.
+    pub(super) fn needs_plan(&self, file: &Config) -> bool {
+        self.has_new_table || !self.refusals.is_empty() || self.bounds_of(file) != self.bounds
+    }
+
+    /// Finds out what of the wanted entries can be in force beside the `file`.
+    pub(super) async fn plan(&mut self, file: &Config, listeners: NewListeners) -> RoutePlan {
+        let SavedRoutes { wanted, in_force } = &self.current;
+        let bounds = self.bounds_of(file);
+        let services = wanted.services.iter().filter(|_| bounds.is_some());
+        let changed = services.filter(|service| !in_force.services.contains(service));
+        let found = self.lookups.find(changed, &in_force.services).await;
+        let mut host = HostChecks::new(listeners, &self.usable_tls, found);
+        let merged = merge(file, bounds.as_ref(), [wanted, in_force], &mut host);
+        let (listeners, usable_tls) = host.finish();
+        RoutePlan {
+            merged,
+            bounds,
+            usable_tls,
+            listeners,
+        }
+    }
+
+    /// The entries in force that another settings file would end, other than by its bounds.
+    pub(super) fn conflicts_with(&self, file: &Config, listeners: NewListeners) -> Vec<EntryError> {
+        let in_force = &self.current.in_force;
+        let mut host = HostChecks::new(listeners, &self.usable_tls, FoundAddresses::new());
+        let bounds = self.bounds_of(file);
+        let mut refusals = merge(file, bounds.as_ref(), [in_force; 2], &mut host).refusals;
+        refusals.retain(|_, refusal| !refusal.is_out_of_bounds);
+        errors(&refusals)
+    }
+
+    /// Whether the gateway has to apply this plan, where its file has not changed.
+    pub(super) fn is_changed_by(&self, plan: &RoutePlan) -> bool {
+        plan.merged.in_force != self.current.in_force || plan.bounds != self.bounds
+    }
+
+    /// Records that a plan is in force.
+    pub(super) fn commit(&mut self, plan: RoutePlan) {
+        log_changes(&self.current.in_force, &plan.merged.in_force);
+        self.current.in_force = plan.merged.in_force;
+        self.bounds = plan.bounds;
+        self.usable_tls = plan.usable_tls;
+        self.set_refusals(plan.merged.refusals);
+    }
+
+    /// Records that a plan could not be applied: all stays as it was.
+    pub(super) fn abandon(&mut self, plan: RoutePlan, why: &str) {
+        let mut refusals = plan.merged.refusals;
+        let (planned, in_force) = (&plan.merged.in_force, &self.current.in_force);
+        let added = planned.differing_from(in_force);
+        for name in added.into_iter().chain(in_force.differing_from(planned)) {
+            refusals.insert(
+                name,
+                format!("the gateway has changed nothing: {why}").into(),
+            );
+        }
+        self.set_refusals(refusals);
+    }
+
+    /// Saves what has changed, and then has it reported. Only one process of a gateway may.
+    pub(super) fn save_and_report(&mut self, state_dir: &Path) {
+        let mut refusals = self.refusals.clone();
+        if let Err(why) = self.save(state_dir) {
+            for name in self.current.in_force.differing_from(&self.on_disk.in_force) {
+                refusals.entry(name).or_insert_with(|| why.clone().into());
+            }
+        }
+        let bounds = self.bounds.as_ref().map(|bounds| bounds.written().to_vec());
+        let in_force = &self.current.in_force;
+        let routes = in_force.routes.iter().map(|entry| entry.route.name());
+        let outcome = Outcome {
+            revision: self.revision,
+            bounds: bounds.unwrap_or_default(),
+            routes: routes.collect(),
+            services: in_force.services.len(),
+            errors: errors(&refusals),
+        };
+        telemetry::cluster_routes(outcome.routes.len() + outcome.services, refusals.len());
+        if **self.outcome.borrow() != outcome {
+            self.outcome.send_replace(Arc::new(outcome));
+        }
+    }
+
+    fn save(&mut self, state_dir: &Path) -> Result<(), String> {
+        static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        if self.current == self.on_disk {
+            return Ok(());
+        }
+        if let Err(error) = self.current.save(state_dir) {
+            if let Some(Line { left_out }) = FAILED.next(()) {
+                tracing::error!(%error, left_out,
+                    "routes of the cluster not saved; a start without the KMS uses former ones");
+            }
+            return Err(format!(
+                "it works now, but is not saved ({error}), so a start without the KMS loses it; \
+                 free space on the gateway's disk, or repair it"
+            ));
+        }
+        self.on_disk = self.current.clone();
+        Ok(())
+    }
+
+    fn set_refusals(&mut self, refusals: BTreeMap<EntryName, Refusal>) {
+        let is_new = |(name, refusal): &(_, &Refusal)| self.refusals.get(*name) != Some(refusal);
+        for (name, refusal) in refusals.iter().filter(is_new) {
+            tracing::warn!(error = ?refusal.message, "cluster: {name} not applied");
+        }
+        self.refusals = refusals;
+        self.has_new_table = false;
+    }
+
+    fn bounds_of(&self, file: &Config) -> Option<Arc<Bounds>> {
+        let OneMachine {
+            one_machine,
+            reserved_ports,
+        } = &self.machine;
+        let bounds = file.cluster.bounds.clone();
+        let bounds = bounds.or_else(|| one_machine.then(Bounds::unlimited))?;
+        let mut own = file.own_addresses();
+        own.extend(reserved_ports.iter().copied().map(OwnAddress::local_port));
+        Some(Arc::new(bounds.on_host(own, *one_machine)))
+    }
+}
+
+impl RoutePlan {
+    /// The settings file with the cluster's entries.
+    pub(super) fn config(&self) -> &Config {
+        &self.merged.config
+    }
+
+    /// The listeners that were bound for it.
+    pub(super) fn take_listeners(&mut self) -> InheritedListeners {
+        std::mem::take(&mut self.listeners)
+    }
+}
+
+fn errors(refusals: &BTreeMap<EntryName, Refusal>) -> Vec<EntryError> {
+    let error = |(entry, refusal): (&EntryName, &Refusal)| EntryError {
+        entry: entry.clone(),
+        message: refusal.message.clone(),
+    };
+    refusals.iter().map(error).collect()
+}
+
+/// The log is the only record of what a restored cluster lacks, so what ends is logged whole.
+fn log_changes(before: &Entries, now: &Entries) {
+    for name in now.differing_from(before) {
+        tracing::info!("cluster: {name} applied");
+    }
+    let left: std::collections::BTreeSet<_> = now.names().collect();
+    for route in before.routes.iter().map(|entry| &entry.route) {
+        if !left.contains(&route.name()) {
+            tracing::info!(listen = %route.listen, from = ?route.from, "cluster: {} removed", route.name());
+        }
+    }
+    for service in &before.services {
+        let name = EntryName::Service(service.name.clone());
+        if !left.contains(&name) {
+            tracing::info!(upstream = ?service.upstream, "cluster: {name} removed");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Tells the KMS what this gateway has made of a table, once the devices of its routes can connect.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use common::generation::Generation;
+use common::route::{EntryError, EntryName, RouteReport};
+use kms_client::Client;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use crate::admin::RoutesState;
+use crate::limits::{KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_REPORT_TIMEOUT};
+use crate::process::health::Health;
+use crate::process::kms_fault;
+
+/// What came of the cluster's routes and services.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(in crate::process) struct Outcome {
+    /// Of the table; `None` for the saved one, which is not reported: it may be of another
+    /// generation.
+    pub(super) revision: Option<(Generation, u64)>,
+    pub(super) bounds: Vec<String>,
+    /// Those in force.
+    pub(super) routes: Vec<EntryName>,
+    /// How many are in force.
+    pub(super) services: usize,
+    pub(super) errors: Vec<EntryError>,
+}
+
+/// Routes in force whose devices cannot connect yet, and why.
+type Waiting = BTreeMap<EntryName, &'static str>;
+
+impl Outcome {
+    /// For `ward gateway status`.
+    pub(in crate::process) fn state(&self) -> RoutesState {
+        RoutesState {
+            revision: self.revision.map(|(_, revision)| revision),
+            bounds: self.bounds.clone(),
+            routes: self.routes.len(),
+            services: self.services,
+            errors: self.errors.clone(),
+        }
+    }
+
+    fn report(&self, waiting: &Waiting) -> Option<(Generation, RouteReport)> {
+        let (generation, revision) = self.revision?;
+        let waiting = waiting.iter().map(|(entry, why)| (entry, *why));
+        let refused = self.errors.iter().map(|it| (&it.entry, &*it.message));
+        // One error for each entry: the later one.
+        let errors: BTreeMap<_, _> = waiting.chain(refused).collect();
+        let errors = errors.into_iter().map(|(entry, message)| EntryError {
+            entry: entry.clone(),
+            message: message.to_owned(),
+        });
+        let report = RouteReport {
+            revision,
+            bounds: self.bounds.clone(),
+            errors: errors.collect(),
+        };
+        Some((generation, report))
+    }
+}
+
+/// Reports each outcome until it is accepted, and again when a device that it named can connect.
+pub(in crate::process) async fn report_loop(
+    client: Client,
+    health: Health,
+    mut outcomes: watch::Receiver<Arc<Outcome>>,
+) {
+    let (mut accepted, mut given_up) = (None, Waiting::new());
+    loop {
+        let outcome = Arc::clone(&outcomes.borrow_and_update());
+        let mut waiting = waiting_of(&health, &outcome.routes);
+        wait_while_progressing(&health, &mut waiting, &given_up).await;
+        given_up = waiting;
+        loop {
+            let report = outcome.report(&given_up);
+            if let Some((generation, new)) = report.as_ref().filter(|_| report != accepted)
+                && *generation == client.generation()
+            {
+                match client.report_routes(new).await {
+                    Ok(()) => accepted = report,
+                    Err(error) => kms_fault("routes not reported yet", &error),
+                }
+            }
+            match timeout(KMS_RETRY_INTERVAL, outcomes.changed()).await {
+                Ok(Ok(())) => break,
+                // The gateway ends.
+                Ok(Err(_)) => return,
+                Err(_) => given_up = waiting_of(&health, given_up.keys()),
+            }
+        }
+    }
+}
+
+/// Waits as long as devices get ready one after the other; not for those that an earlier report has
+/// named.
+async fn wait_while_progressing(health: &Health, waiting: &mut Waiting, given_up: &Waiting) {
+    let mut progressed = sys::clock::monotonic();
+    while waiting.keys().any(|route| !given_up.contains_key(route))
+        && progressed.elapsed() < ROUTE_REPORT_TIMEOUT
+    {
+        sleep(ROUTE_CHECK_INTERVAL).await;
+        let left = waiting_of(health, waiting.keys());
+        if left.len() < waiting.len() {
+            progressed = sys::clock::monotonic();
+        }
+        *waiting = left;
+    }
+}
+
+fn waiting_of<'a>(health: &Health, routes: impl IntoIterator<Item = &'a EntryName>) -> Waiting {
+    let waits = |route: &EntryName| match route {
+        EntryName::Route { device, .. } => {
+            Some((route.clone(), health.obstacle(&device.parse().ok()?)?))
+        }
+        EntryName::Service(_) => None,
+    };
+    routes.into_iter().filter_map(waits).collect()
+}
