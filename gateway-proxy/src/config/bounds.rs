@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
 
 use common::address::HostPort;
+use common::identity::Endpoint;
 use ipnet::IpNet;
 
 use super::file::{BoundsSection, Role};
@@ -157,6 +158,23 @@ impl OwnAddress {
         SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)).into()
     }
 
+    /// The ports of a KMS node. Where the two that clients know are laid out as `ward init` does,
+    /// the two others, for peers and for metrics, follow each of them.
+    pub(super) fn of_node(node: &Endpoint) -> Vec<Self> {
+        let written = [Some(&node.api), node.join.as_ref()].into_iter().flatten();
+        let known = written.filter_map(|address| address.parse::<HostPort>().ok());
+        let mut all: Vec<_> = known.map(|address| Self::from(&address)).collect();
+        if let [api, join] = all[..]
+            && api.port.checked_add(2) == Some(join.port)
+        {
+            all.extend([api, join].map(|known| Self {
+                port: known.port.saturating_add(1),
+                ..known
+            }));
+        }
+        all
+    }
+
     fn covers(self, ip: IpAddr, port: u16) -> bool {
         let is_host = |own: IpAddr| own == ip || (own.is_unspecified() && is_local(ip));
         self.port == port && self.ip.is_none_or(is_host)
@@ -252,8 +270,11 @@ mod tests {
 
     #[test]
     fn some_addresses_are_refused_whatever_the_bounds_say() {
-        let own = ["192.0.2.1:7100", "kms.example:7102"].map(|it| it.parse::<HostPort>().unwrap());
-        let mut own: Vec<_> = own.iter().map(OwnAddress::from).collect();
+        let mut own = OwnAddress::of_node(&Endpoint {
+            node_id: common::identity::NodeId(1),
+            api: "192.0.2.1:7100".into(),
+            join: Some("kms.example:7102".into()),
+        });
         own.push(OwnAddress::local_port(7200));
         for allows_loopback in [false, true] {
             let bounds = Bounds::unlimited().on_host(own.clone(), allows_loopback);
@@ -273,6 +294,8 @@ mod tests {
                 ("255.255.255.255:80", Some("broadcast")),
                 ("192.0.2.1:7100", Some("Ward itself")),
                 ("[::ffff:192.0.2.1]:7100", Some("Ward itself")),
+                ("192.0.2.1:7101", Some("Ward itself")),
+                ("192.0.2.1:7104", None),
                 ("192.0.2.2:7100", None),
                 ("192.0.2.2:7102", Some("Ward itself")),
                 ("127.0.0.2:7200", loopback.or(Some("Ward itself"))),

@@ -32,6 +32,7 @@ pub use diff::{ChangeKind, ConfigChange, ConfigDiff};
 pub use file::CertificateFiles;
 pub use filter::rules;
 pub use load::{ConfigErrors, LoadedConfig};
+pub use merge::{Entries, RouteEntry};
 pub use networks::{AllowedSources, parse_network};
 use protocols::protocol::Protocol;
 use protocols::rules::Rules;
@@ -287,10 +288,7 @@ impl Config {
         }
         // A gateway does not start without them.
         let nodes = IdentityDir::new(&self.identity_dir).load_endpoints();
-        let nodes = nodes.into_iter().flatten();
-        let nodes = nodes.flat_map(|node| [Some(node.api), node.join]).flatten();
-        let nodes = nodes.filter_map(|address| address.parse::<HostPort>().ok());
-        own.extend(nodes.map(|address| OwnAddress::from(&address)));
+        own.extend(nodes.iter().flatten().flat_map(OwnAddress::of_node));
         own.sort_unstable();
         own.dedup();
         own

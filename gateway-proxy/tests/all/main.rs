@@ -12,6 +12,7 @@ mod basics;
 mod bytes;
 mod capture;
 mod claims;
+mod cluster_routes;
 mod contain;
 mod cores;
 mod crowds;

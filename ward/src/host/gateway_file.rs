@@ -53,8 +53,23 @@ fn edge() -> String {
     let protocols = Protocol::names();
     format!(
         "
-# The devices, one [[route]] for each port that one connects to. Enrol the device first
-# (`ward device enroll mon-1 --gateway ID_OF_THIS_GATEWAY`). PROTOCOL: {protocols}.
+# Where `ward route add` may make this gateway listen. Without [bounds] it takes no routes from the
+# cluster. Never allowed: loopback, link-local, and the ports of Ward itself.
+#
+# [bounds]
+# listen = [\"10.20.0.4\"]             # addresses and networks of this host
+# ports = [\"2575-2999\", \"104\"]
+#
+# [[core]]                           # where its routes lead; one for each core gateway
+# id = \"core-1\"
+# address = \"10.20.0.5:7200\"
+#
+# [route_profile.imaging]            # for `ward route add --profile imaging`
+# tls = \"imaging\"                    # or `plain`, `accept_proxy`, `transparent`
+
+# Routes may also be written here, one [[route]] for each port that a device connects to. Enrol the
+# device first (`ward device enroll mon-1 --gateway ID_OF_THIS_GATEWAY`).
+# PROTOCOL: {protocols}.
 #
 # [[route]]
 # device = \"mon-1\"
@@ -68,10 +83,6 @@ fn edge() -> String {
 #
 # [tls.imaging]                      # what its segment's devices are shown
 # certificates = [{{ chain = \"/etc/ward/tls/imaging.pem\", key = \"/etc/ward/tls/imaging.key\" }}]
-#
-# [[core]]                           # for routes without `core` and `core_id`; one for each
-# id = \"core-1\"
-# address = \"10.20.0.5:7200\"
 "
     )
 }
@@ -95,7 +106,17 @@ dir = {archive}
 # keep_days = 3650                  # then it is deleted; without this, never
 # fail_mode = \"gap\"                # flows go on and a gap is recorded; \"stop\": they stand still
 
-# The servers behind this core, one [[service]] each.
+# Where `ward service add` may make this gateway connect. Without [bounds] it takes no services from
+# the cluster. Never allowed: loopback, link-local, and the ports of Ward itself.
+#
+# [bounds]
+# connect = [\"10.30.0.0/24\"]         # addresses and networks of servers
+# ports = [\"6661\", \"11112\"]
+#
+# [service_profile.verified]         # for `ward service add --profile verified`
+# tls = {{ ca = \"/etc/ssl/certs/ca-certificates.crt\" }}    # or `send_proxy`, `keep_source`
+
+# Servers may also be written here, one [[service]] each.
 #
 # [[service]]
 # name = \"lab\"                       # what the edges' routes call it
@@ -142,14 +163,12 @@ mod tests {
     fn the_examples_are_understood_once_they_are_no_comments() {
         for role in [GatewayRole::Edge, GatewayRole::Core] {
             let plain = text(role);
-            let (head, example) = plain.split_once("# [[").unwrap();
-            let example = format!("# [[{example}").replace("# ", "");
-            // The comments behind the values are part of the example.
-            let example = example.lines().map(|line| match line.split_once("    ") {
-                Some((value, _)) => format!("{value}\n"),
-                None => format!("{line}\n"),
-            });
-            check(&format!("{head}\n{}", example.collect::<String>()));
+            let (head, example) = plain.split_once("# [bounds]").unwrap();
+            let is_setting = |line: &&str| line.starts_with("# [") || line.contains(" = ");
+            let example = example.lines().filter(is_setting);
+            let example: Vec<_> = example.map(|line| &line["# ".len()..]).collect();
+            let config = check(&format!("{head}[bounds]\n{}", example.join("\n")));
+            assert!(config.cluster.bounds.is_some());
         }
     }
 }

@@ -1,1 +1,117 @@
 //! Routes under `ward up`: added while it runs, and there after a restart.
+
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+
+use crate::harness::{Stack, WAIT_MAX, free_address, succeeded, wait_for};
+use crate::servers::Server;
+
+fn connect(address: SocketAddr) -> TcpStream {
+    let mut device = TcpStream::connect(address).unwrap();
+    device.set_read_timeout(Some(WAIT_MAX)).unwrap();
+    echo(&mut device);
+    device
+}
+
+fn echo(device: &mut TcpStream) {
+    let mut back = [0; 4];
+    device.write_all(b"ping").unwrap();
+    device.read_exact(&mut back).unwrap();
+    assert_eq!(&back, b"ping");
+}
+
+fn words(command: &str) -> Vec<&str> {
+    command.split(' ').collect()
+}
+
+fn run(stack: &Stack, command: &str) {
+    succeeded(&words(command), stack.ward(&words(command)));
+}
+
+/// The command must say that a gateway cannot apply its change, and why.
+fn not_applied(stack: &Stack, command: &str, why: &str) {
+    let output = stack.ward(&words(command));
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(
+        !output.status.success() && said.contains(why),
+        "{command}: {said}"
+    );
+}
+
+#[test]
+fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
+    let server = Server::echo();
+    let (given, added, upstream) = (free_address(), free_address(), server.address);
+    let mut stack = Stack::up(&[
+        "--nodes",
+        "1",
+        "--route",
+        &format!("pump-1:tcp@{given}={upstream}"),
+    ]);
+    let mut earlier = connect(given);
+    run(
+        &stack,
+        &format!("service add lab --protocol tcp --upstream {upstream}"),
+    );
+    run(
+        &stack,
+        &format!("route add mon-1 --protocol tcp --listen {added} --from any --service lab"),
+    );
+    // No second try: the command ends when the device can connect.
+    drop(connect(added));
+    echo(&mut earlier);
+    drop(earlier);
+    stack.stop();
+
+    // Its data directory, with other arguments.
+    let restart = |more: &[&str]| {
+        let mut again = Stack::new(more);
+        std::os::unix::fs::symlink(stack.dir(), again.dir()).unwrap();
+        again.start();
+        again
+    };
+    let mut again = restart(&[]);
+    for listen in [given, added] {
+        connect(listen);
+        assert!(
+            again.messages().contains(&listen.to_string()),
+            "{}",
+            again.messages()
+        );
+    }
+    again.stop();
+    let _again = restart(&["--forget-routes"]);
+    connect(added);
+    assert!(TcpStream::connect(given).is_err());
+}
+
+#[test]
+fn a_change_that_cannot_be_applied_leaves_the_device_connected() {
+    let server = Server::echo();
+    let (first, second, upstream) = (free_address(), free_address(), server.address);
+    let stack = Stack::up(&["--nodes", "1"]);
+    run(
+        &stack,
+        &format!("service add lab --protocol tcp --upstream {upstream}"),
+    );
+    run(
+        &stack,
+        &format!("route add mon-1 --protocol tcp --listen {first} --from any --service lab"),
+    );
+
+    let cluster = std::fs::read_to_string(stack.dir().join("cluster.toml")).unwrap();
+    let peer = &cluster.parse::<toml::Table>().unwrap()["node"][0]["peer"];
+    let edit = format!("service edit lab --upstream 127.0.0.1:{peer}");
+    not_applied(&stack, &edit, "a port of Ward itself");
+    let other = TcpListener::bind(second).unwrap();
+    let edit = format!("route edit mon-1 --listen {second}");
+    not_applied(&stack, &edit, "its former version stays");
+    let mut device = connect(first);
+
+    drop(other);
+    wait_for("the free port to be taken", || {
+        TcpStream::connect(first).err()
+    });
+    connect(second);
+    echo(&mut device);
+}

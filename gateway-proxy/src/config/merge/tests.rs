@@ -1,1 +1,319 @@
-//! Tests of the merge.
+//! Which entries are in force beside a settings file, and what is said of the others.
+
+use super::*;
+use crate::config::{Route, Service};
+
+const EDGE: &str = r#"
+role = "edge"
+[bounds]
+listen = ["10.20.0.4"]
+ports = ["2575-2999"]
+[[core]]
+id = "core-1"
+address = "10.20.0.5:7200"
+[[core]]
+id = "core-2"
+address = "10.20.0.6:7200"
+[route_profile.proxied]
+accept_proxy = ["10.20.0.9"]
+[[route]]
+device = "old-1"
+protocol = "hl7"
+listen = "10.20.0.4:2600"
+from = ["10.20.0.128/25"]
+service = "lab"
+[[route]]
+device = "old-2"
+protocol = "hl7"
+listen = "0.0.0.0:2601"
+any_address = true
+service = "lab"
+"#;
+
+const CORE: &str = r#"
+role = "core"
+[bounds]
+connect = ["10.30.0.0/24"]
+ports = ["6661"]
+[tunnel]
+listen = "10.20.0.5:7200"
+[service_profile.proxy]
+send_proxy = "v2"
+[[service]]
+name = "old"
+protocol = "hl7"
+upstream = "127.0.0.1:6661"
+devices = ["old-1"]
+"#;
+
+/// Port 2999 is in use, and two names are known.
+struct TestHost;
+
+impl Host for TestHost {
+    fn listen(&mut self, address: SocketAddr, _: bool) -> Result<(), String> {
+        match address.port() {
+            2999 => Err("in use".into()),
+            _ => Ok(()),
+        }
+    }
+
+    fn device_tls(&mut self, _: &Arc<TlsProfile>) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn server_tls(&mut self, _: &ServerTls) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn foreign_addresses(&mut self) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn addresses(&self, name: &HostPort) -> Option<Result<Vec<SocketAddr>, String>> {
+        let found = |all: &[&str]| Ok(all.iter().map(|it| it.parse().unwrap()).collect());
+        Some(match name.host() {
+            "both.example" => found(&["10.31.0.1:6661", "10.30.0.1:6661"]),
+            "outside.example" => found(&["10.31.0.1:6661"]),
+            _ => Err("not found".into()),
+        })
+    }
+}
+
+fn route(device: &str, port: u16, from: &str) -> RouteEntry {
+    let route = route::Route {
+        device: device.into(),
+        service: "lab".into(),
+        protocol: "hl7".into(),
+        edge: "edge-1".into(),
+        listen: SocketAddr::from(([10, 20, 0, 4], port)),
+        from: vec![from.into()],
+        profile: None,
+        allow: BTreeMap::new(),
+        replay_kib: None,
+        tcp_user_timeout_seconds: None,
+    };
+    RouteEntry {
+        route,
+        cores: Vec::new(),
+        loops: false,
+    }
+}
+
+fn with(mut entry: RouteEntry, change: impl FnOnce(&mut RouteEntry)) -> RouteEntry {
+    change(&mut entry);
+    entry
+}
+
+fn service(name: &str, upstream: &str, profile: Option<&str>) -> route::Service {
+    route::Service {
+        name: name.into(),
+        protocol: "hl7".into(),
+        upstream: upstream.into(),
+        cores: Vec::new(),
+        profile: profile.map(Into::into),
+        tcp_user_timeout_seconds: None,
+    }
+}
+
+fn entries(routes: &[RouteEntry], services: &[route::Service]) -> Entries {
+    Entries {
+        routes: routes.into(),
+        services: services.into(),
+    }
+}
+
+fn merged(settings: &str, wanted: &Entries, before: &Entries) -> Merged {
+    let text = format!(
+        "id = 'g'\nidentity_dir = 'i'\nstate_dir = 's'\nops = {{ listen = '127.0.0.1:1' }}{settings}"
+    );
+    let file = Config::check(toml::from_str(&text).unwrap()).unwrap();
+    let bounds = file.cluster.bounds.clone().map(Arc::new);
+    merge(&file, bounds.as_ref(), [wanted, before], &mut TestHost)
+}
+
+fn routes_of(merged: &Merged) -> &[Route] {
+    match &merged.config.role {
+        RoleConfig::Edge(edge) => &edge.routes,
+        RoleConfig::Core(_) => panic!("it is an edge"),
+    }
+}
+
+fn lab_of(merged: &Merged) -> &Service {
+    match &merged.config.role {
+        RoleConfig::Core(core) => &core.services[1],
+        RoleConfig::Edge(_) => panic!("it is a core"),
+    }
+}
+
+#[track_caller]
+fn refused(merged: &Merged, name: &EntryName, expected: &str) {
+    let message = merged.refusals.get(name).map(|it| it.message.as_str());
+    assert!(
+        message.is_some_and(|it| it.contains(expected)),
+        "{name}: {message:?}"
+    );
+}
+
+#[test]
+fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
+    let good = [
+        route("a", 2575, "10.20.0.64/26"),
+        route("b", 2600, "10.20.0.7"),
+    ];
+    let new = || route("z", 2576, "10.20.0.8");
+    let listen = |at: &str| with(new(), |it| it.route.listen = at.parse().unwrap());
+    let profile = |name: &str, entry| with(entry, |it| it.route.profile = Some(name.into()));
+    let allow = |rule: &str| with(new(), |it| it.route.allow = [(rule.into(), vec![])].into());
+    for (bad, expected) in [
+        (listen("10.20.0.5:2576"), "`bounds.listen`"),
+        (listen("10.20.0.4:22"), "`bounds.ports`"),
+        (listen("[::ffff:10.20.0.4]:2576"), "write it as 10.20.0.4"),
+        (listen("10.20.0.4:2999"), "in use"),
+        (listen("10.20.0.4:2601"), "old-2 → lab in gateway.toml"),
+        (
+            route("old-1", 2576, "any"),
+            "both the cluster and a `[[route]]` of gateway.toml",
+        ),
+        (route("z", 2600, "any"), "old-1 → lab in gateway.toml"),
+        (
+            route("z", 2600, "10.20.0.200"),
+            "old-1 → lab in gateway.toml",
+        ),
+        (route("z", 2575, "10.20.0.0/24"), "a → lab in the cluster"),
+        (route("z", 2575, "10.20.0.64/26"), "a → lab in the cluster"),
+        (
+            profile("proxied", route("z", 2575, "10.20.0.8")),
+            "the same `accept_proxy`",
+        ),
+        (
+            profile("proxied", route("z", 2576, "any")),
+            "`accept_proxy` needs it",
+        ),
+        (profile("imaging", new()), "no `[route_profile.imaging]`"),
+        (
+            with(new(), |it| it.cores = vec!["core-3".into()]),
+            "where core-3 is",
+        ),
+        (
+            with(new(), |it| it.route.from.clear()),
+            "from: give the device's",
+        ),
+        (with(new(), |it| it.loops = true), "would loop"),
+        (allow("hl7"), "nothing could pass"),
+        (allow("fhir"), "update this gateway"),
+    ] {
+        let wanted = entries(&[&good[..], std::slice::from_ref(&bad)].concat(), &[]);
+        let merged = merged(EDGE, &wanted, &Entries::default());
+        refused(&merged, &bad.name(), expected);
+        assert_eq!(merged.in_force.routes, good, "{expected}");
+        let devices = routes_of(&merged).iter().map(|it| it.device.as_str());
+        assert!(devices.eq(["old-2", "a", "old-1", "b"]), "by listener");
+    }
+}
+
+#[test]
+fn a_route_uses_those_cores_of_its_service_that_the_edge_knows() {
+    for (named, expected) in [(vec![], 2), (vec!["core-2".into(), "core-3".into()], 1)] {
+        let wanted = entries(&[with(route("a", 2575, "any"), |it| it.cores = named)], &[]);
+        let merged = merged(EDGE, &wanted, &Entries::default());
+        assert_eq!(routes_of(&merged)[1].cores.len(), expected);
+    }
+}
+
+#[test]
+fn without_bounds_nothing_is_taken() {
+    let (_, rest) = EDGE.split_once("[[core]]").unwrap();
+    let wanted = entries(&[route("a", 2575, "any")], &[]);
+    let merged = merged(
+        &format!("\nrole = 'edge'\n[[core]]{rest}"),
+        &wanted,
+        &wanted,
+    );
+    refused(
+        &merged,
+        &wanted.routes[0].name(),
+        "write `[bounds]` with `listen`",
+    );
+    assert_eq!(routes_of(&merged).len(), 2);
+}
+
+#[test]
+fn the_former_version_stays_unless_another_route_needs_its_place() {
+    let before = entries(&[route("a", 2575, "any")], &[]);
+    let changed = route("a", 2999, "any");
+    let kept = merged(EDGE, &entries(std::slice::from_ref(&changed), &[]), &before);
+    refused(
+        &kept,
+        &changed.name(),
+        "former version stays (listen 10.20.0.4:2575",
+    );
+    assert_eq!(kept.in_force, before);
+    // Otherwise the connections of `b` would pass as those of `a`.
+    let successor = route("b", 2575, "any");
+    let ended = merged(
+        EDGE,
+        &entries(&[changed.clone(), successor.clone()], &[]),
+        &before,
+    );
+    assert_eq!(ended.refusals[&changed.name()].message, "in use");
+    assert_eq!(ended.in_force.routes, [successor]);
+    assert_eq!(
+        merged(EDGE, &Entries::default(), &before).in_force,
+        Entries::default()
+    );
+}
+
+#[test]
+fn a_new_route_does_not_displace_one_in_force() {
+    let before = entries(&[route("z", 2575, "any")], &[]);
+    let wanted = entries(&[route("a", 2575, "any"), route("z", 2575, "any")], &[]);
+    assert_eq!(merged(EDGE, &wanted, &before).in_force, before);
+}
+
+#[test]
+fn a_service_that_cannot_be_applied_keeps_its_server_and_gets_new_devices() {
+    let before = entries(&[], &[service("lab", "both.example:6661", None)]);
+    let routes = [route("a", 2575, "10.20.0.64")];
+    for (upstream, profile, expected) in [
+        ("10.31.0.1:6661", None, "`bounds.connect`"),
+        ("10.30.0.1:22", None, "`bounds.ports`"),
+        ("both.example:22", None, "`bounds.ports`"),
+        ("127.0.0.1:6661", None, "loopback"),
+        (
+            "outside.example:6661",
+            None,
+            "outside.example: 10.31.0.1 is outside",
+        ),
+        ("mistyped.example:6661", None, "not found"),
+        ("10.30.0.1:6661", Some("tls"), "no `[service_profile.tls]`"),
+    ] {
+        let wanted = entries(&routes, &[service("lab", upstream, profile)]);
+        let kept = merged(CORE, &wanted, &before);
+        refused(&kept, &wanted.services[0].name(), expected);
+        assert_eq!(kept.in_force, entries(&routes, &before.services));
+        assert!(lab_of(&kept).bounds.is_some());
+        // Without a former version its routes say why, too.
+        let first = merged(CORE, &wanted, &Entries::default());
+        refused(&first, &routes[0].name(), expected);
+        assert_eq!(first.in_force, Entries::default());
+    }
+}
+
+#[test]
+fn the_file_wins_a_name_and_a_server_that_trusts_addresses_needs_them() {
+    let services = [
+        service("lab", "10.30.0.1:6661", Some("proxy")),
+        service("old", "10.30.0.1:6661", None),
+    ];
+    let routes = [route("a", 2575, "10.20.0.64"), route("b", 2576, "any")];
+    let merged = merged(CORE, &entries(&routes, &services), &Entries::default());
+    refused(
+        &merged,
+        &services[1].name(),
+        "both the cluster and a `[[service]]` of gateway.toml",
+    );
+    refused(&merged, &routes[1].name(), "`send_proxy`");
+    let (lab, a) = (lab_of(&merged), "a".parse().unwrap());
+    assert!(lab.devices.iter().eq([&a]));
+    assert!(!lab.sources_of(&a).contains([10, 20, 0, 65].into()));
+}

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use archive::reader::S3Store;
 use common::identity::{IdentityDir, Role as SpiffeRole};
-use gateway_proxy::config::Config;
 use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
+use gateway_proxy::config::{Config, SavedRoutes};
 use gateway_proxy::socket::{self, SocketKind};
 
 use super::tls;
@@ -35,6 +35,9 @@ pub(crate) fn report(path: &Path) -> Report {
         Role::Core => servers(&mut report, &written),
     }
     tls::report(&mut report, &written);
+    if let Ok(config) = Config::load(path) {
+        cluster_routes(&mut report, &config);
+    }
     let problems = Config::errors(written);
     if problems.is_empty() {
         report.ok("settings", format!("{} is understood", path.display()));
@@ -98,11 +101,13 @@ fn listeners(report: &mut Report, written: &ConfigFile) {
 
 /// Checks that addresses of other hosts may be used, if the settings need that.
 fn transparent(report: &mut Report, written: &ConfigFile) {
-    let takes = written.routes.iter().any(|route| route.transparent);
-    let preserves_source = written
-        .services
-        .iter()
-        .any(|service| service.preserve_source);
+    let takes = written.routes.iter().any(|route| route.transparent)
+        || written.route_profiles.values().any(|it| it.transparent);
+    let preserves_source = written.services.iter().any(|it| it.preserve_source)
+        || written
+            .service_profiles
+            .values()
+            .any(|it| it.preserve_source);
     let subject = match (takes, preserves_source) {
         (false, false) => return,
         (true, _) => "transparent",
@@ -119,9 +124,14 @@ fn transparent(report: &mut Report, written: &ConfigFile) {
 }
 
 fn devices(report: &mut Report, written: &ConfigFile) {
-    if written.routes.is_empty() && written.reverse_routes.is_empty() {
-        let remedy = "add a [[route]] for each port that a device connects to";
+    if written.bounds.is_none() && written.routes.is_empty() && written.reverse_routes.is_empty() {
+        let remedy = "write [bounds] and use `ward route add`, or add a [[route]] for each port \
+                      that a device connects to";
         report.warn("route", "no device has a route", remedy);
+    }
+    if written.bounds.is_some() && written.cores.is_empty() {
+        let remedy = "add a [[core]] for each core gateway";
+        report.warn("core", "routes of the cluster lead nowhere", remedy);
     }
     for (at, core) in written.cores.iter().enumerate() {
         name(report, &format!("core[{at}].address"), &core.address);
@@ -157,8 +167,9 @@ fn device(report: &mut Report, written: &ConfigFile, subject: &str, device: &str
 }
 
 fn servers(report: &mut Report, written: &ConfigFile) {
-    if written.services.is_empty() {
-        let remedy = "add a [[service]] for each server behind this core";
+    if written.bounds.is_none() && written.services.is_empty() {
+        let remedy = "write [bounds] and use `ward service add`, or add a [[service]] for each \
+                      server behind this core";
         report.warn("service", "no server is named", remedy);
     }
     for (at, service) in written.services.iter().enumerate() {
@@ -180,6 +191,43 @@ fn servers(report: &mut Report, written: &ConfigFile) {
         }
         if let Some(store) = &archive.store {
             try_store(report, store);
+        }
+    }
+}
+
+/// Checks the bounds, and the settings against what the gateway has saved of the cluster's routes.
+/// None of this prevents a start.
+fn cluster_routes(report: &mut Report, config: &Config) {
+    let Some(bounds) = &config.cluster.bounds else {
+        return;
+    };
+    report.ok(
+        "bounds",
+        format!("the cluster may use {}", bounds.written().join(", ")),
+    );
+    for network in bounds.useless() {
+        let remedy = "remove it; only this file can name loopback and link-local addresses";
+        report.warn("bounds", format!("{network} is never allowed"), remedy);
+    }
+    let subject = "cluster routes";
+    let saved = match SavedRoutes::load(&config.state_dir) {
+        Ok(saved) => saved,
+        Err(error) => {
+            let path = SavedRoutes::path(&config.state_dir);
+            let finding = format!("{} cannot be read: {error}", path.display());
+            return report.warn(subject, finding, "the gateway gets them from the KMS again");
+        }
+    };
+    let refusals = saved.merged_with(config).1;
+    let (routes, services) = (saved.wanted.routes.len(), saved.wanted.services.len());
+    match &refusals[..] {
+        [] => report.ok(
+            subject,
+            format!("{routes} route(s) and {services} service(s) are saved"),
+        ),
+        [first, ..] => {
+            let finding = format!("{} do not fit these settings", refusals.len());
+            report.warn(subject, finding, sys::talk::visible_value(first));
         }
     }
 }

@@ -27,22 +27,26 @@ pub(super) fn report(report: &mut Report, written: &ConfigFile) {
             trusted(report, &format!("tls.{name}.client_ca"), path);
         }
     }
-    for (at, service) in written.services.iter().enumerate() {
-        let Some(tls) = &service.tls else {
+    let services = written.services.iter().enumerate();
+    let services = services.map(|(at, service)| (format!("service[{at}]"), &service.tls));
+    let profiles = written.service_profiles.iter();
+    let profiles = profiles.map(|(name, it)| (format!("service_profile.{name}"), &it.tls));
+    for (section, tls) in services.chain(profiles) {
+        let Some(tls) = tls else {
             continue;
         };
         if let Some(path) = &tls.ca {
-            trusted(report, &format!("service[{at}].tls.ca"), path);
+            trusted(report, &format!("{section}.tls.ca"), path);
         }
         if let Some(path) = &tls.pinned {
-            let subject = format!("service[{at}].tls.pinned");
+            let subject = format!("{section}.tls.pinned");
             match pinned::check(path) {
                 Ok(found) => report.ok(&subject, format!("{} holds {found}", path.display())),
                 Err(error) => report.error(&subject, &error),
             }
         }
         if let Some(own) = &tls.certificate {
-            certificate(report, &format!("service[{at}].tls.certificate"), own);
+            certificate(report, &format!("{section}.tls.certificate"), own);
         }
     }
 }
