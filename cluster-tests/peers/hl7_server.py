@@ -7,6 +7,7 @@ import sys
 from hl7.mllp import start_hl7_server
 
 PORT, FOLDER = int(sys.argv[1]), pathlib.Path(sys.argv[2])
+HOST = sys.argv[3] if len(sys.argv) > 3 else "127.0.0.1"
 START, END = b"\x0b", b"\x1c\r"
 
 
@@ -28,7 +29,7 @@ async def serve(reader, writer):
 
 
 async def main():
-    async with await start_hl7_server(serve, host="127.0.0.1", port=PORT) as server:
+    async with await start_hl7_server(serve, host=HOST, port=PORT) as server:
         (FOLDER / "listening").touch()
         await server.serve_forever()
 

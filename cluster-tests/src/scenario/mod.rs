@@ -18,6 +18,7 @@ pub mod keys;
 pub mod kills;
 pub mod mqtt;
 pub mod recovery;
+pub mod routes;
 pub mod tls;
 pub mod unaccounted;
 pub mod wire;

@@ -291,6 +291,26 @@ devices = ["mon-1"]
         assert!(script.contains(devices), "{script}");
     }
 
+    #[test]
+    fn routes_of_the_cluster_get_rules_within_the_bounds() {
+        let settings = "[bounds]\nlisten = ['10.3.0.7']\nports = ['2575']\n[[core]]\nid = 'core-1'\n\
+                        address = '10.2.0.2:7200'\n[route_profile.way]\ntransparent = true\n";
+        let file = Config::check(toml::from_str(&format!("{EDGE}{settings}")).unwrap()).unwrap();
+        let route = |(device, listen)| {
+            serde_json::json!({"route": {"device": device, "service": "lab", "protocol": "hl7",
+                "edge": "edge-1", "listen": listen, "from": ["10.1.0.2"], "profile": "way"}})
+        };
+        let routes = [("mon-1", "10.3.0.7:2575"), ("mon-2", "10.3.0.8:2575")].map(route);
+        let wanted = serde_json::json!({"routes": routes, "services": []});
+        let saved = gateway_proxy::config::SavedRoutes {
+            wanted: serde_json::from_value(wanted).unwrap(),
+            ..Default::default()
+        };
+        let script = script(&saved.merged_with(&file).0, false);
+        assert!(script.contains("10.1.0.2/32 . 10.3.0.7 . 2575"), "{script}");
+        assert!(!script.contains("10.3.0.8"), "{script}");
+    }
+
     /// Mutation: a script of comments, which leaves the former table where it was.
     #[test]
     fn who_asks_nothing_any_more_takes_back_what_was_asked() {

@@ -7,6 +7,7 @@ mod cluster;
 mod contain;
 mod fail_modes;
 mod recovery;
+mod routes;
 mod stack;
 
 use std::path::PathBuf;
@@ -169,6 +170,12 @@ enum Scenario {
         #[arg(default_value_t = 5)]
         rounds: usize,
     },
+    /// Routes imported into three edges and two cores while clients speak; bounds; no KMS.
+    Routes {
+        /// Routes.
+        #[arg(default_value_t = 400, value_parser = clap::value_parser!(u16).range(2..=2500))]
+        routes: u16,
+    },
     #[command(flatten)]
     Recovery(recovery::Recovery),
 }
@@ -235,6 +242,7 @@ fn main() {
             cluster::failover(&ward, dir.path(), failover::Size { rounds, keys });
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
+        Scenario::Routes { routes } => routes::print(&ward, dir.path(), routes.into()),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }
 }
