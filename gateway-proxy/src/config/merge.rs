@@ -128,11 +128,11 @@ impl Refusal {
     }
 }
 
-/// Adds what can be applied of `wanted` to the `file`. `before` is in force now.
+/// Adds what can be applied of `requested` to the `file`. `before` is in force now.
 pub(crate) fn merge(
     file: &Config,
     bounds: Option<&Arc<Bounds>>,
-    [wanted, before]: [&Entries; 2],
+    [requested, before]: [&Entries; 2],
     host: &mut dyn Host,
 ) -> Merged {
     let mut merged = Merged {
@@ -142,22 +142,24 @@ pub(crate) fn merge(
     };
     let Some(bounds) = bounds else {
         let refusal = Refusal::out_of_bounds(no_bounds(&file.role));
-        merged.refusals = wanted.names().map(|it| (it, refusal.clone())).collect();
+        merged.refusals = requested.names().map(|it| (it, refusal.clone())).collect();
         return merged;
     };
     let (in_force, refusals) = (&mut merged.in_force, &mut merged.refusals);
     match &mut merged.config.role {
         RoleConfig::Edge(config) => {
             let mut edge = edge::EdgeMerge::new(config, &file.cluster, bounds, host);
-            in_force.routes = choose(&wanted.routes, &before.routes, refusals, |it| edge.add(it));
+            in_force.routes = choose(&requested.routes, &before.routes, refusals, |it| {
+                edge.add(it)
+            });
             edge.finish();
         }
         RoleConfig::Core(config) => {
             let mut core = core::CoreMerge::new(config, &file.cluster, bounds, host);
             let add = |service: &route::Service| core.add_service(service);
-            in_force.services = choose(&wanted.services, &before.services, refusals, add);
+            in_force.services = choose(&requested.services, &before.services, refusals, add);
             let add = |entry: &RouteEntry| core.add_route(&entry.route);
-            in_force.routes = choose(&wanted.routes, &before.routes, refusals, add);
+            in_force.routes = choose(&requested.routes, &before.routes, refusals, add);
             core.finish();
         }
     }
@@ -194,13 +196,13 @@ impl Entry for route::Service {
 
 /// Offers the entries to `add` in the order of the module's list, and returns those that it took.
 fn choose<E: Entry>(
-    wanted: &[E],
+    requested: &[E],
     before: &[E],
     refusals: &mut BTreeMap<EntryName, Refusal>,
     mut add: impl FnMut(&E) -> Result<(), Refusal>,
 ) -> Vec<E> {
     let before = by_name(before);
-    let (unchanged, changed): (Vec<_>, Vec<_>) = by_name(wanted)
+    let (unchanged, changed): (Vec<_>, Vec<_>) = by_name(requested)
         .into_iter()
         .partition(|(name, entry)| before.get(name) == Some(entry));
     let (mut taken, mut refused) = (BTreeMap::new(), Vec::new());

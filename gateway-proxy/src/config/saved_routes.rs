@@ -17,7 +17,7 @@ use crate::limits::ROUTES_FILE_BYTES_MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct SavedRoutes {
     /// What the cluster said last.
-    pub wanted: Entries,
+    pub requested: Entries,
     /// What was in force: a part of that, and former versions.
     pub in_force: Entries,
 }
@@ -62,7 +62,7 @@ impl SavedRoutes {
         let own = file.own_addresses();
         let bounds = file.cluster.bounds.clone();
         let bounds = bounds.map(|bounds| Arc::new(bounds.on_host(own, false)));
-        let entries = [&self.wanted, &self.in_force];
+        let entries = [&self.requested, &self.in_force];
         let merged = merge(file, bounds.as_ref(), entries, &mut UncheckedHost);
         let refusals = merged.refusals.into_iter();
         let refusals = refusals.map(|(name, refusal)| format!("{name}: {}", refusal.message));

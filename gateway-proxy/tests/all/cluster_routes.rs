@@ -62,10 +62,10 @@ fn save(house: &House, id: &str, from: &str, services: Vec<Service>) {
         cores: Vec::new(),
         loops: false,
     }];
-    let wanted = Entries { routes, services };
+    let requested = Entries { routes, services };
     let saved = SavedRoutes {
-        in_force: wanted.clone(),
-        wanted,
+        in_force: requested.clone(),
+        requested,
     };
     saved.save(&house.dir.path().join(id)).unwrap();
 }
@@ -183,7 +183,7 @@ fn a_damaged_file_of_routes_stops_no_start() {
     let house = House::new();
     std::fs::write(
         SavedRoutes::path(&house.dir.path().join("edge")),
-        "{\"wanted\": [",
+        "{\"requested\": [",
     )
     .unwrap();
     let _both = house.start_both();

@@ -301,9 +301,9 @@ devices = ["mon-1"]
                 "edge": "edge-1", "listen": listen, "from": ["10.1.0.2"], "profile": "way"}})
         };
         let routes = [("mon-1", "10.3.0.7:2575"), ("mon-2", "10.3.0.8:2575")].map(route);
-        let wanted = serde_json::json!({"routes": routes, "services": []});
+        let requested = serde_json::json!({"routes": routes, "services": []});
         let saved = gateway_proxy::config::SavedRoutes {
-            wanted: serde_json::from_value(wanted).unwrap(),
+            requested: serde_json::from_value(requested).unwrap(),
             ..Default::default()
         };
         let script = script(&saved.merged_with(&file).0, false);

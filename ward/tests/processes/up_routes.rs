@@ -20,21 +20,21 @@ fn echo(device: &mut TcpStream) {
     assert_eq!(&back, b"ping");
 }
 
-fn words(command: &str) -> Vec<&str> {
+fn arguments(command: &str) -> Vec<&str> {
     command.split(' ').collect()
 }
 
 fn run(stack: &Stack, command: &str) {
-    succeeded(&words(command), stack.ward(&words(command)));
+    succeeded(&arguments(command), stack.ward(&arguments(command)));
 }
 
 /// The command must say that a gateway cannot apply its change, and why.
 fn not_applied(stack: &Stack, command: &str, why: &str) {
-    let output = stack.ward(&words(command));
-    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    let output = stack.ward(&arguments(command));
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(
-        !output.status.success() && said.contains(why),
-        "{command}: {said}"
+        !output.status.success() && printed.contains(why),
+        "{command}: {printed}"
     );
 }
 

@@ -68,15 +68,15 @@ impl Speaker {
                 .into_iter()
                 .for_each(|it| hospital.put(it));
             hospital.wait_in_force(None);
-            let words = |to: SocketAddr| [to.ip().to_string(), to.port().to_string()];
+            let arguments = |to: SocketAddr| [to.ip().to_string(), to.port().to_string()];
             let output = |route: &Route| hospital.root.join(format!("{}.out", route.device));
             let mut hl7 = hospital.network.on("devices", python);
             hl7.arg(script("hl7_monitor.py"))
-                .args(words(monitor.listen));
+                .args(arguments(monitor.listen));
             speakers.push(Self::start(hl7, output(&monitor), "answered"));
             let mut dicom = hospital.network.on("devices", "/usr/bin/storescu");
             dicom.args(["-v", "-R", "--repeat", "1000000"]);
-            dicom.args(words(scanner.listen)).arg(image);
+            dicom.args(arguments(scanner.listen)).arg(image);
             speakers.push(Self::start(
                 dicom,
                 output(&scanner),

@@ -122,13 +122,13 @@ fn entries(routes: &[RouteEntry], services: &[route::Service]) -> Entries {
     }
 }
 
-fn merged(settings: &str, wanted: &Entries, before: &Entries) -> Merged {
+fn merged(settings: &str, requested: &Entries, before: &Entries) -> Merged {
     let text = format!(
         "id = 'g'\nidentity_dir = 'i'\nstate_dir = 's'\nops = {{ listen = '127.0.0.1:1' }}{settings}"
     );
     let file = Config::check(toml::from_str(&text).unwrap()).unwrap();
     let bounds = file.cluster.bounds.clone().map(Arc::new);
-    merge(&file, bounds.as_ref(), [wanted, before], &mut TestHost)
+    merge(&file, bounds.as_ref(), [requested, before], &mut TestHost)
 }
 
 fn routes_of(merged: &Merged) -> &[Route] {
@@ -202,8 +202,8 @@ fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
         (allow("hl7"), "nothing could pass"),
         (allow("fhir"), "update this gateway"),
     ] {
-        let wanted = entries(&[&good[..], std::slice::from_ref(&bad)].concat(), &[]);
-        let merged = merged(EDGE, &wanted, &Entries::default());
+        let requested = entries(&[&good[..], std::slice::from_ref(&bad)].concat(), &[]);
+        let merged = merged(EDGE, &requested, &Entries::default());
         refused(&merged, &bad.name(), expected);
         assert_eq!(merged.in_force.routes, good, "{expected}");
         let devices = routes_of(&merged).iter().map(|it| it.device.as_str());
@@ -214,8 +214,8 @@ fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
 #[test]
 fn a_route_uses_those_cores_of_its_service_that_the_edge_knows() {
     for (named, expected) in [(vec![], 2), (vec!["core-2".into(), "core-3".into()], 1)] {
-        let wanted = entries(&[with(route("a", 2575, "any"), |it| it.cores = named)], &[]);
-        let merged = merged(EDGE, &wanted, &Entries::default());
+        let requested = entries(&[with(route("a", 2575, "any"), |it| it.cores = named)], &[]);
+        let merged = merged(EDGE, &requested, &Entries::default());
         assert_eq!(routes_of(&merged)[1].cores.len(), expected);
     }
 }
@@ -223,15 +223,15 @@ fn a_route_uses_those_cores_of_its_service_that_the_edge_knows() {
 #[test]
 fn without_bounds_nothing_is_taken() {
     let (_, rest) = EDGE.split_once("[[core]]").unwrap();
-    let wanted = entries(&[route("a", 2575, "any")], &[]);
+    let requested = entries(&[route("a", 2575, "any")], &[]);
     let merged = merged(
         &format!("\nrole = 'edge'\n[[core]]{rest}"),
-        &wanted,
-        &wanted,
+        &requested,
+        &requested,
     );
     refused(
         &merged,
-        &wanted.routes[0].name(),
+        &requested.routes[0].name(),
         "write `[bounds]` with `listen`",
     );
     assert_eq!(routes_of(&merged).len(), 2);
@@ -241,13 +241,13 @@ fn without_bounds_nothing_is_taken() {
 fn the_former_version_stays_unless_another_route_needs_its_place() {
     let before = entries(&[route("a", 2575, "any")], &[]);
     let changed = route("a", 2999, "any");
-    let kept = merged(EDGE, &entries(std::slice::from_ref(&changed), &[]), &before);
+    let retained = merged(EDGE, &entries(std::slice::from_ref(&changed), &[]), &before);
     refused(
-        &kept,
+        &retained,
         &changed.name(),
         "former version stays (listen 10.20.0.4:2575",
     );
-    assert_eq!(kept.in_force, before);
+    assert_eq!(retained.in_force, before);
     // Otherwise the connections of `b` would pass as those of `a`.
     let successor = route("b", 2575, "any");
     let ended = merged(
@@ -266,8 +266,8 @@ fn the_former_version_stays_unless_another_route_needs_its_place() {
 #[test]
 fn a_new_route_does_not_displace_one_in_force() {
     let before = entries(&[route("z", 2575, "any")], &[]);
-    let wanted = entries(&[route("a", 2575, "any"), route("z", 2575, "any")], &[]);
-    assert_eq!(merged(EDGE, &wanted, &before).in_force, before);
+    let requested = entries(&[route("a", 2575, "any"), route("z", 2575, "any")], &[]);
+    assert_eq!(merged(EDGE, &requested, &before).in_force, before);
 }
 
 #[test]
@@ -287,13 +287,13 @@ fn a_service_that_cannot_be_applied_keeps_its_server_and_gets_new_devices() {
         ("mistyped.example:6661", None, "not found"),
         ("10.30.0.1:6661", Some("tls"), "no `[service_profile.tls]`"),
     ] {
-        let wanted = entries(&routes, &[service("lab", upstream, profile)]);
-        let kept = merged(CORE, &wanted, &before);
-        refused(&kept, &wanted.services[0].name(), expected);
-        assert_eq!(kept.in_force, entries(&routes, &before.services));
-        assert!(lab_of(&kept).bounds.is_some());
+        let requested = entries(&routes, &[service("lab", upstream, profile)]);
+        let retained = merged(CORE, &requested, &before);
+        refused(&retained, &requested.services[0].name(), expected);
+        assert_eq!(retained.in_force, entries(&routes, &before.services));
+        assert!(lab_of(&retained).bounds.is_some());
         // Without a former version its routes say why, too.
-        let first = merged(CORE, &wanted, &Entries::default());
+        let first = merged(CORE, &requested, &Entries::default());
         refused(&first, &routes[0].name(), expected);
         assert_eq!(first.in_force, Entries::default());
     }

@@ -31,7 +31,7 @@ pub(in crate::process) async fn follow_loop(
     device_table: DeviceTable,
     events: mpsc::Sender<impl From<RouteEvent>>,
 ) {
-    let (mut known, mut placed, mut is_kms_older) = (None, HashSet::new(), false);
+    let (mut known, mut assigned, mut is_kms_older) = (None, HashSet::new(), false);
     loop {
         let generation = client.generation();
         // A restored cluster may use the same revision for another table.
@@ -42,7 +42,7 @@ pub(in crate::process) async fn follow_loop(
             Ok(None) => {}
             Ok(Some(table)) => {
                 known = Some((generation, table.revision));
-                placed = wait_for_devices(&device_table, &table.routes, &placed).await;
+                assigned = wait_for_devices(&device_table, &table.routes, &assigned).await;
                 let event = RouteEvent::Table(generation, table);
                 if events.send(event.into()).await.is_err() {
                     return;
@@ -70,19 +70,19 @@ pub(in crate::process) async fn retry_loop(events: mpsc::Sender<impl From<RouteE
 }
 
 /// Devices, each with the edge of its routes.
-type Placements = HashSet<(DeviceId, String)>;
+type Assignments = HashSet<(DeviceId, String)>;
 
 /// Gives the watch a moment to bring the devices that were enrolled or moved with these routes: an
 /// edge requests no certificate for a device that it takes to be elsewhere.
 async fn wait_for_devices(
     device_table: &DeviceTable,
     routes: &[Route],
-    before: &Placements,
-) -> Placements {
-    let placement = |route: &Route| Some((route.device.parse().ok()?, route.edge.clone()));
-    let placed: Placements = routes.iter().filter_map(placement).collect();
+    before: &Assignments,
+) -> Assignments {
+    let assignment = |route: &Route| Some((route.device.parse().ok()?, route.edge.clone()));
+    let assigned: Assignments = routes.iter().filter_map(assignment).collect();
     let arrived = async {
-        for (device, edge) in placed.difference(before) {
+        for (device, edge) in assigned.difference(before) {
             let is_there = || {
                 let known = device_table.containment(device);
                 known.is_some_and(|it| it.gateway.is_none_or(|gateway| gateway == *edge))
@@ -94,5 +94,5 @@ async fn wait_for_devices(
     };
     // A device that comes later is served from then on.
     timeout(ROUTE_PREPARE_TIMEOUT, arrived).await.unwrap_or(());
-    placed
+    assigned
 }

@@ -1,4 +1,4 @@
-//! The cluster's routes and services at this gateway: what is wanted, what is in force, and why the
+//! The cluster's routes and services at this gateway: what is requested, what is in force, and why the
 //! rest is not (ADR 0052). Owned by the gateway's own task, which applies them as it does a reload.
 //!
 //! ```text
@@ -51,7 +51,7 @@ pub struct OneMachine {
 /// See the module.
 pub(super) struct ClusterRoutes {
     machine: OneMachine,
-    /// Of the table that is wanted; `None` until the KMS has sent one to this process.
+    /// Of the table that is requested; `None` until the KMS has sent one to this process.
     revision: Option<(Generation, u64)>,
     current: SavedRoutes,
     /// What a restart would find.
@@ -104,9 +104,9 @@ impl ClusterRoutes {
     /// Takes a table of the KMS, whatever its revision: that of a restored cluster may be lower.
     pub(super) fn receive(&mut self, generation: Generation, table: RouteTable, file: &Config) {
         self.revision = Some((generation, table.revision));
-        let wanted = Entries::of(table, file);
-        self.has_new_table |= wanted != self.current.wanted;
-        self.current.wanted = wanted;
+        let requested = Entries::of(table, file);
+        self.has_new_table |= requested != self.current.requested;
+        self.current.requested = requested;
     }
 
     /// Whether a plan might differ from what is in force.
@@ -114,15 +114,18 @@ impl ClusterRoutes {
         self.has_new_table || !self.refusals.is_empty() || self.bounds_of(file) != self.bounds
     }
 
-    /// Finds out what of the wanted entries can be in force beside the `file`.
+    /// Finds out what of the requested entries can be in force beside the `file`.
     pub(super) async fn plan(&mut self, file: &Config, listeners: NewListeners) -> RoutePlan {
-        let SavedRoutes { wanted, in_force } = &self.current;
+        let SavedRoutes {
+            requested,
+            in_force,
+        } = &self.current;
         let bounds = self.bounds_of(file);
-        let services = wanted.services.iter().filter(|_| bounds.is_some());
+        let services = requested.services.iter().filter(|_| bounds.is_some());
         let changed = services.filter(|service| !in_force.services.contains(service));
         let found = self.lookups.find(changed, &in_force.services).await;
         let mut host = HostChecks::new(listeners, &self.usable_tls, found);
-        let merged = merge(file, bounds.as_ref(), [wanted, in_force], &mut host);
+        let merged = merge(file, bounds.as_ref(), [requested, in_force], &mut host);
         let (listeners, usable_tls) = host.finish();
         RoutePlan {
             merged,

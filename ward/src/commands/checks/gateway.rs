@@ -219,7 +219,7 @@ fn cluster_routes(report: &mut Report, config: &Config) {
         }
     };
     let refusals = saved.merged_with(config).1;
-    let (routes, services) = (saved.wanted.routes.len(), saved.wanted.services.len());
+    let (routes, services) = (saved.requested.routes.len(), saved.requested.services.len());
     match &refusals[..] {
         [] => report.ok(
             subject,
