@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use common::ids::GatewayId;
-use gateway_proxy::config::{Config, CoreConfig, EdgeConfig, RoleConfig};
+use gateway_proxy::config::{AllowedSources, Config, CoreConfig, EdgeConfig, RoleConfig};
 
 /// The script for this gateway. `closed`: nobody else gets past it to the same servers.
 pub(crate) fn script(config: &Config, closed: bool) -> String {
@@ -45,7 +45,7 @@ END
         "\
 #!/bin/sh
 # What the kernel must know for gateway `{id}`. Run it as root at each start of the host, and
-# again when the gateway's settings have changed. To undo it:
+# again when the gateway's settings or its routes in the cluster have changed. To undo it:
 #
 #   nft delete table inet {table}
 {undo}#
@@ -131,7 +131,8 @@ fn answers(core: &CoreConfig, family: Family) -> Option<String> {
         .services
         .iter()
         .filter(|service| service.preserve_source);
-    let networks = keeping.flat_map(|service| service.from.iter());
+    let sources = keeping.flat_map(|it| it.from_by_device.values().chain([&it.from]));
+    let networks = sources.flat_map(AllowedSources::iter);
     let devices: BTreeSet<_> = networks.filter(|from| family.has(from.addr())).collect();
     let mut devices: Vec<_> = devices.into_iter().collect();
     // Services may name a network and a subnet of it, which nft refuses; the subnet sorts later.
@@ -288,6 +289,26 @@ devices = ["mon-1"]
         let devices = "ip daddr {\n            10.1.0.0/24,\n            10.2.0.9/32\n        } \
                        meta l4proto { tcp, icmp } socket transparent 1 meta mark set 0x57";
         assert!(script.contains(devices), "{script}");
+    }
+
+    #[test]
+    fn routes_of_the_cluster_get_rules_within_the_bounds() {
+        let settings = "[bounds]\nlisten = ['10.3.0.7']\nports = ['2575']\n[[core]]\nid = 'core-1'\n\
+                        address = '10.2.0.2:7200'\n[route_profile.way]\ntransparent = true\n";
+        let file = Config::check(toml::from_str(&format!("{EDGE}{settings}")).unwrap()).unwrap();
+        let route = |(device, listen)| {
+            serde_json::json!({"route": {"device": device, "service": "lab", "protocol": "hl7",
+                "edge": "edge-1", "listen": listen, "from": ["10.1.0.2"], "profile": "way"}})
+        };
+        let routes = [("mon-1", "10.3.0.7:2575"), ("mon-2", "10.3.0.8:2575")].map(route);
+        let requested = serde_json::json!({"routes": routes, "services": []});
+        let saved = gateway_proxy::config::SavedRoutes {
+            requested: serde_json::from_value(requested).unwrap(),
+            ..Default::default()
+        };
+        let script = script(&saved.merged_with(&file).0, false);
+        assert!(script.contains("10.1.0.2/32 . 10.3.0.7 . 2575"), "{script}");
+        assert!(!script.contains("10.3.0.8"), "{script}");
     }
 
     /// Mutation: a script of comments, which leaves the former table where it was.
