@@ -26,7 +26,7 @@ pub(crate) struct Searched {
     pub(crate) removed: Vec<u64>,
 }
 
-/// Passes each line with `needle` to `found`, with its node; lines near the period may be among them.
+/// Passes each line with `needle` to `found`, with its node; also some from near the period.
 pub(crate) async fn search(
     global: &GlobalOptions,
     source: &LogSource,

@@ -67,7 +67,7 @@ pub(super) fn protocol_parser(
     names.try_map(|name| name.to_ascii_lowercase().parse::<Protocol>())
 }
 
-/// The typed period. Warns of one that has not begun: in the morning, 14:00 is meant as yesterday's.
+/// The typed period. Warns of one that has not begun: in the morning, 14:00 means yesterday.
 pub(super) fn period(from: Option<&TypedTime>, to: Option<&TypedTime>) -> Result<Period, Failure> {
     let now_ms = sys::clock::wall_ms();
     let period = Period::new(from, to, now_ms)?;
