@@ -12,7 +12,8 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print, prompt};
-use crate::text::{Table, time};
+use crate::text::Table;
+use crate::time::local;
 
 /// Which request, and whether to ask for confirmation.
 #[derive(Args, Debug)]
@@ -175,7 +176,7 @@ impl Output for Vec<Approval> {
                 approval.request_name().to_owned(),
                 approval.resource.clone(),
                 approval.approver.clone().unwrap_or_else(|| "-".to_owned()),
-                time(approval.expires_ms),
+                local(approval.expires_ms),
             ]);
         }
         table.text()
@@ -196,7 +197,7 @@ impl Output for RequestView {
             approval.proposer,
             approval.request_name(),
             approval.resource,
-            time(approval.expires_ms),
+            local(approval.expires_ms),
             self.target_revision,
         );
         for field in &self.fields {

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Stack, succeeded};
+use crate::harness::{Stack, succeeded, wait_for};
+use crate::routes::{column, json_of};
 
 #[test]
 fn a_key_is_created_rotated_disabled_and_enabled() {
@@ -259,4 +260,41 @@ fn the_status_names_nodes_gateways_and_their_processes() {
             .unwrap()
             .contains("leader node-1")
     );
+}
+
+#[test]
+fn old_keys_are_listed_and_rotated_together() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    for line in [
+        "key create lab",
+        "key create lab-off",
+        "key disable lab-off",
+        "device enroll mon-1",
+        "device enroll mon-2",
+        "device retire mon-2",
+    ] {
+        json_of(&stack, line);
+    }
+    wait_for("all keys to be a second old", || {
+        (column(&stack, "key list --older-than 1s", "name").len() == 4).then_some(())
+    });
+    let results = |options: &str| column(&stack, &format!("key rotate {options}"), "result");
+    assert_eq!(results("--older-than 90d"), [""; 0]);
+    assert_eq!(
+        results("--older-than 1s --prefix lab --dry-run"),
+        ["due", "skipped"]
+    );
+    assert_eq!(
+        results("--older-than 1s"),
+        ["rotated", "skipped", "rotated", "skipped"]
+    );
+    let keys = json_of(&stack, "key list");
+    let versions = keys
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["primary_version"]);
+    assert_eq!(json!(versions.collect::<Vec<_>>()), json!([2, 1, 2, 1]));
+    let oldest = column(&stack, "key list --sort age", "name");
+    assert_eq!(oldest[..2], ["lab-off", "device/mon-2"]);
 }

@@ -29,7 +29,6 @@ mod forgery;
 mod full_disk;
 mod gateways;
 mod harness;
-mod help;
 mod hosts;
 mod identities;
 mod imports;

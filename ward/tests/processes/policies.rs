@@ -26,7 +26,12 @@ pub(crate) fn application(stack: &Stack, id: &str) -> PathBuf {
 
 /// The folder of an enrolled identity that the stack's operator invited.
 pub(crate) fn entered(stack: &Stack, role: &str, id: &str) -> PathBuf {
-    let token = stack.json(&["token", "create", "--role", role, "--id", id]);
+    entered_with(stack, &["--role", role], id)
+}
+
+/// The same with these options of its token, the first of which is `--role`.
+pub(crate) fn entered_with(stack: &Stack, options: &[&str], id: &str) -> PathBuf {
+    let token = stack.json(&[&["token", "create", "--id", id], options].concat());
     let field = |name: &str| token[name].as_str().unwrap().to_owned();
     let out = stack.dir().join(id);
     let entered = Command::new(WARD)
@@ -37,6 +42,7 @@ pub(crate) fn entered(stack: &Stack, role: &str, id: &str) -> PathBuf {
             "--token",
             &field("token"),
         ])
+        .args(&options[..2])
         .arg("--out")
         .arg(&out)
         .output()

@@ -1,1 +1,179 @@
 //! `ward route` and `ward service`.
+
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::process::Output;
+
+use rustix::process::{Signal, kill_process};
+use serde_json::{Value, json};
+
+use crate::archive::{message, send_messages};
+use crate::harness::{Stack, free_address, wait_for};
+use crate::servers::Server;
+use crate::typing::{assert_prints, assert_refused};
+
+/// Runs a command line whose arguments have no blanks.
+pub(crate) fn run(stack: &Stack, line: &str) -> Output {
+    stack.ward(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+/// The same, for a command that must succeed; returns its JSON.
+pub(crate) fn json_of(stack: &Stack, line: &str) -> Value {
+    stack.json(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+/// One field of every item of a list.
+pub(crate) fn column(stack: &Stack, line: &str, field: &str) -> Vec<String> {
+    let list = json_of(stack, line);
+    let items = list.as_array().unwrap().iter();
+    items.map(|it| it[field].as_str().unwrap().into()).collect()
+}
+
+/// A stack with the HL7 service `lab`.
+pub(crate) fn with_lab() -> (Stack, Server) {
+    let (stack, server) = (Stack::up(&["--nodes", "1"]), Server::hl7());
+    let add = format!(
+        "service add lab --protocol hl7 --upstream {}",
+        server.address
+    );
+    let output = run(&stack, &format!("{add} --wait=60"));
+    assert_prints(output, &["service lab is added", "in force at core"]);
+    (stack, server)
+}
+
+/// Connects a device to `lab`; returns its listener.
+pub(crate) fn connect(stack: &Stack, device: &str) -> SocketAddr {
+    let listen = free_address();
+    let output = run(stack, &add(device, listen));
+    assert_prints(output, &["is added", "in force at core, edge\n"]);
+    listen
+}
+
+fn add(device: &str, listen: SocketAddr) -> String {
+    format!("route add {device} --service lab --listen {listen} --from 127.0.0.1 --wait=60")
+}
+
+#[test]
+fn a_route_is_added_changed_and_removed() {
+    let (stack, _server) = with_lab();
+    let (first, second) = (connect(&stack, "mon-1"), free_address());
+    send_messages(first, &[message(1)]);
+    let revision = json_of(&stack, "route show mon-1")[0]["revision"].clone();
+    assert_prints(run(&stack, &add("mon-1", first)), &["is unchanged"]);
+    for (line, expected) in [
+        (add("mon-1", second), "`ward route edit mon-1"),
+        (add("mon-2", first), "route mon-1 → lab"),
+        (
+            add("mon-2", second).replace("lab", "lba"),
+            "did you mean lab?",
+        ),
+        (add("mon-2", second) + " --allow hl7=ORU-R01", "allow_hl7"),
+        ("route edit mon-2 --from any".into(), "has no route"),
+        ("service remove lab".into(), "remove them first"),
+    ] {
+        assert_refused(&run(&stack, &line), "INVALID_ARGUMENT", expected);
+    }
+
+    let edit = format!("route edit mon-1 --revision {revision} --wait=60");
+    let output = run(
+        &stack,
+        &format!("{edit} --listen {second} --allow hl7=ORU^R01"),
+    );
+    assert_prints(output, &[&format!("listen {first} → {second}")]);
+    send_messages(second, &[message(2)]);
+    // A second operator has read the same revision.
+    let output = run(&stack, &format!("{edit} --from any"));
+    assert_refused(&output, "CONFLICT", "operator:operator changed it");
+    json_of(&stack, "route edit mon-1 --replay-kib 0");
+    let route = &json_of(&stack, "route list")[0];
+    let expected = json!([["127.0.0.1"], {"hl7": ["ORU^R01"]}, 0]);
+    assert_eq!(
+        json!([route["from"], route["allow"], route["replay_kib"]]),
+        expected
+    );
+    let unset = json_of(&stack, "route edit mon-1 --unset allow_hl7");
+    assert_eq!(unset["route"]["allow"], Value::Null);
+
+    assert_prints(run(&stack, "route remove mon-1 --wait=60"), &["is removed"]);
+    TcpStream::connect(second).unwrap_err();
+    assert_prints(run(&stack, "service remove lab"), &["is removed"]);
+    assert_eq!(column(&stack, "device list", "state"), ["active"]);
+}
+
+#[test]
+fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
+    let (stack, _server) = with_lab();
+    let (taken, later) = (free_address(), free_address());
+    let _other_program = TcpListener::bind(taken).unwrap();
+    let output = run(&stack, &add("mon-1", taken));
+    assert_refused(&output, "NOT_APPLIED", "edge cannot apply it");
+    assert_eq!(
+        column(&stack, "route list --state failed", "device"),
+        ["mon-1"]
+    );
+
+    let edge = stack.pid("edge").unwrap();
+    kill_process(edge, Signal::STOP).unwrap();
+    let added = run(&stack, &add("mon-2", later).replace("--wait=60", ""));
+    let listed = run(&stack, "route list --state pending");
+    let removed = run(&stack, "route remove mon-1 --wait=1");
+    kill_process(edge, Signal::CONT).unwrap();
+    assert_prints(added, &["edge: a gateway that is offline applies"]);
+    assert_prints(listed, &["mon-2", "pending at", "1 of 2 routes"]);
+    assert_refused(&removed, "DEADLINE", "edge");
+    wait_for("the edge to apply the route", || {
+        (column(&stack, "route list", "state") == ["in-force"]).then_some(())
+    });
+    send_messages(later, &[message(1)]);
+}
+
+#[test]
+fn an_import_stores_all_rows_or_none() {
+    let (stack, server) = with_lab();
+    let (first, shared) = (connect(&stack, "mon-1"), free_address());
+    let import = |rows: &str, options: &[&str]| {
+        let head = b"Ger\xe4te;;\r\n\r\nDevice; Listen;From;Service;Protocol;Upstream;Raum\r\n";
+        let arguments = [&["route", "import", "-"], options].concat();
+        stack.ward_with(&arguments, &[head, rows.as_bytes()].concat())
+    };
+    let rows = format!(
+        "mon-1;{first};127.0.0.0/8;lab\r\n\
+         mon-2;{shared};127.0.0.1;adt;HL7;{}\r\n\
+         mon-10;{shared};127.0.0.3;lab\r\n",
+        server.address
+    );
+
+    let wrong = format!("{rows}mon-4;{shared};any;lab\r\n01.03.2026;{shared};127.0.0.5;lab\r\n");
+    let output = import(&wrong, &[]);
+    assert_refused(&output, "INVALID_ARGUMENT", "nothing was changed");
+    let report = String::from_utf8(output.stdout).unwrap();
+    let of_line = |line: &str| report.lines().find(|it| it.starts_with(line)).unwrap();
+    assert!(
+        of_line("line 7:").contains("is the listener of"),
+        "{report}"
+    );
+    assert!(of_line("line 8:").contains("into a date"), "{report}");
+    let output = import(&rows, &["--dry-run"]);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("ignored: Raum"));
+    let summary = "3 rows: 2 new, 1 differs, 0 unchanged, 0 wrong";
+    assert_prints(output, &["from 127.0.0.1 → 127.0.0.0/8", summary]);
+    assert_eq!(column(&stack, "device list", "device_id"), ["mon-1"]);
+    assert_eq!(column(&stack, "service list", "name"), ["lab"]);
+
+    let output = import(&rows, &["--wait=60"]);
+    assert_prints(
+        output,
+        &[summary, "2 devices enrolled", "in force at core, edge"],
+    );
+    send_messages(shared, &[message(1)]);
+    let sorted = column(&stack, "route list --sort device --reverse", "device");
+    assert_eq!(sorted, ["mon-10", "mon-2", "mon-1"]);
+    assert_eq!(
+        column(&stack, "route list --service adt", "device"),
+        ["mon-2"]
+    );
+
+    json_of(&stack, "route edit mon-2 --allow hl7=ORU^R01,ADT^*");
+    let exported = assert_prints(run(&stack, "route export"), &[",allow_hl7\n"]);
+    let again = stack.ward_with(&["route", "import", "-"], exported.as_bytes());
+    assert_prints(again, &["0 new, 0 differs, 3 unchanged"]);
+}

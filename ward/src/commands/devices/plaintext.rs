@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::flow_policy::{PLAIN_ORDER_PREFIX, plain_order_id};
+use common::reason::Reason as KmsReason;
 use kms_client::Client;
 use kms_client::model::Policy;
 use serde::Serialize;
@@ -52,10 +53,13 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
 }
 
 /// Until when flows of devices may go in plain text, by the ids of the orders.
-/// Without a leader it is unknown, and a note is printed.
+/// Without a leader it is unknown, and a note is printed; so it is, without a note, for a role that
+/// may not read policies.
 pub(super) async fn orders(client: &Client) -> Option<BTreeMap<String, u64>> {
     let listed = client.list_policies().await.inspect_err(|error| {
-        print_note(format!("only the leader reports plaintext orders: {error}"));
+        if error.reason() != KmsReason::Denied {
+            print_note(format!("only the leader reports plaintext orders: {error}"));
+        }
     });
     let plain = listed.ok()?.into_iter();
     let plain = plain.filter(|policy| policy.id.starts_with(PLAIN_ORDER_PREFIX));

@@ -3,8 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
+use common::networks::parse_network;
 use common::route::Route;
-use gateway_proxy::config::parse_network;
 use kms_client::Client;
 use kms_client::model::{GatewayRole, RouteChanges, RouteList};
 use serde::Serialize;
@@ -15,7 +15,7 @@ use super::view::DeviceView;
 use crate::commands::routes::edit::{all_sources, sources};
 use crate::commands::routes::lookup::invalid;
 use crate::commands::routes::rollout::{Change, Rollout, WaitArgument};
-use crate::commands::routes::values;
+use crate::commands::routes::{precheck, values};
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
 
@@ -128,6 +128,7 @@ fn moved_routes(list: &RouteList, arguments: &MoveArguments) -> Result<Vec<Route
         if !arguments.from.is_empty() {
             route.from = all_sources(&arguments.from)?;
         }
+        precheck::route(list, route).map_err(invalid)?;
     }
     Ok(routes)
 }
@@ -147,10 +148,8 @@ fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
         )));
     };
     let sentence = match &*gateway.bounds {
-        [] => format!(
-            "{edge} takes no routes from the cluster: add [bounds] to its gateway.toml, and reload \
-             it"
-        ),
+        [] if gateway.revision.is_some() => precheck::without_bounds(edge),
+        [] => format!("{edge} has not reported its bounds: name its address with --listen"),
         bounds => match (parse_network(&bounds[0]), bounds.len()) {
             (Ok(it), 1)
                 if it.prefix_len() == it.max_prefix_len() && !it.addr().is_unspecified() =>

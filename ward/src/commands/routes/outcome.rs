@@ -7,6 +7,8 @@ use serde::Serialize;
 use sys::talk::visible_value;
 
 use super::fields::{self, Difference, Fields};
+use super::lookup::invalid;
+use super::precheck;
 use super::rollout::{Change, Rollout, WaitArgument};
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
@@ -122,13 +124,17 @@ impl Editor<'_> {
         edit: Edit,
         wait: WaitArgument,
     ) -> Result<(), Failure> {
+        let changes = edit.changes();
+        for route in &changes.routes {
+            precheck::route(before, route).map_err(invalid)?;
+        }
         let change = Change {
             before,
             device: match &edit.entry {
                 Entry::Route(route) => Some(&route.device),
                 Entry::Service(_) => None,
             },
-            changes: edit.changes(),
+            changes,
             unchanged: Vec::from_iter((edit.result == Action::Unchanged).then(|| edit.name())),
         };
         let rollout = change.roll_out(self.client, wait).await?;

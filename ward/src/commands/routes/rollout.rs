@@ -219,7 +219,7 @@ pub(super) fn problem(gateway: &str, message: &str) -> String {
 fn refusal(error: common::error::Error) -> Failure {
     let failure = Failure::from(error);
     match failure.reason().is(KmsReason::Conflict) {
-        true => failure.and("nothing was stored: look at it with `show`, then repeat the command"),
+        true => failure.of("nothing was stored"),
         false => failure,
     }
 }

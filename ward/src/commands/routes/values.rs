@@ -3,8 +3,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use common::networks::parse_network;
 use common::route::{ALLOW_RULES, FROM_ANY};
-use gateway_proxy::config::parse_network;
 use protocols::protocol::Protocol;
 
 use crate::route::DeviceName;

@@ -7,7 +7,7 @@ use kms_client::model::{Device, RouteChanges, RouteList};
 
 use super::columns::{Columns, ParsedRow};
 use crate::commands::routes::fields::{self, Difference, Field, Fields};
-use crate::commands::routes::lookup;
+use crate::commands::routes::{lookup, precheck};
 use crate::spreadsheet::Row;
 
 /// What an import would do.
@@ -59,6 +59,11 @@ impl Plan {
                 if let Some(first) = plan.rows.get(first) {
                     planned.compare_with(first);
                 }
+            }
+            if planned.is_change() {
+                planned
+                    .errors
+                    .extend(precheck::route(list, &planned.route).err());
             }
             plan.rows.push(planned);
         }

@@ -97,6 +97,22 @@ fn every_error_of_every_row_is_reported() {
 }
 
 #[test]
+fn what_the_edge_would_refuse_is_wrong() {
+    let text = "device,listen,from,service,allow_hl7,allow_http,replay_kib\n\
+                mon-2,10.0.0.5:2,any,lab,,,\n\
+                mon-3,10.0.0.4:3,any,lab,ORU R01,,\n\
+                mon-4,10.0.0.4:4,any,lab,,GET /,\n\
+                mon-5,10.0.0.4:5,any,lab,,,1";
+    let expected = [
+        "mon-2 → lab: 10.0.0.5 is outside the bounds of edge-1 (10.0.0.4)",
+        "mon-3 → lab: allow_hl7: write a kind of message",
+        "mon-4 → lab: allow_http: it is a rule for another protocol",
+        "mon-5 → lab: replay_kib is 0, or",
+    ];
+    check_report(text, &expected);
+}
+
+#[test]
 fn an_upstream_adds_a_service_and_changes_none() {
     let text = "device,protocol,listen,from,service,upstream\n\
                 ct-1,,10.0.0.4:2,any,pacs,\n\

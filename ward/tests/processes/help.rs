@@ -1,1 +1,0 @@
-//! Examples in `--help`, and answers to wrong guesses.
