@@ -104,5 +104,6 @@ fn a_device_is_moved_with_its_route() {
     let csv = format!("device,edge,listen,from,service\nmon-1,edge,{before},127.0.0.1,lab");
     let output = stack.ward_with(&["route", "import", "-", "--wait=60"], csv.as_bytes());
     assert_prints(output, &["edge edge-2 → edge"]);
-    send_messages(before, &[message(2)]);
+    assert_eq!(column(&stack, "device list", "gateway"), ["edge"]);
+    TcpStream::connect(after).unwrap_err();
 }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::archive::{message, send_messages};
 use crate::harness::{Stack, free_address, wait_for};
+use crate::policies::entered;
 use crate::servers::Server;
 use crate::typing::{assert_prints, assert_refused};
 
@@ -117,13 +118,44 @@ fn a_gateway_that_cannot_apply_a_route_or_is_offline_is_named() {
     let listed = run(&stack, "route list --state pending");
     let removed = run(&stack, "route remove mon-1 --wait=1");
     kill_process(edge, Signal::CONT).unwrap();
-    assert_prints(added, &["edge: a gateway that is offline applies"]);
+    assert_prints(added, &["edge: no answer yet"]);
     assert_prints(listed, &["mon-2", "pending at", "1 of 2 routes"]);
     assert_refused(&removed, "DEADLINE", "edge");
     wait_for("the edge to apply the route", || {
         (column(&stack, "route list", "state") == ["in-force"]).then_some(())
     });
     send_messages(later, &[message(1)]);
+}
+
+#[test]
+fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
+    let (stack, _server) = with_lab();
+    let (listen, other) = (connect(&stack, "mon-1"), Server::hl7());
+    let bob = entered(&stack, "operator", "bob");
+    let as_bob = |line: &str| run(&stack, &format!("--data-dir {} {line}", bob.display()));
+    // Under `ward up` only a policy asks for the second operator.
+    let (policy, action) = (
+        stack.dir().join("two.cedar"),
+        r#"Ward::Action::"PutServices""#,
+    );
+    let text =
+        format!("forbid (principal, action == {action}, resource) unless {{ context.approved }};");
+    std::fs::write(&policy, text).unwrap();
+    assert_prints(
+        as_bob(&format!("policy put {} --id two", policy.display())),
+        &[],
+    );
+
+    let edit = format!("service edit lab --upstream {} --wait=60", other.address);
+    assert_refused(&as_bob(&edit), "APPROVAL_REQUIRED", "ward approve");
+    let id = &column(&stack, "approval list", "id")[0];
+    json_of(&stack, &format!("approve {id} --yes"));
+    assert_prints(
+        as_bob(&edit),
+        &["service lab is changed", "in force at core"],
+    );
+    send_messages(listen, &[message(1)]);
+    assert_eq!(other.connections(), 1);
 }
 
 #[test]

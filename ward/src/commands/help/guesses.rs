@@ -19,7 +19,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
         "`ward archive --help` shows how to export or replay messages",
     ),
     ("", "log logs history readers", LOGS),
-    ("", "status health", "it is `ward cluster status`"),
+    ("", "status health", "use `ward cluster status`"),
     ("", "add connect import", CONNECT),
     (
         "",
@@ -50,11 +50,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
         "delete rm del",
         "`ward route remove DEVICE` removes a route; the device stays",
     ),
-    (
-        "route",
-        "move",
-        "it is `ward device move ID --gateway EDGE`",
-    ),
+    ("route", "move", "use `ward device move ID --gateway EDGE`"),
     (
         "service",
         "delete rm del",
@@ -66,7 +62,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
     (
         "identity",
         "edit update grant set-role role",
-        "it is `ward identity set-roles`",
+        "use `ward identity set-roles`",
     ),
     ("archive", "search find grep query", SEARCH),
     ("archive", "readers who", LOGS),
@@ -85,13 +81,13 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
 
 /// The same for options, without their `--`; `*` is every command.
 pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
-    ("*", "json format", "it is --output json"),
+    ("*", "json format", "write --output json"),
     (
         "archive list",
         "last",
-        "it is --from, such as --from 'yesterday 14:00'",
+        "write --from, such as --from 'yesterday 14:00'",
     ),
-    ("route list", "csv", "it is `ward route export`"),
+    ("route list", "csv", "use `ward route export`"),
     ("route add", "upstream server to", SERVER),
     ("route edit", "upstream server to", SERVER),
     (
@@ -102,7 +98,7 @@ pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
     (
         "device update",
         "gateway edge",
-        "it is `ward device move ID --gateway EDGE`",
+        "use `ward device move ID --gateway EDGE`",
     ),
     (
         "device update",

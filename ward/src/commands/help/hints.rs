@@ -43,7 +43,8 @@ pub(crate) fn with_hint(
             error.remove(kind);
         }
     }
-    let has_suggestion = SUGGESTIONS.iter().any(|kind| error.get(*kind).is_some());
+    let mut remaining = SUGGESTIONS.iter().filter_map(|kind| error.get(*kind));
+    let has_suggestion = remaining.any(|it| !it.to_string().is_empty());
     let tip = tip.or_else(|| (!has_suggestion).then(|| typed.general_tip(error.kind())));
     if let Some(tip) = tip {
         let tips = ContextValue::StyledStrs(vec![StyledStr::from(tip)]);
@@ -91,7 +92,7 @@ impl<'a> Typed<'a> {
         self.listed_tip(&COMMANDS, name).or_else(|| {
             let exists = |it: &&str| self.command.find_subcommand(it).is_some();
             let meant = similar(&SIMILAR_COMMANDS, name).find(exists)?;
-            Some(format!("it is `ward {}`", path_below(&self.path, meant)))
+            Some(format!("use `ward {}`", path_below(&self.path, meant)))
         })
     }
 
@@ -100,7 +101,7 @@ impl<'a> Typed<'a> {
         self.listed_tip(&OPTIONS, name).or_else(|| {
             let exists = |it: &&str| find_option(self.command, it).is_some();
             match similar(&SIMILAR_OPTIONS, name).find(exists) {
-                Some(meant) => Some(format!("it is --{meant}")),
+                Some(meant) => Some(format!("write --{meant}")),
                 // The option of a value that this command takes by its position.
                 None if ["device", "id", "name", "file", "key"].contains(&name) => {
                     Some(self.general_tip(ErrorKind::UnknownArgument))

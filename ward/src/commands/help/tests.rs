@@ -85,6 +85,7 @@ fn a_wrong_guess_is_answered_with_the_right_command() {
         ("ward archive search", "`ward archive list"),
         ("ward search", "`ward archive list"),
         ("ward user list", "`ward identity list`"),
+        ("ward device revok x", "`ward device --help`"),
         ("ward devices", "'device'"),
         ("ward key ls", "`ward key list`"),
         ("ward key list --json", "--output json"),

@@ -172,7 +172,8 @@ impl Rollout {
         }
         if !self.pending.is_empty() {
             text += &format!(
-                "pending at {}: a gateway that is offline applies the change when it is back\n",
+                "pending at {}: no answer yet; a gateway that is offline applies the change when \
+                 it is back\n",
                 listed(&self.pending)
             );
         }

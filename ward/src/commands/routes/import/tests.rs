@@ -129,6 +129,20 @@ fn an_upstream_adds_a_service_and_changes_none() {
 }
 
 #[test]
+fn a_change_expects_the_revisions_that_were_read() {
+    let text = "device,listen,from,service\nmon-1,10.0.0.4:2,any,lab\nmon-2,10.0.0.4:3,any,lab";
+    let mut change = Change {
+        before: &cluster(),
+        device: None,
+        changes: plan(text).changes(),
+        unchanged: Vec::new(),
+    };
+    change.expect_revisions();
+    let [stored, new] = [0, 1].map(|index| change.changes.routes[index].name());
+    assert_eq!(change.changes.expected, [(stored, 1), (new, 0)]);
+}
+
+#[test]
 fn a_wrong_header_says_what_is_expected() {
     for (text, expected) in [
         ("", "no line names the columns"),
