@@ -269,7 +269,7 @@ pub(crate) struct EnrollArguments {
     /// The edge gateway that serves it [default: any].
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(crate) gateway: String,
-    /// Reuse the id of a retired or revoked device for its replacement, with a new version of its key.
+    /// Use the id of a retired or revoked device again, with a new version of its key.
     #[arg(long = "anew")]
     pub(crate) replace_revoked: bool,
     /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400

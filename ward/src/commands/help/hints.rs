@@ -29,13 +29,15 @@ pub(crate) fn with_hint(
     let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
     let [name, argument, value] = TYPED.map(context);
     let typed = Typed::find(&root, args, &name);
-    let tip = match error.kind() {
-        ErrorKind::InvalidSubcommand => typed.command_tip(&name.to_lowercase()),
-        ErrorKind::UnknownArgument => typed.option_tip(&argument),
-        ErrorKind::MissingRequiredArgument | ErrorKind::InvalidValue => {
-            typed.value_tip(&argument, &value)
-        }
-        _ => return error,
+    let of_value = [ErrorKind::MissingRequiredArgument, ErrorKind::InvalidValue];
+    let tip = if error.kind() == ErrorKind::InvalidSubcommand {
+        typed.command_tip(&name.to_lowercase())
+    } else if error.kind() == ErrorKind::UnknownArgument {
+        typed.option_tip(&argument)
+    } else if of_value.contains(&error.kind()) {
+        typed.value_tip(&argument, &value)
+    } else {
+        return error;
     };
     for kind in SUGGESTIONS {
         let suggested = error.get(kind).map(ToString::to_string).unwrap_or_default();

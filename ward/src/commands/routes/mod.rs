@@ -1,4 +1,4 @@
-//! `ward route …` and `ward service …`: the routes and services that gateways take from the cluster.
+//! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
 pub(super) mod edit;
 mod fields;
