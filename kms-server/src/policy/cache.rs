@@ -166,6 +166,7 @@ mod tests {
     use crate::policy::{Action, Principal};
 
     const EVERYTHING: RelevantAttributes = RelevantAttributes {
+        archive_reads: true,
         clock: true,
         key: true,
         encryption: true,
@@ -279,6 +280,7 @@ mod tests {
     #[test]
     fn what_policies_do_not_depend_on_is_not_in_the_fingerprint() {
         let blind = RelevantAttributes {
+            archive_reads: true,
             clock: false,
             key: false,
             encryption: false,

@@ -83,6 +83,10 @@ fn later_outcomes() -> Vec<Outcome> {
         Outcome::ArchiveAnchored,
         Outcome::DeviceMoved,
         Outcome::Stored,
+        Outcome::RoutesChanged {
+            revision: 1,
+            enrolled: 2,
+        },
     ]
 }
 
@@ -143,6 +147,9 @@ fn refusals_keep_their_bytes() {
         Refusal::BackupNotFound,
         Refusal::BackupsFull,
         Refusal::KeyRingFull,
+        Refusal::LastAdministrator,
+        Refusal::RoutedElsewhere,
+        Refusal::IdentityUnknown,
     ];
     check("Refusal", &refusals);
 }

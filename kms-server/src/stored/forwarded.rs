@@ -49,6 +49,7 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::ReportArchive(caller(), Report(report())),
         ForwardedWrite::AnchorArchive(caller(), anchored),
         ForwardedWrite::ReportOrders(caller(), super::recovery::orders()),
+        ForwardedWrite::ReportRoutes(caller(), super::routes::report()),
     ];
     check("Handed", &handed);
 }

@@ -14,6 +14,7 @@ mod forwarded;
 mod raft;
 mod records;
 mod recovery;
+mod routes;
 
 use envelope::id::KeyId;
 use serde::de::value::Error;

@@ -61,7 +61,10 @@ fn record_ids_keep_their_bytes() {
         RecordId::Incarnation(Role::Gateway, text("edge")),
         RecordId::HeldKeys(text("mon-1")),
     ];
-    check("RecordId", &[&ids[..], &super::recovery::ids()].concat());
+    check(
+        "RecordId",
+        &[&ids[..], &super::recovery::ids(), &super::routes::ids()].concat(),
+    );
 }
 
 // What only fields have: one value of each.
@@ -93,6 +96,7 @@ fn records_keep_their_bytes() {
     records.extend(containment());
     records.extend(archives());
     records.extend(super::recovery::records());
+    records.extend(super::routes::records());
     check("Record", &records);
 }
 

@@ -75,12 +75,9 @@ impl Operators {
 async fn invite(cluster: &Cluster, by: &Client, id: &str) -> Result<Client, Error> {
     let ttl = Duration::from_secs(60);
     let created = by.create_join_token(Role::Operator, Some(id), ttl).await?;
-    let folder = IdentityDir::new(cluster.dir.path().join(format!("operator-{id}")));
-    let endpoint = &cluster.nodes[0].file.listen.join;
-    let csr = folder.create_csr().unwrap();
-    let joined = kms_client::join::join(endpoint, &created.token, &csr, None);
-    joined.await.unwrap().store(&folder).unwrap();
-    Client::open(folder.path())
+    cluster
+        .join_with(&created.token, &format!("operator-{id}"))
+        .await
 }
 
 /// The one request that waits.
@@ -92,7 +89,7 @@ async fn only(client: &Client) -> ApprovalRequest {
     client.describe_approval(&waiting.id).await.unwrap()
 }
 
-async fn approve_only(client: &Client) -> Approval {
+pub(crate) async fn approve_only(client: &Client) -> Approval {
     let shown = only(client).await;
     client.approve_request(&shown).await.unwrap()
 }

@@ -151,16 +151,23 @@ impl Cluster {
             .await
             .unwrap()
             .token;
+        self.join_with(&token, folder).await.unwrap()
+    }
+
+    /// Joins at node 1 with a token, and opens the new identity's client.
+    pub(crate) async fn join_with(
+        &self,
+        token: &kms_client::JoinToken,
+        folder: &str,
+    ) -> kms_client::Result<Client> {
         let folder = IdentityDir::new(self.dir.path().join(folder));
         let (endpoint, csr) = (
             &self.nodes[0].file.listen.join,
             folder.create_csr().unwrap(),
         );
-        let joined = kms_client::join::join(endpoint, &token, &csr, None)
-            .await
-            .unwrap();
+        let joined = kms_client::join::join(endpoint, token, &csr, None).await?;
         joined.store(&folder).unwrap();
-        Client::open(folder.path()).unwrap()
+        Client::open(folder.path())
     }
 
     /// Writes where the nodes are into the operator's folder.

@@ -50,7 +50,9 @@ fn an_operator_has_the_permissions_of_operators() {
                     | Action::ReportArchive
                     | Action::AnchorArchive
                     | Action::RewrapDataKeys
+                    | Action::FollowRoutes
                     // Not alone.
+                    | Action::RedirectService
                     | Action::OrderPlain
             )
         })
@@ -75,6 +77,7 @@ fn a_core_gateway_seals_device_traffic_and_never_opens_it() {
             Action::RenewLease,
             Action::AcknowledgeContainment,
             Action::ReportOrders,
+            Action::FollowRoutes,
             Action::ReportArchive,
             Action::AnchorArchive,
             Action::RewrapDataKeys,
@@ -100,6 +103,7 @@ fn an_edge_gateway_speaks_for_its_devices_and_uses_no_key() {
             Action::RenewLease,
             Action::AcknowledgeContainment,
             Action::ReportOrders,
+            Action::FollowRoutes,
         ],
     );
     let issue = |gateway: &Principal, device| {

@@ -10,6 +10,7 @@ mod decisions;
 mod environment;
 mod flows;
 mod names;
+mod roles;
 mod unreadable;
 
 const MON_1: DeviceRef<'static> = DeviceRef {
@@ -75,6 +76,8 @@ fn authorize(
             encryption: &context,
             count: 1,
         }
+    } else if action.is_archive_read() {
+        RequestAttributes::UNDECLARED_READ
     } else if action == Action::CreateJoinToken {
         RequestAttributes::Invite { role: "app" }
     } else {
@@ -131,9 +134,13 @@ fn natural_resource(action: Action) -> Resource<'static> {
         | Action::ScheduleDestruction
         | Action::CancelDestruction
         | Action::ReadDestructions
+        | Action::ReadArchive
+        | Action::ReplayArchive
         | Action::DescribeKey => device_key(),
         Action::EnrollDevice
         | Action::DescribeDevice
+        | Action::UpdateDevice
+        | Action::RetireDevice
         | Action::IssueDeviceCertificate
         | Action::ContainDevice
         | Action::ReleaseDevice

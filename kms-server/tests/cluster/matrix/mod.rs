@@ -8,6 +8,7 @@ mod callers;
 mod keys;
 mod recovery;
 mod requests;
+mod routes;
 mod table;
 mod wire;
 

@@ -11,8 +11,8 @@ use ward_proto::v1::{self, KeyRef};
 
 use super::callers::{Holder, Who};
 use super::keys::{MESSAGE, Made, Target};
-use super::recovery;
 use super::table::Row;
+use super::{recovery, routes};
 
 /// What kind of key an RPC is for.
 pub(super) fn key_type(path: &str) -> KeyType {
@@ -37,6 +37,9 @@ pub(super) fn method(path: &str) -> &str {
 /// # Panics
 /// For an unknown RPC: a new one needs a request here.
 pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
+    if let Some(bytes) = routes::request(method(row.path), row.variant) {
+        return bytes.into();
+    }
     let bytes = match (key, row.path.split('/').nth(1).unwrap_or_default()) {
         (Some(key), "ward.admin.v1.KeyAdminService") => change(row, key),
         (Some(key), _) => key_use(row, key),
@@ -93,7 +96,11 @@ fn key_use(row: &Row, key: &Made) -> Vec<u8> {
         }
         .encode_to_vec(),
         ("UnwrapDataKey", _) => v1::UnwrapDataKeyRequest {
-            archive_read: None,
+            archive_read: (row.variant == "replay").then(|| v1::ArchiveRead {
+                id: "1".into(),
+                purpose: "replay".into(),
+                ..Default::default()
+            }),
             wrapped,
             context: key.wrapped_context.clone(),
         }

@@ -1,0 +1,79 @@
+//! What each role may do, action by action.
+
+use common::operator_role::OperatorRole;
+
+use super::*;
+
+const EVERY_ROLE: &str = "RenewCertificate GetClusterStatus Watch ReadArchive DescribeKey ListKeys \
+    ListAliases GetPublicKey DescribeDevice ListDevices DescribeContainment ReadRoutes ReadCensus";
+
+const RECORDS: &str = "ReadAudit ReadPolicies ReadIdentities ReadApprovals ReadQuotas ReadSeals \
+    ReadBackups ReadDestructions";
+
+const DEVICES: &str = "EnrollDevice UpdateDevice RetireDevice SetOfflineAllowance PutRoutes \
+    PutServices ReadApprovals UnwrapDataKey ReplayArchive";
+
+const INCIDENTS: &str = "ContainDevice ReleaseDevice RevokeDevice RevokeGateway RevokeIdentity \
+    DisableKey DisableKeyVersion RotateKey CancelDestruction SealCluster EndPlain ApproveRequest \
+    RejectRequest";
+
+fn person(roles: &[OperatorRole]) -> Principal {
+    principal(
+        PrincipalKind::Operator(roles.iter().copied().collect()),
+        "me",
+    )
+}
+
+#[test]
+fn a_person_may_do_what_their_roles_permit_and_nothing_else() {
+    use OperatorRole::{Auditor, ClinicalEngineer, Security, Viewer};
+    let cases: [(&[_], &[_]); 5] = [
+        (&[Viewer], &[]),
+        (&[Auditor], &[RECORDS]),
+        (&[ClinicalEngineer], &[DEVICES]),
+        (&[Security], &[RECORDS, INCIDENTS]),
+        (&[Auditor, ClinicalEngineer], &[RECORDS, DEVICES]),
+    ];
+    for (roles, permitted) in cases {
+        let names = permitted
+            .iter()
+            .chain(&[EVERY_ROLE])
+            .flat_map(|it| it.split_whitespace());
+        let actions: Vec<_> = names.map(|name| Action::named(name).unwrap()).collect();
+        check(&person(roles), &actions);
+    }
+}
+
+#[test]
+fn a_clinical_engineer_opens_only_the_keys_of_devices() {
+    let engineer = person(&[OperatorRole::ClinicalEngineer]);
+    assert!(!allows(&engineer, Action::UnwrapDataKey, key("billing")));
+}
+
+// Mutation: without the roles in the cache's fingerprint, the viewer gets the first decision.
+#[test]
+fn a_decision_for_an_administrator_is_not_reused_for_a_viewer_of_the_same_id() {
+    let engine = engine();
+    let put = |who: &Principal| authorize(&engine, who, Action::PutPolicy, Resource::Cluster);
+    assert!(put(&operator()).is_ok());
+    assert!(put(&person(&[OperatorRole::Viewer])).is_err());
+}
+
+#[test]
+fn a_policy_with_an_unknown_role_is_refused_and_one_with_a_role_needs_its_format() {
+    let set = |role: &str| {
+        let text = format!(
+            r#"@id("p") permit (principal in Ward::Role::"{role}",
+                action == Ward::Action::"Decrypt", resource);"#
+        );
+        PolicySet::with(
+            &[PolicyText {
+                name: "p",
+                text: &text,
+            }],
+            0,
+        )
+    };
+    assert!(set("auditors").is_err());
+    assert_eq!(set("auditor").unwrap().format().unwrap(), 8);
+}

@@ -1,0 +1,101 @@
+//! What readers of archives declare, and what policies and the audit log make of it.
+
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use envelope::context::EncryptionContext;
+use kms_client::Client;
+use kms_client::archive::{ArchiveReader, DataKeySource};
+use kms_client::model::{ArchiveRead, DataKey, DataKeyKind, Purpose};
+
+use crate::audit::records;
+use crate::containment::enroll;
+use crate::harness::Cluster;
+use crate::recovery::reason;
+
+const REASONS: &str = r#"@id("reasons")
+forbid (principal, action == Ward::Action::"ReadArchive", resource) when { context.reason == "" };"#;
+
+const PORTAL: &str = r#"@id("portal")
+permit (principal == Ward::App::"portal", action == Ward::Action::"UnwrapDataKey", resource);"#;
+
+/// Written before ReadArchive existed.
+const PORTAL_ONLY_OPENS: &str = r#"@id("portal-only-opens")
+forbid (principal == Ward::App::"portal", action, resource)
+unless { action == Ward::Action::"UnwrapDataKey" };"#;
+
+async fn data_key(cluster: &Cluster) -> DataKey {
+    enroll(cluster, 60).await;
+    let (admin, context) = (cluster.operator(), EncryptionContext::new());
+    let made = admin.generate_data_keys("device/mon-1", &context, DataKeyKind::Object, 1);
+    made.await.unwrap().keys.remove(0)
+}
+
+async fn open(client: &Client, key: &DataKey, purpose: Purpose, why: &str) -> Result<(), Error> {
+    let read = &ArchiveRead {
+        id: "r1".into(),
+        purpose,
+        reason: why.into(),
+        objects: 12,
+        from_ms: 1,
+        to_ms: 2,
+        destination: String::new(),
+        plaintext: false,
+    };
+    let reader = ArchiveReader { client, read };
+    reader
+        .unwrap_data_key(&key.wrapped, &key.context)
+        .await
+        .map(drop)
+}
+
+// Mutation: without `archive_read::authorize` in ReEncrypt, the key is moved to where no reason is
+// demanded.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_policy_demands_a_reason_and_the_audit_log_has_it() {
+    let cluster = Cluster::of_one().await;
+    let (admin, key) = (cluster.operator(), data_key(&cluster).await);
+    admin.create_key("mine").await.unwrap();
+    admin.put_policy("reasons", REASONS).await.unwrap();
+    let refused = open(&admin, &key, Purpose::Export, " ").await.unwrap_err();
+    assert!(refused.to_string().contains("--reason"), "{refused}");
+    let undeclared = admin.unwrap_data_key(&key.wrapped, &key.context).await;
+    assert_eq!(reason(undeclared), Some(Reason::Denied));
+    let context = EncryptionContext::new();
+    let moved = admin.re_encrypt(&key.wrapped, &key.context, Some("mine".into()), &context);
+    assert_eq!(reason(moved.await), Some(Reason::Denied));
+    open(&admin, &key, Purpose::Export, "case 4711")
+        .await
+        .unwrap();
+    let lines = records(&cluster, "UnwrapDataKey");
+    let read = serde_json::json!({
+        "id": "r1", "purpose": "export", "reason": "case 4711", "objects": 12, "from_ms": 1, "to_ms": 2
+    });
+    assert_eq!(
+        (&lines[0]["outcome"], &lines[2]["read"]),
+        (&"denied".into(), &read)
+    );
+
+    admin.delete_policy("reasons").await.unwrap();
+    assert_eq!(records(&cluster, "DeletePolicy")[0]["text"], REASONS);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_application_reads_under_its_former_policies_and_never_replays() {
+    let cluster = Cluster::of_one().await;
+    let (admin, key) = (cluster.operator(), data_key(&cluster).await);
+    let portal = cluster.enlist(Role::App, "portal").await;
+    admin.put_policy("portal", PORTAL).await.unwrap();
+    assert_eq!(
+        reason(open(&portal, &key, Purpose::Replay, "").await),
+        Some(Reason::Denied)
+    );
+    open(&admin, &key, Purpose::Replay, "").await.unwrap();
+    admin.put_policy("only", PORTAL_ONLY_OPENS).await.unwrap();
+    portal
+        .unwrap_data_key(&key.wrapped, &key.context)
+        .await
+        .unwrap();
+    cluster.stop().await;
+}

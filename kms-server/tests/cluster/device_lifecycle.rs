@@ -1,0 +1,68 @@
+//! Devices that are corrected and retired, through real clients.
+
+use common::reason::Reason;
+use kms_client::model::{ContainLevel, Inventory, NewDevice, OperatorRole};
+
+use crate::containment::contain;
+use crate::recovery::reason;
+use crate::roles::person;
+use crate::routes::{Site, devices_at, put, route};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_update_needs_the_revision_that_was_read() {
+    let site = Site::new().await;
+    let read = site.admin.describe_device("mon-1").await.unwrap();
+    let at = |location: &str| Inventory {
+        location: location.into(),
+        ..Inventory::default()
+    };
+    site.admin
+        .update_device("mon-1", &at("ICU-2"), read.revision)
+        .await
+        .unwrap();
+    let late = site
+        .admin
+        .update_device("mon-1", &at("ICU-3"), read.revision)
+        .await;
+    assert_eq!(reason(late), Some(Reason::Conflict));
+    let device = site.admin.describe_device("mon-1").await.unwrap();
+    assert_eq!(device.inventory, Some(at("ICU-2")));
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clinical_engineer_retires_and_enrols_anew_but_ends_no_containment() {
+    let site = Site::new().await;
+    let engineer = person(&site.cluster, "eve", OperatorRole::ClinicalEngineer).await;
+    let again = NewDevice {
+        id: "mon-1".into(),
+        ..NewDevice::default()
+    };
+    contain(&site.admin, ContainLevel::Isolate).await;
+    assert_eq!(
+        reason(engineer.retire_device("mon-1").await),
+        Some(Reason::Denied)
+    );
+    site.admin.release_device("mon-1").await.unwrap();
+
+    assert!(engineer.retire_device("mon-1").await.unwrap().is_retired());
+    assert!(devices_at(&site.edges[0]).await.is_empty());
+    let routed = put([route("mon-1", 2575)]);
+    assert_eq!(
+        reason(engineer.change_routes(&routed).await),
+        Some(Reason::InvalidArgument)
+    );
+    assert!(!engineer.reenroll_device(&again).await.unwrap().is_retired());
+    engineer.change_routes(&routed).await.unwrap();
+
+    site.admin
+        .revoke_device("mon-1", Some("4711"))
+        .await
+        .unwrap();
+    assert!(!engineer.retire_device("mon-1").await.unwrap().is_retired());
+    assert_eq!(
+        reason(engineer.reenroll_device(&again).await),
+        Some(Reason::Denied)
+    );
+    site.cluster.stop().await;
+}

@@ -1,0 +1,115 @@
+//! Roles of people and revoked identities, through real clients.
+
+use std::time::Duration;
+
+use common::identity::Role;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::OperatorRole::{self, Administrator, Auditor, Security, Viewer};
+
+use crate::harness::Cluster;
+use crate::recovery::{opens, reason, secret_under};
+
+const TTL: Duration = Duration::from_secs(600);
+
+/// Invites an operator with one role.
+pub(crate) async fn person(cluster: &Cluster, id: &str, role: OperatorRole) -> Client {
+    let created = cluster
+        .operator()
+        .create_operator_token(id, &[role], TTL)
+        .await;
+    cluster
+        .join_with(&created.unwrap().token, id)
+        .await
+        .unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn roles_come_with_the_invitation_and_a_change_counts_at_once() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let blob = secret_under(&admin, "billing").await;
+    let vera = person(&cluster, "vera", Viewer).await;
+    vera.list_keys("").await.unwrap();
+    assert_eq!(opens(&vera, &blob).await, Err(Reason::Denied));
+    let promotion = vera.set_operator_roles("vera", &[Administrator]).await;
+    assert_eq!(reason(promotion), Some(Reason::Denied));
+    admin
+        .set_operator_roles("vera", &[Administrator])
+        .await
+        .unwrap();
+    assert_eq!(opens(&vera, &blob).await, Ok(()));
+    admin
+        .set_operator_roles("vera", &[Auditor, Viewer])
+        .await
+        .unwrap();
+    assert_eq!(opens(&vera, &blob).await, Err(Reason::Denied));
+
+    // An invitation that names no roles promotes nobody.
+    let vera = cluster.enlist_again(Role::Operator, "vera").await;
+    let identities = vera.list_identities().await.unwrap();
+    let roles = identities
+        .iter()
+        .map(|it| (it.id.as_str(), &it.operator_roles[..]));
+    let expected: [(_, &[_]); 2] = [("admin", &[Administrator]), ("vera", &[Viewer, Auditor])];
+    assert_eq!(roles.collect::<Vec<_>>(), expected);
+    let certificate = vera.identity().facts().not_after_ms;
+    assert_eq!(
+        identities[1].not_after_ms.map(|ms| ms / 1_000),
+        Some(certificate / 1_000)
+    );
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_last_administrator_remains() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let sam = person(&cluster, "sam", Security).await;
+    let refused = [
+        reason(sam.revoke_identity(Role::Operator, "admin").await),
+        reason(admin.set_operator_roles("admin", &[Viewer]).await),
+        reason(admin.create_operator_token("admin", &[Viewer], TTL).await),
+    ];
+    assert_eq!(refused, [Some(Reason::InvalidArgument); 3]);
+    person(&cluster, "ada", Administrator).await;
+    sam.revoke_identity(Role::Operator, "admin").await.unwrap();
+    assert_eq!(reason(admin.list_keys("").await), Some(Reason::Denied));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_identity_and_its_tokens_are_refused_until_it_is_invited_again() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let portal = cluster.enlist(Role::App, "portal").await;
+    let thief = person(&cluster, "stolen", Administrator).await;
+    let earlier = admin
+        .create_join_token(Role::App, Some("portal"), TTL)
+        .await;
+    let accomplice = thief
+        .create_operator_token("accomplice", &[Administrator], TTL)
+        .await;
+    admin.revoke_identity(Role::App, "portal").await.unwrap();
+    admin
+        .revoke_identity(Role::Operator, "stolen")
+        .await
+        .unwrap();
+    for token in [earlier.unwrap().token, accomplice.unwrap().token] {
+        assert_eq!(
+            reason(cluster.join_with(&token, "late").await),
+            Some(Reason::TokenInvalid)
+        );
+    }
+    for revoked in [&portal, &thief] {
+        assert_eq!(reason(revoked.cluster_status().await), Some(Reason::Denied));
+        assert_eq!(
+            reason(revoked.renew_certificate().await),
+            Some(Reason::Denied)
+        );
+    }
+    let again = cluster.enlist_again(Role::App, "portal").await;
+    again.cluster_status().await.unwrap();
+    assert_eq!(reason(portal.cluster_status().await), Some(Reason::Denied));
+    cluster.stop().await;
+}

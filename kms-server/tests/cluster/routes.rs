@@ -1,0 +1,360 @@
+//! Routes and services in the cluster, through real clients.
+
+use common::identity::Role;
+use common::reason::Reason;
+use futures::future::join_all;
+use kms_client::Client;
+use kms_client::model::{
+    EntryError, EntryName, EntryStatus, GatewayRole, Route, RouteChanges, RouteReport, Service,
+};
+
+use crate::approvals::approve_only;
+use crate::audit::records;
+use crate::harness::Cluster;
+use crate::recovery::{NewHost, file_secret, reason, save};
+
+pub(crate) fn service(name: &str) -> Service {
+    Service {
+        name: name.into(),
+        protocol: "hl7".into(),
+        upstream: "192.0.2.5:2575".into(),
+        cores: Vec::new(),
+        profile: None,
+        tcp_user_timeout_seconds: None,
+    }
+}
+
+/// A route to `lab` at `edge-1`.
+pub(crate) fn route(device: &str, port: u16) -> Route {
+    Route {
+        device: device.into(),
+        service: "lab".into(),
+        protocol: "hl7".into(),
+        edge: "edge-1".into(),
+        listen: ([192, 0, 2, 4], port).into(),
+        from: vec!["192.0.2.64".into()],
+        profile: None,
+        allow: Default::default(),
+        replay_kib: None,
+        tcp_user_timeout_seconds: None,
+    }
+}
+
+pub(crate) fn put(routes: impl IntoIterator<Item = Route>) -> RouteChanges {
+    RouteChanges {
+        routes: routes.into_iter().collect(),
+        ..RouteChanges::default()
+    }
+}
+
+fn put_service(service: Service) -> RouteChanges {
+    RouteChanges {
+        services: vec![service],
+        ..RouteChanges::default()
+    }
+}
+
+/// A cluster with two edges, a core, the service `lab` and a route of `mon-1`.
+pub(crate) struct Site {
+    pub(crate) cluster: Cluster,
+    pub(crate) admin: Client,
+    pub(crate) edges: [Client; 2],
+    pub(crate) core: Client,
+}
+
+impl Site {
+    pub(crate) async fn new() -> Self {
+        Self::of(Cluster::of_one().await).await
+    }
+
+    async fn of(cluster: Cluster) -> Self {
+        let gateway = async |id, role| {
+            let client = cluster.enlist(Role::Gateway, id).await;
+            client.announce_gateway(role, None).await.unwrap();
+            client
+        };
+        let edges = [
+            gateway("edge-1", GatewayRole::Edge).await,
+            gateway("edge-2", GatewayRole::Edge).await,
+        ];
+        let core = gateway("core-1", GatewayRole::Core).await;
+        let admin = cluster.operator();
+        let first = RouteChanges {
+            services: vec![service("lab")],
+            ..put([route("mon-1", 2575)])
+        };
+        assert_eq!(admin.change_routes(&first).await.unwrap().enrolled, 1);
+        Self {
+            cluster,
+            admin,
+            edges,
+            core,
+        }
+    }
+
+    async fn status(&self) -> EntryStatus {
+        let mut list = self.admin.list_routes(Some("mon-1")).await.unwrap();
+        assert_eq!(list.routes.len(), 1);
+        list.routes.remove(0).1
+    }
+}
+
+pub(crate) async fn devices_at(gateway: &Client) -> Vec<String> {
+    let table = gateway.route_table(None).await.unwrap().unwrap();
+    table.routes.into_iter().map(|route| route.device).collect()
+}
+
+async fn report(gateway: &Client, errors: Vec<EntryError>) {
+    let report = RouteReport {
+        revision: gateway.route_table(None).await.unwrap().unwrap().revision,
+        bounds: vec!["192.0.2.0/24".into()],
+        errors,
+    };
+    gateway.report_routes(&report).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_route_is_pending_until_its_edge_and_its_core_report_it() {
+    let site = Site::of(Cluster::of_three().await).await;
+    assert_eq!(site.status().await.pending, ["edge-1", "core-1"]);
+    assert_eq!(devices_at(&site.edges[0]).await, ["mon-1"]);
+    let other = site.edges[1].route_table(None).await.unwrap().unwrap();
+    assert!(other.routes.is_empty() && other.services.is_empty());
+    report(&site.core, Vec::new()).await;
+    let error = EntryError {
+        entry: route("mon-1", 2575).name(),
+        message: "in use\x1b[2J".into(),
+    };
+    // The error of an edge that the route is not at does not count.
+    report(&site.edges[1], vec![error.clone()]).await;
+    let status = site.status().await;
+    assert_eq!(
+        (status.pending, status.errors),
+        (vec!["edge-1".to_owned()], Vec::new())
+    );
+    report(&site.edges[0], vec![error]).await;
+    assert_eq!(
+        site.status().await.errors,
+        [("edge-1".to_owned(), "in use [2J".to_owned())]
+    );
+    report(&site.edges[0], Vec::new()).await;
+    assert!(site.status().await.is_in_force());
+
+    assert_eq!(
+        site.core.route_table(Some(other.revision)).await.unwrap(),
+        None
+    );
+    site.admin
+        .change_routes(&put([route("mon-1", 2576)]))
+        .await
+        .unwrap();
+    assert_eq!(site.status().await.pending, ["edge-1", "core-1"]);
+    let next = site
+        .core
+        .route_table(Some(other.revision))
+        .await
+        .unwrap()
+        .unwrap();
+    assert_eq!(next.routes, [route("mon-1", 2576)]);
+    let ahead = RouteReport {
+        revision: next.revision + 1,
+        ..RouteReport::default()
+    };
+    assert_eq!(
+        reason(site.core.report_routes(&ahead).await),
+        Some(Reason::Conflict)
+    );
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_error_of_a_change_is_listed_and_nothing_of_it_is_stored() {
+    let site = Site::new().await;
+    let wrong: [(fn(&mut Route), &str); 13] = [
+        (|it| it.from.clear(), "whose connection"),
+        (
+            |it| it.from = vec!["lab.example".into()],
+            "an address or a network",
+        ),
+        (|it| it.from.push("any".into()), "only `any`"),
+        (|it| it.listen.set_port(2575), "an address in common"),
+        (
+            |it| (it.listen, it.from) = (route("", 2575).listen, vec!["any".into()]),
+            "give `from` in both",
+        ),
+        (
+            |it| it.listen.set_ip([0, 0, 0, 0].into()),
+            "one address of the edge",
+        ),
+        (|it| it.edge = "edge-9".into(), "no gateway edge-9"),
+        (|it| it.edge = "core-1".into(), "no edge gateway"),
+        (|it| it.service = "pacs".into(), "ward service add"),
+        (|it| it.protocol = "dicom".into(), "speaks hl7"),
+        (|it| it.protocol = "HL 7".into(), "is one of"),
+        (|it| it.device = "Mon 7".into(), "`device` has"),
+        (
+            |it| (it.device, it.edge) = ("mon-2".into(), "edge-2".into()),
+            "named twice",
+        ),
+    ];
+    for (change, expected) in wrong {
+        let mut bad = route("mon-3", 3003);
+        change(&mut bad);
+        let changes = put([route("mon-2", 3002), bad.clone()]);
+        let errors = site.admin.check_routes(&changes).await.unwrap().errors;
+        assert!(
+            errors.len() == 1 && errors[0].entry == bad.name(),
+            "{errors:?}"
+        );
+        assert!(errors[0].message.contains(expected), "{errors:?}");
+        let refused = site.admin.change_routes(&changes).await;
+        assert_eq!(reason(refused), Some(Reason::InvalidArgument));
+    }
+    let in_use = RouteChanges {
+        remove: vec![EntryName::Service("lab".into())],
+        ..RouteChanges::default()
+    };
+    assert_eq!(
+        reason(site.admin.change_routes(&in_use).await),
+        Some(Reason::InvalidArgument)
+    );
+    assert_eq!(devices_at(&site.core).await, ["mon-1"]);
+    assert_eq!(site.admin.list_devices().await.unwrap().len(), 1);
+    let mut sharing = route("mon-2", 2575);
+    sharing.from = vec!["192.0.2.65".into()];
+    site.admin.change_routes(&put([sharing])).await.unwrap();
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_concurrent_changes_of_one_route_one_is_stored_and_of_different_routes_all() {
+    let site = Site::new().await;
+    let expected = vec![(route("mon-1", 0).name(), site.status().await.revision)];
+    let same = (3000..3012).map(|port| RouteChanges {
+        expected: expected.clone(),
+        ..put([route("mon-1", port)])
+    });
+    let different = (4000..4012).map(|port| put([route(&format!("pump-{port}"), port)]));
+    let all: Vec<_> = same.chain(different).collect();
+    let answers = join_all(all.iter().map(|changes| site.admin.change_routes(changes))).await;
+    let reasons: Vec<_> = answers.into_iter().map(reason).collect();
+    let conflicts = reasons[..12]
+        .iter()
+        .filter(|it| **it == Some(Reason::Conflict));
+    assert_eq!(conflicts.count(), 11, "{reasons:?}");
+    assert_eq!(devices_at(&site.edges[0]).await.len(), 13);
+    site.cluster.stop().await;
+}
+
+// Mutation: without `plan.redirects` in `decide`, one operator points `lab` elsewhere.
+#[tokio::test(flavor = "multi_thread")]
+async fn another_server_or_profile_for_a_service_in_use_takes_two_and_is_audited() {
+    let site = Site::new().await;
+    let bob = site.cluster.enlist(Role::Operator, "bob").await;
+    let elsewhere = |name| Service {
+        upstream: "192.0.2.66:2575".into(),
+        ..service(name)
+    };
+    for unused in [service("spare"), elsewhere("spare")] {
+        bob.change_routes(&put_service(unused)).await.unwrap();
+    }
+    let redirect = put_service(elsewhere("lab"));
+    assert_eq!(
+        reason(bob.change_routes(&redirect).await),
+        Some(Reason::ApprovalRequired)
+    );
+    approve_only(&site.admin).await;
+    // Other changes meanwhile leave the approval valid.
+    site.admin
+        .change_routes(&put([route("mon-2", 2576)]))
+        .await
+        .unwrap();
+    bob.change_routes(&redirect).await.unwrap();
+    let lines = records(&site.cluster, "ChangeRoutes");
+    let text = lines.iter().rev().find_map(|line| line["text"].as_str());
+    let json =
+        |upstream| format!(r#"service {{"name":"lab","protocol":"hl7","upstream":"{upstream}"}}"#);
+    let expected = format!(
+        "- {}\n+ {}\n",
+        json("192.0.2.5:2575"),
+        json("192.0.2.66:2575")
+    );
+    assert_eq!(text, Some(expected.as_str()));
+    let profile = put_service(Service {
+        profile: Some("tls".into()),
+        ..elsewhere("lab")
+    });
+    assert_eq!(
+        reason(bob.change_routes(&profile).await),
+        Some(Reason::ApprovalRequired)
+    );
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_device_moves_only_together_with_its_routes() {
+    let site = Site::new().await;
+    let alone = site.admin.move_device("mon-1", Some("edge-2")).await;
+    assert_eq!(reason(alone), Some(Reason::InvalidArgument));
+    let mut changes = put([route("mon-1", 2575)]);
+    changes.routes[0].edge = "edge-2".into();
+    assert_eq!(
+        reason(site.admin.change_routes(&changes).await),
+        Some(Reason::InvalidArgument)
+    );
+    changes.move_devices = true;
+    site.admin.change_routes(&changes).await.unwrap();
+    let device = site.admin.describe_device("mon-1").await.unwrap();
+    assert_eq!(device.gateway.as_deref(), Some("edge-2"));
+    assert!(devices_at(&site.edges[0]).await.is_empty());
+    assert_eq!(devices_at(&site.edges[1]).await, ["mon-1"]);
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_list_of_several_pages_has_each_route_once() {
+    let site = Site::new().await;
+    for first in [0, 250, 500] {
+        let large = (first..first + 250).map(|number| {
+            let mut route = route(&format!("pump-{number}"), 10_000 + number);
+            route.allow.insert("hl7".into(), vec!["x".repeat(3_500)]);
+            route
+        });
+        site.admin.change_routes(&put(large)).await.unwrap();
+    }
+    let list = site.admin.list_routes(None).await.unwrap();
+    let listed: Vec<_> = list.routes.into_iter().map(|(it, _)| it.device).collect();
+    assert_eq!((listed.len(), list.services.len()), (751, 1));
+    assert_eq!(listed, devices_at(&site.core).await);
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restored_cluster_has_the_routes_under_a_revision_that_no_gateway_knows() {
+    let site = Site::new().await;
+    report(&site.edges[0], Vec::new()).await;
+    let backup = save(&site.cluster, "nas").await;
+    let lost = site
+        .admin
+        .change_routes(&put([route("mon-2", 2576)]))
+        .await
+        .unwrap();
+    let host = NewHost::restore(&backup, file_secret(&site.cluster), false).await;
+    let mut host = host.unwrap();
+    let list = host.operator().list_routes(None).await.unwrap();
+    assert_eq!(list.routes.len(), 1);
+    assert_eq!(list.routes[0].1.pending, ["edge-1", "core-1"]);
+    let edge = host.client(&site.cluster.dir.path().join("gateway-edge-1"));
+    let table = edge
+        .route_table(Some(lost.revision))
+        .await
+        .unwrap()
+        .unwrap();
+    assert!(
+        table.revision > lost.revision + 1_000_000,
+        "{}",
+        table.revision
+    );
+    host.node.stop().await;
+    site.cluster.stop().await;
+}
