@@ -6,8 +6,9 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 18] = [
+const MODULES: [&str; 22] = [
     "address",
+    "archive_read",
     "backoff",
     "case_id",
     "crypto_provider",
@@ -19,8 +20,11 @@ const MODULES: [&str; 18] = [
     "ids",
     "join",
     "limiter",
+    "networks",
+    "operator_role",
     "page_server",
     "reason",
+    "route",
     "signature",
     "testing",
     "time",

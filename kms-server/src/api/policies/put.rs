@@ -152,8 +152,8 @@ pub(crate) async fn delete(
     })
 }
 
-/// Writes the text of a deleted policy into the audit log: the file that has it from when it was put
-/// may have expired.
+/// Writes the text of a deleted policy into the audit log: the file that has it from when it was
+/// put may have expired.
 async fn record_deleted(
     call: &RequestContext,
     record: &AuditRecord,

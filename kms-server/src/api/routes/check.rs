@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use common::networks::parse_network;
 use common::route::{CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, Service};
 use prost::Message;
 use ward_proto::admin::v1::RouteChanges;
 use ward_proto::v1;
 
 use super::fields;
+use super::listener::Listening;
 use crate::api::error::ApiError;
 use crate::api::route_entries::{Entries, key_of};
 use crate::limits::{ROUTE_TABLE_BYTES_MAX, SERVICES_MAX};
@@ -329,47 +329,5 @@ impl Checker<'_> {
             edge: edge.to_owned(),
             message,
         });
-    }
-}
-
-/// A route at its listener.
-struct Listening<'a> {
-    route: &'a Route,
-    /// Empty for any address.
-    from: Vec<ipnet::IpNet>,
-}
-
-impl<'a> Listening<'a> {
-    fn of(route: &'a Route) -> Self {
-        let from = route.from.iter().filter_map(|it| parse_network(it).ok());
-        Self {
-            route,
-            from: from.collect(),
-        }
-    }
-
-    /// Routes may share a listener when each connection can only be that of one.
-    fn check_among(&self, all: &[Self]) -> Result<(), String> {
-        let listen = self.route.listen;
-        let is_other = |other: &&Self| other.route != self.route;
-        for other in all.iter().filter(is_other) {
-            let remedy = if self.from.is_empty() || other.from.is_empty() {
-                "choose another port, or give `from` in both, the address of each device"
-            } else if self.from.iter().any(|own| {
-                other
-                    .from
-                    .iter()
-                    .any(|it| own.contains(it) || it.contains(own))
-            }) {
-                "their `from` have an address in common; correct one, or choose another port"
-            } else {
-                continue;
-            };
-            return Err(format!(
-                "{listen} is the listener of {} too: {remedy}",
-                other.route.name()
-            ));
-        }
-        Ok(())
     }
 }

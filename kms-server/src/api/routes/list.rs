@@ -57,10 +57,10 @@ fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse
     let routes = index
         .route_entries(first)
         .filter(|(key, _)| !key.is_service());
-    let is_wanted =
+    let is_requested =
         |key: &RouteKey| request.device_id.is_empty() || key.device_id == request.device_id;
     let mut bytes = page.encoded_len();
-    for (key, entry) in routes.take_while(|(key, _)| is_wanted(key)) {
+    for (key, entry) in routes.take_while(|(key, _)| is_requested(key)) {
         if bytes > PAGE_BYTES_MAX {
             page.next_page_token = format!("{}/{}", key.device_id, key.service);
             break;

@@ -5,3 +5,4 @@ mod check;
 mod fields;
 pub(crate) mod follow;
 pub(crate) mod list;
+mod listener;
