@@ -68,8 +68,8 @@ impl ReservedPort {
     }
 }
 
-/// Below the ephemeral ports of Linux. A process that was given an ephemeral port and binds it again
-/// later, as `ward up` does, would listen there in spite of a reservation made meanwhile.
+/// Below the ephemeral ports of Linux. A process that was given an ephemeral port and binds it
+/// again later, as `ward up` does, would listen there in spite of a reservation made meanwhile.
 const PORTS: Range<u16> = 20_000..32_768;
 
 #[cfg(test)]
