@@ -413,7 +413,6 @@ fn administration(row: &Row) -> Vec<u8> {
             .encode_to_vec()
         }
         "CreateJoinToken" => admin::CreateJoinTokenRequest {
-            operator_roles: Vec::new(),
             role: "operator".into(),
             id: "mallory".into(),
             ttl_ms: 60_000,
