@@ -1,8 +1,8 @@
-//! Routes of the cluster, on hosts of their own.
+//! Routes of the cluster on hosts of their own, and an operator's jobs under `ward up`.
 
 use std::path::Path;
 
-use cluster_tests::scenario::routes;
+use cluster_tests::scenario::{operator_week, routes};
 use common::reason::Reason;
 use sys::skip::skip;
 
@@ -28,4 +28,19 @@ fn imported_routes_cut_no_flow_stay_within_bounds_and_outlive_the_kms() {
     assert_eq!(report.pending_while_away, ["edge-2"]);
     assert!(report.answered_when_back);
     assert_eq!(report.answered_without_kms, ROUTES);
+}
+
+#[test]
+fn every_job_of_an_operator_takes_one_command() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let size = operator_week::Size {
+        devices: 10,
+        messages: 30,
+    };
+    let report = operator_week::run(Path::new(WARD), dir.path(), size);
+    for step in &report.steps {
+        assert!(step.succeeded, "ward {}: {}", step.command, step.output);
+    }
+    assert_eq!(report.objects, 2 * size.messages);
+    assert!(report.replay_is_equal);
 }

@@ -17,6 +17,7 @@ pub mod http;
 pub mod keys;
 pub mod kills;
 pub mod mqtt;
+pub mod operator_week;
 pub mod recovery;
 pub mod routes;
 pub mod tls;

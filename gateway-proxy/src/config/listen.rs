@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::networks::in_common;
 use super::{AllowedSources, ConfigError, meaningless, parse_network};
+use common::networks::in_common;
 
 /// An address to listen on. Every address of the host is only meant where the file says so: a
 /// network that is plugged in next year has one, too.

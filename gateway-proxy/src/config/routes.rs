@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::cores::{CoreReference, Cores};
 use super::file::{self, ConfigFile};
-use super::networks::in_common;
 use super::{
     AllowedSources, ConfigError, EdgeConfig, HostPort, Route, address, at_most, filter, listen,
     meaningless, parse, refuse_other_role, replay, reverse, tls, user_timeout,
 };
+use common::networks::in_common;
 
 impl Route {
     /// Whether both routes have one listener, which distinguishes them by the source address. Port

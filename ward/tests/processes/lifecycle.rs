@@ -79,16 +79,12 @@ fn ctrl_c_stops_edge_core_and_nodes_in_that_order() {
             kill_process(child, signal).unwrap();
         }
         stack.signal(signal);
-        let mut ended = Vec::new();
         wait_for("all to end", || {
-            for (name, pid) in [("node", node), ("core", core), ("edge", edge)] {
-                if !is_alive(pid) && !ended.contains(&name) {
-                    ended.push(name);
-                }
-            }
-            (ended.len() == 3).then_some(())
+            // The last one first: several may end between two looks.
+            let ended = [node, core, edge].map(|pid| !is_alive(pid));
+            assert!(ended.is_sorted(), "node, core, edge have ended: {ended:?}");
+            ended[0].then_some(())
         });
-        assert_eq!(ended, ["edge", "core", "node"]);
         assert!(stack.ended().success());
     }
 }

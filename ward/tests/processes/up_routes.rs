@@ -21,7 +21,7 @@ fn echo(device: &mut TcpStream) {
 }
 
 fn arguments(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
+    command.split(' ').chain(["--wait=60"]).collect()
 }
 
 fn run(stack: &Stack, command: &str) {

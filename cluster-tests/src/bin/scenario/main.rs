@@ -170,12 +170,8 @@ enum Scenario {
         #[arg(default_value_t = 5)]
         rounds: usize,
     },
-    /// Routes imported into three edges and two cores while clients speak; bounds; no KMS.
-    Routes {
-        /// Routes.
-        #[arg(default_value_t = 400, value_parser = clap::value_parser!(u16).range(2..=2500))]
-        routes: u16,
-    },
+    #[command(flatten)]
+    Routes(routes::Routes),
     #[command(flatten)]
     Recovery(recovery::Recovery),
 }
@@ -242,7 +238,7 @@ fn main() {
             cluster::failover(&ward, dir.path(), failover::Size { rounds, keys });
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
-        Scenario::Routes { routes } => routes::print(&ward, dir.path(), routes.into()),
+        Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }
 }

@@ -1,12 +1,72 @@
-//! What is printed of routes in the cluster.
+//! What is printed of routes in the cluster, and of an operator's jobs.
 
 use std::path::Path;
 
-use cluster_tests::scenario::routes::{TOOLS, run};
+use clap::{Subcommand, value_parser};
+use cluster_tests::scenario::{operator_week, routes};
 
-pub(super) fn print(ward: &Path, dir: &Path, routes: usize) {
-    let Some(report) = run(ward, dir, routes) else {
-        return sys::skip::skip(TOOLS);
+#[derive(Subcommand)]
+pub(super) enum Routes {
+    /// Routes imported into three edges and two cores while clients speak; bounds; no KMS.
+    Routes {
+        /// Routes.
+        #[arg(default_value_t = 400, value_parser = value_parser!(u16).range(2..=2500))]
+        routes: u16,
+    },
+    /// An operator's jobs under `ward up`: each command with its output and its time.
+    OperatorWeek {
+        /// Devices.
+        #[arg(default_value_t = 2000, value_parser = value_parser!(u16).range(10..=3000))]
+        devices: u16,
+        /// Archived HL7 messages, each with its answer.
+        #[arg(default_value_t = 100_000)]
+        messages: usize,
+    },
+}
+
+pub(super) fn run(ward: &Path, dir: &Path, scenario: Routes) {
+    match scenario {
+        Routes::Routes { routes } => print_routes(ward, dir, routes.into()),
+        Routes::OperatorWeek { devices, messages } => {
+            let devices = devices.into();
+            print_week(ward, dir, operator_week::Size { devices, messages });
+        }
+    }
+}
+
+fn print_week(ward: &Path, dir: &Path, size: operator_week::Size) {
+    /// Of a long output: so many of its first lines, and of its last.
+    const SHOWN: (usize, usize) = (6, 2);
+    let report = operator_week::run(ward, dir, size);
+    println!(
+        "{} devices, {} archived objects",
+        size.devices, report.objects
+    );
+    for step in &report.steps {
+        let failed = if step.succeeded { "" } else { ", FAILED" };
+        println!(
+            "\n$ ward {}    # {} ms{failed}",
+            step.command,
+            step.took.as_millis()
+        );
+        let lines: Vec<_> = step.output.lines().collect();
+        for (at, line) in lines.iter().enumerate() {
+            if at < SHOWN.0 || at + SHOWN.1 >= lines.len() {
+                println!("{line:.160}");
+            } else if at == SHOWN.0 {
+                println!("… {} lines", lines.len() - SHOWN.0 - SHOWN.1);
+            }
+        }
+    }
+    println!(
+        "\nthe replay equals the first transmission: {}",
+        report.replay_is_equal
+    );
+}
+
+fn print_routes(ward: &Path, dir: &Path, routes: usize) {
+    let Some(report) = routes::run(ward, dir, routes) else {
+        return sys::skip::skip(routes::TOOLS);
     };
     let changes = &report.changes;
     println!(

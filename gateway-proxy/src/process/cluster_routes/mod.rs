@@ -1,5 +1,5 @@
-//! The cluster's routes and services at this gateway: what is requested, what is in force, and why the
-//! rest is not (ADR 0052). Owned by the gateway's own task, which applies them as it does a reload.
+//! The cluster's routes and services at this gateway: what is requested, what is in force, and why
+//! the rest is not (ADR 0052). The gateway's own task owns them, and applies them as a reload.
 //!
 //! ```text
 //!   KMS ──▶ follow ──▶ receive ──▶ plan ──▶ (the gateway applies it) ──▶ commit ──▶ report ──▶ KMS
