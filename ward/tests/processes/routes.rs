@@ -134,17 +134,11 @@ fn a_change_that_takes_two_operators_is_repeated_after_its_approval() {
     let bob = entered(&stack, "operator", "bob");
     let as_bob = |line: &str| run(&stack, &format!("--data-dir {} {line}", bob.display()));
     // Under `ward up` only a policy asks for the second operator.
-    let (policy, action) = (
-        stack.dir().join("two.cedar"),
-        r#"Ward::Action::"PutServices""#,
-    );
-    let text =
-        format!("forbid (principal, action == {action}, resource) unless {{ context.approved }};");
+    let policy = stack.dir().join("two.cedar");
+    let text = r#"@id("two") forbid (principal, action == Ward::Action::"PutServices", resource)
+                  unless { context.approved };"#;
     std::fs::write(&policy, text).unwrap();
-    assert_prints(
-        as_bob(&format!("policy put {} --id two", policy.display())),
-        &[],
-    );
+    assert_prints(as_bob(&format!("policy put {}", policy.display())), &[]);
 
     let edit = format!("service edit lab --upstream {} --wait=60", other.address);
     assert_refused(&as_bob(&edit), "APPROVAL_REQUIRED", "ward approve");
