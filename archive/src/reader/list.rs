@@ -103,7 +103,10 @@ impl Iterator for Objects {
 }
 
 /// Which version of its key wraps an object's data key.
-fn key_version(side_cars: &mut SideCars, info: &ObjectInfo) -> Result<Option<KeyVersion>> {
+pub(super) fn key_version(
+    side_cars: &mut SideCars,
+    info: &ObjectInfo,
+) -> Result<Option<KeyVersion>> {
     let key = side_cars.find(info.position.sequence, &info.data_key_id)?;
     let header = key.and_then(|key| BlobHeader::parse(&key.wrapped).ok());
     Ok(header.map(|header| header.key_version))

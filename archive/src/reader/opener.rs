@@ -10,6 +10,7 @@ use envelope::secret::SecretKey;
 
 use super::Archive;
 use super::keys::DataKeySource;
+use super::list::key_version;
 use super::object::ObjectInfo;
 use super::side_cars::SideCars;
 
@@ -33,14 +34,16 @@ impl Archive {
         }
     }
 
-    /// Finds object `id`, without a key. Its length, its key version and whether it is complete are
-    /// not filled in.
+    /// Finds object `id`, without a key. Its length and whether it is complete are filled in when it
+    /// is opened.
     ///
     /// # Errors
     ///
     /// `OBJECT_NOT_FOUND`; `STORAGE` for files.
     pub fn locate(&self, id: ObjectId) -> Result<ObjectInfo> {
-        Ok(self.find(id)?.info)
+        let mut info = self.find(id)?.info;
+        info.key_version = key_version(&mut SideCars::new(&self.files), &info)?;
+        Ok(info)
     }
 }
 

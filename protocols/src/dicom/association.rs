@@ -45,7 +45,7 @@ impl Association {
         };
         for (kind, value) in items(rest)? {
             if [PROPOSED_CONTEXT, ANSWERED_CONTEXT].contains(&kind) {
-                let context = PresentationContext::parse(value)?;
+                let context = PresentationContext::parse(kind, value)?;
                 association.contexts.push(context);
             } else if kind == USER_INFORMATION {
                 let found = items(value)?.into_iter().find(|it| it.0 == MAXIMUM_LENGTH);
@@ -102,11 +102,12 @@ impl Association {
 }
 
 impl PresentationContext {
-    fn parse(value: &[u8]) -> Option<Self> {
+    fn parse(kind: u8, value: &[u8]) -> Option<Self> {
         let (&[id, _, result, _], rest) = value.split_first_chunk()?;
         let mut context = Self {
             id,
-            result,
+            // In a proposal the byte is reserved, and DCMTK sends 255.
+            result: if kind == ANSWERED_CONTEXT { result } else { 0 },
             ..Self::default()
         };
         for (kind, value) in items(rest)? {

@@ -84,11 +84,15 @@ fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let all = readings(&stack, "mon-1");
     stack.signal(Signal::STOP);
     kill_process(stack.pid("node-2").unwrap(), Signal::KILL).unwrap();
-    let partial = stack.ward(&["--output", "json", "audit", "readers", "mon-1"]);
+    // The others answer once they have a leader. Nothing panics while `ward up` is paused.
+    let readers = ["--output", "json", "audit", "readers", "mon-1"];
+    let only_one = br#""nodes_not_reached":["node-2"]"#;
+    let mut attempts = (0..10).map(|_| stack.ward(&readers));
+    let partial = attempts.find(|it| memchr::memmem::find(&it.stdout, only_one).is_some());
     stack.signal(Signal::CONT);
+    let partial = partial.expect("node-2 is named");
     refused(&partial);
     let partial: Value = serde_json::from_slice(&partial.stdout).unwrap();
-    assert_eq!(partial["nodes_not_reached"], json!(["node-2"]));
     assert!(partial["readings"].as_array().unwrap().contains(&all[2]));
     stack.stop();
     assert_eq!(readings(&stack, "mon-1"), all, "from the files");
@@ -101,7 +105,7 @@ fn check_readings(stack: &Stack) {
         .count();
     let answer = text(stack, "audit readers device/mon-1 --last 7d");
     let expected = [
-        "IST, undeclared Decrypt, 1 ciphertext".to_owned(),
+        "IST, undeclared UnwrapDataKey, 1 data key".to_owned(),
         "IST, REFUSED: show, 1 object, no reason".to_owned(),
         "IST, get, 1 object, reason: case-4711 (archived ".to_owned(),
         "IST, show, 1 object, reason: case-4711".to_owned(),

@@ -86,7 +86,7 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
         message("ADT^A01", "3", ""),
     ];
     send_messages(edge, &messages);
-    let cut = &message("ORU^R01", "c", "")[..70];
+    let cut = &message("ORU^R01", "c", "")[..60];
     TcpStream::connect(edge).unwrap().write_all(cut).unwrap();
     wait_for_objects(&stack, 13);
 
@@ -172,7 +172,7 @@ fn check_stops(stack: &Stack, [first, second]: [&str; 2]) {
     assert_eq!(refusing.take(), "+3");
     failure(
         stack,
-        &refusing.replay(&format!("--yes --start-at {second}")),
+        &refusing.replay(&format!("--yes --after {first} --start-at {second}")),
     );
     assert_eq!(refusing.take(), "+2");
 
@@ -300,6 +300,9 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
     assert!(first.len() > 400_000 && first == second);
 }
 
+/// pynetdicom has programs of the same names, which may come first in `PATH`.
+const DCMTK: &str = "/usr/bin";
+
 /// An image for `dump2dcm`.
 fn image(number: usize) -> String {
     format!(
@@ -312,14 +315,14 @@ fn image(number: usize) -> String {
 
 #[test]
 fn storescp_receives_the_images_that_it_received_first() {
-    if !is_installed("storescp", "--version") {
+    if !is_installed(&format!("{DCMTK}/storescp"), "--version") {
         return skip("a replay to storescp (install dcmtk)");
     }
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path();
     let storescp = |name: &str, options: &str| {
         std::fs::create_dir(dir.join(name)).unwrap();
-        let (address, mut command) = (free_address(), Command::new("storescp"));
+        let (address, mut command) = (free_address(), Command::new(format!("{DCMTK}/storescp")));
         command.args(format!("{options} -od {name} {}", address.port()).split(' '));
         (address, Peer::start(command.current_dir(dir), address))
     };
@@ -333,7 +336,10 @@ fn storescp_receives_the_images_that_it_received_first() {
         std::fs::write(dir.join("dump"), image(number)).unwrap();
         run_in(dir, &format!("dump2dcm +te dump {number}.dcm"));
     }
-    let storescu = format!("storescu -R -aet CT-1 -aec PACS 127.0.0.1 {}", edge.port());
+    let storescu = format!(
+        "{DCMTK}/storescu -R -aet CT-1 -aec PACS 127.0.0.1 {}",
+        edge.port()
+    );
     run_in(dir, &format!("{storescu} -xi 1.dcm"));
     run_in(dir, &format!("{storescu} 2.dcm 3.dcm"));
     wait_for_objects(&stack, 14);

@@ -67,10 +67,10 @@ pub(crate) struct ReplayArguments {
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     timeout: u64,
     /// Continue a replay that has stopped, behind this object.
-    #[arg(long, value_name = "OBJECT_ID", conflicts_with = "start_at")]
+    #[arg(long, value_name = "OBJECT_ID", overrides_with_all = ["after", "start_at"])]
     after: Option<ObjectId>,
     /// Continue a replay that has stopped, with this object.
-    #[arg(long, value_name = "OBJECT_ID")]
+    #[arg(long, value_name = "OBJECT_ID", overrides_with_all = ["after", "start_at"])]
     start_at: Option<ObjectId>,
     /// Show what would be sent, and send nothing.
     #[arg(long)]

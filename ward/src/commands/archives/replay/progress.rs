@@ -184,12 +184,19 @@ impl AnswerLog<'_> {
     fn conclude(self, stopped: Result<(), SendError>) -> Result<(), Failure> {
         let id = |at: usize| self.objects[at].object_id;
         let total = counted(self.objects.len() as u64, "message");
-        let count = format!("{} of {total} sent", self.sent);
+        let mut count = format!("{} of {total} sent", self.sent);
+        if matches!(stopped, Err(SendError::Unconfirmed(_))) {
+            count += ", and one more without an answer";
+        }
         let refusal = self
             .refused
             .as_ref()
             .map(|(at, answer)| format!("the receiver answered {answer} to object {}", id(*at)));
         let (failure, remedy) = match (stopped, &refusal) {
+            (Ok(()), None) if self.sent == 0 => {
+                let sentence = format!("{count}: each was left out, and its line has the cause");
+                return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+            }
             (Ok(()), None) => {
                 match self.done as u64 - self.sent {
                     0 => print_note(count),
