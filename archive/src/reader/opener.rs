@@ -34,8 +34,8 @@ impl Archive {
         }
     }
 
-    /// Finds object `id`, without a key. Its length and whether it is complete are filled in when it
-    /// is opened.
+    /// Finds object `id`, without a key. Its length and whether it is complete are filled in when
+    /// it is opened.
     ///
     /// # Errors
     ///

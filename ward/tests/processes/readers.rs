@@ -80,8 +80,12 @@ fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let earlier = format!("audit readers mon-1 --to {}", field(object, "time"));
     assert!(text(&stack, &earlier).starts_with("0 readings of device/mon-1 before"));
 
+    check_without_nodes(&mut stack);
+}
+
+fn check_without_nodes(stack: &mut Stack) {
+    let all = readings(stack, "mon-1");
     // `ward up` starts no node again while it is paused itself.
-    let all = readings(&stack, "mon-1");
     stack.signal(Signal::STOP);
     kill_process(stack.pid("node-2").unwrap(), Signal::KILL).unwrap();
     // The others answer once they have a leader. Nothing panics while `ward up` is paused.
@@ -95,7 +99,7 @@ fn each_reading_is_one_line_with_its_purpose_count_and_reason() {
     let partial: Value = serde_json::from_slice(&partial.stdout).unwrap();
     assert!(partial["readings"].as_array().unwrap().contains(&all[2]));
     stack.stop();
-    assert_eq!(readings(&stack, "mon-1"), all, "from the files");
+    assert_eq!(readings(stack, "mon-1"), all, "from the files");
 }
 
 fn check_readings(stack: &Stack) {

@@ -7,6 +7,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
+use serde_json::Value;
+
 use crate::archive::{listed, send_messages};
 use crate::archive_queries::{failure, field, json_lines, text};
 use crate::harness::{Stack, WARD, files_below, free_address, skip, wait_for};
@@ -367,15 +369,20 @@ fn storescp_receives_the_images_that_it_received_first() {
         "{stopped}"
     );
 
-    for image in &images[..2] {
+    check_shown_and_exported(&stack, dir, &images[..2], &selection);
+}
+
+/// `images` are the first in implicit VR and the first in explicit VR.
+fn check_shown_and_exported(stack: &Stack, dir: &Path, images: &[Value], selection: &str) {
+    for image in images {
         let shown = text(
-            &stack,
+            stack,
             &format!("archive show {}", field(image, "object_id")),
         );
         assert!(shown.ends_with(SHOWN_TAGS), "{shown}");
     }
     let export = format!("archive export {selection} --message C-STORE-RQ --readable");
-    text(&stack, &format!("{export} {}/export", dir.display()));
+    text(stack, &format!("{export} {}/export", dir.display()));
     let mut exported = files_below(&dir.join("export/data"));
     exported.sort();
     let data_set = |file: &str| {
