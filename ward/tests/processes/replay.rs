@@ -7,6 +7,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
+use serde_json::Value;
+
 use crate::archive::{listed, send_messages};
 use crate::archive_queries::{failure, field, json_lines, text};
 use crate::harness::{Stack, WARD, files_below, free_address, skip, wait_for};
@@ -86,7 +88,7 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
         message("ADT^A01", "3", ""),
     ];
     send_messages(edge, &messages);
-    let cut = &message("ORU^R01", "c", "")[..70];
+    let cut = &message("ORU^R01", "c", "")[..60];
     TcpStream::connect(edge).unwrap().write_all(cut).unwrap();
     wait_for_objects(&stack, 13);
 
@@ -172,7 +174,7 @@ fn check_stops(stack: &Stack, [first, second]: [&str; 2]) {
     assert_eq!(refusing.take(), "+3");
     failure(
         stack,
-        &refusing.replay(&format!("--yes --start-at {second}")),
+        &refusing.replay(&format!("--yes --after {first} --start-at {second}")),
     );
     assert_eq!(refusing.take(), "+2");
 
@@ -300,6 +302,9 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
     assert!(first.len() > 400_000 && first == second);
 }
 
+/// pynetdicom has programs of the same names, which may come first in `PATH`.
+const DCMTK: &str = "/usr/bin";
+
 /// An image for `dump2dcm`.
 fn image(number: usize) -> String {
     format!(
@@ -312,14 +317,14 @@ fn image(number: usize) -> String {
 
 #[test]
 fn storescp_receives_the_images_that_it_received_first() {
-    if !is_installed("storescp", "--version") {
+    if !is_installed(&format!("{DCMTK}/storescp"), "--version") {
         return skip("a replay to storescp (install dcmtk)");
     }
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path();
     let storescp = |name: &str, options: &str| {
         std::fs::create_dir(dir.join(name)).unwrap();
-        let (address, mut command) = (free_address(), Command::new("storescp"));
+        let (address, mut command) = (free_address(), Command::new(format!("{DCMTK}/storescp")));
         command.args(format!("{options} -od {name} {}", address.port()).split(' '));
         (address, Peer::start(command.current_dir(dir), address))
     };
@@ -333,7 +338,10 @@ fn storescp_receives_the_images_that_it_received_first() {
         std::fs::write(dir.join("dump"), image(number)).unwrap();
         run_in(dir, &format!("dump2dcm +te dump {number}.dcm"));
     }
-    let storescu = format!("storescu -R -aet CT-1 -aec PACS 127.0.0.1 {}", edge.port());
+    let storescu = format!(
+        "{DCMTK}/storescu -R -aet CT-1 -aec PACS 127.0.0.1 {}",
+        edge.port()
+    );
     run_in(dir, &format!("{storescu} -xi 1.dcm"));
     run_in(dir, &format!("{storescu} 2.dcm 3.dcm"));
     wait_for_objects(&stack, 14);
@@ -361,15 +369,20 @@ fn storescp_receives_the_images_that_it_received_first() {
         "{stopped}"
     );
 
-    for image in &images[..2] {
+    check_shown_and_exported(&stack, dir, &images[..2], &selection);
+}
+
+/// `images` are the first in implicit VR and the first in explicit VR.
+fn check_shown_and_exported(stack: &Stack, dir: &Path, images: &[Value], selection: &str) {
+    for image in images {
         let shown = text(
-            &stack,
+            stack,
             &format!("archive show {}", field(image, "object_id")),
         );
         assert!(shown.ends_with(SHOWN_TAGS), "{shown}");
     }
     let export = format!("archive export {selection} --message C-STORE-RQ --readable");
-    text(&stack, &format!("{export} {}/export", dir.display()));
+    text(stack, &format!("{export} {}/export", dir.display()));
     let mut exported = files_below(&dir.join("export/data"));
     exported.sort();
     let data_set = |file: &str| {
