@@ -106,4 +106,5 @@ fn a_device_is_moved_with_its_route() {
     assert_prints(output, &["edge edge-2 → edge"]);
     assert_eq!(column(&stack, "device list", "gateway"), ["edge"]);
     TcpStream::connect(after).unwrap_err();
+    send_messages(before, &[message(2)]);
 }

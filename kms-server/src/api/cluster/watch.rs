@@ -259,6 +259,15 @@ impl Watcher {
                 if self.caller.role == Role::Gateway =>
             {
                 self.changed_identities.insert((*role, id.clone()));
+                // An edge gateway that gets the device's route back must not use its former key.
+                if self
+                    .node
+                    .replica
+                    .read(|index| index.ended_incarnation(*role, id))
+                    > 0
+                {
+                    self.heartbeat.reset_immediately();
+                }
                 None
             }
             Event::Device(_)
