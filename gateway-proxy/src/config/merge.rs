@@ -179,8 +179,7 @@ impl Entry for RouteEntry {
     }
 
     fn summary(&self) -> String {
-        let route = &self.route;
-        format!("listen {}, from {}", route.listen, route.from.join(" "))
+        format!("listen {}", self.route.listen)
     }
 }
 
@@ -215,8 +214,9 @@ fn choose<E: Entry>(
     for (name, entry, mut refusal) in refused {
         match before.get(&name).filter(|former| **former != entry) {
             Some(former) if add(former).is_ok() => {
-                let former_version = former.summary();
-                refusal.message += &format!("; its former version stays ({former_version})");
+                // First: a report cuts long messages.
+                let stays = format!("its former version stays ({}): ", former.summary());
+                refusal.message.insert_str(0, &stays);
                 taken.insert(name.clone(), former);
             }
             Some(_) | None => {}

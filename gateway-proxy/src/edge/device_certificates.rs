@@ -41,6 +41,9 @@ pub struct DeviceCertificates(Arc<Vec<DeviceCertificate>>);
 struct DeviceCertificate {
     device: DeviceId,
     dir: IdentityDir,
+    /// Locked while the folder is written. A write outlives its task when the routes change, so the
+    /// next configuration has the same lock.
+    writing: Arc<tokio::sync::Mutex<()>>,
     /// Whom it may reach.
     cores: ExpectedPeer,
     /// One for each core the device reaches: its identity is part of the TLS configuration.
@@ -71,7 +74,10 @@ impl LoadingCertificates<'_> {
     pub(super) fn credentials(&mut self, device: &DeviceId, core_id: &GatewayId) -> Credentials {
         let before = self.before.get(device);
         let (state_dir, cores) = (self.state_dir, self.cores);
-        let new = || DeviceCertificate::new(state_dir, cores, device);
+        let new = || DeviceCertificate {
+            writing: before.map(|it| Arc::clone(&it.writing)).unwrap_or_default(),
+            ..DeviceCertificate::new(state_dir, cores, device)
+        };
         let store = self.devices.entry(device.clone()).or_insert_with(new);
         let known = || before.and_then(|it| it.by_core.get(core_id)).cloned();
         let credentials = store.by_core.entry(core_id.clone());
@@ -257,6 +263,7 @@ impl DeviceCertificate {
         Self {
             device: device.clone(),
             dir,
+            writing: Arc::default(),
             cores: cores.clone(),
             by_core: BTreeMap::new(),
             identity: Mutex::default(),
@@ -309,23 +316,43 @@ impl DeviceCertificate {
     }
 
     async fn obtain_now(&self, client: &Client) -> Result<(), Error> {
-        let request = self.dir.create_csr()?;
+        let request = self.write_to_dir(IdentityDir::create_csr).await?;
         let issued = client
             .issue_certificate(&request, Some(self.device.as_str()))
             .await?;
-        self.install(&issued)
+        self.install(&issued).await
     }
 
-    /// Used before it is stored: a full disk must not cost a good certificate.
-    fn install(&self, issued: &IssuedCertificate) -> Result<(), Error> {
+    /// Stored before it is used, since its route is then reported as in force; and used even if it
+    /// cannot be stored: a full disk must not cost a good certificate.
+    async fn install(&self, issued: &IssuedCertificate) -> Result<(), Error> {
         let identity = self.dir.identity_with(&issued.certificate, &issued.ca)?;
-        self.publish(&identity, |_| true)?;
-        tracing::info!(device = %self.device, "the device has a new certificate");
-        if let Err(error) = self.dir.store(&identity) {
+        let configs = self.tls_configs(&identity, |_| true)?;
+        let copy = identity.clone();
+        if let Err(error) = self.write_to_dir(move |dir| dir.store(&copy)).await {
             tracing::warn!(device = %self.device, reason = %error.reason(),
                 "new certificate of the device in use, but not stored; a restart loses it: {error}");
         }
+        self.put_in_use(&identity, configs);
+        tracing::info!(device = %self.device, "the device has a new certificate");
         Ok(())
+    }
+
+    /// On another thread: a new device costs seven syncs, and the control runtime has one thread,
+    /// which follows orders meanwhile.
+    async fn write_to_dir<T: Send + 'static>(
+        &self,
+        write: impl FnOnce(&IdentityDir) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let dir = self.dir.clone();
+        let writing = Arc::clone(&self.writing).lock_owned().await;
+        let written = tokio::task::spawn_blocking(move || {
+            let _writing = writing;
+            write(&dir)
+        });
+        written.await.map_err(|error| {
+            Error::new(Reason::Internal, "the device's folder was not written").with_source(error)
+        })?
     }
 
     /// Tunnels made from now on use it, on the ways that need it.
@@ -334,21 +361,30 @@ impl DeviceCertificate {
         identity: &Identity,
         need_it: impl Fn(&Credentials) -> bool,
     ) -> Result<(), Error> {
+        self.put_in_use(identity, self.tls_configs(identity, need_it)?);
+        Ok(())
+    }
+
+    /// All or none, and before its expiry is reported: an unusable certificate is not in use.
+    fn tls_configs(
+        &self,
+        identity: &Identity,
+        need_it: impl Fn(&Credentials) -> bool,
+    ) -> Result<Vec<(&Credentials, ClientConfig)>, Error> {
         let in_need = self
             .by_core
             .iter()
             .filter(|(_, credentials)| need_it(credentials));
-        // All or none, and before its expiry is reported: an unusable certificate is not in use.
-        let made = in_need.map(|(core, credentials)| {
-            let tls = self.tls(identity, core)?;
-            Ok((credentials, Arc::new(tls)))
-        });
-        for (credentials, tls) in made.collect::<Result<Vec<_>, Error>>()? {
-            credentials.replace(tls);
+        let made = in_need.map(|(core, credentials)| Ok((credentials, self.tls(identity, core)?)));
+        made.collect()
+    }
+
+    fn put_in_use(&self, identity: &Identity, configs: Vec<(&Credentials, ClientConfig)>) {
+        for (credentials, tls) in configs {
+            credentials.replace(Arc::new(tls));
         }
         let in_use = self.identity.lock();
         *in_use.unwrap_or_else(PoisonError::into_inner) = Some(identity.clone());
-        Ok(())
     }
 
     fn tls(&self, identity: &Identity, core: &GatewayId) -> Result<ClientConfig, Error> {
@@ -363,6 +399,10 @@ impl DeviceCertificate {
     fn forget_refused(&self) {
         let changes = self.cores.former().changes();
         if self.is_refused() {
+            // The next check tries again.
+            let Ok(_writing) = self.writing.try_lock() else {
+                return;
+            };
             if let Err(error) = self.dir.forget() {
                 tracing::warn!(device = %self.device, reason = %error.reason(),
                     "the device's former key could not be deleted: {error}");

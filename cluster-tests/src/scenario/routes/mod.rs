@@ -143,7 +143,7 @@ fn import(hospital: &Hospital<'_>, routes: &[Route]) -> Duration {
     let begun = sys::clock::monotonic();
     hospital
         .tool
-        .run_as_operator(&["route", "import", &path_text(&file), "--wait=60"], None);
+        .run_as_operator(&["route", "import", &path_text(&file), "--wait=600"], None);
     hospital.wait_in_force(None);
     begun.elapsed()
 }

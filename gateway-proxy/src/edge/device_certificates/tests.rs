@@ -40,8 +40,8 @@ async fn a_certificate_that_is_not_renewed_delays_no_other() {
     assert!(refused.get() < renewed.get() / 2, "{}", refused.get());
 }
 
-#[test]
-fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
+#[tokio::test]
+async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
     let temporary = tempfile::tempdir().unwrap();
     let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
     let authority = Authority::new("ward.test");
@@ -58,7 +58,7 @@ fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
     // Nothing can be renamed to the name of a folder that is not empty.
     let file = store.dir.path().join("cert.pem");
     std::fs::create_dir_all(file.join("in-the-way")).unwrap();
-    store.install(&issued).unwrap();
+    store.install(&issued).await.unwrap();
     assert!(!store.dir.has_certificate());
     let generation = credentials.current().unwrap().generation;
     assert!(store.is_valid());
