@@ -1,4 +1,4 @@
-//! `ward route …` and `ward service …`: the routes and services that gateways take from the cluster.
+//! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
 pub(super) mod edit;
 mod fields;
@@ -6,6 +6,7 @@ mod import;
 mod list;
 pub(super) mod lookup;
 mod outcome;
+pub(super) mod precheck;
 pub(super) mod rollout;
 pub(super) mod services;
 mod status;

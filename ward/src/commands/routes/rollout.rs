@@ -172,7 +172,8 @@ impl Rollout {
         }
         if !self.pending.is_empty() {
             text += &format!(
-                "pending at {}: a gateway that is offline applies the change when it is back\n",
+                "pending at {}: no answer yet; a gateway that is offline applies the change when \
+                 it is back\n",
                 listed(&self.pending)
             );
         }
@@ -219,7 +220,7 @@ pub(super) fn problem(gateway: &str, message: &str) -> String {
 fn refusal(error: common::error::Error) -> Failure {
     let failure = Failure::from(error);
     match failure.reason().is(KmsReason::Conflict) {
-        true => failure.and("nothing was stored: look at it with `show`, then repeat the command"),
+        true => failure.of("nothing was stored"),
         false => failure,
     }
 }
