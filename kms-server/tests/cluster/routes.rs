@@ -170,7 +170,8 @@ async fn a_route_is_pending_until_its_edge_and_its_core_report_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_error_of_a_change_is_listed_and_nothing_of_it_is_stored() {
     let site = Site::new().await;
-    let wrong: [(fn(&mut Route), &str); 13] = [
+    type Mistake = fn(&mut Route);
+    let wrong: [(Mistake, &str); 13] = [
         (|it| it.from.clear(), "whose connection"),
         (
             |it| it.from = vec!["lab.example".into()],
