@@ -27,8 +27,8 @@ impl ReservedPort {
         let first = std::process::id().wrapping_mul(257);
         for _ in PORTS {
             let step = first.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
-            let port = PORTS.into_iter().nth(step as usize % PORTS.len());
-            match Self::bind(port.unwrap_or(PORTS.start)) {
+            let offset = u16::try_from(step as usize % PORTS.len()).unwrap_or_default();
+            match Self::bind(PORTS.start + offset) {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
                 bound => return bound,
             }
