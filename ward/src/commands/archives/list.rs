@@ -145,4 +145,4 @@ impl ObjectView {
 }
 
 const HEADING: &str = "OBJECT ID                         TIME                           \
-                       DEVICE           PROTO DIRECTION      BYTES         MESSAGE";
+                       DEVICE           PROTO DIRECTION      BYTES  STORED MESSAGE";

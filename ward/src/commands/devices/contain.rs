@@ -81,7 +81,12 @@ pub(super) async fn retire(
             Outcome::ordered(ReportView::new(device, None, Vec::new()), failure)
         }
     };
-    each::run(global, client, ids, order_one, follow).await
+    each::run(global, client, ids, order_one, follow).await?;
+    print_note(
+        "The routes in the cluster are removed. What was archived stays for its retention period; \
+         `ward device enroll ID --anew` uses the id again.",
+    );
+    Ok(())
 }
 
 /// As long as the cluster waits for the gateways before it answers an order.

@@ -144,7 +144,7 @@ fn only_address(list: &RouteList, edge: &str) -> Result<Listen, Failure> {
         let known: Vec<_> = edges().map(|it| &*it.gateway_id).collect();
         let known = known.join(", ");
         return Err(invalid(format!(
-            "no edge gateway {edge} has started: the edges are {known}"
+            "no edge gateway {edge} has started: start it, or choose one of these: {known}"
         )));
     };
     let sentence = match &*gateway.bounds {
