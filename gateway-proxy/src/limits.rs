@@ -17,13 +17,16 @@ pub const ROUTES_FILE_BYTES_MAX: u64 = 256 << 20;
 /// that has none yet, by its version, is asked.
 pub const ROUTE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How long new routes wait for the KMS's news of their devices, and new services for the name
-/// server. They are then applied, or tried again, without delaying others.
-pub const ROUTE_PREPARE_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long new routes wait until the watch has brought their devices.
+pub const ROUTE_DEVICES_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long new services delay other entries for the name server.
+/// A later answer counts at the next try.
+pub const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The report of routes waits while devices get their certificates, until none has got one for so
 /// long.
-pub const ROUTE_REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+pub const ROUTE_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often devices are checked during these waits.
 pub const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(10);

@@ -162,6 +162,11 @@ impl DeviceCertificates {
         self.0.iter().all(DeviceCertificate::is_valid)
     }
 
+    /// Whether a certificate of this device is on the disk.
+    pub(crate) fn is_stored(state_dir: &Path, device: &DeviceId) -> bool {
+        dir_of(state_dir, device).has_certificate()
+    }
+
     /// Whether this device has a certificate that the cores accept.
     pub(crate) fn is_accepted(&self, device: &DeviceId) -> bool {
         let found = self.0.binary_search_by(|store| store.device.cmp(device));
@@ -205,6 +210,10 @@ impl DeviceCertificates {
             tokio::time::sleep(CERTIFICATE_CHECK_INTERVAL).await;
         }
     }
+}
+
+fn dir_of(state_dir: &Path, device: &DeviceId) -> IdentityDir {
+    IdentityDir::new(state_dir.join("devices").join(device.as_str()))
 }
 
 /// The containment of devices, seen from this edge.
@@ -259,10 +268,9 @@ async fn renew_when_due<F: Future<Output = ()>>(
 
 impl DeviceCertificate {
     fn new(state_dir: &Path, cores: &ExpectedPeer, device: &DeviceId) -> Self {
-        let dir = IdentityDir::new(state_dir.join("devices").join(device.as_str()));
         Self {
             device: device.clone(),
-            dir,
+            dir: dir_of(state_dir, device),
             writing: Arc::default(),
             cores: cores.clone(),
             by_core: BTreeMap::new(),

@@ -136,7 +136,7 @@ impl GatewayProcess {
         self.accept().await?;
         self.routes.save_and_report(&state_dir);
         self.gateway
-            .follow_routes(self.desk.orders.clone(), self.routes.outcome());
+            .follow_routes(&state_dir, self.desk.orders.clone(), self.routes.outcome());
         match admin_server::serve(&state_dir, self.desk.clone()) {
             Ok(admin) => self.admin = Some(admin),
             // No reason to keep devices waiting.

@@ -133,13 +133,13 @@ impl<'a> Hospital<'a> {
         changed.expect("the operator may").revision
     }
 
-    /// Stores a route, with its device at its edge.
-    pub(super) fn put(&self, route: &Route) {
+    /// Stores a route, with its device at its edge, and returns the revision.
+    pub(super) fn put(&self, route: &Route) -> u64 {
         self.change(&RouteChanges {
             routes: vec![route.clone()],
             move_devices: true,
             ..RouteChanges::default()
-        });
+        })
     }
 
     /// Waits until the cluster's list is so.

@@ -116,8 +116,11 @@ fn change_while_speaking(
     let single = ["edge-1", "edge-2", "edge-1"].map(|edge| {
         let route = route("traveller", edge, HL7, Ipv4Addr::new(10, 21, 255, 1));
         let begun = sys::clock::monotonic();
-        hospital.put(&route);
-        hospital.wait_in_force(Some(&route.device));
+        let revision = hospital.put(&route);
+        // Also the edge that it leaves.
+        hospital.wait_for_device("all gateways apply it", Some(&route.device), |list| {
+            list.gateways.iter().all(|it| it.revision >= Some(revision))
+        });
         let took = begun.elapsed();
         (answered(hospital, &[route]) == 1).then_some(took)
     });

@@ -64,9 +64,8 @@ impl Speaker {
                 protocol: "dicom".to_owned(),
                 ..route(&format!("scanner-{edge}"), edge, DICOM, from)
             };
-            [&monitor, &scanner]
-                .into_iter()
-                .for_each(|it| hospital.put(it));
+            hospital.put(&monitor);
+            hospital.put(&scanner);
             hospital.wait_in_force(None);
             let arguments = |to: SocketAddr| [to.ip().to_string(), to.port().to_string()];
             let output = |route: &Route| hospital.root.join(format!("{}.out", route.device));

@@ -2,6 +2,7 @@
 //! task.
 
 use std::collections::HashSet;
+use std::path::{Path, PathBuf};
 
 use common::generation::Generation;
 use common::ids::DeviceId;
@@ -12,8 +13,9 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use crate::admission::DeviceTable;
+use crate::edge::DeviceCertificates;
 use crate::limits::{
-    KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PREPARE_TIMEOUT, ROUTE_RETRY_INTERVAL,
+    KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_DEVICES_TIMEOUT, ROUTE_RETRY_INTERVAL,
 };
 use crate::process::kms_fault;
 
@@ -29,6 +31,7 @@ pub(in crate::process) enum RouteEvent {
 pub(in crate::process) async fn follow_loop(
     client: Client,
     device_table: DeviceTable,
+    state_dir: PathBuf,
     events: mpsc::Sender<impl From<RouteEvent>>,
 ) {
     let (mut known, mut assigned, mut is_kms_older) = (None, HashSet::new(), false);
@@ -42,7 +45,13 @@ pub(in crate::process) async fn follow_loop(
             Ok(None) => {}
             Ok(Some(table)) => {
                 known = Some((generation, table.revision));
-                assigned = wait_for_devices(&device_table, &table.routes, &assigned).await;
+                let before = std::mem::replace(&mut assigned, assignments(&table.routes));
+                let new = assigned.difference(&before).collect();
+                let caught_up = catch_up(&client, &device_table, &state_dir, new);
+                // A device that comes later is served from then on.
+                timeout(ROUTE_DEVICES_TIMEOUT, caught_up)
+                    .await
+                    .unwrap_or(());
                 let event = RouteEvent::Table(generation, table);
                 if events.send(event.into()).await.is_err() {
                     return;
@@ -72,27 +81,34 @@ pub(in crate::process) async fn retry_loop(events: mpsc::Sender<impl From<RouteE
 /// Devices, each with the edge of its routes.
 type Assignments = HashSet<(DeviceId, String)>;
 
-/// Gives the watch a moment to bring the devices that were enrolled or moved with these routes: an
-/// edge requests no certificate for a device that it takes to be elsewhere.
-async fn wait_for_devices(
-    device_table: &DeviceTable,
-    routes: &[Route],
-    before: &Assignments,
-) -> Assignments {
+fn assignments(routes: &[Route]) -> Assignments {
     let assignment = |route: &Route| Some((route.device.parse().ok()?, route.edge.clone()));
-    let assigned: Assignments = routes.iter().filter_map(assignment).collect();
-    let arrived = async {
-        for (device, edge) in assigned.difference(before) {
-            let is_there = || {
-                let known = device_table.containment(device);
-                known.is_some_and(|it| it.gateway.is_none_or(|gateway| gateway == *edge))
-            };
-            while !is_there() {
-                sleep(ROUTE_CHECK_INTERVAL).await;
-            }
+    routes.iter().filter_map(assignment).collect()
+}
+
+/// Waits for what the watch says of devices that were enrolled or moved with their routes.
+async fn catch_up(
+    client: &Client,
+    device_table: &DeviceTable,
+    state_dir: &Path,
+    new: Vec<&(DeviceId, String)>,
+) {
+    // A device that comes back finds the certificate of its former stay. The watch says only with
+    // its next heartbeat that this has ended; the first event of another one says so at once.
+    if new
+        .iter()
+        .any(|(device, _)| DeviceCertificates::is_stored(state_dir, device))
+    {
+        client.watch().next().await;
+    }
+    // An edge requests no certificate for a device that it takes to be elsewhere.
+    for (device, edge) in new {
+        let is_there = || {
+            let known = device_table.containment(device);
+            known.is_some_and(|it| it.gateway.is_none_or(|gateway| gateway == *edge))
+        };
+        while !is_there() {
+            sleep(ROUTE_CHECK_INTERVAL).await;
         }
-    };
-    // A device that comes later is served from then on.
-    timeout(ROUTE_PREPARE_TIMEOUT, arrived).await.unwrap_or(());
-    assigned
+    }
 }

@@ -11,7 +11,7 @@ use futures::future::join_all;
 use sys::task::AbortOnDrop;
 use tokio::time::timeout;
 
-use crate::limits::{LOOKUPS_MAX, ROUTE_PREPARE_TIMEOUT};
+use crate::limits::{LOOKUP_TIMEOUT, LOOKUPS_MAX};
 
 /// The addresses of each name, or what to do.
 pub(super) type FoundAddresses = BTreeMap<HostPort, Found>;
@@ -41,7 +41,7 @@ impl Lookups {
         let lookups = found.keys().take(LOOKUPS_MAX).map(|name| {
             let (mut task, limit) = match earlier.remove(name) {
                 Some(task) => (task, Duration::ZERO),
-                None => (start(name.clone()), ROUTE_PREPARE_TIMEOUT),
+                None => (start(name.clone()), LOOKUP_TIMEOUT),
             };
             let name = name.clone();
             async move { (timeout(limit, &mut task.0).await, name, task) }

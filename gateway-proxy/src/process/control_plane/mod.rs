@@ -207,10 +207,16 @@ impl ControlPlane {
     /// gateway that does. Called after [`acknowledge_orders`](Self::acknowledge_orders).
     pub(super) fn follow_routes(
         &mut self,
+        state_dir: &Path,
         events: mpsc::Sender<impl From<RouteEvent> + Send + 'static>,
         outcome: watch::Receiver<Arc<Outcome>>,
     ) {
-        let follow = follow_loop(self.client.clone(), self.device_table(), events.clone());
+        let follow = follow_loop(
+            self.client.clone(),
+            self.device_table(),
+            state_dir.to_owned(),
+            events.clone(),
+        );
         let report = report_loop(self.client.clone(), self.health().clone(), outcome);
         let mut announced = self.announced.subscribe();
         let follow = async move {
