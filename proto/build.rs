@@ -54,6 +54,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     // `bytes` fields become `Bytes`: no copy on the way in.
     tonic_prost_build::configure()
         .bytes(".")
+        // Rare and large: each item of every batch would have room for it.
+        .boxed(".ward.v1.UnwrapDataKeyRequest.archive_read")
         // Secrets pass through these messages; a derived Debug would print them.
         .skip_debug(["."])
         .compile_fds(descriptors)?;

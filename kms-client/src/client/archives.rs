@@ -135,7 +135,7 @@ impl DataKeySource for ArchiveReader<'_> {
         let request = v1::UnwrapDataKeyRequest {
             wrapped: wrapped.to_vec().into(),
             context: context_to_wire(context),
-            archive_read: Some(v1::ArchiveRead {
+            archive_read: Some(Box::new(v1::ArchiveRead {
                 id: read.id,
                 purpose: read.purpose.as_str().into(),
                 reason: read.reason,
@@ -144,7 +144,7 @@ impl DataKeySource for ArchiveReader<'_> {
                 to_ms: read.to_ms,
                 destination: read.destination,
                 plaintext: read.plaintext,
-            }),
+            })),
         };
         secret_from_wire(&self.client.call(request).await?.plaintext)
     }

@@ -183,7 +183,7 @@ pub(crate) async fn unwrap_data_key(
     let mut record = begin_record(call, Action::UnwrapDataKey, &context);
     record.read = request
         .archive_read
-        .map(archive_read::parse)
+        .map(|read| archive_read::parse(*read))
         .transpose()?
         .map(Box::new);
     let opened = open(call, &request.wrapped, &context, &mut record).await;

@@ -96,11 +96,7 @@ fn key_use(row: &Row, key: &Made) -> Vec<u8> {
         }
         .encode_to_vec(),
         ("UnwrapDataKey", _) => v1::UnwrapDataKeyRequest {
-            archive_read: (row.variant == "replay").then(|| v1::ArchiveRead {
-                id: "1".into(),
-                purpose: "replay".into(),
-                ..Default::default()
-            }),
+            archive_read: (row.variant == "replay").then(replay),
             wrapped,
             context: key.wrapped_context.clone(),
         }
@@ -123,6 +119,14 @@ fn key_use(row: &Row, key: &Made) -> Vec<u8> {
         ("UseKeys", "data-key") => one_use(Use::GenerateDataKey(data_key)),
         _ => signature(row, key),
     }
+}
+
+fn replay() -> Box<v1::ArchiveRead> {
+    Box::new(v1::ArchiveRead {
+        id: "1".into(),
+        purpose: "replay".into(),
+        ..Default::default()
+    })
 }
 
 fn rewrap(row: &Row, key: &Made) -> Vec<u8> {
