@@ -17,7 +17,10 @@ pub fn case_label(case: &str) -> String {
         }
         label.push_str(&encoded);
     }
-    label
+    match label == RETIRED {
+        true => RETIRED.replace(':', "%3A"),
+        false => label,
+    }
 }
 
 fn percent_encoded(letter: char) -> String {
@@ -28,8 +31,8 @@ fn percent_encoded(letter: char) -> String {
 
 const CASE_BYTES_MAX: usize = 64;
 
-/// The case of the revocation that retires a device.
-pub const RETIRED: &str = "retired";
+/// The case of the revocation that retires a device. No name of an incident has this label.
+pub const RETIRED: &str = "ward:retired";
 
 #[cfg(test)]
 mod tests {
@@ -41,6 +44,7 @@ mod tests {
             ("", ""),
             ("INC/2026#7", "INC/2026#7"),
             ("INC 4711", "INC_4711"),
+            (RETIRED, "ward%3Aretired"),
             (" INC\t4711\r\n", "INC_4711"),
             ("Störung 5", "St%C3%B6rung_5"),
             ("\u{1b}[2J", "%1B[2J"),

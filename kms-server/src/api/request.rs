@@ -180,6 +180,34 @@ impl RequestContext {
         })
     }
 
+    /// Demands a second operator if an administrator would need one to invite an operator.
+    ///
+    /// # Errors
+    /// APPROVAL_REQUIRED.
+    pub(crate) fn check_approved_like_invitations(&self) -> Result<(), ApiError> {
+        let principal = Principal {
+            kind: PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR),
+            id: self.caller.id.id().to_owned(),
+        };
+        let request = crate::policy::Request {
+            principal: &principal,
+            action: Action::CreateJoinToken,
+            resource: Resource::Cluster,
+            facts: RequestAttributes::Invite {
+                role: Role::Operator.as_str(),
+            },
+            circumstances: RequestEnvironment {
+                now_ms: sys::clock::wall_ms(),
+                approved: self.approved.load(Ordering::Relaxed),
+            },
+        };
+        let policies = &self.node.policies;
+        match policies.authorize(&request).is_err() && policies.would_permit_approved(&request) {
+            true => Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)),
+            false => Ok(()),
+        }
+    }
+
     /// Checks behind a read barrier that the policies permit an action, perhaps only with an
     /// approval. It guards slow preparations; the write itself is authorized again.
     ///
@@ -414,6 +442,14 @@ pub(crate) async fn write_record(
         }
     }
     node.audit.record(record).await
+}
+
+/// Whether a write was applied, or may have been: its repetition is then answered without being
+/// decided again, so its text has to be recorded now.
+pub(crate) fn may_be_applied<T>(made: &Result<T, ApiError>) -> bool {
+    made.as_ref()
+        .err()
+        .is_none_or(|failure| failure.reason.may_pass())
 }
 
 /// Makes the text durable that belongs to `record`.

@@ -259,7 +259,7 @@ impl Index {
         })
     }
 
-    /// Join tokens for operators that this operator made or approved.
+    /// Join tokens that this operator made or approved.
     pub(crate) fn tokens_made_by(&self, operator: &str) -> impl Iterator<Item = [u8; 16]> {
         let tokens = self.tokens().map(|(token_id, _)| token_id);
         tokens.filter(move |token_id| {

@@ -404,3 +404,21 @@ async fn a_label_permits_and_its_change_forbids() {
     assert_eq!(reason(encrypt().await), Some(Reason::Denied));
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn where_invitations_take_two_nobody_removes_an_approver_alone() {
+    let Operators {
+        cluster,
+        admin,
+        bob,
+        ..
+    } = Operators::new().await;
+    let viewer = [kms_client::model::OperatorRole::Viewer];
+    let revocation = bob.revoke_identity(Role::Operator, "carol").await;
+    assert_eq!(reason(revocation), Some(Reason::ApprovalRequired));
+    approve_only(&admin).await;
+    bob.revoke_identity(Role::Operator, "carol").await.unwrap();
+    let demotion = bob.set_operator_roles("admin", &viewer).await;
+    assert_eq!(reason(demotion), Some(Reason::ApprovalRequired));
+    cluster.stop().await;
+}

@@ -43,6 +43,11 @@ async fn a_clinical_engineer_retires_and_enrols_anew_but_ends_no_containment() {
         reason(engineer.retire_device("mon-1").await),
         Some(Reason::Denied)
     );
+    let moved = put([route("mon-1", 2576)]);
+    assert_eq!(
+        reason(engineer.change_routes(&moved).await),
+        Some(Reason::Denied)
+    );
     site.admin.release_device("mon-1").await.unwrap();
 
     assert!(engineer.retire_device("mon-1").await.unwrap().is_retired());
@@ -56,10 +61,13 @@ async fn a_clinical_engineer_retires_and_enrols_anew_but_ends_no_containment() {
     engineer.change_routes(&routed).await.unwrap();
 
     site.admin
-        .revoke_device("mon-1", Some("4711"))
+        .revoke_device("mon-1", Some(common::case_id::RETIRED))
         .await
         .unwrap();
-    assert!(!engineer.retire_device("mon-1").await.unwrap().is_retired());
+    assert_eq!(
+        reason(engineer.retire_device("mon-1").await),
+        Some(Reason::Denied)
+    );
     assert_eq!(
         reason(engineer.reenroll_device(&again).await),
         Some(Reason::Denied)

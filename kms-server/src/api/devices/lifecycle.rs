@@ -1,5 +1,6 @@
 //! UpdateDevice and RetireDevice.
 
+use common::case_id::RETIRED;
 use ward_proto::admin::v1::{
     RetireDeviceRequest, RetireDeviceResponse, UpdateDeviceRequest, UpdateDeviceResponse,
 };
@@ -8,7 +9,7 @@ use super::{reads, resource};
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
-use crate::api::request::{RequestContext, record_text};
+use crate::api::request::{RequestContext, may_be_applied, record_text};
 use crate::api::route_entries::describe_change;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::commands::{Command, RetireDevice, UpdateDevice};
@@ -68,8 +69,13 @@ pub(crate) async fn retire(
             removed = routes.collect();
             index.containment(id)
         });
-        // A revocation stays as it is.
-        if !matches!(order.level, ContainLevel::None | ContainLevel::Revoke) {
+        // Nobody needs a permit for it, but a device that must not be revoked is not retired.
+        if let Err(forbidden) = authorize(Action::RevokeDevice)
+            && !forbidden.denied_by.is_empty()
+        {
+            return Err(forbidden);
+        }
+        if order.level != ContainLevel::None && order.case_id != RETIRED {
             drop(authorize(Action::ReleaseDevice)?);
         }
         let command = RetireDevice {
@@ -80,7 +86,7 @@ pub(crate) async fn retire(
         Ok((authorized, Command::RetireDevice(command)))
     });
     let made = made.await;
-    let text_recorded = match made.is_ok() && !removed.is_empty() {
+    let text_recorded = match may_be_applied(&made) && !removed.is_empty() {
         true => record_text(&call.node, &record, &removed).await,
         false => Ok(()),
     };

@@ -8,10 +8,10 @@ use ward_proto::admin::v1::{
 
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{WriteIntent, propose_for_cluster};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::ca::lifetime_ms;
-use crate::policy::Action;
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
 use crate::state::{IdentityRecord, IdentityState, Index, OperatorRoles, Role};
 
@@ -66,8 +66,21 @@ pub(crate) async fn revoke(
     let (action, id) = (Action::RevokeIdentity, request.id.clone());
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &format!("{role}/{id}"));
-    let command = Ok(Command::RevokeIdentity(RevokeIdentity { role, id }));
-    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let command = Command::RevokeIdentity(RevokeIdentity { role, id });
+    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        let roles = call
+            .node
+            .replica
+            .read(|index| index.operator_roles(&request.id));
+        let approvers = [OperatorRole::Administrator, OperatorRole::Security];
+        // Or one stolen identity could remove everybody who might revoke it.
+        if role == Role::Operator && approvers.into_iter().any(|it| roles.contains(it)) {
+            call.check_approved_like_invitations()?;
+        }
+        Ok((authorized, command.clone()))
+    });
+    let made = made.await;
     let made = finish_revocation(&call.node, record, made).await?;
     Ok(RevokeIdentityResponse {
         applied: convert::applied(made.index),
@@ -86,8 +99,13 @@ pub(crate) async fn set_roles(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &format!("operator/{id}"));
     record.order = Some(roles_note(roles));
-    let command = Ok(Command::SetOperatorRoles(SetOperatorRoles { id, roles }));
-    let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
+    let command = Command::SetOperatorRoles(SetOperatorRoles { id, roles });
+    let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
+        let authorized = call.authorize(action, Resource::Cluster, RequestAttributes::None)?;
+        call.check_approved_like_invitations()?;
+        Ok((authorized, command.clone()))
+    });
+    let made = made.await;
     let (made, _durable) = call.finish(record, made).await?;
     Ok(SetOperatorRolesResponse {
         applied: convert::applied(made.index),

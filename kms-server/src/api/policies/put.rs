@@ -13,7 +13,7 @@ use crate::api::error::ApiError;
 use crate::api::policy_refresh::{PutError, try_policy};
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{
-    RequestContext, finish_revocation, principal, principal_named, record_text,
+    RequestContext, finish_revocation, may_be_applied, principal, principal_named, record_text,
 };
 use crate::api::unknown;
 use crate::audit::AuditRecord;
@@ -36,7 +36,7 @@ pub(crate) async fn put(
     let decide = |_barrier: &_| decide(call, &request);
     let made = propose(call, &intent, OnConflict::Retry, &mut record, decide).await;
     // The audit log keeps the text, since the policy may be replaced or deleted later.
-    let text_recorded = if made.is_ok() {
+    let text_recorded = if may_be_applied(&made) {
         record_text(&call.node, &record, &request.text).await
     } else {
         Ok(())
@@ -135,7 +135,7 @@ pub(crate) async fn delete(
         ))
     })
     .await;
-    let text_recorded = match deleted.filter(|_| made.is_ok()) {
+    let text_recorded = match deleted.filter(|_| may_be_applied(&made)) {
         Some(sealed) => record_deleted(call, &record, &sealed).await,
         None => Ok(()),
     };

@@ -11,13 +11,14 @@ use ward_proto::admin::v1::{
 use super::check::Plan;
 use crate::api::convert;
 use crate::api::devices::changes::{decide_enrollment, decide_move};
+use crate::api::devices::resource;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
-use crate::api::request::{RequestContext, record_text};
+use crate::api::request::{RequestContext, may_be_applied, record_text};
 use crate::api::route_entries::describe_change;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::state::commands::{ChangeRoutes, ChangedEntry, Command};
-use crate::state::{Index, Outcome, is_id};
+use crate::state::{ContainLevel, Index, Outcome, is_id};
 
 /// Serves ChangeRoutes. The audit log gets each entry before and after.
 pub(crate) async fn change(
@@ -36,7 +37,7 @@ pub(crate) async fn change(
         let decide = |_barrier: &_| decide(call, &changes, &mut text);
         propose(call, &intent, OnConflict::Retry, &mut record, decide).await
     };
-    let text_recorded = match made.is_ok() && !text.is_empty() {
+    let text_recorded = match may_be_applied(&made) && !text.is_empty() {
         true => record_text(&call.node, &record, &text).await,
         false => Ok(()),
     };
@@ -90,6 +91,7 @@ fn decide(
     if plan.redirects && !call.node.one_machine {
         authorized = authorize(Action::RedirectService)?;
     }
+    check_contained(call, &plan.entries)?;
     let enroll = plan.enroll.into_iter().map(|(device_id, gateway)| {
         let request = EnrollDeviceRequest {
             device_id,
@@ -108,6 +110,22 @@ fn decide(
         by: call.caller.id.to_string(),
     };
     Ok((authorized, Command::ChangeRoutes(Box::new(command))))
+}
+
+/// Whoever takes a route from a contained device can give its listener to a new id, so that needs
+/// the permission to release the device.
+fn check_contained(call: &RequestContext, entries: &[ChangedEntry]) -> Result<(), ApiError> {
+    for ChangedEntry { key, .. } in entries {
+        let is_contained = call.node.replica.read(|index| {
+            index.route_entry(key).is_some()
+                && index.containment(&key.device_id).level != ContainLevel::None
+        });
+        if is_contained {
+            let (action, device) = (Action::ReleaseDevice, resource::of(call, &key.device_id));
+            drop(call.authorize(action, device.as_resource(), RequestAttributes::None)?);
+        }
+    }
+    Ok(())
 }
 
 fn describe(index: &Index, entries: &[ChangedEntry]) -> String {

@@ -1,12 +1,13 @@
 //! Containment orders for devices, and how gateways execute them.
 
+use common::case_id::RETIRED;
 use serde::{Deserialize, Serialize};
 
 use crate::state::context::ApplyContext;
 use crate::state::names::{is_case_id, is_service};
 use crate::state::{
-    ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, IdentityState,
-    Outcome, Record, RecordId, Refusal, Role,
+    ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, FORMAT_ROUTES,
+    IdentityState, Outcome, Record, RecordId, Refusal, Role,
 };
 
 /// A gateway confirms that it forwards nothing for the device that the order forbids.
@@ -73,6 +74,16 @@ impl OrderContainment {
         if revoked && self.level != ContainLevel::Revoke {
             return Err(Refusal::DeviceRevoked);
         }
+        if revoked && self.replaces_retirement(context, &former) {
+            let order = ContainmentRecord {
+                by: self.by.clone(),
+                case_id: self.case_id.clone(),
+                revision: former.revision + 1,
+                ..former.clone()
+            };
+            let id = RecordId::Containment(self.device_id.clone());
+            context.writes.put(id, Record::Containment(Box::new(order)));
+        }
         // The same order again changes nothing, so that waiting for gateways does not start again.
         if !revoked && !self.is_same_order(&former) {
             if self.level == ContainLevel::Revoke {
@@ -92,6 +103,13 @@ impl OrderContainment {
             context.writes.put(id, Record::Containment(Box::new(order)));
         }
         Ok(Outcome::ContainmentOrdered)
+    }
+
+    /// A retired device that is revoked can no longer be enrolled anew without a release.
+    fn replaces_retirement(&self, context: &ApplyContext<'_>, former: &ContainmentRecord) -> bool {
+        context.index.format_version() >= FORMAT_ROUTES
+            && former.case_id == RETIRED
+            && self.case_id != RETIRED
     }
 
     fn check(&self) -> Result<(), Refusal> {

@@ -9,9 +9,9 @@ use crate::state::context::ApplyContext;
 use crate::state::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::state::names::is_id;
 use crate::state::{
-    Addresses, Consumption, DeviceState, HeldKey, IdentityKey, IdentityRecord, IdentityState,
-    IncarnationRecord, Index, NodeId, NodeRecord, Outcome, Record, RecordId, Refusal, Role,
-    SpkiHash, TokenRecord,
+    Addresses, Consumption, DeviceState, FORMAT_ROUTES, HeldKey, IdentityKey, IdentityRecord,
+    IdentityState, IncarnationRecord, Index, NodeId, NodeRecord, Outcome, Record, RecordId,
+    Refusal, Role, SpkiHash, TokenRecord,
 };
 
 /// A joiner with the hash of its token's secret.
@@ -98,7 +98,9 @@ impl ConsumeJoinToken {
         if let Some(given) = context.index.token_roles(&token_id(&self.secret_sha256)) {
             roles::set(context, &id, given)?;
         }
-        if let Some(makers) = context.index.token_makers(&token_id(&self.secret_sha256)) {
+        if token.role == Role::Operator
+            && let Some(makers) = context.index.token_makers(&token_id(&self.secret_sha256))
+        {
             // With a new invitation, the inviters are replaced.
             let inviters = Record::Inviters(makers.clone());
             context
@@ -280,10 +282,11 @@ impl CreateJoinToken {
         Ok(())
     }
 
-    /// Records who invites an operator: an operator cannot approve requests of their inviter.
+    /// Records who invites: an operator cannot approve requests of their inviter, and the tokens
+    /// of a revoked operator are deleted.
     fn store_makers(&self, context: &mut ApplyContext<'_>, token_id: [u8; 16]) {
         let maker = context.caller.map(|caller| caller.id.clone());
-        if self.role == Role::Operator {
+        if self.role == Role::Operator || context.index.format_version() >= FORMAT_ROUTES {
             let makers = maker.into_iter().chain(context.approver.clone()).collect();
             let id = RecordId::TokenMakers(token_id);
             context.writes.put(id, Record::TokenMakers(makers));

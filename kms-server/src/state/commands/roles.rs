@@ -32,6 +32,14 @@ pub(super) fn set(
     roles: OperatorRoles,
 ) -> Result<(), Refusal> {
     check_administrator_remains(context.index, id, roles)?;
+    if !roles.contains(OperatorRole::Administrator) {
+        // One of them may give the former roles back.
+        for token in context.index.tokens_made_by(id) {
+            context.writes.remove(RecordId::Token(token));
+            context.writes.remove(RecordId::TokenMakers(token));
+            context.writes.remove(RecordId::TokenRoles(token));
+        }
+    }
     context.counters.policy_epoch += 1;
     let id = RecordId::OperatorRoles(id.to_owned());
     context.writes.put(id, Record::OperatorRoles(roles));

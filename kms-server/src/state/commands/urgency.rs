@@ -24,6 +24,7 @@ const URGENT_REQUESTS: &[&str] = &[
     "EnableKeyVersionRequest",
     "ReleaseDeviceRequest",
     "RemoveNodeRequest",
+    "RevokeIdentityRequest",
     "SetOfflineAllowanceRequest",
 ];
 

@@ -81,7 +81,11 @@ async fn with_routes(
     let id = arguments.device.id.as_str();
     let routes = moved_routes(before, arguments)?;
     let is_stored = |route: &Route| before.routes.iter().any(|(stored, _)| stored == route);
-    let (unchanged, changed): (Vec<_>, _) = routes.iter().cloned().partition(is_stored);
+    let (unchanged, changed): (Vec<_>, Vec<_>) = routes.iter().cloned().partition(is_stored);
+    if changed.is_empty() {
+        // The routes are there already, but the device may be assigned to any edge, or another.
+        client.move_device(id, Some(&arguments.gateway)).await?;
+    }
     let change = Change {
         before,
         device: Some(id),
