@@ -21,6 +21,8 @@ const FILES: &[&str] = &[
     "ward/v1/rewraps.proto",
     "ward/v1/audit.proto",
     "ward/v1/routes.proto",
+    "ward/v1/documents.proto",
+    "ward/v1/access.proto",
     "ward/admin/v1/keys.proto",
     "ward/admin/v1/devices.proto",
     "ward/admin/v1/tokens.proto",
@@ -35,6 +37,7 @@ const FILES: &[&str] = &[
     "ward/admin/v1/destructions.proto",
     "ward/admin/v1/routes.proto",
     "ward/admin/v1/identities.proto",
+    "ward/admin/v1/documents.proto",
     "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];

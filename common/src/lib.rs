@@ -8,6 +8,7 @@ pub mod backoff;
 pub mod case_id;
 pub mod crypto_provider;
 pub mod decision;
+pub mod document;
 pub mod error;
 #[cfg(feature = "flow-policy")]
 pub mod flow_policy;

@@ -11,7 +11,7 @@ use crate::tree::File;
 use crate::{Finding, modules};
 
 /// What each of our crates may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 13] = [
+const MAY_KNOW: [(&str, &[&str]); 17] = [
     ("proto", &["common"]),
     ("envelope", &[]),
     ("sys", &[]),
@@ -35,10 +35,24 @@ const MAY_KNOW: [(&str, &[&str]); 13] = [
             "ward-proto",
         ],
     ),
+    ("collector-api", &["common", "sys"]),
+    (
+        "collector",
+        &["collector-api", "common", "kms-client", "sys"],
+    ),
+    (
+        "inventory",
+        &["collector-api", "common", "kms-client", "sys"],
+    ),
+    (
+        "web-console",
+        &["collector-api", "common", "inventory", "kms-client", "sys"],
+    ),
     (
         "gateway-proxy",
         &[
             "archive",
+            "collector-api",
             "common",
             "envelope",
             "kms-client",
@@ -57,16 +71,28 @@ const MAY_KNOW: [(&str, &[&str]); 13] = [
             "kms-server",
             "gateway-proxy",
             "protocols",
+            "collector",
+            "collector-api",
+            "web-console",
+            "inventory",
         ],
     ),
     (
         "cluster-tests",
-        &["archive", "common", "envelope", "kms-client", "sys", "ward"],
+        &[
+            "archive",
+            "common",
+            "envelope",
+            "kms-client",
+            "sys",
+            "ward",
+            "collector-api",
+        ],
     ),
 ];
 
 /// Names that only some files may use, and why.
-const RESERVED: [Reserved; 9] = [
+const RESERVED: [Reserved; 10] = [
     Reserved {
         names: &["ring::aead", "ring::hkdf"],
         homes: &["envelope/"],
@@ -105,8 +131,13 @@ const RESERVED: [Reserved; 9] = [
     },
     Reserved {
         names: &["object_store", "reqwest"],
-        homes: &["archive/src/reader/s3/"],
+        homes: &["archive/src/reader/s3/", "web-console/src/oidc/"],
         why: "stores are read and written through `archive::reader::S3Store`",
+    },
+    Reserved {
+        names: &["rusqlite"],
+        homes: &["collector/src/store/", "collector/tests/"],
+        why: "SQL stays in the collector's store",
     },
     Reserved {
         names: &["libc", "std::os::raw"],

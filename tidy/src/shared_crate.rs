@@ -6,13 +6,14 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 22] = [
+const MODULES: [&str; 23] = [
     "address",
     "archive_read",
     "backoff",
     "case_id",
     "crypto_provider",
     "decision",
+    "document",
     "error",
     "flow_policy",
     "generation",

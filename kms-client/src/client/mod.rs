@@ -4,6 +4,7 @@
 //! until the deadline) and `nodes` (which node first, and the channel to it); `status` reads a
 //! refusal.
 
+mod access;
 mod aliases;
 mod approvals;
 mod archives;
@@ -18,6 +19,7 @@ mod cluster;
 mod crypto;
 mod destructions;
 mod devices;
+mod documents;
 mod gateways;
 mod generation;
 mod identify;

@@ -12,6 +12,7 @@ mod data_key;
 mod decision;
 mod destruction;
 mod device;
+mod document;
 mod gateway_health;
 mod identity;
 mod import;
@@ -56,6 +57,7 @@ pub(crate) use cluster::{cluster_report_from_wire, status_from_wire};
 pub use common::archive_read::{ArchiveRead, Purpose};
 pub use common::case_id::case_label;
 pub use common::decision::{Decision, DecisionOutcome};
+pub use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use common::error::Error;
 use common::identity::NodeId;
 pub use common::operator_role::OperatorRole;
@@ -75,6 +77,7 @@ pub use device::{
     Inventory, Lease, NewDevice, PendingGateway,
 };
 pub(crate) use device::{device_from_wire, inventory_to_wire, level_to_wire, report_from_wire};
+pub use document::{Absence, Absences, CollectorAction, CollectorEndpoint, Document};
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::Id;
 use envelope::secret::SecretKey;

@@ -1,0 +1,188 @@
+//! The client of the collector.
+
+use std::io;
+use std::sync::Arc;
+
+use common::error::Error;
+use common::identity::{Identity, Role};
+use common::reason::Reason;
+use common::tls::{self, ExpectedPeer};
+use hyper_util::rt::TokioIo;
+use prost::Message;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Request, Status};
+use tonic_prost::ProstCodec;
+
+use crate::limits::{CALL_MAX, CONNECT_MAX, MESSAGE_BYTES_MAX, PING_INTERVAL};
+use crate::status::to_error;
+use crate::v1;
+
+/// A client of the collector. Cheap to clone; clones share the connection.
+///
+/// It connects on its first call, and again when the connection is gone. A call is made once: it
+/// fails with `UNAVAILABLE` when the collector does not answer, and with `DENIED` when the
+/// cluster's policies do not permit it.
+#[derive(Clone)]
+pub struct CollectorClient {
+    address: Arc<str>,
+    channel: Channel,
+}
+
+impl CollectorClient {
+    /// A client of the application `app_id` at `address`; no other identity is accepted there.
+    /// `identity` is asked at each connect, so that a renewed certificate is used. Needs a tokio
+    /// runtime.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` when `address` is not `HOST:PORT`.
+    pub fn new(
+        address: &str,
+        app_id: &str,
+        identity: impl Fn() -> Arc<Identity> + Send + 'static,
+    ) -> Result<Self, Error> {
+        // `http`, so that gRPC does no TLS of its own: the connector does it.
+        let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| {
+            let message = format!("{address:?} is not an address; write HOST:PORT");
+            Error::new(Reason::InvalidArgument, message).with_source(error)
+        })?;
+        let (address, app_id) = (Arc::<str>::from(address), Arc::<str>::from(app_id));
+        let target = Arc::clone(&address);
+        let connector = tower::service_fn(move |_| {
+            connect(Arc::clone(&target), Arc::clone(&app_id), identity())
+        });
+        let channel = endpoint
+            .http2_keep_alive_interval(PING_INTERVAL)
+            .keep_alive_timeout(PING_INTERVAL)
+            .connect_timeout(CONNECT_MAX)
+            .connect_with_connector_lazy(connector);
+        Ok(Self { address, channel })
+    }
+
+    /// The collector's address.
+    #[must_use]
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// Sends records of this gateway's event log; they are stored when it returns.
+    pub async fn report(&self, request: v1::ReportRequest) -> Result<v1::ReportResponse, Error> {
+        self.call("/ward.collector.v1.ReportService/Report", request)
+            .await
+    }
+
+    /// Lists what was observed of each device.
+    pub async fn list_observed_devices(
+        &self,
+        request: v1::ListObservedDevicesRequest,
+    ) -> Result<v1::ListObservedDevicesResponse, Error> {
+        self.call(
+            "/ward.collector.v1.QueryService/ListObservedDevices",
+            request,
+        )
+        .await
+    }
+
+    /// Returns what was observed of one device.
+    pub async fn describe_observed_device(
+        &self,
+        request: v1::DescribeObservedDeviceRequest,
+    ) -> Result<v1::DescribeObservedDeviceResponse, Error> {
+        self.call(
+            "/ward.collector.v1.QueryService/DescribeObservedDevice",
+            request,
+        )
+        .await
+    }
+
+    /// Lists events, the newest first.
+    pub async fn list_events(
+        &self,
+        request: v1::ListEventsRequest,
+    ) -> Result<v1::ListEventsResponse, Error> {
+        self.call("/ward.collector.v1.QueryService/ListEvents", request)
+            .await
+    }
+
+    /// Returns the counters of a device's conversations.
+    pub async fn get_traffic(
+        &self,
+        request: v1::GetTrafficRequest,
+    ) -> Result<v1::GetTrafficResponse, Error> {
+        self.call("/ward.collector.v1.QueryService/GetTraffic", request)
+            .await
+    }
+
+    /// Describes the store and the gateways that report.
+    pub async fn get_collector_status(
+        &self,
+        request: v1::GetCollectorStatusRequest,
+    ) -> Result<v1::GetCollectorStatusResponse, Error> {
+        self.call(
+            "/ward.collector.v1.QueryService/GetCollectorStatus",
+            request,
+        )
+        .await
+    }
+
+    /// Sends a file of nftables, nmap or Zeek.
+    pub async fn import_sightings(
+        &self,
+        request: v1::ImportSightingsRequest,
+    ) -> Result<v1::ImportSightingsResponse, Error> {
+        self.call(
+            "/ward.collector.v1.DiscoveryService/ImportSightings",
+            request,
+        )
+        .await
+    }
+
+    /// Lists the hosts that were seen outside of Ward's routes.
+    pub async fn list_hosts(
+        &self,
+        request: v1::ListHostsRequest,
+    ) -> Result<v1::ListHostsResponse, Error> {
+        self.call("/ward.collector.v1.DiscoveryService/ListHosts", request)
+            .await
+    }
+
+    async fn call<Q, A>(&self, path: &'static str, request: Q) -> Result<A, Error>
+    where
+        Q: Message + 'static,
+        A: Message + Default + 'static,
+    {
+        let mut grpc = Grpc::new(self.channel.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        let answer = timeout(CALL_MAX, async {
+            let ready = grpc.ready().await;
+            ready.map_err(|error| Status::from_error(error.into()))?;
+            let path = PathAndQuery::from_static(path);
+            grpc.unary(Request::new(request), path, ProstCodec::default())
+                .await
+        });
+        let answer = answer
+            .await
+            .unwrap_or_else(|_| Err(Status::deadline_exceeded("timed out")));
+        answer
+            .map(tonic::Response::into_inner)
+            .map_err(|status| to_error(&status, &self.address))
+    }
+}
+
+async fn connect(
+    address: Arc<str>,
+    app_id: Arc<str>,
+    identity: Arc<Identity>,
+) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
+    let expected = ExpectedPeer::of(identity.id().trust_domain(), &[Role::App]).with_id(&app_id);
+    let config = tls::client_config(&identity, expected, tls::ALPN_H2).map_err(io::Error::other)?;
+    let tcp = sys::connect::tcp(&address).await?;
+    tcp.set_nodelay(true)?;
+    let stream = TlsConnector::from(Arc::new(config)).connect(tls::server_name(), tcp);
+    stream.await.map(TokioIo::new)
+}

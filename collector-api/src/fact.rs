@@ -1,0 +1,34 @@
+//! The names of facts.
+
+/// The IP address that a device's connection came from.
+pub const ADDRESS: &str = "address";
+/// The MAC address of that IP address, if it is on a network of the edge gateway.
+pub const MAC: &str = "mac";
+/// The first component of MSH-3.
+pub const HL7_APPLICATION: &str = "hl7.application";
+/// The second component of MSH-3, if the third is `EUI-64`; 16 upper-case hex digits.
+pub const HL7_EUI64: &str = "hl7.eui64";
+/// The first component of MSH-4.
+pub const HL7_FACILITY: &str = "hl7.facility";
+/// The first component of MSH-12.
+pub const HL7_VERSION: &str = "hl7.version";
+/// The first component of SFT-1.
+pub const HL7_SOFTWARE_VENDOR: &str = "hl7.software_vendor";
+/// SFT-2.
+pub const HL7_SOFTWARE_VERSION: &str = "hl7.software_version";
+/// SFT-3.
+pub const HL7_SOFTWARE_PRODUCT: &str = "hl7.software_product";
+/// Its own AE title: the calling one of a request, the called one of an acceptance.
+pub const DICOM_AE_TITLE: &str = "dicom.ae_title";
+/// The AE title that it calls.
+pub const DICOM_CALLED_AE_TITLE: &str = "dicom.called_ae_title";
+/// The implementation class UID of its association.
+pub const DICOM_IMPLEMENTATION_UID: &str = "dicom.implementation_uid";
+/// The implementation version name of its association.
+pub const DICOM_IMPLEMENTATION_VERSION: &str = "dicom.implementation_version";
+/// The first component of the sender in an ASTM header record.
+pub const ASTM_SENDER: &str = "astm.sender";
+/// The other components of that field, often a version and a serial number.
+pub const ASTM_SENDER_DETAIL: &str = "astm.sender_detail";
+/// The protocol version of an MQTT CONNECT: `3.1`, `3.1.1` or `5`.
+pub const MQTT_VERSION: &str = "mqtt.version";

@@ -1,0 +1,23 @@
+//! The gRPC contract of the collector, its client, and the names that reports use.
+//!
+//! Gateways report through [`CollectorClient`]; the tool and the console query through it.
+
+mod client;
+pub mod fact;
+pub mod limits;
+pub mod refusal;
+mod status;
+
+pub use client::CollectorClient;
+pub use status::to_status;
+
+/// Version 1 of the contract.
+#[allow(
+    missing_docs,
+    clippy::all,
+    clippy::restriction,
+    reason = "generated; the documentation stands in the .proto files"
+)]
+pub mod v1 {
+    tonic::include_proto!("ward.collector.v1");
+}

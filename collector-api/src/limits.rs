@@ -1,0 +1,24 @@
+//! Limits that callers and the collector share.
+
+use std::time::Duration;
+
+/// The records of one report, together.
+pub const REPORT_BYTES_MAX: usize = 1 << 20;
+
+/// Any request or response.
+pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
+
+/// One file of another tool, or one part of it.
+pub const IMPORT_BYTES_MAX: usize = 60 << 20;
+
+/// A fact's value, and other texts in records.
+pub const TEXT_BYTES_MAX: usize = 256;
+
+/// Connecting, with the TLS handshake.
+pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(3);
+
+/// One call, with connecting.
+pub(crate) const CALL_MAX: Duration = Duration::from_secs(60);
+
+/// While a call waits: the time between pings, and for the answer to one.
+pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(5);

@@ -1,0 +1,1 @@
+//! The collector: stores what gateways report, and answers queries.

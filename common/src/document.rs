@@ -1,0 +1,72 @@
+//! Kinds and limits of the cluster's documents.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::error::Error;
+use crate::reason::Reason;
+
+/// What a document is about. Policies see it as `context.kind`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum DocumentKind {
+    /// What all devices with one fingerprint are; named by the fingerprint.
+    Class,
+    /// What is declared of a device beyond its inventory; named by the device id.
+    Device,
+    /// When a device is expected to be silent; named by the device id.
+    Absence,
+    /// Which columns of a CSV file are which fields.
+    Mapping,
+    /// A signed difference report.
+    Report,
+    /// Where the collector is.
+    Collector,
+}
+
+impl DocumentKind {
+    /// Every kind.
+    pub const ALL: &[Self] = &[
+        Self::Class,
+        Self::Device,
+        Self::Absence,
+        Self::Mapping,
+        Self::Report,
+        Self::Collector,
+    ];
+
+    /// Its name in requests and policies.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Class => "class",
+            Self::Device => "device",
+            Self::Absence => "absence",
+            Self::Mapping => "mapping",
+            Self::Report => "report",
+            Self::Collector => "collector",
+        }
+    }
+}
+
+impl fmt::Display for DocumentKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for DocumentKind {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let found = Self::ALL.iter().copied().find(|it| it.as_str() == text);
+        found.ok_or_else(|| {
+            let names: Vec<_> = Self::ALL.iter().map(|kind| kind.as_str()).collect();
+            let message = format!("unknown kind of document; use one of {}", names.join(", "));
+            Error::new(Reason::InvalidArgument, message)
+        })
+    }
+}
+
+/// The body of a document.
+pub const DOCUMENT_BYTES_MAX: usize = 48 << 10;

@@ -1,0 +1,1 @@
+//! What people declared of devices, beside what was observed.

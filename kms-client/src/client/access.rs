@@ -1,0 +1,53 @@
+//! Decisions of the cluster for the collector and the console.
+
+use common::error::Error;
+use rustls_pki_types::CertificateDer;
+use ward_proto::v1;
+
+use super::Client;
+use crate::model::CollectorAction;
+
+impl Client {
+    /// Succeeds if the holder of `certificate` may do this. The caller has verified the certificate
+    /// in a TLS handshake, and needs `ReviewAccess`.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` when the policies forbid it, or the identity was revoked or replaced.
+    pub async fn review_access(
+        &self,
+        certificate: &CertificateDer<'_>,
+        action: CollectorAction,
+    ) -> Result<(), Error> {
+        let request = v1::ReviewAccessRequest {
+            certificate: certificate.to_vec().into(),
+            action: action.as_str().to_owned(),
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Writes an audit record that this identity shows one device, or all, to the person who
+    /// logged in as `subject`.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without `ReadObservations`; `INVALID_ARGUMENT` for an empty subject or one over 255
+    /// bytes.
+    pub async fn record_view(&self, subject: &str, device_id: Option<&str>) -> Result<(), Error> {
+        let request = v1::RecordViewRequest {
+            subject: subject.to_owned(),
+            device_id: device_id.unwrap_or_default().to_owned(),
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// Lists the policies that may permit this identity to change or decrypt something: none if it
+    /// may only read. Conditions of the hospital's policies count as met.
+    ///
+    /// # Errors
+    ///
+    /// Only those of every verb: no node answered before the deadline.
+    pub async fn own_privileges(&self) -> Result<Vec<String>, Error> {
+        Ok(self.call(v1::ListOwnPrivilegesRequest {}).await?.policies)
+    }
+}

@@ -1,0 +1,114 @@
+//! Documents: list, read, write, delete.
+
+use common::document::DocumentKind;
+use common::error::Error;
+use ward_proto::admin::v1 as admin;
+use ward_proto::v1;
+
+use super::Client;
+use crate::model::{CollectorEndpoint, Document};
+
+impl Client {
+    /// Lists the documents of a kind, by name.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without `ReadDocuments` for this kind.
+    pub async fn list_documents(&self, kind: DocumentKind) -> Result<Vec<Document>, Error> {
+        self.documents(kind, "").await
+    }
+
+    /// Returns one document, or `None` if there is none of this name.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_documents`].
+    pub async fn document(
+        &self,
+        kind: DocumentKind,
+        name: &str,
+    ) -> Result<Option<Document>, Error> {
+        let found = self.documents(kind, name).await?;
+        Ok(found.into_iter().find(|document| document.name == name))
+    }
+
+    /// Returns where the collector is, or `None` if none is registered.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_documents`].
+    pub async fn collector_endpoint(&self) -> Result<Option<CollectorEndpoint>, Error> {
+        let found = self.document(DocumentKind::Collector, CollectorEndpoint::NAME);
+        found.await?.map(|document| document.json()).transpose()
+    }
+
+    /// Writes a document in place of the one with this `revision`, which is 0 if there is none.
+    /// Returns the new revision. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `CONFLICT` when it has another revision; `INVALID_ARGUMENT` for a name that is not 1 to 64
+    /// of `a-z 0-9 - . _`, and for a body over 48 KiB.
+    pub async fn put_document(
+        &self,
+        kind: DocumentKind,
+        name: &str,
+        body: &[u8],
+        revision: u64,
+    ) -> Result<u64, Error> {
+        let request = admin::PutDocumentRequest {
+            kind: kind.to_string(),
+            name: name.to_owned(),
+            body: body.to_vec().into(),
+            revision,
+            write: None,
+        };
+        Ok(self.call(request).await?.revision)
+    }
+
+    /// Deletes the document that has this `revision`. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `CONFLICT` when it has another revision, or is gone.
+    pub async fn delete_document(
+        &self,
+        kind: DocumentKind,
+        name: &str,
+        revision: u64,
+    ) -> Result<(), Error> {
+        let request = admin::DeleteDocumentRequest {
+            kind: kind.to_string(),
+            name: name.to_owned(),
+            revision,
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+
+    async fn documents(&self, kind: DocumentKind, name: &str) -> Result<Vec<Document>, Error> {
+        let mut documents = Vec::new();
+        let mut page_token = String::new();
+        loop {
+            let page = self.call(v1::ListDocumentsRequest {
+                kind: kind.to_string(),
+                name: name.to_owned(),
+                page_token,
+                read: None,
+            });
+            let page = page.await?;
+            documents.extend(page.documents.into_iter().map(|document| Document {
+                kind,
+                name: document.name,
+                body: document.body.into(),
+                revision: document.revision,
+                written_ms: document.written_ms,
+                author: document.author,
+            }));
+            if page.next_page_token.is_empty() {
+                return Ok(documents);
+            }
+            page_token = page.next_page_token;
+        }
+    }
+}
