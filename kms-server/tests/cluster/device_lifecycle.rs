@@ -74,3 +74,32 @@ async fn a_clinical_engineer_retires_and_enrols_anew_but_ends_no_containment() {
     );
     site.cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retired_device_that_is_revoked_needs_a_release_to_be_enrolled_anew() {
+    let site = Site::new().await;
+    let engineer = person(&site.cluster, "eve", OperatorRole::ClinicalEngineer).await;
+    engineer.retire_device("mon-1").await.unwrap();
+    let revoked = site.admin.revoke_device("mon-1", Some("4711")).await;
+    assert!(!revoked.unwrap().device.is_retired());
+    let again = NewDevice {
+        id: "mon-1".into(),
+        ..NewDevice::default()
+    };
+    let enrolled = engineer.reenroll_device(&again).await;
+    assert_eq!(reason(enrolled), Some(Reason::Denied));
+    site.admin.reenroll_device(&again).await.unwrap();
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_device_that_must_not_be_revoked_is_not_retired() {
+    let site = Site::new().await;
+    let text = r#"@id("never")
+forbid (principal, action == Ward::Action::"RevokeDevice", resource == Ward::Device::"mon-1");"#;
+    site.admin.put_policy("never", text).await.unwrap();
+    let retired = site.admin.retire_device("mon-1").await;
+    assert_eq!(reason(retired), Some(Reason::Denied));
+    assert_eq!(devices_at(&site.edges[0]).await.len(), 1);
+    site.cluster.stop().await;
+}

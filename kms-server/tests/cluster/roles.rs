@@ -113,3 +113,24 @@ async fn a_revoked_identity_and_its_tokens_are_refused_until_it_is_invited_again
     assert_eq!(reason(portal.cluster_status().await), Some(Reason::Denied));
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tokens_of_a_demoted_administrator_are_refused_whatever_they_invite() {
+    let cluster = Cluster::of_one().await;
+    let ada = person(&cluster, "ada", Administrator).await;
+    let mut tokens = Vec::new();
+    for role in [Role::Operator, Role::App, Role::Gateway] {
+        let created = ada.create_join_token(role, Some("late"), TTL).await;
+        tokens.push(created.unwrap().token);
+    }
+    let admin = cluster.operator();
+    let other = admin.create_join_token(Role::App, Some("kept"), TTL).await;
+    admin.set_operator_roles("ada", &[Viewer]).await.unwrap();
+    for token in tokens {
+        let joined = cluster.join_with(&token, "late").await;
+        assert_eq!(reason(joined), Some(Reason::TokenInvalid));
+    }
+    let kept = cluster.join_with(&other.unwrap().token, "kept").await;
+    assert_eq!(reason(kept), None);
+    cluster.stop().await;
+}
