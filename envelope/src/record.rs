@@ -50,10 +50,12 @@ pub enum RecordPurpose {
     SealKey = 10,
     /// The key of one backup file, sealed under the root.
     BackupKey = 11,
+    /// A document of the cluster.
+    Document = 12,
 }
 
 impl RecordPurpose {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 12] = [
         Self::RootWrap,
         Self::KeyRing,
         Self::KeyVersion,
@@ -65,6 +67,7 @@ impl RecordPurpose {
         Self::EraseKey,
         Self::SealKey,
         Self::BackupKey,
+        Self::Document,
     ];
 }
 

@@ -67,7 +67,11 @@ fn put_value(
             true
         }
         Value::String(text) => put(all, path, &visible(text)),
-        Value::Bytes(bytes) => put(all, path, &hex::encode(bytes)),
+        Value::Bytes(bytes) => match str::from_utf8(bytes) {
+            // That of a document, which people wrote.
+            Ok(text) if path == "body" => put(all, "body (text)", &visible(text)),
+            Ok(_) | Err(_) => put(all, path, &hex::encode(bytes)),
+        },
         Value::EnumNumber(number) => {
             let value = named.and_then(|kind| kind.get_value(*number));
             let name = value.as_ref().map(|value| value.name().to_owned());

@@ -4,6 +4,7 @@
 //! takes a [`request::RequestContext`] and the decoded message. It fails with an
 //! [`error::ApiError`], which `wire_error` turns into a gRPC status.
 
+mod access;
 pub(crate) mod approval_draft;
 mod approvals;
 pub(crate) mod audit;
@@ -15,6 +16,7 @@ mod convert;
 mod crypto;
 pub(crate) mod destructions;
 mod devices;
+mod documents;
 pub(crate) mod error;
 pub(crate) mod execute_forwarded;
 pub(crate) mod forward;

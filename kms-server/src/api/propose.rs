@@ -301,6 +301,7 @@ fn changed_key(outcome: &Outcome) -> Option<KeyId> {
         | Outcome::DeviceMoved
         | Outcome::Stored
         | Outcome::RoutesChanged { .. }
+        | Outcome::DocumentWritten { .. }
         | Outcome::FormatRaised => None,
     }
 }

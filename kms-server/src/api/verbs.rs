@@ -16,8 +16,8 @@ use crate::api::approval_draft::ApprovableRequest;
 use crate::api::context::Api;
 use crate::api::request::RequestContext;
 use crate::api::{
-    approvals, audit, backups, cluster, crypto, destructions, devices, gateways, identities, keys,
-    policies, quotas, rewraps, routes, seals,
+    access, approvals, audit, backups, cluster, crypto, destructions, devices, documents, gateways,
+    identities, keys, policies, quotas, rewraps, routes, seals,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -199,6 +199,16 @@ services! {
             Read = routes::follow::table;
         report_routes(ReportRoutesRequest) -> ReportRoutesResponse: Read = routes::follow::report;
     }
+    v1::document_service_server::{DocumentService, DocumentServiceServer},
+    Unsealed, REQUEST_BYTES_MAX {
+        list_documents(ListDocumentsRequest) -> ListDocumentsResponse: Read = documents::list;
+    }
+    v1::access_service_server::{AccessService, AccessServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        review_access(ReviewAccessRequest) -> ReviewAccessResponse: Read = access::review;
+        record_view(RecordViewRequest) -> RecordViewResponse: Read = access::record_view;
+        list_own_privileges(ListOwnPrivilegesRequest) -> ListOwnPrivilegesResponse:
+            Read = access::own_privileges;
+    }
     v1::audit_service_server::{AuditService, AuditServiceServer}, Unsealed, REQUEST_BYTES_MAX {
         list_audit_files(ListAuditFilesRequest) -> ListAuditFilesResponse: Read = audit::list;
         read_audit_file(ReadAuditFileRequest) -> ReadAuditFileResponse: Read = audit::read;
@@ -275,6 +285,11 @@ services! {
         change_routes(ChangeRoutesRequest) -> ChangeRoutesResponse: Write = routes::change::change;
         check_routes(CheckRoutesRequest) -> CheckRoutesResponse: Read = routes::change::check;
         list_routes(ListRoutesRequest) -> ListRoutesResponse: Read = routes::list::list;
+    }
+    admin::document_admin_service_server::{DocumentAdminService, DocumentAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        put_document(PutDocumentRequest) -> PutDocumentResponse: Write = documents::put;
+        delete_document(DeleteDocumentRequest) -> DeleteDocumentResponse: Write = documents::delete;
     }
     admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
@@ -491,7 +506,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 98);
+        assert_eq!(paths.len(), 104);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

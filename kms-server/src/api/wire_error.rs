@@ -110,6 +110,7 @@ impl From<Refusal> for ApiError {
             | Refusal::LastAdministrator
             | Refusal::RoutedElsewhere
             | Refusal::IdentityUnknown
+            | Refusal::DocumentsFull
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit => Reason::Denied,

@@ -155,6 +155,7 @@ pub(super) fn call(record: &AuditRecord, head: &mut ChainHead) -> Vec<u8> {
         reason: record.reason.as_deref().map(cut),
         order: record.order.as_deref().map(cut),
         read: record.read.as_deref(),
+        subject: record.subject.as_deref().map(cut),
         policies: record
             .policies
             .iter()
@@ -267,6 +268,8 @@ struct CallLine<'a> {
     order: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     read: Option<&'a ArchiveRead>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subject: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     policies: Vec<Cow<'a, str>>,
     applied_index: u64,

@@ -41,6 +41,8 @@ pub struct AuditRecord {
     pub order: Option<String>,
     /// What the reader of an archive declared; its texts are bounded.
     pub read: Option<Box<ArchiveRead>>,
+    /// The subject of the login for which a console made the call.
+    pub subject: Option<String>,
     /// The policies that decided.
     pub policies: Vec<String>,
     /// The node's applied index when it was decided.
@@ -114,6 +116,7 @@ impl AuditRecord {
             reason: None,
             order: None,
             read: None,
+            subject: None,
             policies: Vec::new(),
             applied_index: 0,
             text: None,

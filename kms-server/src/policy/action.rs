@@ -234,6 +234,18 @@ actions! {
     ReadArchive, Read;
     /// Opens it in order to send the objects again.
     ReplayArchive, Read;
+    /// Lists the documents of a kind.
+    ReadDocuments, Other;
+    /// Writes or deletes a document.
+    PutDocument, Change;
+    /// Asks whether another identity may use the collector.
+    ReviewAccess, Other;
+    /// Sends the collector a gateway's events.
+    ReportEvents, Other;
+    /// Queries the collector.
+    ReadObservations, Other;
+    /// Sends the collector what another tool has seen.
+    ImportObservations, Other;
 }
 
 impl Action {
@@ -254,6 +266,12 @@ impl Action {
     #[must_use]
     pub fn is_archive_read(self) -> bool {
         self.kind() == Kind::Read
+    }
+
+    /// Whether policies see the kind of a document.
+    #[must_use]
+    pub fn has_document_kind(self) -> bool {
+        matches!(self, Self::ReadDocuments | Self::PutDocument)
     }
 
     /// Whether a policy may make it wait for a second operator.

@@ -96,6 +96,10 @@ impl Fingerprint {
                 part(b"invite");
                 part(role.as_bytes());
             }
+            RequestAttributes::Document { kind } => {
+                part(b"document");
+                part(kind.as_bytes());
+            }
             RequestAttributes::Read {
                 purpose,
                 reason,

@@ -1,4 +1,4 @@
-//! Translates a [`Request`] for Cedar. Only the engine calls it.
+//! Translates a [`Request`] for Cedar.
 
 use std::collections::{HashMap, HashSet};
 use std::str::FromStr;
@@ -52,12 +52,17 @@ fn principal_entity(principal: &Principal) -> Result<Entity, DenialReason> {
     if let PrincipalKind::Gateway(Some(role)) = principal.kind {
         attributes.insert("role".into(), Expression::new_string(role.name().into()));
     }
-    let mut groups = HashSet::new();
+    let (uid, groups) = principal_and_groups(principal);
+    Entity::new(uid, attributes, groups.into_iter().collect()).map_err(|_| DenialReason::Evaluation)
+}
+
+/// A principal as policies name it, and the roles that it is in.
+pub(super) fn principal_and_groups(principal: &Principal) -> (EntityUid, Vec<EntityUid>) {
+    let mut groups = Vec::new();
     if let PrincipalKind::Operator(roles) = principal.kind {
         groups.extend(roles.iter().map(|role| uid(&TYPES.role, role.as_str())));
     }
-    let uid = uid(principal_type(principal.kind), &principal.id);
-    Entity::new(uid, attributes, groups).map_err(|_| DenialReason::Evaluation)
+    (uid(principal_type(principal.kind), &principal.id), groups)
 }
 
 fn resource_entities(
@@ -122,6 +127,9 @@ fn context(
         RequestAttributes::None => Vec::new(),
         RequestAttributes::Invite { role } => {
             vec![("role".to_owned(), Expression::new_string((*role).into()))]
+        }
+        RequestAttributes::Document { kind } => {
+            vec![("kind".to_owned(), Expression::new_string((*kind).into()))]
         }
         RequestAttributes::Read {
             purpose,

@@ -16,6 +16,7 @@ mod file;
 mod flows;
 mod format;
 mod names;
+mod privileges;
 mod relevance;
 mod request;
 pub(crate) mod schema;

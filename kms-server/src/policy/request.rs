@@ -150,6 +150,11 @@ pub enum RequestAttributes<'a> {
         /// The role of the identity invited.
         role: &'a str,
     },
+    /// A read or write of documents.
+    Document {
+        /// Their kind.
+        kind: &'a str,
+    },
     /// A reading of an archive.
     Read {
         /// What for, or empty.
@@ -174,7 +179,7 @@ impl RequestAttributes<'_> {
     pub fn count(&self) -> u32 {
         match self {
             Self::Use { count, .. } => *count,
-            Self::None | Self::Invite { .. } | Self::Read { .. } => 1,
+            Self::None | Self::Invite { .. } | Self::Document { .. } | Self::Read { .. } => 1,
         }
     }
 }

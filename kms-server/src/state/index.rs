@@ -5,6 +5,7 @@
 pub(crate) mod archives;
 mod backups;
 mod destructions;
+mod documents;
 pub(crate) mod incarnations;
 mod key_ring;
 pub(crate) mod keys;

@@ -4,6 +4,12 @@
 /// sled keeps inline.
 pub(crate) const SEALED_BYTES_MAX: usize = 48 * 1024;
 
+/// The same of a document: its body and the record's header.
+pub(crate) const SEALED_DOCUMENT_BYTES_MAX: usize = common::document::DOCUMENT_BYTES_MAX + 512;
+
+/// All documents together; each node has them in memory.
+pub(crate) const DOCUMENTS_BYTES_MAX: u64 = 256 << 20;
+
 /// The longest `host:port`.
 pub(crate) const ADDRESS_BYTES_MAX: usize = 262;
 

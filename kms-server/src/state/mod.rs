@@ -39,6 +39,7 @@ pub use records::containment::{
 pub use records::destructions::{
     DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, Deletion, DestructionRecord,
 };
+pub use records::documents::{DocumentKey, DocumentRecord};
 pub use records::id::{Addresses, GatewayRole, NodeId, Role};
 pub use records::idempotency::{IdempotencyRecord, RETENTION_MS as IDEMPOTENCY_RETENTION_MS};
 pub use records::identities::{
@@ -69,7 +70,7 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 8;
+const NEWEST: u32 = 9;
 /// The version that brought seals, backups and destruction.
 pub(crate) const FORMAT_BACKUPS: u32 = 7;
 

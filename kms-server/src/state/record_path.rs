@@ -5,7 +5,7 @@
 use envelope::id::{KeyId, KeyVersion};
 use envelope::record::{self, RecordHeader, RecordPurpose};
 
-use crate::state::{ApprovalId, ImportId, KeyType, KeyUsage};
+use crate::state::{ApprovalId, DocumentKey, ImportId, KeyType, KeyUsage};
 
 /// The place of one record in the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +64,12 @@ impl RecordPath {
             key_id,
             ..Self::named(RecordPurpose::DeviceMetadata, "devices", id)
         }
+    }
+
+    /// The body of a document.
+    #[must_use]
+    pub fn document(key: &DocumentKey) -> Self {
+        Self::named(RecordPurpose::Document, "documents", &key.to_string())
     }
 
     /// The private half of the key pair of one import.

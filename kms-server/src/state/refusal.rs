@@ -191,4 +191,7 @@ pub enum Refusal {
     /// No such operator or application.
     #[error("no such identity; `ward identity list` shows them")]
     IdentityUnknown,
+    /// The documents would be too large together.
+    #[error("the cluster's documents have 256 MiB; delete some first")]
+    DocumentsFull,
 }

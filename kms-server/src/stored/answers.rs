@@ -87,6 +87,7 @@ fn later_outcomes() -> Vec<Outcome> {
             revision: 1,
             enrolled: 2,
         },
+        Outcome::DocumentWritten { revision: 1 },
     ]
 }
 
@@ -150,6 +151,7 @@ fn refusals_keep_their_bytes() {
         Refusal::LastAdministrator,
         Refusal::RoutedElsewhere,
         Refusal::IdentityUnknown,
+        Refusal::DocumentsFull,
     ];
     check("Refusal", &refusals);
 }

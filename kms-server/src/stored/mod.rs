@@ -10,6 +10,7 @@
 
 mod answers;
 mod commands;
+mod documents;
 mod forwarded;
 mod raft;
 mod records;

@@ -61,10 +61,12 @@ fn record_ids_keep_their_bytes() {
         RecordId::Incarnation(Role::Gateway, text("edge")),
         RecordId::HeldKeys(text("mon-1")),
     ];
-    check(
-        "RecordId",
-        &[&ids[..], &super::recovery::ids(), &super::routes::ids()].concat(),
-    );
+    let later = [
+        super::recovery::ids(),
+        super::routes::ids(),
+        super::documents::ids(),
+    ];
+    check("RecordId", &[&ids[..], &later.concat()].concat());
 }
 
 // What only fields have: one value of each.
@@ -97,6 +99,7 @@ fn records_keep_their_bytes() {
     records.extend(archives());
     records.extend(super::recovery::records());
     records.extend(super::routes::records());
+    records.extend(super::documents::records());
     check("Record", &records);
 }
 

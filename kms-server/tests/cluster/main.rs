@@ -4,6 +4,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
+mod access;
 mod alias_rights;
 mod aliases;
 mod anchors;
@@ -16,6 +17,7 @@ mod containment;
 mod containment_waits;
 mod destruction;
 mod device_lifecycle;
+mod documents;
 mod flow_policies;
 mod harness;
 mod health;

@@ -151,6 +151,9 @@ impl ExplainedRequest {
                 count: self.count,
             },
             None if self.action.is_archive_read() => RequestAttributes::UNDECLARED_READ,
+            None if self.action.has_document_kind() => RequestAttributes::Document {
+                kind: self.context.get("kind").unwrap_or_default(),
+            },
             None => RequestAttributes::None,
         };
         Request {

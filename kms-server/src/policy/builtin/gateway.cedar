@@ -96,3 +96,13 @@ permit (
   action == Ward::Action::"FollowRoutes",
   resource
 ) when { principal has role };
+
+@id("ward:gateway-reports-observations")
+permit (
+  principal is Ward::Gateway,
+  action in [
+    Ward::Action::"ReportEvents",
+    Ward::Action::"ImportObservations"
+  ],
+  resource
+);

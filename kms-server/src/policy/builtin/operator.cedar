@@ -307,3 +307,15 @@ permit (
   action == Ward::Action::"ReplayArchive",
   resource
 );
+
+@id("ward:operator-maintains-the-inventory")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"ReadDocuments",
+    Ward::Action::"PutDocument",
+    Ward::Action::"ReadObservations",
+    Ward::Action::"ImportObservations"
+  ],
+  resource
+);

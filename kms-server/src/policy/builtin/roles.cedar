@@ -13,6 +13,8 @@ permit (
     Ward::Action::"ListDevices",
     Ward::Action::"DescribeContainment",
     Ward::Action::"ReadRoutes",
+    Ward::Action::"ReadDocuments",
+    Ward::Action::"ReadObservations",
     Ward::Action::"ReadCensus"
   ],
   resource
@@ -29,10 +31,18 @@ permit (
     Ward::Action::"PutRoutes",
     Ward::Action::"PutServices",
     Ward::Action::"RedirectService",
+    Ward::Action::"ImportObservations",
     Ward::Action::"ReadApprovals"
   ],
   resource
 );
+
+@id("ward:clinical-engineer-writes-documents")
+permit (
+  principal in Ward::Role::"clinical-engineer",
+  action == Ward::Action::"PutDocument",
+  resource
+) when { ["class", "device", "absence", "mapping", "report"].contains(context.kind) };
 
 @id("ward:clinical-engineer-reads-archives")
 permit (
@@ -59,6 +69,7 @@ permit (
     Ward::Action::"CancelDestruction",
     Ward::Action::"SealCluster",
     Ward::Action::"EndPlain",
+    Ward::Action::"ImportObservations",
     Ward::Action::"ApproveRequest",
     Ward::Action::"RejectRequest"
   ],

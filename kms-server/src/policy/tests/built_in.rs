@@ -51,6 +51,8 @@ fn an_operator_has_the_permissions_of_operators() {
                     | Action::AnchorArchive
                     | Action::RewrapDataKeys
                     | Action::FollowRoutes
+                    | Action::ReportEvents
+                    | Action::ReviewAccess
                     // Not alone.
                     | Action::RedirectService
                     | Action::OrderPlain
@@ -78,6 +80,8 @@ fn a_core_gateway_seals_device_traffic_and_never_opens_it() {
             Action::AcknowledgeContainment,
             Action::ReportOrders,
             Action::FollowRoutes,
+            Action::ReportEvents,
+            Action::ImportObservations,
             Action::ReportArchive,
             Action::AnchorArchive,
             Action::RewrapDataKeys,
@@ -104,6 +108,8 @@ fn an_edge_gateway_speaks_for_its_devices_and_uses_no_key() {
             Action::AcknowledgeContainment,
             Action::ReportOrders,
             Action::FollowRoutes,
+            Action::ReportEvents,
+            Action::ImportObservations,
         ],
     );
     let issue = |gateway: &Principal, device| {

@@ -78,6 +78,8 @@ fn authorize(
         }
     } else if action.is_archive_read() {
         RequestAttributes::UNDECLARED_READ
+    } else if action.has_document_kind() {
+        RequestAttributes::Document { kind: "class" }
     } else if action == Action::CreateJoinToken {
         RequestAttributes::Invite { role: "app" }
     } else {

@@ -5,17 +5,18 @@ use common::operator_role::OperatorRole;
 use super::*;
 
 const EVERY_ROLE: &str = "RenewCertificate GetClusterStatus Watch ReadArchive DescribeKey ListKeys \
-    ListAliases GetPublicKey DescribeDevice ListDevices DescribeContainment ReadRoutes ReadCensus";
+    ListAliases GetPublicKey DescribeDevice ListDevices DescribeContainment ReadRoutes ReadCensus \
+    ReadDocuments ReadObservations";
 
 const RECORDS: &str = "ReadAudit ReadPolicies ReadIdentities ReadApprovals ReadQuotas ReadSeals \
     ReadBackups ReadDestructions";
 
 const DEVICES: &str = "EnrollDevice UpdateDevice RetireDevice SetOfflineAllowance PutRoutes \
-    PutServices ReadApprovals UnwrapDataKey ReplayArchive";
+    PutServices ReadApprovals UnwrapDataKey ReplayArchive PutDocument ImportObservations";
 
 const INCIDENTS: &str = "ContainDevice ReleaseDevice RevokeDevice RevokeGateway RevokeIdentity \
     DisableKey DisableKeyVersion RotateKey CancelDestruction SealCluster EndPlain ApproveRequest \
-    RejectRequest";
+    RejectRequest ImportObservations";
 
 fn person(roles: &[OperatorRole]) -> Principal {
     principal(

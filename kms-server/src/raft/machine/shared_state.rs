@@ -222,6 +222,8 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::LastUse(..)
         | RecordId::AwaitedOrders(_)
         | RecordId::RouteEntry(_)
+        | RecordId::Document(_)
+        | RecordId::DocumentBytes
         | RecordId::RouteReport(_)
         | RecordId::TokenRoles(_) => None,
     }

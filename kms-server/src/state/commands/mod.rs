@@ -18,6 +18,7 @@ mod containment;
 mod destructions;
 mod device_lifecycle;
 mod devices;
+mod documents;
 mod gateways;
 mod identities;
 pub(crate) mod imports;
@@ -60,6 +61,7 @@ pub use destructions::{
 };
 pub use device_lifecycle::{RetireDevice, UpdateDevice};
 pub use devices::{EnrollDevice, MoveDevice, ReenrollDevice};
+pub use documents::WriteDocument;
 pub use gateways::{AnnounceGateway, ForgetGateway, RevokeGateway};
 pub(crate) use identities::TokenClaim;
 pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
@@ -228,9 +230,12 @@ commands! {
     56 set_operator_roles: SetOperatorRoles(SetOperatorRoles), 8, waits, none;
     /// Revokes an operator or an application.
     57 revoke_identity: RevokeIdentity(RevokeIdentity), 8, urgent, none;
+    /// Writes or deletes a document.
+    58 write_document: WriteDocument(WriteDocument), 9, waits,
+        |it, index| index.document(&it.key).map_or(0, |document| document.revision);
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    58 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    59 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

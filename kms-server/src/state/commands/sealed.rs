@@ -5,9 +5,9 @@
 //! command with a sealed record calls this.
 
 use envelope::id::ClusterId;
-use envelope::record::RecordHeader;
+use envelope::record::{RecordHeader, RecordPurpose};
 
-use crate::state::limits::SEALED_BYTES_MAX;
+use crate::state::limits::{SEALED_BYTES_MAX, SEALED_DOCUMENT_BYTES_MAX};
 use crate::state::{RecordPath, Refusal, Sealed};
 
 /// Accepts `record` as the successor of `former` at `path`.
@@ -22,7 +22,11 @@ pub(super) fn check_sealed(
     former: Option<&Sealed>,
     record: &[u8],
 ) -> Result<Sealed, Refusal> {
-    if record.len() > SEALED_BYTES_MAX {
+    let bytes_max = match path.purpose == RecordPurpose::Document {
+        true => SEALED_DOCUMENT_BYTES_MAX,
+        false => SEALED_BYTES_MAX,
+    };
+    if record.len() > bytes_max {
         return Err(Refusal::TooLarge);
     }
     let header = RecordHeader::parse(record).map_err(|_| Refusal::RecordUnfit)?;

@@ -10,6 +10,7 @@ pub(crate) mod backups;
 pub(crate) mod cluster;
 pub(crate) mod containment;
 pub(crate) mod destructions;
+pub(crate) mod documents;
 pub(crate) mod id;
 pub(crate) mod idempotency;
 pub(crate) mod identities;
@@ -30,11 +31,12 @@ use serde::{Deserialize, Serialize};
 use super::{
     AliasRecord, AnchoredArchives, ApprovalId, ApprovalRecord, ArchiveReport, AuditAnchors,
     BackupId, BackupRecord, ClusterRecord, ContainmentRecord, Counters, DepartedNode,
-    DestructionRecord, DeviceRecord, EntryRecord, GatewayRecord, HeldKey, IdempotencyRecord,
-    IdentityRecord, ImportId, ImportRecord, IncarnationRecord, KeyCensus, KeyRecord, KeyRingRecord,
-    KeyRotation, KeyTraits, Labels, ManualSeal, NodeId, NodeRecord, OperatorRoles, Operators,
-    PolicyRecord, QuotaRecord, RevokedGateway, RewrapProgress, RewrapRecord, Role, RouteKey,
-    RouteReportRecord, Sealed, TokenRecord, VersionRecord,
+    DestructionRecord, DeviceRecord, DocumentKey, DocumentRecord, EntryRecord, GatewayRecord,
+    HeldKey, IdempotencyRecord, IdentityRecord, ImportId, ImportRecord, IncarnationRecord,
+    KeyCensus, KeyRecord, KeyRingRecord, KeyRotation, KeyTraits, Labels, ManualSeal, NodeId,
+    NodeRecord, OperatorRoles, Operators, PolicyRecord, QuotaRecord, RevokedGateway,
+    RewrapProgress, RewrapRecord, Role, RouteKey, RouteReportRecord, Sealed, TokenRecord,
+    VersionRecord,
 };
 
 /// Where a record is found. The order of the variants is the order of a snapshot.
@@ -158,6 +160,10 @@ pub enum RecordId {
     OperatorRoles(String),
     /// The roles that a join token gives, by the token's id.
     TokenRoles([u8; 16]),
+    /// A document.
+    Document(DocumentKey),
+    /// The size of all documents.
+    DocumentBytes,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -280,6 +286,10 @@ pub enum Record {
     RouteReport(Box<RouteReportRecord>),
     /// The roles of an operator, or of a join token.
     OperatorRoles(OperatorRoles),
+    /// A document.
+    Document(Box<DocumentRecord>),
+    /// The size of all documents.
+    DocumentBytes(u64),
 }
 
 impl RecordId {
@@ -312,6 +322,7 @@ macro_rules! sealed_field {
             Record::Policy(policy) => Some($($borrow)+ policy.sealed),
             Record::Import(import) => Some($($borrow)+ import.sealed),
             Record::Approval(approval) => Some($($borrow)+ approval.sealed),
+            Record::Document(document) => Some($($borrow)+ document.sealed),
             // No wildcard: a new kind of sealed record that rotations miss would be lost.
             Record::Counters(_) | Record::Key(_) | Record::KeyName(_) | Record::Identity(_)
             | Record::Node(_) | Record::Token(_) | Record::Gateway(_) | Record::Idempotency(_)
@@ -329,7 +340,7 @@ macro_rules! sealed_field {
             | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
-            | Record::OperatorRoles(_) => None,
+            | Record::OperatorRoles(_) | Record::DocumentBytes(_) => None,
         }
     };
 }

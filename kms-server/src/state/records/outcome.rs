@@ -153,4 +153,9 @@ pub enum Outcome {
         /// How many devices were enrolled.
         enrolled: u32,
     },
+    /// The document is written or deleted.
+    DocumentWritten {
+        /// Its revision now.
+        revision: u64,
+    },
 }

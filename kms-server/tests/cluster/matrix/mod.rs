@@ -5,6 +5,7 @@
 //! expected answers. An RPC without a row fails the test, and so does an action without a row.
 
 mod callers;
+mod documents;
 mod keys;
 mod recovery;
 mod requests;

@@ -12,7 +12,7 @@ use ward_proto::v1::{self, KeyRef};
 use super::callers::{Holder, Who};
 use super::keys::{MESSAGE, Made, Target};
 use super::table::Row;
-use super::{recovery, routes};
+use super::{documents, recovery, routes};
 
 /// What kind of key an RPC is for.
 pub(super) fn key_type(path: &str) -> KeyType {
@@ -37,7 +37,8 @@ pub(super) fn method(path: &str) -> &str {
 /// # Panics
 /// For an unknown RPC: a new one needs a request here.
 pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
-    if let Some(bytes) = routes::request(method(row.path), row.variant) {
+    let name = method(row.path);
+    if let Some(bytes) = routes::request(name, row.variant).or_else(|| documents::request(name)) {
         return bytes.into();
     }
     let bytes = match (key, row.path.split('/').nth(1).unwrap_or_default()) {

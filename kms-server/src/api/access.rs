@@ -1,0 +1,122 @@
+//! ReviewAccess, RecordView and ListOwnPrivileges: decisions for the collector and the console.
+
+use common::identity::CertificateInfo;
+use common::reason::Reason;
+use rustls_pki_types::CertificateDer;
+use ward_proto::v1::{
+    ListOwnPrivilegesRequest, ListOwnPrivilegesResponse, RecordViewRequest, RecordViewResponse,
+    ReviewAccessRequest, ReviewAccessResponse,
+};
+
+use crate::api::caller::Caller;
+use crate::api::convert::{self, check_id};
+use crate::api::error::ApiError;
+use crate::api::request::{RequestContext, principal};
+use crate::policy::{Action, RequestAttributes, Resource};
+
+/// Serves ReviewAccess. A refusal and a permitted import are audited. Permitted reports and queries
+/// are not: they recur every few seconds.
+pub(crate) async fn review(
+    call: &RequestContext,
+    request: ReviewAccessRequest,
+) -> Result<ReviewAccessResponse, ApiError> {
+    call.barrier().await?;
+    if let Err(denied) = authorize(call, Action::ReviewAccess) {
+        let record = call.record(Action::ReviewAccess.name(), "cluster");
+        call.finish(record, Err::<(), _>(denied)).await?;
+    }
+    let action = Action::named(&request.action).filter(|it| REVIEWED.contains(it));
+    let action = action.ok_or_else(|| {
+        ApiError::invalid("the action is ReportEvents, ReadObservations or ImportObservations")
+    })?;
+    let peer = RequestContext::on_behalf(&call.node, peer(call, &request.certificate)?, None);
+    let decided = match peer.check_caller() {
+        Ok(()) => authorize(&peer, action),
+        // Not the refusal of an identity, which the caller would take for its own.
+        Err(_) => Err(ApiError::new(Reason::Denied, NOT_ACCEPTED)),
+    };
+    if decided.is_err() || action == Action::ImportObservations {
+        let mut record = call.record(Action::ReviewAccess.name(), &peer.caller.id.to_string());
+        record.order = Some(action.name().to_owned());
+        call.finish(record, decided).await?;
+    }
+    let applied = convert::applied(call.node.replica.applied_index());
+    Ok(ReviewAccessResponse { applied })
+}
+
+/// The certificate's signature is not checked: the cluster must know its key under its identity.
+fn peer(call: &RequestContext, certificate: &[u8]) -> Result<Caller, ApiError> {
+    let facts = CertificateInfo::read(&CertificateDer::from(certificate)).ok();
+    let facts = facts.filter(|it| it.id.trust_domain() == call.caller.id.trust_domain());
+    let facts = facts.ok_or_else(|| ApiError::invalid("this is no certificate of this cluster"))?;
+    if facts.is_expired(sys::clock::wall_ms()) {
+        return Err(ApiError::new(
+            Reason::Denied,
+            "the certificate has expired; renew it",
+        ));
+    }
+    Ok(Caller {
+        role: facts.id.role().into(),
+        id: facts.id,
+        spki_sha256: facts.spki_sha256,
+        expired: false,
+    })
+}
+
+/// Serves RecordView.
+pub(crate) async fn record_view(
+    call: &RequestContext,
+    request: RecordViewRequest,
+) -> Result<RecordViewResponse, ApiError> {
+    let (subject, device_id) = (request.subject, request.device_id);
+    if subject.is_empty() || subject.len() > SUBJECT_BYTES_MAX || subject.contains(char::is_control)
+    {
+        return Err(ApiError::invalid(
+            "a subject has 1 to 255 bytes and no control characters",
+        ));
+    }
+    let resource = match device_id.is_empty() {
+        true => "cluster",
+        false => check_id(&device_id).map(|()| device_id.as_str())?,
+    };
+    let mut record = call.record(Action::ReadObservations.name(), resource);
+    record.subject = Some(subject);
+    call.authorize_read(record, Action::ReadObservations)
+        .await?;
+    let applied = convert::applied(call.node.replica.applied_index());
+    Ok(RecordViewResponse { applied })
+}
+
+/// Serves ListOwnPrivileges.
+pub(crate) async fn own_privileges(
+    call: &RequestContext,
+    _request: ListOwnPrivilegesRequest,
+) -> Result<ListOwnPrivilegesResponse, ApiError> {
+    call.barrier().await?;
+    authorize(call, Action::GetClusterStatus)?;
+    let principal = principal(&call.node, &call.caller);
+    Ok(ListOwnPrivilegesResponse {
+        policies: call
+            .node
+            .policies
+            .with_current(|set| set.privileges(&principal)),
+        applied: convert::applied(call.node.replica.applied_index()),
+    })
+}
+
+fn authorize(call: &RequestContext, action: Action) -> Result<(), ApiError> {
+    call.authorize(action, Resource::Cluster, RequestAttributes::None)
+        .map(drop)
+}
+
+const REVIEWED: [Action; 3] = [
+    Action::ReportEvents,
+    Action::ReadObservations,
+    Action::ImportObservations,
+];
+
+const NOT_ACCEPTED: &str = "the cluster does not accept this identity: it is unknown, was revoked \
+    or has a new key";
+
+/// OpenID Connect Core, section 2.
+const SUBJECT_BYTES_MAX: usize = 255;

@@ -1,0 +1,172 @@
+//! ListDocuments, PutDocument and DeleteDocument. Audit records name a document, never its body.
+
+use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
+use ward_proto::admin::v1::{
+    DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
+};
+use ward_proto::v1::{Document, ListDocumentsRequest, ListDocumentsResponse};
+
+use crate::api::convert::{self, check_id};
+use crate::api::error::ApiError;
+use crate::api::page::Page;
+use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::request::RequestContext;
+use crate::limits::PAGE_BYTES_MAX;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::raft::Applied;
+use crate::state::commands::{Command, WriteDocument};
+use crate::state::{DocumentKey, DocumentRecord, Index, Outcome, RecordPath, Refusal};
+
+/// Serves ListDocuments.
+pub(crate) async fn list(
+    call: &RequestContext,
+    request: ListDocumentsRequest,
+) -> Result<ListDocumentsResponse, ApiError> {
+    let (kind, action) = (check_kind(&request.kind)?, Action::ReadDocuments);
+    if !request.name.is_empty() {
+        check_id(&request.name)?;
+    }
+    call.wait_applied(request.read.as_ref().map_or(0, |read| read.min_index))
+        .await?;
+    let mut record = call.record(action.name(), &format!("document/{kind}/{}", request.name));
+    let facts = RequestAttributes::Document { kind };
+    let permitted = call.authorize_recorded(&mut record, action, Resource::Cluster, facts);
+    let (_authorized, _durable) = call.finish(record, permitted).await?;
+
+    let applied = convert::applied(call.node.replica.applied_index());
+    let page = Page::new(0, request.page_token);
+    let (found, has_more) = call.node.replica.read(|index| match request.name.as_str() {
+        "" => take_page(index, &page, kind),
+        name => {
+            let found = index.document(&key(kind, name)).filter(|it| it.exists());
+            (
+                Vec::from_iter(found.map(|it| (name.to_owned(), it.clone()))),
+                false,
+            )
+        }
+    });
+    let opened = found
+        .into_iter()
+        .map(|(name, it)| open(call, key(kind, &name), it));
+    let documents = opened.collect::<Result<Vec<_>, _>>()?;
+    let last = documents.last().filter(|_| has_more);
+    Ok(ListDocumentsResponse {
+        next_page_token: last.map(|it| it.name.clone()).unwrap_or_default(),
+        documents,
+        applied,
+    })
+}
+
+/// Copies only as many documents as fit into a response; also returns whether there are more.
+fn take_page(index: &Index, page: &Page, kind: &str) -> (Vec<(String, DocumentRecord)>, bool) {
+    let after = key(kind, page.after());
+    let mut rest = index.documents(&after).peekable();
+    let (mut taken, mut bytes) = (Vec::new(), 0);
+    while bytes < PAGE_BYTES_MAX as u64
+        && let Some((name, document)) = rest.next()
+    {
+        bytes += document.bytes();
+        taken.push((name.to_owned(), document.clone()));
+    }
+    (taken, rest.peek().is_some())
+}
+
+fn open(call: &RequestContext, key: DocumentKey, it: DocumentRecord) -> Result<Document, ApiError> {
+    let path = RecordPath::document(&key);
+    let body = call.node.crypto.open_record(&path, &it.sealed)?;
+    Ok(Document {
+        kind: key.kind,
+        name: key.name,
+        body: body.expose().to_vec().into(),
+        revision: it.revision,
+        written_ms: it.written_ms,
+        author: it.author,
+    })
+}
+
+/// Serves PutDocument.
+pub(crate) async fn put(
+    call: &RequestContext,
+    request: PutDocumentRequest,
+) -> Result<PutDocumentResponse, ApiError> {
+    if request.body.len() > DOCUMENT_BYTES_MAX {
+        return Err(ApiError::invalid("a document has at most 48 KiB"));
+    }
+    let intent = WriteIntent::new(call, "PutDocument", &request, request.write.as_ref())?;
+    let key = checked_key(&request.kind, &request.name)?;
+    let made = write(call, &intent, &key, request.revision, Some(&request.body)).await?;
+    let Outcome::DocumentWritten { revision } = made.outcome else {
+        return Err(ApiError::internal(
+            "a document was written with another outcome",
+        ));
+    };
+    let applied = convert::applied(made.index);
+    Ok(PutDocumentResponse { revision, applied })
+}
+
+/// Serves DeleteDocument.
+pub(crate) async fn delete(
+    call: &RequestContext,
+    request: DeleteDocumentRequest,
+) -> Result<DeleteDocumentResponse, ApiError> {
+    let intent = WriteIntent::new(call, "DeleteDocument", &request, request.write.as_ref())?;
+    let key = checked_key(&request.kind, &request.name)?;
+    let made = write(call, &intent, &key, request.revision, None).await?;
+    let applied = convert::applied(made.index);
+    Ok(DeleteDocumentResponse { applied })
+}
+
+/// Replaces the document of this `revision` by `body`, or deletes it.
+async fn write(
+    call: &RequestContext,
+    intent: &WriteIntent,
+    key: &DocumentKey,
+    revision: u64,
+    body: Option<&[u8]>,
+) -> Result<Applied, ApiError> {
+    let verb = body.map_or("DeleteDocument", |_| "PutDocument");
+    let mut record = call.record(verb, &format!("document/{key}"));
+    // A conflict in apply may be with a rotation; deciding again compares the revision anew.
+    let made = propose(call, intent, OnConflict::Retry, &mut record, |_barrier| {
+        let facts = RequestAttributes::Document { kind: &key.kind };
+        let authorized = call.authorize(Action::PutDocument, Resource::Cluster, facts)?;
+        let former = call.node.replica.read(|index| index.document(key).cloned());
+        let current = former
+            .as_ref()
+            .filter(|it| it.exists())
+            .map(|it| it.revision);
+        if current.unwrap_or(0) != revision || (current.is_none() && body.is_none()) {
+            return Err(Refusal::Conflict.into());
+        }
+        let next = former.as_ref().map_or(1, |it| it.sealed.revision + 1);
+        let (path, now_ms) = (RecordPath::document(key), sys::clock::wall_ms());
+        let sealed = body.map(|body| call.node.crypto.seal_record(&path, next, now_ms, body));
+        let command = WriteDocument {
+            key: key.clone(),
+            expected_revision: former.map_or(0, |it| it.revision),
+            sealed: sealed.transpose()?.unwrap_or_default(),
+            author: call.caller.id.id().to_owned(),
+        };
+        Ok((authorized, Command::WriteDocument(command)))
+    });
+    let made = made.await;
+    let (made, _durable) = call.finish(record, made).await?;
+    Ok(made)
+}
+
+fn checked_key(kind: &str, name: &str) -> Result<DocumentKey, ApiError> {
+    check_id(name)?;
+    Ok(key(check_kind(kind)?, name))
+}
+
+fn check_kind(kind: &str) -> Result<&'static str, ApiError> {
+    let parsed = kind.parse::<DocumentKind>().map(DocumentKind::as_str);
+    parsed.map_err(|error| ApiError::invalid(error.message()))
+}
+
+fn key(kind: &str, name: &str) -> DocumentKey {
+    DocumentKey {
+        kind: kind.to_owned(),
+        name: name.to_owned(),
+    }
+}

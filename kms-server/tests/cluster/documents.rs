@@ -1,0 +1,76 @@
+//! Documents, through real clients.
+
+use common::reason::Reason;
+use kms_client::model::DocumentKind::{Class, Collector, Device};
+use kms_client::model::{DOCUMENT_BYTES_MAX, OperatorRole};
+
+use crate::harness::{Cluster, eventually};
+use crate::recovery::reason;
+use crate::roles::person;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_needs_the_current_revision_and_no_revision_is_given_twice() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let first = admin.put_document(Class, "a", b"1", 0).await.unwrap();
+    let late = admin.put_document(Class, "a", b"2", 0).await;
+    assert_eq!(reason(late), Some(Reason::Conflict));
+    admin.delete_document(Class, "a", first).await.unwrap();
+    assert_eq!(admin.document(Class, "a").await.unwrap(), None);
+    assert_eq!(admin.list_documents(Class).await.unwrap(), []);
+    for revision in [0, first] {
+        let gone = admin.delete_document(Class, "a", revision).await;
+        assert_eq!(reason(gone), Some(Reason::Conflict));
+    }
+
+    let again = admin.put_document(Class, "a", b"", 0).await.unwrap();
+    let stale = admin.put_document(Class, "a", b"3", first).await;
+    assert_eq!(reason(stale), Some(Reason::Conflict));
+    let found = admin.document(Class, "a").await.unwrap().unwrap();
+    assert_eq!((found.revision, &*found.author), (again, "admin"));
+    assert_eq!(found.body, b"");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_largest_documents_are_listed_in_pages_after_a_rotation_of_terms() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let body = vec![7; DOCUMENT_BYTES_MAX];
+    let names: Vec<_> = (100..200).map(|n| format!("{n:a<64}")).collect();
+    for name in &names {
+        admin.put_document(Class, name, &body, 0).await.unwrap();
+    }
+    admin.put_document(Device, "other", b"x", 0).await.unwrap();
+    let larger = [&body[..], b"1"].concat();
+    for (name, body) in [("a", &larger), ("A/b", &body)] {
+        let refused = admin.put_document(Class, name, body, 0).await;
+        assert_eq!(reason(refused), Some(Reason::InvalidArgument));
+    }
+    admin.rotate_term().await.unwrap();
+    eventually("the former term is retired", || async {
+        let ring = admin.list_seals().await.unwrap().key_ring;
+        ring.rewrapped >= 100 && ring.stage.is_none()
+    })
+    .await;
+    let listed = admin.list_documents(Class).await.unwrap();
+    assert!(listed.iter().map(|it| &it.name).eq(&names));
+    assert!(listed.iter().all(|it| it.body == body && it.revision == 1));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clinical_engineer_names_classes_and_does_not_move_the_collector() {
+    let cluster = Cluster::of_one().await;
+    let engineer = person(&cluster, "eve", OperatorRole::ClinicalEngineer).await;
+    let viewer = person(&cluster, "vera", OperatorRole::Viewer).await;
+    engineer.put_document(Class, "a", b"1", 0).await.unwrap();
+    let refused = [
+        reason(engineer.put_document(Collector, "a", b"1", 0).await),
+        reason(viewer.put_document(Class, "b", b"1", 0).await),
+        reason(viewer.delete_document(Class, "a", 1).await),
+    ];
+    assert_eq!(refused, [Some(Reason::Denied); 3]);
+    assert_eq!(viewer.list_documents(Class).await.unwrap().len(), 1);
+    cluster.stop().await;
+}
