@@ -124,13 +124,13 @@ async fn the_tokens_of_a_demoted_administrator_are_refused_whatever_they_invite(
         tokens.push(created.unwrap().token);
     }
     let admin = cluster.operator();
-    let other = admin.create_join_token(Role::App, Some("kept"), TTL).await;
+    let other = admin.create_join_token(Role::App, Some("other"), TTL).await;
     admin.set_operator_roles("ada", &[Viewer]).await.unwrap();
     for token in tokens {
         let joined = cluster.join_with(&token, "late").await;
         assert_eq!(reason(joined), Some(Reason::TokenInvalid));
     }
-    let kept = cluster.join_with(&other.unwrap().token, "kept").await;
-    assert_eq!(reason(kept), None);
+    let joined = cluster.join_with(&other.unwrap().token, "other").await;
+    assert_eq!(reason(joined), None);
     cluster.stop().await;
 }
