@@ -83,34 +83,7 @@ impl Fingerprint {
                 device_parts(Some(device), &mut part);
             }
         }
-        match request.facts {
-            RequestAttributes::None => part(b"none"),
-            RequestAttributes::Use { encryption, count } => {
-                part(b"use");
-                if relevance.encryption {
-                    part(&encryption.encode());
-                }
-                part(&count.to_be_bytes());
-            }
-            RequestAttributes::Invite { role } => {
-                part(b"invite");
-                part(role.as_bytes());
-            }
-            RequestAttributes::Document { kind } => {
-                part(b"document");
-                part(kind.as_bytes());
-            }
-            RequestAttributes::Read {
-                purpose,
-                reason,
-                plaintext,
-            } => {
-                part(b"read");
-                part(purpose.as_bytes());
-                part(reason.as_bytes());
-                part(&[u8::from(plaintext)]);
-            }
-        }
+        attribute_parts(request.facts, relevance, &mut part);
         let RequestEnvironment { now_ms, approved } = request.circumstances;
         part(&[u8::from(approved)]);
         if relevance.clock {
@@ -123,6 +96,41 @@ impl Fingerprint {
                 .try_into()
                 .expect("SHA-256 has 32 bytes"),
         )
+    }
+}
+
+fn attribute_parts(
+    facts: RequestAttributes<'_>,
+    relevance: RelevantAttributes,
+    part: &mut impl FnMut(&[u8]),
+) {
+    match facts {
+        RequestAttributes::None => part(b"none"),
+        RequestAttributes::Use { encryption, count } => {
+            part(b"use");
+            if relevance.encryption {
+                part(&encryption.encode());
+            }
+            part(&count.to_be_bytes());
+        }
+        RequestAttributes::Invite { role } => {
+            part(b"invite");
+            part(role.as_bytes());
+        }
+        RequestAttributes::Document { kind } => {
+            part(b"document");
+            part(kind.as_bytes());
+        }
+        RequestAttributes::Read {
+            purpose,
+            reason,
+            plaintext,
+        } => {
+            part(b"read");
+            part(purpose.as_bytes());
+            part(reason.as_bytes());
+            part(&[u8::from(plaintext)]);
+        }
     }
 }
 

@@ -9,7 +9,6 @@
 //! of the replicated state; the seals' secrets never are.
 
 mod change;
-mod collector;
 mod erase_keys;
 mod file;
 mod key_ring;
@@ -18,6 +17,7 @@ mod root;
 mod sealing;
 mod secret;
 mod settings;
+mod share_collector;
 mod shares;
 #[cfg(test)]
 mod tests;
@@ -25,7 +25,6 @@ mod tests;
 mod wycheproof;
 
 pub(crate) use change::KeyRingChange;
-pub(crate) use collector::{CollectError, Collected, ShareCollector};
 pub use erase_keys::EraseKeys;
 pub use file::FileSeal;
 pub use key_ring::{KeyRing, NewKeyRing};
@@ -34,6 +33,7 @@ pub use root::RootKey;
 pub use sealing::RecordError;
 pub use secret::SealSecret;
 pub use settings::SealSettings;
+pub(crate) use share_collector::{CollectError, Collected, ShareCollector};
 pub use shares::{SHARES_MAX, Share, ShareError, ShareSet};
 
 /// Why a seal did not wrap or unwrap.

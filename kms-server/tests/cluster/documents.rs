@@ -19,8 +19,8 @@ async fn a_write_needs_the_current_revision_and_no_revision_is_given_twice() {
     assert_eq!(admin.document(Class, "a").await.unwrap(), None);
     assert_eq!(admin.list_documents(Class).await.unwrap(), []);
     for revision in [0, first] {
-        let gone = admin.delete_document(Class, "a", revision).await;
-        assert_eq!(reason(gone), Some(Reason::Conflict));
+        let missing = admin.delete_document(Class, "a", revision).await;
+        assert_eq!(reason(missing), Some(Reason::Conflict));
     }
 
     let again = admin.put_document(Class, "a", b"", 0).await.unwrap();
