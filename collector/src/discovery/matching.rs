@@ -1,0 +1,190 @@
+//! Decides which enrolled device a discovered host is, and how sure that is.
+//!
+//! Addresses are reassigned and can be forged, so a match only describes: it never changes a
+//! device's facts, and grants nothing.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+
+use super::host::Host;
+use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
+
+/// What an enrolled device can be recognised by.
+#[derive(Debug, Default)]
+pub(crate) struct Candidate<'a> {
+    pub(crate) device_id: &'a str,
+    /// Where its latest flow came from.
+    pub(crate) address: Option<IpAddr>,
+    pub(crate) observed_mac: Option<&'a str>,
+    pub(crate) declared_mac: Option<&'a str>,
+    pub(crate) last_seen_ms: u64,
+}
+
+/// How sure a match is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Confidence {
+    /// The host counts as that device.
+    Certain,
+    /// The host stays unknown.
+    Possible,
+}
+
+/// The result for one host.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Match<'a> {
+    pub(crate) device: Option<(&'a str, Confidence)>,
+    /// For people.
+    pub(crate) evidence: String,
+}
+
+/// The devices by their addresses, and how many hosts share each MAC address.
+pub(crate) struct Matcher<'a> {
+    by_address: HashMap<IpAddr, Vec<&'a Candidate<'a>>>,
+    by_mac: HashMap<&'a str, Vec<&'a Candidate<'a>>>,
+    /// The periods in which IPv4 addresses had this MAC address. One interface has many of IPv6.
+    periods: HashMap<&'a str, Vec<(u64, u64)>>,
+}
+
+impl<'a> Matcher<'a> {
+    pub(crate) fn new(
+        devices: &'a [Candidate<'a>],
+        hosts: impl Iterator<Item = (&'a IpAddr, &'a Host)>,
+    ) -> Self {
+        let (mut by_address, mut by_mac) = (HashMap::new(), HashMap::new());
+        for device in devices {
+            if let Some(address) = device.address {
+                by_address.entry(address).or_insert_with(Vec::new).push(device);
+            }
+            let declared = device.declared_mac.filter(|mac| Some(*mac) != device.observed_mac);
+            for mac in device.observed_mac.into_iter().chain(declared) {
+                by_mac.entry(mac).or_insert_with(Vec::new).push(device);
+            }
+        }
+        let mut periods = HashMap::new();
+        for (_, host) in hosts.filter(|(address, _)| address.is_ipv4()) {
+            if let Some(mac) = host.mac.as_deref() {
+                let period = (host.first_seen_ms, host.last_seen_ms);
+                periods.entry(mac).or_insert_with(Vec::new).push(period);
+            }
+        }
+        Self { by_address, by_mac, periods }
+    }
+
+    /// The host's MAC address, unless several addresses had it at about the same time: packets from
+    /// other networks have that of their router.
+    pub(crate) fn own_mac<'h>(&self, host: &'h Host) -> Option<&'h str> {
+        let mac = host.mac.as_deref()?;
+        let is_near = |(first_ms, last_ms): &&(u64, u64)| {
+            *first_ms <= host.last_seen_ms.saturating_add(ADDRESS_MATCH_MS)
+                && host.first_seen_ms <= last_ms.saturating_add(ADDRESS_MATCH_MS)
+        };
+        let sharing = self.periods.get(mac).into_iter().flatten().filter(is_near);
+        (sharing.take(ROUTER_ADDRESSES_MIN).count() < ROUTER_ADDRESSES_MIN).then_some(mac)
+    }
+
+    pub(crate) fn find(&self, address: IpAddr, host: &Host) -> Match<'a> {
+        use Confidence::{Certain, Possible};
+        let mac = self.own_mac(host);
+        let with_mac = mac.and_then(|mac| self.by_mac.get(mac)).map_or(&[][..], Vec::as_slice);
+        let with_address = self.by_address.get(&address).map_or(&[][..], Vec::as_slice);
+        let (device, confidence, evidence) = match (with_mac, with_address) {
+            ([one], [other]) if one.device_id != other.device_id => {
+                let other = other.device_id;
+                (one, Possible, format!("it has its MAC address, but the IP address of {other}"))
+            }
+            ([one], _) if one.observed_mac == mac => {
+                (one, Certain, "it has the MAC address that its edge gateway saw".to_owned())
+            }
+            ([one], _) => (one, Certain, "it has its declared MAC address".to_owned()),
+            (_, [one]) if mac.is_some() && one.observed_mac.is_some_and(|it| Some(it) != mac) => {
+                (one, Possible, "it has its IP address, but another MAC address".to_owned())
+            }
+            (_, [one]) if is_at_the_same_time(one, host) => {
+                (one, Certain, "it had its IP address at the same time".to_owned())
+            }
+            (_, [one]) => (one, Possible, "it had its IP address at another time".to_owned()),
+            ([], []) => return unknown("no enrolled device has its IP or MAC address"),
+            _ => return unknown("several enrolled devices have its IP or MAC address"),
+        };
+        let (id, verb) = (device.device_id, if confidence == Certain { "is" } else { "may be" });
+        Match {
+            device: Some((id, confidence)),
+            evidence: format!("this {verb} {id}: {evidence}"),
+        }
+    }
+}
+
+fn is_at_the_same_time(device: &Candidate<'_>, host: &Host) -> bool {
+    device.last_seen_ms.abs_diff(host.last_seen_ms) <= ADDRESS_MATCH_MS
+}
+
+fn unknown(evidence: &str) -> Match<'static> {
+    Match {
+        device: None,
+        evidence: evidence.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Confidence::{Certain, Possible};
+    use super::*;
+
+    const NOW_MS: u64 = 100 * ADDRESS_MATCH_MS;
+
+    fn ip(last: u8) -> IpAddr {
+        IpAddr::from([10, 7, 0, last])
+    }
+
+    fn device(device_id: &'static str, last: u8, mac: Option<&'static str>) -> Candidate<'static> {
+        Candidate {
+            device_id,
+            address: Some(ip(last)),
+            observed_mac: mac,
+            declared_mac: None,
+            last_seen_ms: NOW_MS,
+        }
+    }
+
+    fn host(last: u8, mac: Option<&str>, time_ms: u64) -> (IpAddr, Host) {
+        let host = Host {
+            mac: mac.map(str::to_owned),
+            first_seen_ms: time_ms,
+            last_seen_ms: time_ms,
+            ..Host::default()
+        };
+        (ip(last), host)
+    }
+
+    #[test]
+    fn a_host_counts_as_a_device_only_where_the_evidence_agrees() {
+        let devices = [
+            device("mon-1", 1, Some("a")),
+            device("mon-2", 2, None),
+            device("nat-1", 3, None),
+            device("nat-2", 3, None),
+            Candidate {
+                declared_mac: Some("d"),
+                ..device("pump-1", 4, None)
+            },
+        ];
+        for (hosts, expected) in [
+            (vec![host(1, Some("a"), NOW_MS)], Some(("mon-1", Certain))),
+            (vec![host(9, Some("a"), NOW_MS)], Some(("mon-1", Certain))),
+            (vec![host(9, Some("d"), NOW_MS)], Some(("pump-1", Certain))),
+            (vec![host(2, None, NOW_MS)], Some(("mon-2", Certain))),
+            (vec![host(2, None, NOW_MS / 2)], Some(("mon-2", Possible))),
+            (vec![host(1, Some("b"), NOW_MS)], Some(("mon-1", Possible))),
+            (vec![host(2, Some("a"), NOW_MS)], Some(("mon-1", Possible))),
+            (vec![host(3, None, NOW_MS)], None),
+            (vec![host(9, Some("b"), NOW_MS)], None),
+            // A router's MAC address neither identifies nor contradicts.
+            ([7, 8, 9].map(|it| host(it, Some("a"), NOW_MS)).into(), None),
+            ([1, 8, 9].map(|it| host(it, Some("r"), NOW_MS)).into(), Some(("mon-1", Certain))),
+        ] {
+            let matcher = Matcher::new(&devices, hosts.iter().map(|(ip, host)| (ip, host)));
+            let found = matcher.find(hosts[0].0, &hosts[0].1);
+            assert_eq!(found.device, expected, "{hosts:?}: {}", found.evidence);
+        }
+    }
+}
