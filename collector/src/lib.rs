@@ -1,1 +1,27 @@
 //! The collector: stores what gateways report, and answers queries.
+//!
+//! A report passes `server` (TLS, permission), `ingest` (which turns its records into changes of
+//! the `model`) and `store` (which makes them durable); only then is it visible and answered.
+//! Queries are answered by `summary` from memory, and by `store` for events and counters. `cluster`
+//! has what the collector reads from the KMS, `process` its start, background jobs and pages.
+
+mod cluster;
+mod config;
+mod fingerprint;
+mod ingest;
+mod limits;
+mod model;
+mod process;
+mod server;
+mod silent;
+mod state;
+mod store;
+mod summary;
+mod vendors;
+
+pub use cluster::register::{Registration, register};
+pub use config::{Config, ConfigFile, OpsSection};
+pub use limits::STOP_MAX;
+pub use process::run;
+pub use store::{Backup, LOCK_FILE, STORE_FILE, backup, check_store};
+pub use vendors::Vendors;

@@ -1,0 +1,176 @@
+//! Reads the cluster's devices, routes and absences, and follows changes of devices.
+//!
+//! Every reading is an audit record, so devices are watched instead of polled.
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use common::backoff::Backoff;
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{self, DeviceChange, WatchEventKind};
+use tokio::time::{sleep, sleep_until};
+
+use super::view::{Absences, ClusterView, Enrolled};
+use crate::limits::{DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
+
+/// The latest view of the cluster.
+pub(crate) struct Directory {
+    client: Client,
+    latest: Mutex<Latest>,
+    /// Held while the view is read or changed, so that an older list replaces no newer change.
+    reading: tokio::sync::Mutex<Reading>,
+}
+
+#[derive(Default)]
+struct Latest {
+    view: Option<ClusterView>,
+    /// Why the last reading failed.
+    problem: Option<String>,
+}
+
+/// The last reading, whether it succeeded or not.
+struct Reading {
+    began: Option<Instant>,
+    next_allowed: Instant,
+}
+
+impl Directory {
+    /// Nothing is read yet.
+    pub(crate) fn new(client: Client) -> Self {
+        Self {
+            client,
+            latest: Mutex::default(),
+            reading: tokio::sync::Mutex::new(Reading {
+                began: None,
+                next_allowed: sys::clock::monotonic(),
+            }),
+        }
+    }
+
+    /// `None` until the first reading has succeeded.
+    pub(crate) fn view(&self) -> Option<ClusterView> {
+        self.locked().view.clone()
+    }
+
+    /// Why the last reading failed, for people.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.locked().problem.clone()
+    }
+
+    /// A view whose reading began after `since`; callers that wait together share one reading.
+    pub(crate) async fn view_since(&self, since: Instant) -> Result<ClusterView, Error> {
+        let mut reading = self.reading.lock().await;
+        if reading.began.is_none_or(|began| began < since) {
+            sleep_until(reading.next_allowed.into()).await;
+            let began = sys::clock::monotonic();
+            let problem = self.read().await.err().map(|error| self.describe(&error));
+            // A gateway that keeps naming unknown devices must not keep the cluster busy.
+            let pause = (began.elapsed() * 2).clamp(DIRECTORY_PAUSE_MIN, Duration::from_secs(5));
+            reading.began = Some(began);
+            reading.next_allowed = sys::clock::monotonic() + pause;
+            self.locked().problem = problem;
+        }
+        let latest = self.locked();
+        match (&latest.view, &latest.problem) {
+            (Some(view), None) => Ok(view.clone()),
+            (_, problem) => Err(Error::new(
+                Reason::Unavailable,
+                problem.clone().unwrap_or_default(),
+            )),
+        }
+    }
+
+    /// Follows the cluster for as long as the process runs.
+    pub(crate) async fn follow(&self) -> Infallible {
+        let mut watch = self.client.watch();
+        let mut routes_due = sys::clock::monotonic() + ROUTES_TTL;
+        loop {
+            match watch.next().await.kind {
+                WatchEventKind::Resync => self.resync().await,
+                WatchEventKind::DeviceChanged(change) => self.change(change).await,
+                WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
+            }
+            if self.problem().is_some() {
+                self.resync().await;
+            } else if sys::clock::monotonic() >= routes_due {
+                routes_due = sys::clock::monotonic() + ROUTES_TTL;
+                self.read_routes().await;
+            }
+        }
+    }
+
+    /// Reads the planned absences. A document that is not readable plans none.
+    pub(crate) async fn absences(&self) -> Result<Absences, Error> {
+        let documents = self.client.list_documents(DocumentKind::Absence).await?;
+        let periods = documents.into_iter().map(|document| {
+            let body: model::Absences = document.json().unwrap_or_default();
+            let periods = body.absences.into_iter().map(|it| it.period_ms);
+            (document.name, periods.collect())
+        });
+        Ok(periods.collect())
+    }
+
+    async fn resync(&self) {
+        let mut backoff = Backoff::new(DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX);
+        let mut since = sys::clock::monotonic();
+        while let Err(error) = self.view_since(since).await {
+            tracing::warn!("{error}");
+            since = sys::clock::monotonic();
+            sleep(backoff.next_pause()).await;
+        }
+    }
+
+    async fn read(&self) -> Result<(), Error> {
+        let routes = Arc::new(self.client.list_routes(None).await?.into());
+        let devices = self.client.list_devices().await?.into_iter();
+        let devices =
+            devices.map(|it| (it.id, Enrolled::new(it.gateway, it.state, &it.containment)));
+        let devices = Arc::new(devices.collect());
+        let mut latest = self.locked();
+        let version = latest.view.as_ref().map_or(0, |view| view.version) + 1;
+        latest.view = Some(ClusterView {
+            devices,
+            routes,
+            version,
+        });
+        Ok(())
+    }
+
+    async fn read_routes(&self) {
+        let _reading = self.reading.lock().await;
+        match (self.client.list_routes(None).await, &mut self.locked().view) {
+            (Ok(routes), Some(view)) => view.routes = Arc::new(routes.into()),
+            (Ok(_), None) => {}
+            (Err(error), _) => tracing::warn!("{}", self.describe(&error)),
+        }
+    }
+
+    async fn change(&self, change: DeviceChange) {
+        let _reading = self.reading.lock().await;
+        if let Some(view) = &mut self.locked().view {
+            let device = Enrolled::new(change.gateway, change.state, &change.containment);
+            Arc::make_mut(&mut view.devices).insert(change.device_id, device);
+            view.version += 1;
+        }
+    }
+
+    fn describe(&self, error: &Error) -> String {
+        let mut text = format!("the collector cannot read the cluster's devices ({error})");
+        if error.reason() == Reason::Denied {
+            let id = self.client.id();
+            text += &format!(
+                "; register it: ward collector register HOST:PORT --id {}",
+                id.id()
+            );
+        }
+        text
+    }
+
+    fn locked(&self) -> MutexGuard<'_, Latest> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

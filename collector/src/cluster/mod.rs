@@ -1,0 +1,7 @@
+//! What the collector gets from the KMS: decisions about callers, and the devices and routes.
+//! Nothing of the sealed inventory is held; the collector writes nothing to the cluster.
+
+pub(crate) mod access;
+pub(crate) mod directory;
+pub(crate) mod register;
+pub(crate) mod view;

@@ -1,0 +1,96 @@
+//! What the collector knows of the cluster's devices, routes and gateways at one moment.
+
+use std::collections::HashMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use kms_client::model::{ContainLevel, Containment, DeviceState, GatewayRole, RouteList};
+
+/// Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClusterView {
+    pub(crate) devices: Arc<HashMap<String, Enrolled>>,
+    pub(crate) routes: Arc<Routes>,
+    /// Grows with each change of `devices`.
+    pub(crate) version: u64,
+}
+
+/// An enrolled device, without its inventory.
+#[derive(Clone, Debug)]
+pub(crate) struct Enrolled {
+    /// The edge that serves it; empty for any.
+    pub(crate) gateway: String,
+    /// Also if it is retired.
+    pub(crate) is_revoked: bool,
+    /// Whether an order stops some or all of its flows.
+    pub(crate) is_contained: bool,
+    /// When it was last contained, released or enrolled again.
+    pub(crate) ordered_ms: u64,
+}
+
+/// Gateways, services and routes.
+#[derive(Debug, Default)]
+pub(crate) struct Routes {
+    /// The gateways that have announced themselves and are not revoked.
+    pub(crate) roles: HashMap<String, GatewayRole>,
+    /// The cores of each service; all if empty.
+    cores: HashMap<String, Vec<String>>,
+    /// The services of each device.
+    services: HashMap<String, Vec<String>>,
+}
+
+/// The planned absences of each device, in milliseconds since 1970.
+pub(crate) type Absences = HashMap<String, Vec<Range<u64>>>;
+
+impl ClusterView {
+    /// Whether a device is enrolled and not revoked.
+    pub(crate) fn is_in_service(&self, device_id: &str) -> bool {
+        self.devices.get(device_id).is_some_and(|it| !it.is_revoked)
+    }
+}
+
+impl Enrolled {
+    /// From the parts that a listed and a changed device have in common.
+    pub(crate) fn new(gateway: Option<String>, state: DeviceState, order: &Containment) -> Self {
+        Self {
+            gateway: gateway.unwrap_or_default(),
+            is_revoked: state == DeviceState::Revoked,
+            is_contained: order.level >= ContainLevel::Restrict,
+            ordered_ms: order.ordered_ms,
+        }
+    }
+}
+
+impl Routes {
+    /// Whether a core may serve a service. One that the cluster does not have may be in the
+    /// settings of any core.
+    pub(crate) fn has_service_at(&self, service: &str, core: &str) -> bool {
+        let cores = self.cores.get(service);
+        cores.is_none_or(|cores| cores.is_empty() || cores.iter().any(|it| it == core))
+    }
+
+    /// Whether a device's flows may reach a core.
+    pub(crate) fn has_device_at(&self, device_id: &str, core: &str) -> bool {
+        let services = self.services.get(device_id);
+        services.is_none_or(|services| services.iter().any(|it| self.has_service_at(it, core)))
+    }
+}
+
+impl From<RouteList> for Routes {
+    fn from(list: RouteList) -> Self {
+        let mut services = HashMap::<String, Vec<String>>::new();
+        for (route, _) in list.routes {
+            services
+                .entry(route.device)
+                .or_default()
+                .push(route.service);
+        }
+        let roles = list.gateways.into_iter().map(|it| (it.gateway_id, it.role));
+        let cores = list.services.into_iter().map(|(it, _)| (it.name, it.cores));
+        Self {
+            roles: roles.collect(),
+            cores: cores.collect(),
+            services,
+        }
+    }
+}

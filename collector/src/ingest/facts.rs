@@ -1,0 +1,136 @@
+//! Records of a device's facts and certificates.
+
+use collector_api::v1::{CertificateSeen, Fact, FactsSeen, ObservedCertificate, ObservedFact};
+use collector_api::{event, fact};
+use kms_client::model::GatewayRole;
+
+use super::{Ignored, Ingest, validate};
+use crate::limits::{CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_NAMES_MAX, FACT_VALUES_MAX};
+use crate::model::Device;
+
+impl Ingest<'_> {
+    /// Applies what a device has stated at its edge.
+    pub(super) fn facts(&mut self, device_id: &str, seen: FactsSeen) -> Result<(), Ignored> {
+        if self.scope.role != GatewayRole::Edge || seen.facts.len() > FACT_NAMES_MAX {
+            return Err(Ignored::Malformed);
+        }
+        let stated = seen.facts.len();
+        let facts: Vec<_> = seen.facts.into_iter().filter_map(validate::fact).collect();
+        let is_whole = facts.len() == stated;
+        self.with_device((device_id, ""), self.time.ms, |ingest, device, _| {
+            ingest.add_facts(device_id, device, facts);
+        })?;
+        is_whole.then_some(()).ok_or(Ignored::Malformed)
+    }
+
+    /// Applies a certificate of the reporter's side.
+    pub(super) fn certificate(
+        &mut self,
+        device_id: &str,
+        seen: CertificateSeen,
+    ) -> Result<(), Ignored> {
+        let usages: &[&str] = match self.scope.role {
+            GatewayRole::Edge => &["tunnel", "device", "listener"],
+            GatewayRole::Core => &["tunnel", "server"],
+        };
+        if !usages.contains(&seen.usage.as_str()) || !validate::is_hex(&seen.sha256, 64) {
+            return Err(Ignored::Malformed);
+        }
+        let observed = ObservedCertificate {
+            certificate: Some(CertificateSeen {
+                subject: validate::text(&seen.subject),
+                sha256: seen.sha256.to_ascii_lowercase(),
+                not_after_ms: seen.not_after_ms.min(COUNT_MAX),
+                usage: seen.usage,
+            }),
+            source: self.scope.gateway.to_owned(),
+            last_seen_ms: self.time.ms,
+        };
+        self.with_device((device_id, ""), self.time.ms, |ingest, device, _| {
+            add_certificate(&mut device.certificates, observed);
+            ingest.changes.details.insert(device_id.to_owned());
+        })
+    }
+
+    /// Adds validated facts.
+    pub(super) fn add_facts(
+        &mut self,
+        device_id: &str,
+        device: &mut Device,
+        facts: impl IntoIterator<Item = Fact>,
+    ) {
+        for fact in facts {
+            if device.fact(&fact.name).is_some() || device.current_facts().count() < FACT_NAMES_MAX
+            {
+                self.add_fact(device_id, &mut device.facts, fact);
+                self.changes.details.insert(device_id.to_owned());
+            }
+        }
+    }
+
+    fn add_fact(&mut self, device_id: &str, facts: &mut Vec<ObservedFact>, fact: Fact) {
+        let start = facts.partition_point(|it| it.name < fact.name);
+        let end = facts.partition_point(|it| it.name <= fact.name);
+        let mut values: Vec<_> = facts.drain(start..end).collect();
+        let current = values.first().cloned();
+        let known = values.iter().position(|it| it.value == fact.value);
+        let known = known.map(|at| values.remove(at));
+        let time_ms = self.time.ms;
+        let stated = ObservedFact {
+            name: fact.name,
+            value: fact.value,
+            source: self.scope.gateway.to_owned(),
+            first_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.first_seen_ms.min(time_ms)),
+            last_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.last_seen_ms.max(time_ms)),
+        };
+        // The order of one gateway's log counts for more than its clock.
+        let is_latest = current.as_ref().is_none_or(|it| {
+            it.value == stated.value || it.source == stated.source || it.last_seen_ms <= time_ms
+        });
+        match &current {
+            None => self.claim(device_id, &stated),
+            Some(current) if is_latest && is_change(current, &stated, known.as_ref()) => {
+                self.claim(device_id, &stated);
+                self.report_change(device_id, current, &stated);
+            }
+            Some(_) => {}
+        }
+        values.insert(usize::from(!is_latest), stated);
+        values.truncate(FACT_VALUES_MAX);
+        facts.splice(start..start, values);
+    }
+
+    fn report_change(&mut self, device_id: &str, before: &ObservedFact, after: &ObservedFact) {
+        let (name, before, after) = (after.name.as_str(), &before.value, &after.value);
+        let (kind, what) = match name {
+            // It names a peer, and differs between a device's conversations.
+            fact::DICOM_CALLED_AE_TITLE => return,
+            fact::HL7_SOFTWARE_VERSION | fact::DICOM_IMPLEMENTATION_VERSION => {
+                (event::VERSION_CHANGED, "software version")
+            }
+            _ => (event::FACT_CHANGED, name),
+        };
+        let message = format!("The {what} of {device_id} is now {after}, before {before}.");
+        self.push(self.event(kind, device_id, message), [name, before, after]);
+    }
+}
+
+/// A device that uses two values side by side has not changed: `known`, the earlier entry of the
+/// stated value, was then seen after the current value first was.
+fn is_change(current: &ObservedFact, stated: &ObservedFact, known: Option<&ObservedFact>) -> bool {
+    current.value != stated.value && known.is_none_or(|it| it.last_seen_ms < current.first_seen_ms)
+}
+
+fn add_certificate(stored: &mut Vec<ObservedCertificate>, new: ObservedCertificate) {
+    stored.retain(|it| it.certificate != new.certificate);
+    let usage = |it: &ObservedCertificate| it.certificate.as_ref().map(|it| it.usage.clone());
+    let new_usage = usage(&new);
+    let at = stored.partition_point(|it| it.last_seen_ms > new.last_seen_ms);
+    stored.insert(at, new);
+    let mut count = 0;
+    stored.retain(|it| {
+        let is_same = usage(it) == new_usage;
+        count += usize::from(is_same);
+        !is_same || count <= CERTIFICATES_PER_USAGE_MAX
+    });
+}

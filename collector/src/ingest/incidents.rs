@@ -1,0 +1,117 @@
+//! Records of refusals, of flows that were cut, and of gaps in the archive.
+
+use std::net::SocketAddr;
+
+use collector_api::v1::{ArchiveGap, Event, FlowsCut, Refused};
+use collector_api::{event, refusal};
+use common::ids::is_service_name;
+use kms_client::model::GatewayRole;
+
+use super::{Ignored, Ingest, validate};
+use crate::limits::{COUNT_MAX, NETWORKS_MAX};
+
+impl Ingest<'_> {
+    /// Stores refusals, also those of a source that is no device.
+    pub(super) fn refused(&mut self, device_id: &str, refused: Refused) -> Result<(), Ignored> {
+        let listen = refused.listen.parse::<SocketAddr>();
+        let permitted = refused.permitted.iter().take(NETWORKS_MAX);
+        let refused = Refused {
+            reason: validate::label(&refused.reason),
+            count: refused.count.clamp(1, COUNT_MAX),
+            first_ms: self.time.earlier(refused.first_ms),
+            source: validate::address(&refused.source).unwrap_or_default(),
+            listen: listen.map(|it| it.to_string()).unwrap_or_default(),
+            service: Some(refused.service)
+                .filter(|it| is_service_name(it))
+                .unwrap_or_default(),
+            permitted: permitted.map(|it| validate::label(it)).collect(),
+            detail: validate::text(&refused.detail),
+            source_mac: validate::mac(&refused.source_mac).unwrap_or_default(),
+        };
+        let service = refused.service.clone();
+        let message = describe(device_id, self.scope.gateway, &refused);
+        let event = Event {
+            refused: Some(refused),
+            ..self.event(event::REFUSED, device_id, message)
+        };
+        if device_id.is_empty() {
+            self.changes.push_event(event);
+            return Ok(());
+        }
+        self.with_device((device_id, &service), self.time.ms, |ingest, device, _| {
+            let event = ingest.changes.push_event(event);
+            if (device.last_refusal.as_ref()).is_none_or(|it| it.time_ms <= event.time_ms) {
+                device.last_refusal = Some(Box::new(event.clone()));
+            }
+        })
+    }
+
+    /// Stores that flows were cut.
+    pub(super) fn flows_cut(&mut self, device_id: &str, cut: &FlowsCut) -> Result<(), Ignored> {
+        self.scope
+            .relation(device_id, "", self.time.ms)
+            .ok_or(Ignored::Unserved)?;
+        let (gateway, reason) = (self.scope.gateway, validate::label(&cut.reason));
+        let flows = match cut.count {
+            1 => "a flow".to_owned(),
+            count => format!("{count} flows"),
+        };
+        let message = format!("{gateway} has cut {flows} of {device_id} ({reason}).");
+        let event = self.event(event::FLOWS_CUT, device_id, message);
+        self.push(event, [&reason, "", ""]);
+        Ok(())
+    }
+
+    /// Stores a gap in a core's archive, which may concern several devices.
+    pub(super) fn archive_gap(&mut self, device_id: &str, gap: &ArchiveGap) -> Result<(), Ignored> {
+        if self.scope.role != GatewayRole::Core {
+            return Err(Ignored::Malformed);
+        }
+        let (gateway, time_ms) = (self.scope.gateway, self.time.ms);
+        if !device_id.is_empty() {
+            self.with_device((device_id, ""), time_ms, |_, device, _| {
+                device.last_archive_gap_ms = device.last_archive_gap_ms.max(time_ms);
+            })?;
+        }
+        let reason = validate::label(&gap.reason);
+        let amount = match gap.bytes {
+            0 => "data".to_owned(),
+            bytes => format!("{bytes} bytes"),
+        };
+        let whose = if device_id.is_empty() {
+            "its devices"
+        } else {
+            device_id
+        };
+        let message = format!("The archive of {gateway} lacks {amount} of {whose} ({reason}).");
+        let event = self.event(event::ARCHIVE_GAP, device_id, message);
+        self.push(event, [&reason, "", ""]);
+        Ok(())
+    }
+}
+
+fn describe(device_id: &str, gateway: &str, refused: &Refused) -> String {
+    let Refused {
+        source,
+        reason,
+        detail,
+        ..
+    } = refused;
+    let who = [device_id, source].into_iter().find(|it| !it.is_empty());
+    let times = match refused.count {
+        1 => "once".to_owned(),
+        count => format!("{count} times"),
+    };
+    let why = match (reason.as_str(), refused.permitted.join(", ")) {
+        (refusal::SOURCE_NOT_PERMITTED, _) if device_id.is_empty() => {
+            format!("no route of {} permits this address", refused.listen)
+        }
+        (refusal::SOURCE_NOT_PERMITTED, permitted) if !permitted.is_empty() => {
+            format!("it comes from {source}, its route permits {permitted}")
+        }
+        _ if detail.is_empty() => reason.clone(),
+        _ => format!("{reason} ({detail})"),
+    };
+    let who = who.unwrap_or("A client");
+    format!("{who} was refused {times} at {gateway}: {why}.")
+}

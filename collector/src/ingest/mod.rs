@@ -1,0 +1,264 @@
+//! Turns a gateway's report into changes of the model.
+//!
+//! Each record is counted once (`numbering`), its times are corrected (`clock`), its texts are
+//! bounded (`validate`), and it must be about a device that the gateway serves (`scope`). A record
+//! that fails a check is counted as ignored and acknowledged: sending it again would not help.
+
+mod clock;
+mod conversations;
+mod duplicates;
+mod facts;
+mod incidents;
+mod numbering;
+pub(crate) mod scope;
+mod validate;
+
+use collector_api::event;
+use collector_api::v1::record::Event as Content;
+use collector_api::v1::{Activity, Event, Record, ReportRequest};
+use common::error::Error;
+use kms_client::model::GatewayRole;
+use prost::Message;
+
+use self::clock::{Clock, RecordTime};
+use self::scope::{Relation, Scope};
+use crate::cluster::view::ClusterView;
+use crate::limits::{CLOCK_WRONG_MS, COUNT_MAX, OUTAGE_MS, REPEATED_EVENT_MS, SEQUENCE_MAX};
+use crate::model::{Changes, Device, Observations, Reporter, duration_text};
+use crate::store::Store;
+
+/// A report, and who sent it when.
+pub(crate) struct Report {
+    pub(crate) gateway: String,
+    pub(crate) request: ReportRequest,
+    /// By the collector's clock.
+    pub(crate) received_ms: u64,
+}
+
+/// What became of the records of a report.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Tally {
+    pub(crate) stored: u64,
+    pub(crate) repeated: u64,
+    /// Records, or parts of them.
+    pub(crate) ignored: u64,
+    /// Whether something was ignored that a newer view of the cluster may permit.
+    pub(crate) has_unserved: bool,
+    pub(crate) lost: u64,
+}
+
+/// The work on one report.
+struct Ingest<'a> {
+    observations: &'a Observations,
+    scope: Scope<'a>,
+    changes: &'a mut Changes,
+    reporter: Reporter,
+    now_ms: u64,
+    /// Of the record that is being read.
+    sequence: u64,
+    time: RecordTime,
+    /// Devices that state a new value which no other device should have.
+    claims: Vec<duplicates::Claim>,
+    tally: Tally,
+}
+
+/// Why a record, or a part of one, is ignored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ignored {
+    Malformed,
+    /// The gateway does not serve the device or the service.
+    Unserved,
+}
+
+/// Adds the records of a report to `changes`.
+pub(crate) fn records(
+    (observations, store): (&Observations, &Store),
+    (view, role): (&ClusterView, GatewayRole),
+    report: &Report,
+    changes: &mut Changes,
+) -> Result<Tally, Error> {
+    let reporter = observations.reporters.get(&report.gateway);
+    let clock = Clock::new(report.request.now_ms, report.received_ms);
+    let mut ingest = Ingest {
+        observations,
+        scope: Scope::new(observations, view, &report.gateway, role),
+        changes,
+        reporter: reporter.cloned().unwrap_or_default(),
+        now_ms: report.received_ms,
+        sequence: 0,
+        time: clock.now(),
+        claims: Vec::new(),
+        tally: Tally::default(),
+    };
+    let encoded = &report.request.records;
+    let decoded: Vec<_> = encoded.iter().map(|bytes| decode(bytes)).collect();
+    let times = clock.correct(decoded.iter().map(|it| it.as_ref().map(|it| it.time_ms)));
+    for ((bytes, record), time) in encoded.iter().zip(decoded).zip(times) {
+        let Some(record) = record else {
+            ingest.count(Err(Ignored::Malformed));
+            continue;
+        };
+        (ingest.sequence, ingest.time) = (record.sequence, time);
+        if ingest.is_new(store, &record, bytes)? {
+            let outcome = ingest.record(record);
+            ingest.count(outcome);
+        }
+    }
+    ingest.report_duplicates();
+    (ingest.sequence, ingest.time) = (0, clock.now());
+    Ok(ingest.finish(report, clock))
+}
+
+/// Applies what an edge says is active now. It is stored later, and not counted.
+pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, report: &Report) {
+    let clock = Clock::new(report.request.now_ms, report.received_ms);
+    for Activity {
+        conversation,
+        age_ms,
+    } in &report.request.activity
+    {
+        let Some(id) = conversation else {
+            continue;
+        };
+        if scope::is_assigned(view, &id.device_id, &report.gateway)
+            && let Some(time_ms) = clock.before_now(*age_ms)
+            && let Some(device) = observations.devices.get_mut(&id.device_id)
+            && let Some(index) = device.find(id)
+        {
+            device.mark_active(index, time_ms);
+            device.set_edge(index, &report.gateway);
+            if !observations.unsaved.contains(&id.device_id) {
+                observations.unsaved.insert(id.device_id.clone());
+            }
+        }
+    }
+}
+
+fn decode(bytes: &[u8]) -> Option<Record> {
+    let record = Record::decode(bytes).ok()?;
+    (1..=SEQUENCE_MAX)
+        .contains(&record.sequence)
+        .then_some(record)
+}
+
+impl Ingest<'_> {
+    fn record(&mut self, record: Record) -> Result<(), Ignored> {
+        let device_id = &record.device_id;
+        match record.event {
+            Some(Content::Conversation(seen)) => self.conversation(device_id, seen),
+            Some(Content::Counters(counters)) => self.counters(&counters),
+            Some(Content::Facts(seen)) => self.facts(device_id, seen),
+            Some(Content::Certificate(seen)) => self.certificate(device_id, seen),
+            Some(Content::Refused(refused)) => self.refused(device_id, refused),
+            Some(Content::FlowsCut(cut)) => self.flows_cut(device_id, &cut),
+            Some(Content::ArchiveGap(gap)) => self.archive_gap(device_id, &gap),
+            Some(Content::EventsLost(lost)) => {
+                self.events_lost(&lost);
+                Ok(())
+            }
+            Some(Content::Started(started)) => {
+                self.started(&started);
+                Ok(())
+            }
+            // Of a newer gateway.
+            None => Ok(()),
+        }
+    }
+
+    fn count(&mut self, outcome: Result<(), Ignored>) {
+        self.tally.ignored += u64::from(outcome.is_err());
+        self.tally.has_unserved |= outcome == Err(Ignored::Unserved);
+    }
+
+    /// Lets `change` work on the copy of a device, if the gateway serves it and, unless that is
+    /// empty, the service.
+    fn with_device(
+        &mut self,
+        (device_id, service): (&str, &str),
+        time_ms: u64,
+        change: impl FnOnce(&mut Self, &mut Device, Relation),
+    ) -> Result<(), Ignored> {
+        let relation = self.scope.relation(device_id, service, time_ms);
+        let relation = relation.ok_or(Ignored::Unserved)?;
+        let (id, mut device) = self.changes.take_device(self.observations, device_id);
+        change(self, &mut device, relation);
+        self.changes.put_device(id, device);
+        Ok(())
+    }
+
+    /// An event of the record that is being read.
+    fn event(&self, kind: &str, device_id: &str, message: String) -> Event {
+        Event {
+            time_ms: self.time.ms,
+            kind: kind.to_owned(),
+            device_id: device_id.to_owned(),
+            gateway: self.scope.gateway.to_owned(),
+            sequence: self.sequence,
+            message,
+            ..Event::default()
+        }
+    }
+
+    /// Adds an event with its subject, and the values before and after.
+    fn push(&mut self, event: Event, [subject, before, after]: [&str; 3]) {
+        self.changes.push_event(Event {
+            subject: subject.to_owned(),
+            before: before.to_owned(),
+            after: after.to_owned(),
+            ..event
+        });
+    }
+
+    fn finish(mut self, report: &Report, clock: Clock) -> Tally {
+        self.report_clock(clock.offset_ms);
+        self.report_ignored();
+        let (mut reporter, now_ms) = (self.reporter, self.now_ms);
+        let pause_ms = now_ms.saturating_sub(reporter.last_report_ms);
+        if reporter.last_report_ms != 0 && pause_ms > OUTAGE_MS {
+            reporter.resumed_ms = now_ms;
+        }
+        reporter.gateway.clone_from(&report.gateway);
+        self.scope.role.as_str().clone_into(&mut reporter.role);
+        reporter.last_report_ms = now_ms;
+        reporter.backlog = report.request.backlog.min(COUNT_MAX);
+        if reporter.backlog == 0 {
+            reporter.caught_up_ms = now_ms;
+        }
+        reporter.clock_offset_ms = clock.offset_ms;
+        reporter.records += self.tally.stored;
+        reporter.ignored += self.tally.ignored;
+        reporter.lost = reporter.lost.saturating_add(self.tally.lost).min(COUNT_MAX);
+        self.changes.reporters.push(reporter);
+        self.tally
+    }
+
+    /// Once each time that the clock becomes wrong.
+    fn report_clock(&mut self, offset_ms: i64) {
+        let before_ms = self.reporter.clock_offset_ms.unsigned_abs();
+        if offset_ms.unsigned_abs() <= CLOCK_WRONG_MS || before_ms > CLOCK_WRONG_MS / 2 {
+            return;
+        }
+        let message = format!(
+            "The clock of {} is {} {} the collector's; its times are corrected.",
+            self.scope.gateway,
+            duration_text(offset_ms.unsigned_abs()),
+            if offset_ms < 0 { "behind" } else { "ahead of" },
+        );
+        self.push(self.event(event::CLOCK_WRONG, "", message), [""; 3]);
+    }
+
+    fn report_ignored(&mut self) {
+        let since_ms = self.now_ms.saturating_sub(self.reporter.ignored_event_ms);
+        if self.tally.ignored == 0 || since_ms < REPEATED_EVENT_MS {
+            return;
+        }
+        self.reporter.ignored_event_ms = self.now_ms;
+        let why = match self.tally.has_unserved {
+            true => "about devices or services that it does not serve",
+            false => "malformed",
+        };
+        let gateway = self.scope.gateway;
+        let message = format!("Records of {gateway} were ignored: they are {why}.");
+        self.push(self.event(event::RECORDS_IGNORED, "", message), [""; 3]);
+    }
+}

@@ -1,0 +1,120 @@
+//! Counts each record once, and reports numbers that are missing or used again.
+
+use collector_api::event;
+use collector_api::v1::record::Event as Content;
+use collector_api::v1::{EventsLost, GatewayStarted, Record};
+use common::error::Error;
+use ring::digest::{SHA256, digest};
+
+use super::{Ingest, validate};
+use crate::limits::{COUNT_MAX, LOGS_MAX};
+use crate::model::{Log, RecordKey};
+use crate::store::Store;
+
+impl Ingest<'_> {
+    /// Whether the record arrives for the first time; it is then the latest of its log.
+    pub(super) fn is_new(
+        &mut self,
+        store: &Store,
+        record: &Record,
+        bytes: &[u8],
+    ) -> Result<bool, Error> {
+        let mut log = self.take_log(record.log_id);
+        let key = RecordKey {
+            log: log.number,
+            sequence: record.sequence,
+            hash: short_hash(digest(&SHA256, bytes).as_ref()).unwrap_or_default(),
+        };
+        let is_new = !store.has_record(key)? && self.changes.records.insert(key);
+        if is_new {
+            self.check_order(&log, record);
+            (log.last_sequence, log.last_hash) = (key.sequence, key.hash);
+            self.tally.stored += 1;
+        } else {
+            self.tally.repeated += 1;
+        }
+        self.reporter.logs.push(log);
+        Ok(is_new)
+    }
+
+    /// Records what a gateway says it has lost. Numbered events are counted by their gap.
+    pub(super) fn events_lost(&mut self, lost: &EventsLost) {
+        let (gateway, count) = (self.scope.gateway, lost.count.min(COUNT_MAX));
+        let reason = validate::label(&lost.reason);
+        let (first, last) = (
+            lost.first_sequence.to_string(),
+            lost.last_sequence.to_string(),
+        );
+        let (numbers, values) = match lost.first_sequence {
+            0 => (String::new(), [&reason, "", ""]),
+            _ => (
+                format!(", numbers {first} to {last}"),
+                [reason.as_str(), &first, &last],
+            ),
+        };
+        if lost.first_sequence == 0 {
+            self.tally.lost = self.tally.lost.saturating_add(count);
+        }
+        let message = format!("{gateway} has lost {count} of its events{numbers} ({reason}).");
+        self.push(self.event(event::EVENTS_LOST, "", message), values);
+    }
+
+    /// Records the start of a gateway.
+    pub(super) fn started(&mut self, started: &GatewayStarted) {
+        let (gateway, version) = (self.scope.gateway, validate::label(&started.version));
+        let crash = match started.after_crash {
+            true => " after a crash; traffic just before it may not be counted",
+            false => "",
+        };
+        let message = format!("{gateway} (version {version}) has started{crash}.");
+        let event = self.event(event::GATEWAY_STARTED, "", message);
+        self.push(event, ["", "", &version]);
+    }
+
+    fn take_log(&mut self, log_id: u64) -> Log {
+        let logs = &mut self.reporter.logs;
+        if let Some(at) = logs.iter().position(|log| log.log_id == log_id) {
+            return logs.remove(at);
+        }
+        if logs.len() >= LOGS_MAX {
+            let forgotten = logs.remove(0).number;
+            self.changes.records.retain(|key| key.log != forgotten);
+        }
+        Log {
+            number: self.changes.next_number(),
+            log_id,
+            ..Log::default()
+        }
+    }
+
+    fn check_order(&mut self, log: &Log, record: &Record) {
+        let (gateway, sequence) = (self.scope.gateway, record.sequence);
+        let expected = log.last_sequence + 1;
+        if sequence > expected {
+            let (first, last) = (expected.to_string(), (sequence - 1).to_string());
+            self.tally.lost = self.tally.lost.saturating_add(sequence - expected);
+            let message = format!("Numbers {first} to {last} of {gateway}'s log did not arrive.");
+            let event = self.event(event::SEQUENCE_GAP, "", message);
+            self.push(event, ["", &first, &last]);
+        } else if sequence < expected || !follows(log, record) {
+            let last = log.last_sequence.to_string();
+            let message = format!(
+                "{gateway} sends a new record {sequence} that does not follow its record {last}: \
+                 it was restored from a copy, or two gateways have its identity."
+            );
+            let event = self.event(event::LOG_RESTORED, "", message);
+            self.push(event, ["", &last, &sequence.to_string()]);
+        }
+    }
+}
+
+/// Whether the record names the last one as its predecessor. After a loss it cannot.
+fn follows(log: &Log, record: &Record) -> bool {
+    log.last_sequence == 0
+        || matches!(record.event, Some(Content::EventsLost(_)))
+        || short_hash(&record.previous_sha256).is_none_or(|hash| hash == log.last_hash)
+}
+
+fn short_hash(sha256: &[u8]) -> Option<i64> {
+    sha256.first_chunk().copied().map(i64::from_be_bytes)
+}

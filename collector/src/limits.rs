@@ -1,0 +1,116 @@
+//! Limits and periods of the collector.
+
+use std::time::Duration;
+
+pub(crate) const MINUTE_MS: u64 = 60_000;
+pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
+pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
+
+// Connections and requests.
+
+pub(crate) const HANDSHAKES_MAX: usize = 256;
+pub(crate) const HANDSHAKES_PER_ADDRESS_MAX: usize = 32;
+pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const CONNECTIONS_MAX: usize = 4096;
+pub(crate) const CONNECTIONS_PER_IDENTITY_MAX: usize = 64;
+/// After `accept` has failed, as without file descriptors.
+pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const STREAMS_MAX: u32 = 32;
+pub(crate) const HEADERS_BYTES_MAX: u32 = 16 << 10;
+/// Between pings, and for the answer to one.
+pub(crate) const KEEPALIVE: Duration = Duration::from_secs(30);
+/// Reports that are read or processed at once, and separately as many other requests.
+pub(crate) const REQUESTS_MAX: usize = 16;
+pub(crate) const REQUESTS_PER_IDENTITY_MAX: usize = 4;
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// A report with its activity.
+pub(crate) const REPORT_REQUEST_BYTES_MAX: usize = 8 << 20;
+pub(crate) const QUERY_BYTES_MAX: usize = 16 << 10;
+pub(crate) const OPS_CONNECTIONS_MAX: usize = 32;
+pub(crate) const OPS_CONNECTION_AGE_MAX: Duration = Duration::from_secs(60);
+/// For requests that are in progress when the process is told to stop.
+pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
+/// From the order to stop until the process has ended.
+pub const STOP_MAX: Duration = Duration::from_secs(8);
+
+// The cluster.
+
+/// A permission is used for this long before the cluster is asked again.
+pub(crate) const PERMISSION_TTL: Duration = Duration::from_secs(10);
+pub(crate) const DENIAL_TTL: Duration = Duration::from_secs(1);
+pub(crate) const REVIEW_TIMEOUT: Duration = Duration::from_secs(4);
+pub(crate) const DECISIONS_MAX: usize = 16_384;
+/// The least time between two readings of all devices.
+pub(crate) const DIRECTORY_PAUSE_MIN: Duration = Duration::from_millis(200);
+pub(crate) const DIRECTORY_RETRY_MAX: Duration = Duration::from_secs(30);
+/// Devices are watched; routes are read again at this age.
+pub(crate) const ROUTES_TTL: Duration = Duration::from_secs(600);
+/// While a device is silent or absent.
+pub(crate) const ABSENCES_TTL: Duration = Duration::from_secs(30);
+
+// What one record may contain.
+
+pub(crate) const SEQUENCE_MAX: u64 = 1 << 60;
+/// Any count; sums of such counts stay far from an overflow.
+pub(crate) const COUNT_MAX: u64 = 1 << 50;
+pub(crate) const COUNTERS_MAX: usize = 1000;
+pub(crate) const LABEL_BYTES_MAX: usize = 64;
+pub(crate) const NETWORKS_MAX: usize = 32;
+
+// What is stored of one device.
+
+pub(crate) const CONVERSATIONS_MAX: usize = 64;
+pub(crate) const MESSAGE_KINDS_MAX: usize = 32;
+pub(crate) const FACT_NAMES_MAX: usize = 32;
+pub(crate) const FACT_VALUES_MAX: usize = 8;
+pub(crate) const CERTIFICATES_PER_USAGE_MAX: usize = 4;
+pub(crate) const FORMER_EDGES_MAX: usize = 4;
+/// Other devices that an event or a summary names.
+pub(crate) const DUPLICATES_SHOWN_MAX: usize = 8;
+
+// What is stored of one gateway.
+
+pub(crate) const LOGS_MAX: usize = 4;
+/// A repeated record is recognised if it is one of this many latest of its log.
+pub(crate) const RECORD_HASHES_MAX: u64 = 100_000;
+pub(crate) const HASHES_PER_SEQUENCE_MAX: u64 = 8;
+
+// Times.
+
+/// A smaller difference between clocks may be the delay of the request.
+pub(crate) const CLOCK_TOLERANCE_MS: u64 = 5_000;
+pub(crate) const CLOCK_WRONG_MS: u64 = MINUTE_MS;
+/// A gateway without a report for this long does not report.
+pub(crate) const REPORT_OVERDUE_MS: u64 = MINUTE_MS;
+/// After a longer time without reports, pauses of the gateway's devices are measured anew.
+pub(crate) const OUTAGE_MS: u64 = 10 * MINUTE_MS;
+/// Flows at the former edge end within this time after a move.
+pub(crate) const MOVE_OVERLAP_MS: u64 = MINUTE_MS;
+/// The former edge logs its last counters within this time after a move.
+pub(crate) const MOVE_COUNTERS_MS: u64 = 2 * HOUR_MS;
+/// Between two events about the same lasting condition.
+pub(crate) const REPEATED_EVENT_MS: u64 = HOUR_MS;
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Times of the last activity are written this often; a crash loses them until the next counters.
+pub(crate) const FLUSH_INTERVAL: Duration = Duration::from_secs(300);
+pub(crate) const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
+
+// The store.
+
+pub(crate) const HOURS_RETENTION_MS: u64 = 30 * DAY_MS;
+pub(crate) const RETENTION_MS: u64 = 366 * DAY_MS;
+pub(crate) const STORE_MIB_DEFAULT: u64 = 2048;
+/// The store does not grow into this much free disk space: its write-ahead log needs it.
+pub(crate) const DISK_HEADROOM_BYTES: u64 = 32 << 20;
+/// A file of this size is deleted on a full disk, because deleting rows needs space too.
+pub(crate) const RESERVE_BYTES: u64 = 4 << 20;
+/// The status mentions an early deletion for this long.
+pub(crate) const DELETION_WARNING_MS: u64 = 7 * DAY_MS;
+pub(crate) const EVENTS_PAGE_DEFAULT: u32 = 1_000;
+pub(crate) const EVENTS_PAGE_MAX: u32 = 10_000;
+/// One of IEEE's lists; the largest has 4 MB.
+pub(crate) const VENDOR_FILE_BYTES_MAX: u64 = 32 << 20;
+
+const _: () = assert!(STOP_MAX.as_secs() > DRAIN_TIMEOUT.as_secs());
+const _: () = assert!(OUTAGE_MS as u128 > FLUSH_INTERVAL.as_millis());
+const _: () = assert!(DISK_HEADROOM_BYTES > RESERVE_BYTES);

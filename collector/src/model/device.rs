@@ -1,0 +1,146 @@
+//! What was observed of one device.
+
+use std::collections::BTreeMap;
+
+use collector_api::v1::{ConversationId, Event, ObservedCertificate, ObservedFact};
+
+use super::active_hours::ActiveHours;
+use crate::limits::{COUNT_MAX, HOUR_MS};
+
+/// One device. Times are 0 for never.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Device {
+    pub(crate) first_seen_ms: u64,
+    pub(crate) last_seen_ms: u64,
+    /// The edge that last reported it.
+    pub(crate) gateway: String,
+    pub(crate) conversations: Vec<Conversation>,
+    /// By name; the current value of a name comes first.
+    pub(crate) facts: Vec<ObservedFact>,
+    /// The latest first.
+    pub(crate) certificates: Vec<ObservedCertificate>,
+    pub(crate) active_hours: ActiveHours,
+    /// Its `last_seen_ms` when it was reported as silent.
+    pub(crate) silent_since_ms: u64,
+    pub(crate) last_refusal: Option<Box<Event>>,
+    pub(crate) last_archive_gap_ms: u64,
+}
+
+/// One conversation; the fields are those of the contract's `Conversation`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Conversation {
+    /// Names it in the tables of counters.
+    pub(crate) number: u64,
+    pub(crate) service: String,
+    pub(crate) protocol: String,
+    pub(crate) reverse: bool,
+    pub(crate) first_seen_ms: u64,
+    pub(crate) last_seen_ms: u64,
+    pub(crate) edge: String,
+    pub(crate) core: String,
+    pub(crate) server: String,
+    pub(crate) device_tls: String,
+    pub(crate) server_tls: String,
+    pub(crate) plaintext_fallback: bool,
+    pub(crate) message_kinds: Vec<String>,
+    pub(crate) server_facts: BTreeMap<String, String>,
+    /// Its traffic of the last day by hour since 1970, so that the list needs no query.
+    pub(crate) recent: Vec<(u64, Traffic)>,
+}
+
+/// Counters.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Traffic {
+    pub(crate) flows: u64,
+    pub(crate) bytes_sent: u64,
+    pub(crate) bytes_received: u64,
+}
+
+impl Device {
+    /// The current value of a fact.
+    pub(crate) fn fact(&self, name: &str) -> Option<&str> {
+        let found = self.facts.iter().find(|fact| fact.name == name);
+        found.map(|fact| fact.value.as_str())
+    }
+
+    /// The current value of each name.
+    pub(crate) fn current_facts(&self) -> impl Iterator<Item = &ObservedFact> {
+        let by_name = self.facts.chunk_by(|one, next| one.name == next.name);
+        by_name.filter_map(<[_]>::first)
+    }
+
+    /// The index of a conversation.
+    pub(crate) fn find(&self, id: &ConversationId) -> Option<usize> {
+        self.conversations.iter().position(|it| {
+            it.service == id.service && it.protocol == id.protocol && it.reverse == id.reverse
+        })
+    }
+
+    /// Records that the conversation at `index` was active.
+    pub(crate) fn mark_active(&mut self, index: usize, time_ms: u64) {
+        let conversation = &mut self.conversations[index];
+        conversation.first_seen_ms = conversation.first_seen_ms.min(time_ms);
+        conversation.last_seen_ms = conversation.last_seen_ms.max(time_ms);
+        self.first_seen_ms = self.first_seen_ms.min(time_ms);
+        self.last_seen_ms = self.last_seen_ms.max(time_ms);
+        self.active_hours.mark(time_ms / HOUR_MS);
+    }
+
+    /// Records the edge that serves the conversation at `index`.
+    pub(crate) fn set_edge(&mut self, index: usize, gateway: &str) {
+        for edge in [&mut self.gateway, &mut self.conversations[index].edge] {
+            if edge != gateway {
+                gateway.clone_into(edge);
+            }
+        }
+    }
+}
+
+impl Conversation {
+    /// Its name in the contract.
+    pub(crate) fn id(&self, device_id: &str) -> ConversationId {
+        ConversationId {
+            device_id: device_id.to_owned(),
+            service: self.service.clone(),
+            protocol: self.protocol.clone(),
+            reverse: self.reverse,
+        }
+    }
+
+    /// Adds the traffic of an hour, if that is part of the last day.
+    pub(crate) fn add_recent(&mut self, hour: u64, traffic: Traffic, now_ms: u64) {
+        let first = Self::first_recent_hour(now_ms);
+        if hour < first {
+            return;
+        }
+        self.recent.retain(|(hour, _)| *hour >= first);
+        match self.recent.iter_mut().find(|(known, _)| *known == hour) {
+            Some((_, sum)) => *sum = sum.plus(traffic),
+            None => self.recent.push((hour, traffic)),
+        }
+    }
+
+    /// Its traffic of the last day.
+    pub(crate) fn recent_traffic(&self, now_ms: u64) -> Traffic {
+        let first = Self::first_recent_hour(now_ms);
+        let recent = self.recent.iter().filter(|(hour, _)| *hour >= first);
+        recent.fold(Traffic::default(), |sum, (_, traffic)| sum.plus(*traffic))
+    }
+
+    /// The last day is the present hour and the 23 before it.
+    pub(crate) fn first_recent_hour(now_ms: u64) -> u64 {
+        (now_ms / HOUR_MS).saturating_sub(23)
+    }
+}
+
+impl Traffic {
+    /// The sum, limited.
+    pub(crate) fn plus(self, other: Self) -> Self {
+        let sum = |one: u64, other: u64| one.saturating_add(other).min(COUNT_MAX);
+        Self {
+            flows: sum(self.flows, other.flows),
+            bytes_sent: sum(self.bytes_sent, other.bytes_sent),
+            bytes_received: sum(self.bytes_received, other.bytes_received),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! What the collector has in memory: everything but events and the history of counters.
+//!
+//! Nothing durable is changed here directly. [`Changes`] has copies, the store commits them, and
+//! only then are they applied; so a failed write leaves no trace.
+
+mod active_hours;
+mod device;
+mod reporter;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+pub(crate) use active_hours::ActiveHours;
+use collector_api::v1::Event;
+pub(crate) use device::{Conversation, Device, Traffic};
+pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
+
+use crate::limits::HOUR_MS;
+
+/// All devices and gateways.
+#[derive(Debug, Default)]
+pub(crate) struct Observations {
+    pub(crate) devices: BTreeMap<String, Device>,
+    pub(crate) reporters: BTreeMap<String, Reporter>,
+    pub(crate) assignments: HashMap<String, Assignment>,
+    pub(crate) meta: Meta,
+    /// Devices whose latest activity is not stored yet.
+    pub(crate) unsaved: HashSet<String>,
+}
+
+/// Single values of the store.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Meta {
+    pub(crate) created_ms: u64,
+    pub(crate) last_event_id: u64,
+    /// Of conversations and logs. None is used twice, since their rows outlive them.
+    pub(crate) last_number: u64,
+    /// When detail was last deleted early, and what.
+    pub(crate) deleted_early_ms: u64,
+    pub(crate) deleted_early: String,
+}
+
+/// What one transaction writes.
+#[derive(Debug)]
+pub(crate) struct Changes {
+    pub(crate) devices: HashMap<String, Device>,
+    /// Those of `devices` whose facts, certificates or set of conversations have changed.
+    pub(crate) details: HashSet<String>,
+    pub(crate) removed_devices: Vec<String>,
+    pub(crate) reporters: Vec<Reporter>,
+    pub(crate) assignments: HashMap<String, Assignment>,
+    pub(crate) events: Vec<Event>,
+    /// Traffic to add, by hour since 1970 and number of the conversation.
+    pub(crate) traffic: Vec<((u64, u64), Traffic)>,
+    pub(crate) records: HashSet<RecordKey>,
+    pub(crate) meta: Meta,
+}
+
+impl Observations {
+    /// Makes committed changes visible.
+    pub(crate) fn apply(&mut self, changes: Changes) {
+        for (id, device) in changes.devices {
+            self.unsaved.remove(&id);
+            self.devices.insert(id, device);
+        }
+        for id in &changes.removed_devices {
+            self.devices.remove(id);
+        }
+        for reporter in changes.reporters {
+            self.reporters.insert(reporter.gateway.clone(), reporter);
+        }
+        self.assignments.extend(changes.assignments);
+        self.meta = changes.meta;
+    }
+}
+
+impl Changes {
+    /// No changes yet.
+    pub(crate) fn to(observations: &Observations) -> Self {
+        Self {
+            devices: HashMap::new(),
+            details: HashSet::new(),
+            removed_devices: Vec::new(),
+            reporters: Vec::new(),
+            assignments: HashMap::new(),
+            events: Vec::new(),
+            traffic: Vec::new(),
+            records: HashSet::new(),
+            meta: observations.meta.clone(),
+        }
+    }
+
+    /// Whether there is anything besides the time of a gateway's last report.
+    pub(crate) fn needs_commit(&self) -> bool {
+        !(self.devices.is_empty()
+            && self.removed_devices.is_empty()
+            && self.assignments.is_empty()
+            && self.events.is_empty()
+            && self.records.is_empty())
+    }
+
+    /// Takes the copy of a device out, to be changed and handed to [`Self::put_device`].
+    pub(crate) fn take_device(
+        &mut self,
+        observations: &Observations,
+        id: &str,
+    ) -> (String, Device) {
+        self.devices.remove_entry(id).unwrap_or_else(|| {
+            let stored = observations.devices.get(id).cloned();
+            (id.to_owned(), stored.unwrap_or_default())
+        })
+    }
+
+    /// Adds a changed device.
+    pub(crate) fn put_device(&mut self, id: String, device: Device) {
+        self.devices.insert(id, device);
+    }
+
+    /// Adds an event, and returns it with its id.
+    pub(crate) fn push_event(&mut self, event: Event) -> &Event {
+        self.meta.last_event_id += 1;
+        let id = self.meta.last_event_id;
+        self.events.push(Event { id, ..event });
+        &self.events[self.events.len() - 1]
+    }
+
+    /// A number for a new conversation or log.
+    pub(crate) fn next_number(&mut self) -> u64 {
+        self.meta.last_number += 1;
+        self.meta.last_number
+    }
+}
+
+/// An event that the collector itself has found; `device_id` may be empty.
+pub(crate) fn own_event(kind: &str, device_id: &str, time_ms: u64, message: String) -> Event {
+    Event {
+        time_ms,
+        kind: kind.to_owned(),
+        device_id: device_id.to_owned(),
+        message,
+        ..Event::default()
+    }
+}
+
+/// A duration for people, rounded down.
+pub(crate) fn duration_text(ms: u64) -> String {
+    match ms / HOUR_MS {
+        0..2 if ms < 120_000 => format!("{} seconds", ms / 1000),
+        0..2 => format!("{} minutes", ms / 60_000),
+        hours @ 2..72 => format!("{hours} hours"),
+        hours => format!("{} days", hours / 24),
+    }
+}

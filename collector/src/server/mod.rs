@@ -1,0 +1,57 @@
+//! The gRPC server: `accept` makes TLS connections, `guard` lets only permitted requests through,
+//! and `services` answers them.
+
+mod accept;
+mod connection;
+mod guard;
+mod services;
+
+use std::sync::Arc;
+
+use collector_api::v1::query_service_server::QueryServiceServer;
+use collector_api::v1::report_service_server::ReportServiceServer;
+use common::error::Error;
+use common::reason::Reason;
+use tokio::net::TcpListener;
+use tokio::sync::mpsc;
+use tokio_stream::StreamExt;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::transport::Server;
+
+use self::guard::GuardLayer;
+use self::services::Api;
+use crate::limits::{
+    HANDSHAKES_MAX, HEADERS_BYTES_MAX, KEEPALIVE, QUERY_BYTES_MAX, REPORT_REQUEST_BYTES_MAX,
+    REQUEST_TIMEOUT, STREAMS_MAX,
+};
+use crate::state::Collector;
+
+/// Serves until `stop`, and then until the requests in progress are answered.
+pub(crate) async fn serve(
+    collector: Arc<Collector>,
+    listener: TcpListener,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Error> {
+    let (accepted, incoming) = mpsc::channel(HANDSHAKES_MAX);
+    let incoming = ReceiverStream::new(incoming).map(Ok::<_, std::io::Error>);
+    let api = Api(Arc::clone(&collector));
+    let server = Server::builder()
+        .max_concurrent_streams(STREAMS_MAX)
+        .http2_max_header_list_size(HEADERS_BYTES_MAX)
+        .http2_keepalive_interval(Some(KEEPALIVE))
+        .http2_keepalive_timeout(Some(KEEPALIVE))
+        .timeout(REQUEST_TIMEOUT)
+        .layer(GuardLayer::new(Arc::clone(&collector)))
+        .add_service(
+            ReportServiceServer::new(api.clone())
+                .max_decoding_message_size(REPORT_REQUEST_BYTES_MAX),
+        )
+        .add_service(QueryServiceServer::new(api).max_decoding_message_size(QUERY_BYTES_MAX))
+        .serve_with_incoming_shutdown(incoming, stop);
+    tokio::select! {
+        served = server => served.map_err(|error| {
+            Error::new(Reason::Internal, "the collector's server has ended").with_source(error)
+        }),
+        never = accept::run(listener, &collector.client, accepted) => match never {},
+    }
+}

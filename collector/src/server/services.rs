@@ -1,0 +1,138 @@
+//! The handlers of ReportService and QueryService. The guard has permitted each request.
+
+use std::sync::Arc;
+
+use collector_api::v1::query_service_server::QueryService;
+use collector_api::v1::report_service_server::ReportService;
+use collector_api::{to_status, v1};
+use common::error::Error;
+use common::reason::Reason;
+use tonic::{Request, Response, Status};
+
+use super::connection::Peer;
+use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
+use crate::state::Collector;
+use crate::summary::Summaries;
+
+/// Implements the services.
+#[derive(Clone)]
+pub(super) struct Api(pub(super) Arc<Collector>);
+
+/// What a handler returns.
+pub(super) type Answer<T> = Result<Response<T>, Status>;
+
+impl Api {
+    /// Answers with the result of `work`, which may block.
+    pub(super) async fn answer<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Collector) -> Result<T, Error> + Send + 'static,
+    ) -> Answer<T> {
+        let result = self.0.blocking(work).await;
+        result.map(Response::new).map_err(|error| to_status(&error))
+    }
+}
+
+#[tonic::async_trait]
+impl ReportService for Api {
+    async fn report(&self, request: Request<v1::ReportRequest>) -> Answer<v1::ReportResponse> {
+        let peer = request.extensions().get::<Arc<Peer>>().cloned();
+        let peer = peer.ok_or_else(|| Status::unauthenticated("no certificate"))?;
+        match self.0.report(peer.id.id(), request.into_inner()).await {
+            Ok(()) => Ok(Response::new(v1::ReportResponse {})),
+            Err(error) => Err(to_status(&error)),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl QueryService for Api {
+    async fn list_observed_devices(
+        &self,
+        _: Request<v1::ListObservedDevicesRequest>,
+    ) -> Answer<v1::ListObservedDevicesResponse> {
+        self.answer(|collector| Ok(summarise(collector, |it| it.list())))
+            .await
+    }
+
+    async fn describe_observed_device(
+        &self,
+        request: Request<v1::DescribeObservedDeviceRequest>,
+    ) -> Answer<v1::DescribeObservedDeviceResponse> {
+        let id = request.into_inner().device_id;
+        self.answer(move |collector| Ok(summarise(collector, |it| it.describe(&id))))
+            .await
+    }
+
+    async fn list_events(
+        &self,
+        request: Request<v1::ListEventsRequest>,
+    ) -> Answer<v1::ListEventsResponse> {
+        let request = request.into_inner();
+        if request.kinds.len() > KINDS_MAX {
+            let message = format!("name at most {KINDS_MAX} kinds of event");
+            return Err(to_status(&Error::new(Reason::InvalidArgument, message)));
+        }
+        self.answer(move |collector| collector.reader().events(&request))
+            .await
+    }
+
+    async fn get_traffic(
+        &self,
+        request: Request<v1::GetTrafficRequest>,
+    ) -> Answer<v1::GetTrafficResponse> {
+        let request = request.into_inner();
+        self.answer(move |collector| traffic(collector, &request))
+            .await
+    }
+
+    async fn get_collector_status(
+        &self,
+        _: Request<v1::GetCollectorStatusRequest>,
+    ) -> Answer<v1::GetCollectorStatusResponse> {
+        self.answer(|collector| Ok(collector.status())).await
+    }
+}
+
+fn summarise<T>(collector: &Collector, work: impl FnOnce(&Summaries<'_>) -> T) -> T {
+    let view = collector.directory.view().unwrap_or_default();
+    let (observations, now_ms) = (collector.observations(), sys::clock::wall_ms());
+    work(&Summaries::new(
+        &observations,
+        &view,
+        &collector.vendors,
+        now_ms,
+    ))
+}
+
+fn traffic(
+    collector: &Collector,
+    request: &v1::GetTrafficRequest,
+) -> Result<v1::GetTrafficResponse, Error> {
+    let (id, now_ms) = (&request.device_id, sys::clock::wall_ms());
+    let retention_ms = if request.daily {
+        RETENTION_MS
+    } else {
+        HOURS_RETENTION_MS
+    };
+    let period_ms = request.since_ms.max(now_ms.saturating_sub(retention_ms))..=now_ms;
+    let observations = collector.observations();
+    let conversations = observations
+        .devices
+        .get(id)
+        .into_iter()
+        .flat_map(|it| &it.conversations);
+    let conversations: Vec<_> = conversations.map(|it| (it.number, it.id(id))).collect();
+    drop(observations);
+    let mut reader = collector.reader();
+    let series = conversations.into_iter().map(|(number, id)| {
+        Ok(v1::TrafficSeries {
+            conversation: Some(id),
+            points: reader.traffic(number, request.daily, &period_ms)?,
+        })
+    });
+    Ok(v1::GetTrafficResponse {
+        series: series.collect::<Result<_, Error>>()?,
+    })
+}
+
+const KINDS_MAX: usize = 64;

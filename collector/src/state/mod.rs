@@ -1,0 +1,87 @@
+//! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
+
+mod maintenance;
+mod reports;
+mod status;
+mod writer;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+
+use self::writer::{Health, Writer};
+use crate::cluster::access::Access;
+use crate::cluster::directory::Directory;
+use crate::config::Config;
+use crate::model::Observations;
+use crate::store::{Reader, Store};
+use crate::vendors::Vendors;
+
+/// Everything that requests and background jobs use.
+///
+/// Whoever changes `observations` holds `writer` first. The locks are taken on blocking threads.
+pub(crate) struct Collector {
+    pub(crate) client: Client,
+    pub(crate) access: Access,
+    pub(crate) directory: Directory,
+    pub(crate) vendors: Vendors,
+    store_bytes_max: u64,
+    observations: RwLock<Observations>,
+    /// Dropped before the writer, which then folds the write-ahead log into the file.
+    reader: Mutex<Reader>,
+    writer: Mutex<Writer>,
+    health: Mutex<Health>,
+}
+
+impl Collector {
+    /// Opens the store; it does not wait for the cluster.
+    pub(crate) fn open(config: &Config, client: Client) -> Result<Self, Error> {
+        let vendors = Vendors::load(config.oui_file.as_deref())?;
+        let mut store = Store::open(&config.data_dir, config.store_bytes_max)?;
+        let observations = store.load(sys::clock::wall_ms())?;
+        Ok(Self {
+            access: Access::new(client.clone()),
+            directory: Directory::new(client.clone()),
+            client,
+            vendors,
+            store_bytes_max: config.store_bytes_max,
+            observations: RwLock::new(observations),
+            reader: Mutex::new(store.reader()?),
+            health: Mutex::new(Health {
+                usage: store.usage()?,
+                problem: None,
+            }),
+            writer: Mutex::new(Writer::new(store)),
+        })
+    }
+
+    /// Runs `work` on a thread that may block. It runs to its end even if the caller gives up.
+    pub(crate) async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let collector = Arc::clone(self);
+        let done = tokio::task::spawn_blocking(move || work(&collector)).await;
+        done.map_err(|error| {
+            Error::new(Reason::Internal, "a task of the collector has failed").with_source(error)
+        })?
+    }
+
+    /// What is committed.
+    pub(crate) fn observations(&self) -> RwLockReadGuard<'_, Observations> {
+        let locked = self.observations.read();
+        locked.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The connection for queries.
+    pub(crate) fn reader(&self) -> MutexGuard<'_, Reader> {
+        locked(&self.reader)
+    }
+}
+
+/// A panic leaves no half change: transactions roll back, and memory follows commits.
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

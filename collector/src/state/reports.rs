@@ -1,0 +1,118 @@
+//! Stores a gateway's report.
+
+use std::sync::Arc;
+
+use collector_api::limits::REPORT_BYTES_MAX;
+use collector_api::v1::ReportRequest;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::model::GatewayRole;
+
+use super::Collector;
+use super::writer::Writer;
+use crate::cluster::view::ClusterView;
+use crate::ingest::{self, Report, Tally};
+use crate::limits::DAY_MS;
+use crate::model::Changes;
+
+impl Collector {
+    /// Returns when the records are on disk. Nothing is ignored on the basis of an old view of the
+    /// cluster: if that cannot be read now, the gateway has to send the report again.
+    pub(crate) async fn report(
+        self: &Arc<Self>,
+        gateway: &str,
+        request: ReportRequest,
+    ) -> Result<(), Error> {
+        let (arrived, received_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
+        self.check_clock(received_ms)?;
+        if request.records.iter().map(Vec::len).sum::<usize>() > REPORT_BYTES_MAX {
+            let message = format!("the records of a report have at most {REPORT_BYTES_MAX} bytes");
+            return Err(Error::new(Reason::InvalidArgument, message));
+        }
+        let report = Arc::new(Report {
+            gateway: gateway.to_owned(),
+            request,
+            received_ms,
+        });
+        let first = Arc::clone(&report);
+        if self
+            .blocking(move |it| it.store_report(&first, false))
+            .await?
+        {
+            return Ok(());
+        }
+        self.directory.view_since(arrived).await?;
+        if self
+            .blocking(move |it| it.store_report(&report, true))
+            .await?
+        {
+            return Ok(());
+        }
+        let message = format!("{gateway} has not announced itself to the cluster yet");
+        Err(Error::new(Reason::Unavailable, message))
+    }
+
+    /// A clock that is far behind would make the right times of all gateways wrong.
+    pub(super) fn check_clock(&self, now_ms: u64) -> Result<(), Error> {
+        if now_ms + DAY_MS >= self.client.identity().facts().not_before_ms {
+            return Ok(());
+        }
+        let message = "the collector's clock is before the start of its certificate: set it";
+        Err(Error::new(Reason::Unavailable, message))
+    }
+
+    /// Stores the moves of devices, so that their former edges can deliver their backlog.
+    pub(super) fn store_assignments(
+        &self,
+        writer: &mut Writer,
+        view: &ClusterView,
+        now_ms: u64,
+    ) -> Result<(), Error> {
+        if writer.view_version != view.version {
+            let changes = ingest::scope::assignments(&self.observations(), view, now_ms);
+            if changes.needs_commit() {
+                self.commit(writer, changes, now_ms)?;
+            }
+            writer.view_version = view.version;
+        }
+        Ok(())
+    }
+
+    /// Answers false, and stores nothing, if it needs a newer view of the cluster.
+    fn store_report(&self, report: &Report, is_view_new: bool) -> Result<bool, Error> {
+        let mut writer = self.writer();
+        let view = self.directory.view().unwrap_or_default();
+        let Some(&role) = view.routes.roles.get(&report.gateway) else {
+            return Ok(false);
+        };
+        self.store_assignments(&mut writer, &view, report.received_ms)?;
+        let observations = self.observations();
+        let mut changes = Changes::to(&observations);
+        let stored = (&*observations, &writer.store);
+        let tally = ingest::records(stored, (&view, role), report, &mut changes)?;
+        drop(observations);
+        if tally.has_unserved && !is_view_new {
+            return Ok(false);
+        }
+        match changes.needs_commit() {
+            true => self.commit(&mut writer, changes, report.received_ms)?,
+            false => self.observations_mut(&mut writer).apply(changes),
+        }
+        if role == GatewayRole::Edge {
+            ingest::activity(&mut self.observations_mut(&mut writer), &view, report);
+        }
+        count(tally);
+        Ok(true)
+    }
+}
+
+fn count(tally: Tally) {
+    for (outcome, records) in [
+        ("stored", tally.stored),
+        ("repeated", tally.repeated),
+        ("ignored", tally.ignored),
+        ("lost", tally.lost),
+    ] {
+        metrics::counter!("ward_collector_records_total", "outcome" => outcome).increment(records);
+    }
+}

@@ -1,0 +1,112 @@
+//! The collector's status, its readiness and its gauges.
+
+use collector_api::v1;
+use metrics::gauge;
+
+use super::{Collector, locked};
+use crate::limits::{CLOCK_WRONG_MS, DAY_MS, DELETION_WARNING_MS};
+use crate::model::{Reporter, duration_text};
+use crate::silent;
+
+impl Collector {
+    /// The store, and the gateways that have reported and are not revoked.
+    pub(crate) fn status(&self) -> v1::GetCollectorStatusResponse {
+        let (now_ms, view) = (sys::clock::wall_ms(), self.directory.view());
+        let mut warnings = self.faults();
+        warnings.extend(self.directory.problem().filter(|_| view.is_some()));
+        let observations = self.observations();
+        let meta = &observations.meta;
+        if now_ms.saturating_sub(meta.deleted_early_ms) < DELETION_WARNING_MS {
+            warnings.push(meta.deleted_early.clone());
+        }
+        let is_member = |it: &&Reporter| {
+            (view.as_ref()).is_none_or(|view| view.routes.roles.contains_key(&it.gateway))
+        };
+        let reporters = observations.reporters.values().filter(is_member);
+        warnings.extend(reporters.clone().filter_map(|it| warning(it, now_ms)));
+        v1::GetCollectorStatusResponse {
+            now_ms,
+            created_ms: meta.created_ms,
+            store_bytes: locked(&self.health).usage.bytes,
+            store_bytes_max: self.store_bytes_max,
+            warnings,
+            reporters: reporters.map(|it| reporter(it, now_ms)).collect(),
+        }
+    }
+
+    /// Why it cannot store reports now; empty if it is ready.
+    pub(crate) fn faults(&self) -> Vec<String> {
+        let mut faults = Vec::from_iter(locked(&self.health).problem.clone());
+        if self.directory.view().is_none() {
+            let waiting = || "the collector has not read the cluster's devices yet".to_owned();
+            faults.push(self.directory.problem().unwrap_or_else(waiting));
+        }
+        let clock = self.check_clock(sys::clock::wall_ms());
+        faults.extend(clock.err().map(|error| error.to_string()));
+        faults
+    }
+
+    /// Sets the gauges to what is so now.
+    pub(crate) fn update_gauges(&self) {
+        let (status, view) = (self.status(), self.directory.view().unwrap_or_default());
+        let observations = self.observations();
+        let devices = observations.devices.iter();
+        let since =
+            devices.map(|(id, it)| silent::since_ms(&observations, &view, (id, it), status.now_ms));
+        let reporters = status.reporters.iter();
+        let overdue = reporters.clone().filter(|it| !it.reporting).count();
+        for (name, value) in [
+            ("ward_collector_devices", observations.devices.len() as u64),
+            (
+                "ward_collector_devices_silent",
+                since.filter(|ms| *ms != 0).count() as u64,
+            ),
+            ("ward_collector_gateways_not_reporting", overdue as u64),
+            (
+                "ward_collector_backlog_records",
+                reporters.map(|it| it.backlog).sum(),
+            ),
+            ("ward_collector_store_bytes", status.store_bytes),
+            (
+                "ward_collector_store_capacity_bytes",
+                locked(&self.health).usage.capacity_bytes,
+            ),
+        ] {
+            gauge!(name).set(value as f64);
+        }
+    }
+}
+
+fn warning(reporter: &Reporter, now_ms: u64) -> Option<String> {
+    let (gateway, offset_ms) = (&reporter.gateway, reporter.clock_offset_ms.unsigned_abs());
+    if !reporter.is_reporting(now_ms) {
+        let pause = duration_text(now_ms - reporter.last_report_ms);
+        Some(format!("{gateway} has not reported for {pause}."))
+    } else if offset_ms > CLOCK_WRONG_MS {
+        let offset = duration_text(offset_ms);
+        Some(format!(
+            "The clocks of {gateway} and of the collector differ by {offset}."
+        ))
+    } else if now_ms.saturating_sub(reporter.ignored_event_ms) < DAY_MS {
+        Some(format!(
+            "Records of {gateway} were ignored in the last day."
+        ))
+    } else {
+        None
+    }
+}
+
+fn reporter(stored: &Reporter, now_ms: u64) -> v1::Reporter {
+    v1::Reporter {
+        gateway: stored.gateway.clone(),
+        role: stored.role.clone(),
+        last_report_ms: stored.last_report_ms,
+        reporting: stored.is_reporting(now_ms),
+        last_sequence: stored.logs.last().map_or(0, |log| log.last_sequence),
+        records: stored.records,
+        lost: stored.lost,
+        backlog: stored.backlog,
+        clock_offset_ms: stored.clock_offset_ms,
+        ignored: stored.ignored,
+    }
+}

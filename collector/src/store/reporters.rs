@@ -1,0 +1,132 @@
+//! The rows of gateways, the hashes of their records, and the assignments of devices to edges.
+
+use std::collections::{BTreeMap, HashMap};
+
+use common::error::Error;
+use rusqlite::{Transaction, params};
+
+use super::Store;
+use super::sql::{failed, from_json, int, json, uint};
+use crate::limits::{HASHES_PER_SEQUENCE_MAX, RECORD_HASHES_MAX};
+use crate::model::{Assignment, Changes, RecordKey, Reporter};
+
+impl Store {
+    /// Whether this record was stored before.
+    pub(crate) fn has_record(&self, key: RecordKey) -> Result<bool, Error> {
+        let select = "SELECT 1 FROM records WHERE log = ? AND sequence = ? AND hash = ?";
+        let mut select = self.connection.prepare_cached(select).map_err(failed)?;
+        let found = select.exists([int(key.log), int(key.sequence), key.hash]);
+        found.map_err(failed)
+    }
+}
+
+/// Reads all gateways.
+pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<String, Reporter>> {
+    let mut select = transaction.prepare("SELECT * FROM reporters")?;
+    let rows = select.query_map([], |row| {
+        let reporter = Reporter {
+            gateway: row.get(0)?,
+            role: row.get(1)?,
+            last_report_ms: uint(row, 2)?,
+            caught_up_ms: uint(row, 3)?,
+            resumed_ms: uint(row, 4)?,
+            records: uint(row, 5)?,
+            lost: uint(row, 6)?,
+            backlog: uint(row, 7)?,
+            clock_offset_ms: row.get(8)?,
+            ignored: uint(row, 9)?,
+            ignored_event_ms: uint(row, 10)?,
+            logs: from_json(row, 11)?,
+        };
+        Ok((reporter.gateway.clone(), reporter))
+    })?;
+    rows.collect()
+}
+
+/// Reads all assignments.
+pub(super) fn load_assignments(
+    transaction: &Transaction<'_>,
+) -> rusqlite::Result<HashMap<String, Assignment>> {
+    let mut select = transaction.prepare("SELECT * FROM assignments")?;
+    let rows = select.query_map([], |row| {
+        let (gateway, former) = (row.get(1)?, from_json(row, 2)?);
+        Ok((row.get(0)?, Assignment { gateway, former }))
+    })?;
+    rows.collect()
+}
+
+/// Writes the gateways, records and assignments of `changes`.
+pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::Result<()> {
+    save_records(transaction, changes)?;
+    for reporter in &changes.reporters {
+        save_reporter(transaction, reporter)?;
+        if let Some(log) = reporter.logs.last() {
+            forget_records(transaction, log.number, log.last_sequence)?;
+        }
+    }
+    let mut replace = transaction.prepare_cached("REPLACE INTO assignments VALUES (?, ?, ?)")?;
+    for (id, assignment) in &changes.assignments {
+        replace.execute(params![id, assignment.gateway, json(&assignment.former)?])?;
+    }
+    Ok(())
+}
+
+fn save_records(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::Result<()> {
+    // For a gateway that returns to the same copy again and again.
+    let mut limit = transaction.prepare_cached(
+        "DELETE FROM records WHERE log = ?1 AND sequence = ?2
+             AND (SELECT count(*) FROM records WHERE log = ?1 AND sequence = ?2) >= ?3",
+    )?;
+    let mut insert = transaction.prepare_cached("INSERT INTO records VALUES (?, ?, ?)")?;
+    let mut keys: Vec<_> = changes.records.iter().collect();
+    keys.sort_unstable();
+    for key in keys {
+        limit.execute([key.log, key.sequence, HASHES_PER_SEQUENCE_MAX].map(int))?;
+        insert.execute([int(key.log), int(key.sequence), key.hash])?;
+    }
+    Ok(())
+}
+
+/// Deletes the hashes that are far from the latest number, which may also have gone back.
+fn forget_records(transaction: &Transaction<'_>, log: u64, latest: u64) -> rusqlite::Result<()> {
+    for (delete, bound) in [
+        (
+            "DELETE FROM records WHERE log = ? AND sequence <= ?",
+            latest.saturating_sub(RECORD_HASHES_MAX),
+        ),
+        (
+            "DELETE FROM records WHERE log = ? AND sequence > ?",
+            latest + RECORD_HASHES_MAX,
+        ),
+    ] {
+        let mut delete = transaction.prepare_cached(delete)?;
+        delete.execute([int(log), int(bound)])?;
+    }
+    Ok(())
+}
+
+fn save_reporter(transaction: &Transaction<'_>, reporter: &Reporter) -> rusqlite::Result<()> {
+    let logs = json(&reporter.logs)?;
+    let mut forget_logs = transaction.prepare_cached(
+        "DELETE FROM records WHERE log IN (
+             SELECT value ->> 'number' FROM reporters, json_each(logs) WHERE gateway = ?
+             EXCEPT SELECT value ->> 'number' FROM json_each(?))",
+    )?;
+    forget_logs.execute([&reporter.gateway, &logs])?;
+    let replace = "REPLACE INTO reporters VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    transaction.prepare_cached(replace)?.execute(params![
+        reporter.gateway,
+        reporter.role,
+        int(reporter.last_report_ms),
+        int(reporter.caught_up_ms),
+        int(reporter.resumed_ms),
+        int(reporter.records),
+        int(reporter.lost),
+        int(reporter.backlog),
+        reporter.clock_offset_ms,
+        int(reporter.ignored),
+        int(reporter.ignored_event_ms),
+        logs,
+    ])?;
+    Ok(())
+}

@@ -1,0 +1,198 @@
+//! Deletes what has expired, and the oldest detail when the store or its disk is full.
+//!
+//! Each deletion is a small transaction, so that it needs little space in the write-ahead log.
+//! Freed pages are used again, and the file does not shrink for a disk that others have filled:
+//! otherwise they could make the collector delete all it has.
+
+use std::fs::OpenOptions;
+use std::os::unix::fs::OpenOptionsExt;
+
+use common::error::Error;
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
+
+use super::Store;
+use super::sql::{failed, int, uint};
+use crate::limits::{
+    DAY_MS, DISK_HEADROOM_BYTES, HOUR_MS, HOURS_RETENTION_MS, RESERVE_BYTES, RETENTION_MS,
+};
+
+/// How much space the store uses.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Usage {
+    /// Without the free pages of the file.
+    pub(crate) bytes: u64,
+    /// The limit of the settings, or less if the disk has less.
+    pub(crate) capacity_bytes: u64,
+    file_bytes: u64,
+}
+
+/// What can be deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Detail {
+    Hours,
+    Days,
+    /// Events that a fault repeats for as long as it lasts.
+    Repeated,
+    Events,
+}
+
+impl Store {
+    /// How much space it uses now.
+    pub(crate) fn usage(&self) -> Result<Usage, Error> {
+        let select = "SELECT page_count * page_size, freelist_count * page_size
+                      FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+        let mut select = self.connection.prepare_cached(select).map_err(failed)?;
+        let sizes = select.query_row([], |row| Ok((uint(row, 0)?, uint(row, 1)?)));
+        let (file_bytes, unused_bytes) = sizes.map_err(failed)?;
+        let growth_bytes = self.free_bytes().saturating_sub(DISK_HEADROOM_BYTES);
+        let on_disk_bytes = file_bytes.saturating_add(growth_bytes).max(CAPACITY_MIN);
+        Ok(Usage {
+            bytes: file_bytes - unused_bytes,
+            capacity_bytes: self.bytes_max.min(on_disk_bytes),
+            file_bytes,
+        })
+    }
+
+    /// Deletes counters and events that are past their retention.
+    pub(crate) fn expire(&mut self, now_ms: u64) -> Result<(), Error> {
+        for (detail, age_ms) in [
+            (Detail::Hours, HOURS_RETENTION_MS),
+            (Detail::Days, RETENTION_MS),
+            (Detail::Events, RETENTION_MS),
+        ] {
+            let before_ms = now_ms.saturating_sub(age_ms);
+            while self.delete_oldest(detail, before_ms)?.is_some() {}
+        }
+        self.create_reserve();
+        Ok(())
+    }
+
+    /// Deletes the oldest detail if the store is nearly full. Returns what was deleted, for people.
+    pub(crate) fn shrink(&mut self, now_ms: u64) -> Result<Option<String>, Error> {
+        let usage = self.usage()?;
+        let mut deleted = Vec::new();
+        if usage.bytes > usage.capacity_bytes / 100 * FULL_PERCENT {
+            let target_bytes = usage.capacity_bytes / 100 * TARGET_PERCENT;
+            for (detail, age_ms) in EARLY_DELETION {
+                let mut through_ms = None;
+                while self.usage()?.bytes > target_bytes
+                    && let Some(time_ms) =
+                        self.delete_oldest(detail, now_ms.saturating_sub(age_ms))?
+                {
+                    through_ms = Some(time_ms);
+                }
+                if let Some(through_ms) = through_ms {
+                    deleted.retain(|(earlier, _)| *earlier != detail);
+                    deleted.push((detail, through_ms));
+                }
+            }
+        }
+        if usage.file_bytes > self.bytes_max {
+            self.truncate()?;
+        }
+        let texts: Vec<_> = deleted.into_iter().map(describe).collect();
+        Ok((!texts.is_empty()).then(|| texts.join(", ")))
+    }
+
+    /// After a write has found the disk full: frees the reserve and empties the write-ahead log.
+    pub(crate) fn release_reserve(&mut self) {
+        // There is none if it was released before.
+        drop(std::fs::remove_file(self.dir.join(RESERVE_FILE)));
+        self.checkpoint();
+    }
+
+    /// Deletes a few of the oldest rows from before a time; returns the time of the latest of them.
+    fn delete_oldest(&mut self, detail: Detail, before_ms: u64) -> Result<Option<u64>, Error> {
+        let (delete, unit_ms) = match detail {
+            Detail::Hours => (DELETE_HOURS, HOUR_MS),
+            Detail::Days => (DELETE_DAYS, DAY_MS),
+            Detail::Repeated => (DELETE_REPEATED, 1),
+            Detail::Events => (DELETE_EVENTS, 1),
+        };
+        let latest = self.write(|transaction| {
+            let mut delete = transaction.prepare_cached(delete)?;
+            let mut times = delete.query_map([int(before_ms / unit_ms)], |row| uint(row, 0))?;
+            times.try_fold(None, |latest, time| Ok(latest.max(Some(time?))))
+        })?;
+        if latest.is_some() && self.free_bytes() < DISK_HEADROOM_BYTES {
+            self.checkpoint();
+        }
+        Ok(latest.map(|latest| latest * unit_ms))
+    }
+
+    /// Returns free pages to the file system.
+    fn truncate(&mut self) -> Result<(), Error> {
+        self.write(|transaction| {
+            let mut vacuum = transaction.prepare("PRAGMA incremental_vacuum(4096)")?;
+            let mut steps = vacuum.query([])?;
+            while steps.next()?.is_some() {}
+            Ok(())
+        })
+    }
+
+    /// Lets the next transaction write the log from its beginning.
+    fn checkpoint(&self) {
+        let done = (self.connection).query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()));
+        if let Err(error) = done {
+            tracing::debug!(%error, "no checkpoint");
+        }
+    }
+
+    fn create_reserve(&self) {
+        if self.free_bytes() < 2 * RESERVE_BYTES {
+            return;
+        }
+        let mut options = OpenOptions::new();
+        let options = options.create(true).append(true).mode(0o600);
+        let created = options
+            .open(self.dir.join(RESERVE_FILE))
+            .and_then(|file| Ok(fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES)?));
+        if let Err(error) = created {
+            tracing::debug!(%error, "no disk space is reserved");
+        }
+    }
+
+    fn free_bytes(&self) -> u64 {
+        statvfs(&self.dir).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+    }
+}
+
+fn describe((detail, through_ms): (Detail, u64)) -> String {
+    let what = match detail {
+        Detail::Hours => "hourly counters",
+        Detail::Days => "daily counters",
+        Detail::Repeated => "refusals, cut flows and gaps",
+        Detail::Events => "events",
+    };
+    let time = jiff::Timestamp::from_millisecond(int(through_ms)).unwrap_or_default();
+    format!("{what} up to {}", time.strftime("%Y-%m-%d %H:%M UTC"))
+}
+
+const RESERVE_FILE: &str = "collector.reserve";
+const FULL_PERCENT: u64 = 95;
+const TARGET_PERCENT: u64 = 85;
+/// Deleting from a smaller store gains nothing on a full disk.
+const CAPACITY_MIN: u64 = 1 << 20;
+
+/// What is deleted early, in this order, and the age that it must have.
+const EARLY_DELETION: [(Detail, u64); 9] = [
+    (Detail::Hours, 2 * DAY_MS),
+    (Detail::Repeated, 7 * DAY_MS),
+    (Detail::Days, 90 * DAY_MS),
+    (Detail::Events, 90 * DAY_MS),
+    (Detail::Repeated, 0),
+    (Detail::Days, 7 * DAY_MS),
+    (Detail::Events, 7 * DAY_MS),
+    (Detail::Hours, HOUR_MS),
+    (Detail::Events, 0),
+];
+
+const DELETE_HOURS: &str = "DELETE FROM hours WHERE (hour, conversation) IN (
+    SELECT hour, conversation FROM hours WHERE hour < ? ORDER BY 1, 2 LIMIT 2000) RETURNING hour";
+const DELETE_DAYS: &str = "DELETE FROM days WHERE (day, conversation) IN (
+    SELECT day, conversation FROM days WHERE day < ? ORDER BY 1, 2 LIMIT 2000) RETURNING day";
+const DELETE_REPEATED: &str = "DELETE FROM events WHERE id IN (
+    SELECT id FROM events WHERE time_ms < ? AND +kind IN ('refused', 'flows_cut', 'archive_gap')
+    ORDER BY time_ms LIMIT 250) RETURNING time_ms";
+const DELETE_EVENTS: &str = "DELETE FROM events WHERE id IN (
+    SELECT id FROM events WHERE time_ms < ? ORDER BY time_ms LIMIT 250) RETURNING time_ms";

@@ -1,0 +1,145 @@
+//! The tables of the store, and their versions.
+
+use rusqlite::Connection;
+
+/// Brings the tables from `version` to the latest, in one transaction.
+pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::Result<()> {
+    if version == MIGRATIONS.len() {
+        return Ok(());
+    }
+    let transaction = connection.transaction()?;
+    for migration in &MIGRATIONS[version..] {
+        transaction.execute_batch(migration)?;
+    }
+    transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
+    transaction.pragma_update(None, "user_version", MIGRATIONS.len() as i64)?;
+    transaction.commit()
+}
+
+/// "Ward" in ASCII; marks the file as a collector's store.
+pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
+
+/// Each entry raises the version by one. A released entry never changes.
+pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS];
+
+/// Times are milliseconds, `hour` and `day` are counted since 1970-01-01 UTC.
+///
+/// Counters are ordered by time first: new rows are appended, the oldest are deleted as one range,
+/// and one conversation's year is 366 lookups.
+const OBSERVATIONS: &str = "
+CREATE TABLE meta (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    created_ms INTEGER NOT NULL,
+    last_event_id INTEGER NOT NULL,
+    last_number INTEGER NOT NULL,
+    deleted_early_ms INTEGER NOT NULL,
+    deleted_early TEXT NOT NULL
+);
+CREATE TABLE devices (
+    device_id TEXT PRIMARY KEY,
+    first_seen_ms INTEGER NOT NULL,
+    last_seen_ms INTEGER NOT NULL,
+    gateway TEXT NOT NULL,
+    latest_hour INTEGER NOT NULL,
+    active_hours BLOB NOT NULL,
+    silent_since_ms INTEGER NOT NULL,
+    last_refusal BLOB, -- ward.collector.v1.Event
+    last_archive_gap_ms INTEGER NOT NULL
+) WITHOUT ROWID;
+CREATE TABLE conversations (
+    device_id TEXT NOT NULL,
+    number INTEGER NOT NULL,
+    service TEXT NOT NULL,
+    protocol TEXT NOT NULL,
+    reverse INTEGER NOT NULL,
+    first_seen_ms INTEGER NOT NULL,
+    last_seen_ms INTEGER NOT NULL,
+    edge TEXT NOT NULL,
+    core TEXT NOT NULL,
+    server TEXT NOT NULL,
+    device_tls TEXT NOT NULL,
+    server_tls TEXT NOT NULL,
+    plaintext_fallback INTEGER NOT NULL,
+    message_kinds TEXT NOT NULL, -- JSON
+    server_facts TEXT NOT NULL, -- JSON
+    PRIMARY KEY (device_id, number)
+) WITHOUT ROWID;
+CREATE TABLE facts (
+    device_id TEXT NOT NULL,
+    name TEXT NOT NULL,
+    position INTEGER NOT NULL, -- 0 for the current value
+    value TEXT NOT NULL,
+    source TEXT NOT NULL,
+    first_seen_ms INTEGER NOT NULL,
+    last_seen_ms INTEGER NOT NULL,
+    PRIMARY KEY (device_id, name, position)
+) WITHOUT ROWID;
+CREATE TABLE certificates (
+    device_id TEXT NOT NULL,
+    position INTEGER NOT NULL, -- 0 for the latest
+    usage TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    sha256 TEXT NOT NULL,
+    not_after_ms INTEGER NOT NULL,
+    source TEXT NOT NULL,
+    last_seen_ms INTEGER NOT NULL,
+    PRIMARY KEY (device_id, position)
+) WITHOUT ROWID;
+CREATE TABLE hours (
+    hour INTEGER NOT NULL,
+    conversation INTEGER NOT NULL, -- conversations.number
+    flows INTEGER NOT NULL,
+    bytes_sent INTEGER NOT NULL,
+    bytes_received INTEGER NOT NULL,
+    PRIMARY KEY (hour, conversation)
+) WITHOUT ROWID;
+CREATE TABLE days (
+    day INTEGER NOT NULL,
+    conversation INTEGER NOT NULL, -- conversations.number
+    flows INTEGER NOT NULL,
+    bytes_sent INTEGER NOT NULL,
+    bytes_received INTEGER NOT NULL,
+    PRIMARY KEY (day, conversation)
+) WITHOUT ROWID;
+CREATE TABLE events (
+    id INTEGER PRIMARY KEY,
+    time_ms INTEGER NOT NULL,
+    kind TEXT NOT NULL,
+    device_id TEXT NOT NULL,
+    gateway TEXT NOT NULL,
+    sequence INTEGER NOT NULL,
+    message TEXT NOT NULL,
+    refused BLOB, -- ward.collector.v1.Refused
+    subject TEXT NOT NULL,
+    value_before TEXT NOT NULL,
+    value_after TEXT NOT NULL
+);
+CREATE INDEX events_by_device ON events (device_id);
+CREATE INDEX events_by_kind ON events (kind);
+CREATE INDEX events_by_time ON events (time_ms);
+CREATE TABLE reporters (
+    gateway TEXT PRIMARY KEY,
+    role TEXT NOT NULL,
+    last_report_ms INTEGER NOT NULL,
+    caught_up_ms INTEGER NOT NULL,
+    resumed_ms INTEGER NOT NULL,
+    records INTEGER NOT NULL,
+    lost INTEGER NOT NULL,
+    backlog INTEGER NOT NULL,
+    clock_offset_ms INTEGER NOT NULL,
+    ignored INTEGER NOT NULL,
+    ignored_event_ms INTEGER NOT NULL,
+    logs TEXT NOT NULL -- JSON
+) WITHOUT ROWID;
+CREATE TABLE records (
+    log INTEGER NOT NULL, -- a number in reporters.logs
+    sequence INTEGER NOT NULL,
+    hash INTEGER NOT NULL,
+    PRIMARY KEY (log, sequence, hash)
+) WITHOUT ROWID;
+CREATE TABLE assignments (
+    device_id TEXT PRIMARY KEY,
+    gateway TEXT NOT NULL,
+    former TEXT NOT NULL -- JSON
+) WITHOUT ROWID;
+";

@@ -1,0 +1,196 @@
+//! Answers the queries about devices from memory.
+
+use std::collections::{HashMap, HashSet};
+
+use collector_api::{fact, v1};
+
+use crate::cluster::view::ClusterView;
+use crate::limits::DUPLICATES_SHOWN_MAX;
+use crate::model::{Conversation, Device, Observations};
+use crate::vendors::Vendors;
+use crate::{fingerprint, silent};
+
+/// Makes the summaries of one moment.
+pub(crate) struct Summaries<'a> {
+    observations: &'a Observations,
+    view: &'a ClusterView,
+    vendors: &'a Vendors,
+    now_ms: u64,
+    /// The devices in service that state each EUI-64.
+    by_hardware: HashMap<&'a str, Vec<&'a str>>,
+}
+
+impl<'a> Summaries<'a> {
+    /// Prepares what all summaries need.
+    pub(crate) fn new(
+        observations: &'a Observations,
+        view: &'a ClusterView,
+        vendors: &'a Vendors,
+        now_ms: u64,
+    ) -> Self {
+        let mut by_hardware = HashMap::<_, Vec<_>>::new();
+        for (id, device) in &observations.devices {
+            if let Some(eui64) = device.fact(fact::HL7_EUI64)
+                && view.is_in_service(id)
+            {
+                by_hardware.entry(eui64).or_default().push(id.as_str());
+            }
+        }
+        Self {
+            observations,
+            view,
+            vendors,
+            now_ms,
+            by_hardware,
+        }
+    }
+
+    /// All devices, by id.
+    pub(crate) fn list(&self) -> v1::ListObservedDevicesResponse {
+        let devices = self.observations.devices.iter();
+        v1::ListObservedDevicesResponse {
+            devices: devices
+                .map(|(id, device)| self.device(id, device))
+                .collect(),
+            now_ms: self.now_ms,
+        }
+    }
+
+    /// One device with its details; empty if nothing was reported of it.
+    pub(crate) fn describe(&self, id: &str) -> v1::DescribeObservedDeviceResponse {
+        let Some(device) = self.observations.devices.get(id) else {
+            return v1::DescribeObservedDeviceResponse::default();
+        };
+        let mut summary = self.device(id, device);
+        for (shown, stored) in summary.conversations.iter_mut().zip(&device.conversations) {
+            let facts = stored.server_facts.clone().into_iter();
+            shown.server_facts = facts
+                .map(|(name, value)| v1::Fact { name, value })
+                .collect();
+        }
+        let mut facts = device.facts.clone();
+        for values in facts.chunk_by_mut(|one, next| one.name == next.name) {
+            values[0].last_seen_ms = values[0].last_seen_ms.max(device.last_seen_ms);
+        }
+        v1::DescribeObservedDeviceResponse {
+            device: Some(summary),
+            facts,
+            certificates: device.certificates.clone(),
+        }
+    }
+
+    fn device(&self, id: &str, device: &Device) -> v1::ObservedDevice {
+        let text = |name| device.fact(name).unwrap_or_default().to_owned();
+        let hardware = [fact::HL7_EUI64, fact::MAC].into_iter();
+        let mut vendors = hardware.filter_map(|name| self.vendors.of(device.fact(name)?));
+        let versions = [
+            fact::HL7_SOFTWARE_VERSION,
+            fact::DICOM_IMPLEMENTATION_VERSION,
+        ];
+        let version = versions.into_iter().find_map(|name| device.fact(name));
+        let (fingerprint, fingerprint_facts) = fingerprint::of(device);
+        let is_other = |it: &&v1::ObservedFact| {
+            !NOT_NAMES.contains(&it.name.as_str())
+                && !fingerprint_facts
+                    .iter()
+                    .any(|known| known.value == it.value)
+        };
+        let names = device.current_facts().filter(is_other);
+        let conversations = device.conversations.iter();
+        v1::ObservedDevice {
+            device_id: id.to_owned(),
+            first_seen_ms: device.first_seen_ms,
+            last_seen_ms: device.last_seen_ms,
+            gateway: device.gateway.clone(),
+            address: text(fact::ADDRESS),
+            mac: text(fact::MAC),
+            hardware_vendor: vendors.next().unwrap_or_default().to_owned(),
+            names: names.map(|it| it.value.clone()).collect(),
+            fingerprint,
+            fingerprint_facts,
+            software_version: version.unwrap_or_default().to_owned(),
+            conversations: conversations.map(|it| self.conversation(id, it)).collect(),
+            last_refusal: open_refusal(device).cloned(),
+            silent_since_ms: silent::since_ms(
+                self.observations,
+                self.view,
+                (id, device),
+                self.now_ms,
+            ),
+            same_hardware_as: self.same_hardware(id, device),
+            last_archive_gap_ms: device.last_archive_gap_ms,
+            certificate_ends_ms: certificate_ends_ms(device).unwrap_or(0),
+        }
+    }
+
+    fn conversation(&self, device_id: &str, stored: &Conversation) -> v1::Conversation {
+        let recent = stored.recent_traffic(self.now_ms);
+        v1::Conversation {
+            id: Some(stored.id(device_id)),
+            first_seen_ms: stored.first_seen_ms,
+            last_seen_ms: stored.last_seen_ms,
+            edge: stored.edge.clone(),
+            core: stored.core.clone(),
+            server: stored.server.clone(),
+            device_tls: stored.device_tls.clone(),
+            server_tls: stored.server_tls.clone(),
+            plaintext_fallback: stored.plaintext_fallback,
+            message_kinds: stored.message_kinds.clone(),
+            flows_24h: recent.flows,
+            bytes_24h: recent.bytes_sent + recent.bytes_received,
+            server_facts: Vec::new(),
+        }
+    }
+
+    fn same_hardware(&self, id: &str, device: &Device) -> Vec<String> {
+        let eui64 = device
+            .fact(fact::HL7_EUI64)
+            .filter(|_| self.view.is_in_service(id));
+        let holders = eui64.and_then(|eui64| self.by_hardware.get(eui64));
+        let others = holders.into_iter().flatten().filter(|other| **other != id);
+        others
+            .take(DUPLICATES_SHOWN_MAX)
+            .map(ToString::to_string)
+            .collect()
+    }
+}
+
+/// The latest refusal, unless the device has got through to that service since.
+fn open_refusal(device: &Device) -> Option<&v1::Event> {
+    let event = device.last_refusal.as_deref()?;
+    let service = &event.refused.as_ref()?.service;
+    let mut conversations = device.conversations.iter();
+    let has_passed = conversations.any(|it| {
+        (service.is_empty() || it.service == *service) && it.last_seen_ms > event.time_ms
+    });
+    (!has_passed).then_some(event)
+}
+
+/// Current are the latest certificate of the device, of its listener, and of each server.
+fn certificate_ends_ms(device: &Device) -> Option<u64> {
+    let mut holders = HashSet::new();
+    let certificates = device
+        .certificates
+        .iter()
+        .filter_map(|it| it.certificate.as_ref());
+    let current = certificates.filter(|it| match it.usage.as_str() {
+        "tunnel" => false,
+        "server" => holders.insert(("server", it.subject.as_str())),
+        usage => holders.insert((usage, "")),
+    });
+    current
+        .map(|it| it.not_after_ms)
+        .filter(|ms| *ms != 0)
+        .min()
+}
+
+/// Facts that have a field of their own, or do not name the device.
+const NOT_NAMES: [&str; 7] = [
+    fact::ADDRESS,
+    fact::MAC,
+    fact::HL7_VERSION,
+    fact::HL7_SOFTWARE_VERSION,
+    fact::DICOM_CALLED_AE_TITLE,
+    fact::DICOM_IMPLEMENTATION_VERSION,
+    fact::MQTT_VERSION,
+];
