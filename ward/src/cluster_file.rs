@@ -112,12 +112,26 @@ impl ClusterFile {
         match name {
             ProcessName::Edge => vec![&mut self.edge.ops],
             ProcessName::Core => vec![&mut self.core.tunnel, &mut self.core.ops],
+            // Its ports are in a file of its own.
+            ProcessName::Collector => Vec::new(),
             ProcessName::Node(number) => {
                 let node = self.node_mut(number).into_iter();
                 node.flat_map(|node| [&mut node.api, &mut node.peer, &mut node.join, &mut node.ops])
                     .collect()
             }
         }
+    }
+
+    /// The ports of all nodes and gateways.
+    pub(crate) fn into_ports(mut self) -> Vec<u16> {
+        let mut ports = Vec::new();
+        for name in self
+            .node_names()
+            .chain([ProcessName::Edge, ProcessName::Core])
+        {
+            ports.extend(self.ports_of(name).into_iter().map(|port| *port));
+        }
+        ports
     }
 
     /// Reads the file; `None` when there is none yet.

@@ -3,7 +3,7 @@
 //! ```text
 //! DIR/ward.lock   DIR/cluster.toml   DIR/seal/root    DIR/routes.toml
 //! DIR/node-N/     DIR/edge/          DIR/core/        DIR/operator/
-//! DIR/run/*.pid   DIR/log/*.log
+//! DIR/run/*.pid   DIR/log/*.log      DIR/collector/
 //! ```
 
 use std::fmt;
@@ -23,6 +23,8 @@ pub(crate) enum ProcessName {
     Edge,
     /// The gateway beside the servers.
     Core,
+    /// What the gateways report to; its name is also its id.
+    Collector,
 }
 
 impl fmt::Display for ProcessName {
@@ -31,6 +33,7 @@ impl fmt::Display for ProcessName {
             Self::Node(id) => write!(out, "node-{id}"),
             Self::Edge => out.write_str("edge"),
             Self::Core => out.write_str("core"),
+            Self::Collector => out.write_str("collector"),
         }
     }
 }
@@ -102,13 +105,14 @@ impl Layout {
         let name = match process {
             ProcessName::Node(_) => "node.toml",
             ProcessName::Edge | ProcessName::Core => "gateway.toml",
+            ProcessName::Collector => "collector.toml",
         };
         self.home(process).join(name)
     }
 
-    /// A gateway's identity.
-    pub(crate) fn identity(&self, gateway: ProcessName) -> PathBuf {
-        self.home(gateway).join("identity")
+    /// The identity of a gateway or of the collector.
+    pub(crate) fn identity(&self, process: ProcessName) -> PathBuf {
+        self.home(process).join("identity")
     }
 
     /// The core's archive.

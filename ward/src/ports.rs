@@ -2,7 +2,47 @@
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
+use tokio::net::TcpSocket;
+
 use crate::error::Failure;
+
+/// A port that is bound and not listened on: the system assigns it to nobody else, and a child can
+/// listen there.
+pub(crate) struct HeldPort {
+    port: u16,
+    _socket: TcpSocket,
+}
+
+impl HeldPort {
+    /// Holds `preferred` if that is free and not 0, or else another; but none of `reserved`.
+    pub(crate) fn take(preferred: u16, reserved: &[u16]) -> Result<Self, Failure> {
+        let mut held = Self::bind(preferred).or_else(|_| Self::bind(0));
+        // Each is held until the end, so that none comes twice.
+        let mut unsuitable = Vec::new();
+        loop {
+            match held.map_err(|error| Failure::io("no free port", &error))? {
+                taken if reserved.contains(&taken.port) => unsuitable.push(taken),
+                taken => return Ok(taken),
+            }
+            held = Self::bind(0);
+        }
+    }
+
+    /// Its number.
+    pub(crate) fn port(&self) -> u16 {
+        self.port
+    }
+
+    fn bind(port: u16) -> std::io::Result<Self> {
+        let socket = TcpSocket::new_v4()?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(local(port))?;
+        Ok(Self {
+            port: socket.local_addr()?.port(),
+            _socket: socket,
+        })
+    }
+}
 
 /// Chooses `count` different ports that nobody holds now. Somebody may take one before its
 /// process binds it; then the process says so and another one is chosen.

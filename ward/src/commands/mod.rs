@@ -7,6 +7,7 @@ mod audit;
 mod backups;
 pub(crate) mod checks;
 mod cluster;
+mod collector;
 mod confirm;
 mod crypto;
 mod devices;
@@ -63,6 +64,7 @@ pub(crate) use quotas::QuotaVerb;
 pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
 use self::backups::BackupVerb;
+use self::collector::CollectorVerb;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
@@ -97,12 +99,14 @@ pub(crate) enum Verb {
     /// With --data-dir DIR, a new folder, the data of the demo stays there.
     #[cfg(feature = "demo")]
     Demo,
-    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, edge and core gateway.
+    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, gateways, collector.
     Up(UpArguments),
     /// Run one KMS node, or remove one from the cluster.
     Node(ServeOrManage<NodeVerb>),
     /// Run one gateway, or manage one that runs.
     Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
+    /// Run the collector, which stores what gateways observe; or show its status and events.
+    Collector(ServeOrManage<CollectorVerb>),
     /// Check that this host can run Ward; exits with 1 when a check fails.
     Doctor(DoctorArguments),
     /// Create a new cluster and its first node on this host, or restore one from a backup.
@@ -232,6 +236,7 @@ impl Cli {
             Verb::Demo => None,
             Verb::Node(_)
             | Verb::Gateway(_)
+            | Verb::Collector(_)
             | Verb::Doctor(_)
             | Verb::Init(_)
             | Verb::Token(_)
@@ -295,6 +300,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             gateways::serve::run(&arguments, warnings)
         }
         Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Collector(command) => collector::run(&global, command, warnings),
         Verb::Doctor(arguments) => {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }

@@ -1,4 +1,4 @@
-//! `ward node` and `ward gateway`: the processes that `ward up`, or a service manager, starts.
+//! `ward node`, `gateway` and `collector`: the processes that `ward up` or systemd starts.
 
 use std::path::PathBuf;
 
@@ -19,7 +19,7 @@ pub(crate) enum ServeOrManage<V, S = ServeArguments> {
 /// What to look at.
 #[derive(Args, Debug)]
 pub(crate) struct DoctorArguments {
-    /// Also check these settings, a node.toml or gateway.toml, and the disk they are on.
+    /// Also check these settings, of a node, gateway or collector, and the disk they are on.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 }
@@ -27,7 +27,7 @@ pub(crate) struct DoctorArguments {
 /// How to run one process.
 #[derive(Args, Debug)]
 pub(crate) struct ServeArguments {
-    /// Its settings: node.toml or gateway.toml.
+    /// Its settings: node.toml, gateway.toml or collector.toml.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
     /// Check that it can run, print all problems and exit: with 0 when there are none.

@@ -44,6 +44,10 @@ state_dir = {state}
 # Health and metrics in clear (/ready, /metrics): this machine or the management network only.
 [ops]
 listen = {ops}
+
+# Where it reports what it observes of devices; without this it observes nothing.
+# [collector]
+# address = \"10.20.0.9:7300\"
 {rest}"
         )
     }

@@ -65,6 +65,7 @@ impl Child {
         let verb = match name {
             ProcessName::Node(_) => "node",
             ProcessName::Edge | ProcessName::Core => "gateway",
+            ProcessName::Collector => "collector",
         };
         let same_log = out
             .try_clone()

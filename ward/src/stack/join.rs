@@ -90,18 +90,8 @@ pub(crate) async fn gateway(
     client: &Client,
     name: ProcessName,
 ) -> Result<(), Failure> {
-    let layout = plan.layout();
-    let identity = IdentityDir::new(layout.identity(name));
-    make_private(identity.path())?;
-    if !identity.has_certificate() {
-        let csr = identity.create_csr()?;
-        let token = JoinToken::decode(&token(layout, client, name, None).await?)
-            .map_err(|error| Failure::with_reason("TOKEN_INVALID", &error))?;
-        let joined = join::join(&join_address(plan, status)?, &token, &csr, None).await?;
-        identity.store_certificate(&joined.certificate, &joined.ca)?;
-        forget_token(layout, name)?;
-    }
-    settings::write_endpoints(layout, &plan.cluster())?;
+    let identity = IdentityDir::new(plan.layout().identity(name));
+    enroll(plan, status, client, name).await?;
     // A running process renews its certificate; after days of downtime that would be too late.
     let own = Client::open(identity.path())?;
     let accepted = async {
@@ -116,6 +106,27 @@ pub(crate) async fn gateway(
         Err(failure) if failure.sentence() == IDENTITY_ENDED => Err(revoked(name, &identity)),
         settled => settled,
     }
+}
+
+/// Gives a gateway or the collector its identity, unless it has one.
+pub(crate) async fn enroll(
+    plan: &Plan,
+    status: &StartupStatus,
+    client: &Client,
+    name: ProcessName,
+) -> Result<(), Failure> {
+    let layout = plan.layout();
+    let identity = IdentityDir::new(layout.identity(name));
+    make_private(identity.path())?;
+    if !identity.has_certificate() {
+        let csr = identity.create_csr()?;
+        let token = JoinToken::decode(&token(layout, client, name, None).await?)
+            .map_err(|error| Failure::with_reason("TOKEN_INVALID", &error))?;
+        let joined = join::join(&join_address(plan, status)?, &token, &csr, None).await?;
+        identity.store_certificate(&joined.certificate, &joined.ca)?;
+        forget_token(layout, name)?;
+    }
+    settings::write_endpoints(layout, &plan.cluster())
 }
 
 fn is_refused_by_policy(error: &common::error::Error) -> bool {
@@ -186,6 +197,7 @@ async fn token(
     let (role, id) = match name {
         ProcessName::Node(_) => (Role::Node, None),
         ProcessName::Edge | ProcessName::Core => (Role::Gateway, Some(name.to_string())),
+        ProcessName::Collector => (Role::App, Some(name.to_string())),
     };
     let created = match former {
         Some(former) => client.create_replacement_token(former, TOKEN_TTL).await?,

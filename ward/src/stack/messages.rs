@@ -6,12 +6,13 @@ use kms_client::model::RouteList;
 
 use super::plan::Plan;
 use super::route_listeners::RouteDirection;
+use crate::layout::ProcessName;
 use crate::output::print_note;
 use crate::ports::local;
 use crate::stack::ArchiveMode;
 
 /// Prints that everything is up. `listed` are the cluster's routes, if it has said.
-pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, took: Duration) {
+pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: bool, took: Duration) {
     let cluster = plan.cluster();
     let dir = plan.layout().root().display();
     print_note(format_args!(
@@ -31,6 +32,7 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, took: Duration) {
     ));
     let ops = local(cluster.edge.ops);
     print_note(format_args!("  edge     metrics http://{ops}/metrics"));
+    print_collector(plan, has_collector);
     match plan.archive() {
         ArchiveMode::On => print_note("Archive: on"),
         ArchiveMode::Off => print_note("Archive: off, payloads are not stored"),
@@ -50,6 +52,21 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, took: Duration) {
         print_note(format_args!("  {command}"));
     }
     print_note("Ctrl-C stops everything; the same command brings it back.");
+}
+
+fn print_collector(plan: &Plan, is_ready: bool) {
+    match plan.collector() {
+        Some(ports) if is_ready => print_note(format_args!(
+            "  collector        {}, metrics http://{}/metrics",
+            local(ports.api),
+            local(ports.ops)
+        )),
+        Some(_) => print_note(format_args!(
+            "  collector not running yet; the gateways log their reports for it. See {}",
+            plan.layout().log(ProcessName::Collector).display()
+        )),
+        None => print_note("Collector: off, devices are not observed"),
+    }
 }
 
 fn print_given_routes(plan: &Plan) {

@@ -2,9 +2,11 @@
 //!
 //! `create_cluster` makes the cluster, `join` adds nodes, gateways and devices, `supervise`
 //! restarts each process (`child`) as the `plan` has it, `startup` has their phases, `running`
-//! stops them.
+//! stops them. `collector` adds the one process that the stack can do without.
 
 mod child;
+mod collector;
+mod collector_ports;
 mod create_cluster;
 mod join;
 mod messages;
@@ -73,6 +75,7 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
         },
         routes_are_saved,
         archive: arguments.archive,
+        collector: arguments.collector,
         core_address: arguments.core_address,
     };
     let plan = Plan::new(layout, cluster, options);
@@ -114,12 +117,15 @@ async fn bring_up(
     ready_file: Option<&ReadyFile>,
 ) -> Result<Client, Failure> {
     let begun = sys::clock::monotonic();
-    let names: Vec<_> = [ProcessName::Edge, ProcessName::Core]
+    let names: Vec<_> = [ProcessName::Edge, ProcessName::Core, ProcessName::Collector]
         .into_iter()
         .chain(plan.cluster().node_names())
         .collect();
     stale_processes::clear(plan.layout(), &names).await?;
     route_listeners::check(plan.listeners())?;
+    if let Err(failure) = plan.take_collector_ports() {
+        print_note(format_args!("The collector is not started: {failure}"));
+    }
     let client = start::start(stack).await?;
     // Only now: a start that fails leaves the routes of the last one that worked.
     if !plan.has_saved_routes() {
@@ -128,7 +134,8 @@ async fn bring_up(
     let took = begun.elapsed();
     // They are listed for people only, so a policy or a slow node does not stop the start.
     let listed = tokio::time::timeout(LIST_TIMEOUT, client.list_routes(None)).await;
-    messages::running(plan, listed.ok().and_then(Result::ok), took);
+    let has_collector = stack.status().missing(&[ProcessName::Collector]).is_empty();
+    messages::running(plan, listed.ok().and_then(Result::ok), has_collector, took);
     if let Some(file) = ready_file {
         file.write(plan)?;
     }

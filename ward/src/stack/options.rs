@@ -18,6 +18,15 @@ pub(crate) enum ArchiveMode {
     Off,
 }
 
+/// Whether there is a collector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum CollectorMode {
+    /// The gateways report what they observe of devices.
+    On,
+    /// They observe nothing.
+    Off,
+}
+
 /// The options of one run.
 pub(crate) struct UpOptions {
     /// The device routes, each with the number behind its LISTEN.
@@ -26,6 +35,8 @@ pub(crate) struct UpOptions {
     pub(crate) routes_are_saved: bool,
     /// Whether there is an archive.
     pub(crate) archive: ArchiveMode,
+    /// Whether there is a collector.
+    pub(crate) collector: CollectorMode,
     /// Where the edge reaches the core, when not at its own port.
     pub(crate) core_address: Option<SocketAddr>,
 }
@@ -57,6 +68,9 @@ pub(crate) struct UpArguments {
     /// Whether the core archives an encrypted copy of what it forwards.
     #[arg(long, value_name = "on|off", value_enum, default_value = "on")]
     pub(crate) archive: ArchiveMode,
+    /// Whether a collector runs, which stores what the gateways observe of devices.
+    #[arg(long, value_name = "on|off", value_enum, default_value = "on")]
+    pub(crate) collector: CollectorMode,
     /// Written when every edge listener is bound and its policy loaded.
     #[arg(long, value_name = "FILE")]
     pub(crate) ready_file: Option<PathBuf>,

@@ -3,10 +3,11 @@
 //! A supervisor calls [`Plan::prepare`] before every start. It replaces a port that another program
 //! uses by now, and rewrites every file that has it.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use tokio::sync::watch;
 
+use super::collector_ports::{CollectorPorts, HeldPorts};
 use super::route_listeners::{self, RouteDirection, RouteListener};
 use super::settings;
 use crate::cluster_file::ClusterFile;
@@ -15,7 +16,7 @@ use crate::layout::{Layout, ProcessName};
 use crate::output::print_note;
 use crate::ports::{choose, is_free};
 use crate::stack::ArchiveMode;
-use crate::stack::options::UpOptions;
+use crate::stack::options::{CollectorMode, UpOptions};
 
 /// The stack of one data directory, as it runs now.
 pub(crate) struct Plan {
@@ -23,6 +24,7 @@ pub(crate) struct Plan {
     options: UpOptions,
     cluster: Mutex<ClusterFile>,
     tunnel: watch::Sender<u16>,
+    collector: OnceLock<HeldPorts>,
 }
 
 impl Plan {
@@ -34,6 +36,7 @@ impl Plan {
             options,
             cluster: Mutex::new(cluster),
             tunnel,
+            collector: OnceLock::new(),
         }
     }
 
@@ -55,6 +58,22 @@ impl Plan {
     /// The cluster's file as it is now.
     pub(crate) fn cluster(&self) -> ClusterFile {
         self.locked().clone()
+    }
+
+    /// Chooses the ports of the collector, if there is to be one; before any settings are written.
+    pub(crate) fn take_collector_ports(&self) -> Result<(), Failure> {
+        if self.options.collector == CollectorMode::On {
+            let mut reserved = self.cluster().into_ports();
+            reserved.extend(self.listeners().iter().map(|it| it.listen.port()));
+            let held = HeldPorts::take(&self.layout, &reserved)?;
+            self.collector.get_or_init(|| held);
+        }
+        Ok(())
+    }
+
+    /// The ports of the collector; `None` without one.
+    pub(crate) fn collector(&self) -> Option<CollectorPorts> {
+        self.collector.get().map(|held| held.ports)
     }
 
     /// Records that the cluster exists: from now on its files are never replaced.
@@ -98,23 +117,19 @@ impl Plan {
             layout: &self.layout,
             cluster: &cluster,
             options: &self.options,
+            collector: self.collector(),
         };
         settings.write(name)
     }
 
     /// The flags of `name` beyond those of every process.
     pub(crate) fn flags(&self, name: ProcessName) -> Vec<String> {
-        if let ProcessName::Node(_) = name {
+        if let ProcessName::Node(_) | ProcessName::Collector = name {
             return Vec::new();
         }
-        let mut cluster = self.cluster();
-        let names = cluster
-            .node_names()
-            .chain([ProcessName::Edge, ProcessName::Core]);
-        let mut ports = Vec::new();
-        for name in names {
-            ports.extend(cluster.ports_of(name).iter().map(ToString::to_string));
-        }
+        let collector = self.collector().into_iter().flat_map(|it| [it.api, it.ops]);
+        let ports = self.cluster().into_ports().into_iter().chain(collector);
+        let ports: Vec<_> = ports.map(|port| port.to_string()).collect();
         vec![
             "--one-machine".to_owned(),
             format!("--reserved-ports={}", ports.join(",")),
@@ -134,7 +149,7 @@ impl Plan {
             return match name {
                 ProcessName::Edge => self.check_listeners(RouteDirection::ToService),
                 ProcessName::Core => self.check_listeners(RouteDirection::ToDevice),
-                ProcessName::Node(_) => None,
+                ProcessName::Node(_) | ProcessName::Collector => None,
             };
         }
         // If a node cannot write its audit log at the start, only the user can fix the disk.

@@ -1,11 +1,13 @@
 //! The ready file: scripts wait for it until everything is up.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
 use super::plan::Plan;
 use crate::error::{Failure, Reason};
+use crate::ports::local;
 
 /// Where the file will be; it does not exist before everything is up.
 pub(crate) struct ReadyFile {
@@ -18,6 +20,8 @@ struct Content<'a> {
     pid: u32,
     data_dir: &'a Path,
     routes: Vec<String>,
+    /// The address of the collector; null without one.
+    collector: Option<SocketAddr>,
 }
 
 impl ReadyFile {
@@ -47,6 +51,7 @@ impl ReadyFile {
                 .iter()
                 .map(|listener| listener.route.to_string())
                 .collect(),
+            collector: plan.collector().map(|ports| local(ports.api)),
         };
         let text = serde_json::to_string(&content)
             .map_err(|error| Failure::new(Reason::INTERNAL, error.to_string()))?;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use sys::task::AbortOnDrop;
+
 use super::plan::Plan;
 use super::startup::StartupStatus;
 use super::supervise::Supervisor;
@@ -15,6 +17,9 @@ pub(crate) struct Stack {
     nodes: Vec<Supervisor>,
     core: Option<Supervisor>,
     edge: Option<Supervisor>,
+    collector: Option<Supervisor>,
+    /// Of the collector, until the cluster has accepted it.
+    registration: Option<AbortOnDrop<()>>,
 }
 
 impl Stack {
@@ -26,6 +31,8 @@ impl Stack {
             nodes: Vec::new(),
             core: None,
             edge: None,
+            collector: None,
+            registration: None,
         }
     }
 
@@ -46,11 +53,18 @@ impl Stack {
             ProcessName::Node(_) => self.nodes.push(supervisor),
             ProcessName::Core => self.core = Some(supervisor),
             ProcessName::Edge => self.edge = Some(supervisor),
+            ProcessName::Collector => self.collector = Some(supervisor),
         }
+    }
+
+    /// Owns the task that registers the collector.
+    pub(crate) fn set_registration(&mut self, task: AbortOnDrop<()>) {
+        self.registration = Some(task);
     }
 
     /// Stops everything: first what devices connect to, last what the others need.
     pub(crate) async fn stop(self) {
+        drop(self.registration);
         if let Some(edge) = self.edge {
             print_note("Stopping the edge …");
             edge.stop().await;
@@ -58,6 +72,10 @@ impl Stack {
         if let Some(core) = self.core {
             print_note("Stopping the core …");
             core.stop().await;
+        }
+        if let Some(collector) = self.collector {
+            print_note("Stopping the collector …");
+            collector.stop().await;
         }
         if !self.nodes.is_empty() {
             print_note("Stopping the nodes …");

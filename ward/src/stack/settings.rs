@@ -10,6 +10,7 @@ use kms_server::config::{ConfigFile, FileSealSection, ListenSection, PeerSection
 use protocols::protocol::Protocol;
 use serde::{Deserialize, Serialize};
 
+use super::collector_ports::CollectorPorts;
 use super::options::UpOptions;
 use super::route_listeners::{RouteDirection, RouteListener};
 use crate::cluster_file::{ClusterFile, NodePorts};
@@ -23,6 +24,7 @@ pub(crate) struct Settings<'a> {
     pub(crate) layout: &'a Layout,
     pub(crate) cluster: &'a ClusterFile,
     pub(crate) options: &'a UpOptions,
+    pub(crate) collector: Option<CollectorPorts>,
 }
 
 impl Settings<'_> {
@@ -32,6 +34,7 @@ impl Settings<'_> {
             ProcessName::Node(number) => self.node(number)?,
             ProcessName::Edge => to_toml(&self.edge())?,
             ProcessName::Core => format!("{RULES_STAY}{}", to_toml(&self.core()?)?),
+            ProcessName::Collector => format!("{LIMITS_STAY}{}", to_toml(&self.collector()?)?),
         };
         make_private(&self.layout.home(name))?;
         let text = format!("# Written by `ward up` at every start.\n{text}");
@@ -173,6 +176,28 @@ impl Settings<'_> {
         )
     }
 
+    /// The collector's settings, with those that users have added.
+    fn collector(&self) -> Result<collector::ConfigFile, Failure> {
+        let name = ProcessName::Collector;
+        let (ports, path) = (self.collector.unwrap_or_default(), self.layout.config(name));
+        let written = path
+            .exists()
+            .then(|| collector::ConfigFile::load(&path))
+            .transpose()?;
+        Ok(collector::ConfigFile {
+            listen: local(ports.api),
+            any_address: false,
+            identity_dir: Some(self.layout.identity(name)),
+            data_dir: Some(self.layout.home(name)),
+            store_max_mib: written.as_ref().and_then(|it| it.store_max_mib),
+            oui_file: written.and_then(|it| it.oui_file),
+            ops: Some(collector::OpsSection {
+                listen: local(ports.ops),
+                any_address: false,
+            }),
+        })
+    }
+
     fn listeners_of(&self, direction: RouteDirection) -> impl Iterator<Item = &RouteListener> {
         self.options
             .listeners
@@ -202,7 +227,11 @@ impl Settings<'_> {
             services: Vec::new(),
             reverse_listeners: Vec::new(),
             archive: None,
-            collector: None,
+            collector: self.collector.map(|ports| gateway::Collector {
+                address: local(ports.api).to_string(),
+                id: Some(ProcessName::Collector.to_string()),
+                ..gateway::Collector::default()
+            }),
             threads: None,
             drain_seconds: None,
             memory_max_mib: None,
@@ -217,6 +246,7 @@ pub(crate) fn write_endpoints(layout: &Layout, cluster: &ClusterFile) -> Result<
         layout.operator(),
         layout.identity(ProcessName::Edge),
         layout.identity(ProcessName::Core),
+        layout.identity(ProcessName::Collector),
     ] {
         if folder.exists() {
             IdentityDir::new(folder).store_endpoints(&endpoints)?;
@@ -290,6 +320,8 @@ fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
 const RULES_STAY: &str =
     "# Only the rules in [archive] are yours to edit: all but mode and dir stay.\n";
 
+const LIMITS_STAY: &str = "# Only store_max_mib and oui_file are yours to add here: they stay.\n";
+
 fn to_toml(value: &impl Serialize) -> Result<String, Failure> {
     toml::to_string(value).map_err(|error| not_written(&error))
 }
@@ -307,6 +339,7 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::stack::options::CollectorMode;
 
     fn listeners(routes: &[&str]) -> Vec<RouteListener> {
         let listener = |text: &&str| {
@@ -342,12 +375,14 @@ mod tests {
             listeners,
             routes_are_saved: false,
             archive: ArchiveMode::On,
+            collector: CollectorMode::On,
             core_address: None,
         };
         let settings = Settings {
             layout: &layout,
             cluster: &cluster,
             options: &options,
+            collector: Some(CollectorPorts { api: 5, ops: 6 }),
         };
         for name in [ProcessName::Node(1), ProcessName::Edge, ProcessName::Core] {
             settings.write(name).unwrap();

@@ -12,7 +12,7 @@ use super::join::MembershipState;
 use super::plan::Plan;
 use super::running::Stack;
 use super::startup::{Phase, StartupStatus};
-use super::{create_cluster, join};
+use super::{collector, create_cluster, join};
 use crate::error::{Failure, Reason};
 use crate::layout::ProcessName;
 use crate::output::print_note;
@@ -83,6 +83,7 @@ async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<Client, Failur
     }
     stack.start(ProcessName::Core);
     stack.start(ProcessName::Edge);
+    collector::start(stack, &client).await;
     status.ready(&[ProcessName::Core, ProcessName::Edge]).await;
     // Devices do not wait for a late or broken node.
     let all_vote = async {

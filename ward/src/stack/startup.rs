@@ -49,6 +49,14 @@ impl StartupStatus {
         drop(self.0.subscribe().wait_for(all).await);
     }
 
+    /// Waits until `name` has served, or has ended before that.
+    pub(crate) async fn settled(&self, name: ProcessName) {
+        let is_settled =
+            |phases: &BTreeMap<_, _>| !matches!(phases.get(&name), Some(Phase::Starting));
+        // The sender is this status's own: it cannot be gone.
+        drop(self.0.subscribe().wait_for(is_settled).await);
+    }
+
     /// Waits until any one of `names` has served.
     pub(crate) async fn any_ready(&self, names: &[ProcessName]) {
         let any = |phases: &BTreeMap<_, _>| {
@@ -106,6 +114,7 @@ fn fatal_failure(phases: &BTreeMap<ProcessName, Phase>, nodes: usize) -> Option<
             ProcessName::Edge | ProcessName::Core => return Some(why),
             ProcessName::Node(_) if *why.reason() == Reason::VERSION_NEWER => return Some(why),
             ProcessName::Node(_) => node_failures.push(why),
+            ProcessName::Collector => {}
         }
     }
     let removed = phases.values().filter(|it| matches!(it, Phase::Removed));

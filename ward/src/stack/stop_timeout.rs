@@ -11,6 +11,7 @@ pub(crate) fn of(name: ProcessName) -> Duration {
     match name {
         ProcessName::Node(_) => NODE,
         ProcessName::Edge | ProcessName::Core => GATEWAY,
+        ProcessName::Collector => collector::STOP_MAX,
     }
 }
 
@@ -26,3 +27,4 @@ const _: () = assert!(NODE.as_millis() > kms_server::node::STOP_MAX.as_millis())
 const _: () = assert!(GATEWAY.as_millis() > DRAIN_TIMEOUT.as_millis());
 const _: () = assert!(LONGEST.as_millis() > NODE.as_millis());
 const _: () = assert!(LONGEST.as_millis() > GATEWAY.as_millis());
+const _: () = assert!(LONGEST.as_millis() > collector::STOP_MAX.as_millis());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rustix::process::{Resource, getrlimit};
 
-use super::{gateway, node};
+use super::{collector, gateway, node};
 use crate::commands::DoctorArguments;
 use crate::report::Report;
 use crate::text::time;
@@ -29,6 +29,7 @@ pub(crate) fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report
     if let Some(config) = &arguments.config {
         report.append(match is_gateway(config) {
             true => gateway::report(config),
+            false if is_collector(config) => collector::report(config),
             false => node::report(config),
         });
     }
@@ -133,6 +134,14 @@ fn is_gateway(config: &Path) -> bool {
     let text = sys::text::read(config).unwrap_or_default();
     text.lines()
         .any(|line| line.trim_start().starts_with("role"))
+}
+
+/// A node's `listen` is a table.
+fn is_collector(config: &Path) -> bool {
+    let table = sys::text::read(config)
+        .unwrap_or_default()
+        .parse::<toml::Table>();
+    table.is_ok_and(|table| table.get("listen").is_some_and(toml::Value::is_str))
 }
 
 /// Where docs/install.md keeps everything.

@@ -1,0 +1,72 @@
+//! `ward collector --check`: all problems that prevent a collector from running on this host.
+
+use std::net::TcpListener;
+use std::path::Path;
+
+use collector::{Config, LOCK_FILE, Vendors, check_store};
+use common::identity::{IdentityDir, Role};
+
+use crate::host::checks;
+use crate::report::Report;
+use crate::text::size;
+
+/// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
+pub(crate) fn report(path: &Path) -> Report {
+    let mut report = Report::default();
+    let config = match Config::load(path) {
+        Ok(config) => config,
+        Err(error) => {
+            report.error("settings", &error);
+            return report;
+        }
+    };
+    report.ok("settings", format!("{} is understood", path.display()));
+    identity(&mut report, &config.identity_dir);
+    store(&mut report, &config);
+    match Vendors::load(config.oui_file.as_deref()) {
+        Ok(vendors) if vendors.is_empty() => report.warn(
+            "oui_file",
+            "IEEE's list is not here, so no makers are named by MAC addresses",
+            "install the package ieee-data, or name a copy of oui.csv",
+        ),
+        Ok(_) => report.ok("oui_file", "IEEE's list of makers is read"),
+        Err(error) => report.error("oui_file", &error),
+    }
+    let runs = sys::file::Lock::is_held(&config.data_dir.join(LOCK_FILE));
+    for (name, address) in [("listen", Some(config.listen)), ("ops.listen", config.ops)] {
+        if let Some(address) = address {
+            let bind = || TcpListener::bind(address);
+            checks::port(&mut report, name, &address.to_string(), runs, "", bind);
+        }
+    }
+    report
+}
+
+fn identity(report: &mut Report, dir: &Path) {
+    checks::identity(report, dir);
+    if let Ok(identity) = IdentityDir::new(dir).load()
+        && identity.id().role() != Role::App
+    {
+        let remedy = "give it one of its own: ward token create --role app --id collector";
+        report.fail(
+            "identity_dir",
+            format!("{} is no application", identity.id()),
+            remedy,
+        );
+    }
+}
+
+fn store(report: &mut Report, config: &Config) {
+    let dir = &config.data_dir;
+    if dir.exists() && !checks::folder(report, "data_dir", dir) {
+        return;
+    }
+    match check_store(dir) {
+        Ok(Some(bytes)) => {
+            let (used, limit) = (size(bytes), size(config.store_bytes_max));
+            report.ok("store", format!("it has {used} of at most {limit}"));
+        }
+        Ok(None) => report.ok("store", format!("it will be created in {}", dir.display())),
+        Err(error) => report.error("store", &error),
+    }
+}

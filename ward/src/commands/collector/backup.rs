@@ -1,0 +1,55 @@
+//! `ward collector backup`: copies the store of this host into one file.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use collector::{Backup, Config};
+
+use crate::arguments::GlobalOptions;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+use crate::text::{counted, size};
+
+/// Which store, and where to.
+#[derive(Args, Debug)]
+pub(crate) struct BackupArguments {
+    /// The new file. It is an SQLite database, and not encrypted.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// The collector's settings [default: those in the data directory].
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+/// Writes the backup; needs neither the cluster nor a running collector.
+pub(super) fn run(global: &GlobalOptions, arguments: &BackupArguments) -> Result<(), Failure> {
+    let dir = &global.data_dir;
+    let mut defaults = ["collector/collector.toml", "collector.toml"]
+        .map(|it| dir.join(it))
+        .into_iter();
+    let config = arguments
+        .config
+        .clone()
+        .or_else(|| defaults.find(|it| it.exists()));
+    let config = config.ok_or_else(|| {
+        let sentence = format!(
+            "{} has no collector: on the collector's host, name its collector.toml with --config",
+            dir.display()
+        );
+        Failure::new(Reason::INVALID_ARGUMENT, sentence)
+    })?;
+    let backup = collector::backup(&Config::load(&config)?.data_dir, &arguments.file)?;
+    print(global.format(), &backup)
+}
+
+impl Output for Backup {
+    fn text(&self) -> String {
+        format!(
+            "{}: {}, {}, {}\n",
+            self.file.display(),
+            size(self.bytes),
+            counted(self.devices, "device"),
+            counted(self.events, "event")
+        )
+    }
+}

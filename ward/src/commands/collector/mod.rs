@@ -1,0 +1,127 @@
+//! `ward collector …`: runs the collector, registers it, and shows what it has stored.
+
+mod backup;
+mod events;
+mod status;
+
+use std::sync::Arc;
+
+use clap::{Args, Subcommand};
+use collector::{Config, Registration};
+use collector_api::CollectorClient;
+use kms_client::model::CollectorEndpoint;
+
+use self::backup::BackupArguments;
+use self::events::EventsArguments;
+use super::checks;
+use super::serve::{ServeArguments, ServeOrManage};
+use crate::arguments::GlobalOptions;
+use crate::client::{call_kms, client};
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print};
+use crate::runtime;
+
+/// What to do about the collector.
+#[derive(Debug, Subcommand)]
+pub(crate) enum CollectorVerb {
+    /// Run it; the same as `ward collector --config FILE`.
+    Run(ServeArguments),
+    /// Permit a collector to read devices and routes, and record where it is.
+    Register(RegisterArguments),
+    /// Show its store and the gateways that report.
+    Status,
+    /// List what gateways and the collector have observed, the newest first.
+    Events(EventsArguments),
+    /// Copy its store into one file, on its host; it may be running.
+    Backup(BackupArguments),
+}
+
+/// Which collector.
+#[derive(Args, Debug)]
+pub(crate) struct RegisterArguments {
+    /// Where the tool and the console reach it.
+    #[arg(value_name = "HOST:PORT")]
+    address: String,
+    /// The id of its identity, which is an application's.
+    #[arg(long, value_name = "ID", default_value = "collector")]
+    id: String,
+}
+
+/// Runs the process or a verb.
+pub(crate) fn run(
+    global: &GlobalOptions,
+    command: ServeOrManage<CollectorVerb>,
+    warnings: &[String],
+) -> Result<(), Failure> {
+    let verb = match command {
+        ServeOrManage::Serve(arguments) => CollectorVerb::Run(arguments),
+        ServeOrManage::Verb(verb) => verb,
+    };
+    match verb {
+        CollectorVerb::Run(arguments) if arguments.check => {
+            checks::collector::report(&arguments.config).finish(global.format())
+        }
+        CollectorVerb::Run(arguments) => serve(&arguments, warnings),
+        CollectorVerb::Register(arguments) => call_kms(global, register(global, arguments)),
+        CollectorVerb::Status => call_kms(global, async {
+            status::run(global, &connect(global).await?).await
+        }),
+        CollectorVerb::Events(arguments) => call_kms(global, async {
+            events::run(global, &connect(global).await?, arguments).await
+        }),
+        CollectorVerb::Backup(arguments) => backup::run(global, &arguments),
+    }
+}
+
+fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure> {
+    let _log = sys::log::start(&arguments.log, warnings);
+    let config = Config::load(&arguments.config)?;
+    if let Err(error) = sys::harden::raise_open_files() {
+        tracing::warn!(%error, "cannot raise the limit of open files");
+    }
+    runtime::block_on_threads(async {
+        let requested = sys::shutdown::requested(arguments.supervised);
+        let stop = async {
+            if let Err(error) = requested.await {
+                tracing::error!(%error, "cannot wait for signals");
+            }
+        };
+        Ok(Box::pin(collector::run(config, stop)).await?)
+    })
+}
+
+async fn register(global: &GlobalOptions, arguments: RegisterArguments) -> Result<(), Failure> {
+    let RegisterArguments { address, id } = arguments;
+    let registration =
+        collector::register(&client(global)?, CollectorEndpoint { id, address }).await?;
+    print(global.format(), &registration)
+}
+
+impl Output for Registration {
+    fn text(&self) -> String {
+        let CollectorEndpoint { id, address } = &self.endpoint;
+        let state = if self.changed {
+            "is now"
+        } else {
+            "was already"
+        };
+        format!(
+            "app:{id} {state} registered at {address}, with the policy `{}`.\nA gateway reports to \
+             it with this in its gateway.toml:\n\n[collector]\naddress = {address:?}\nid = {id:?}\n",
+            self.policy
+        )
+    }
+}
+
+/// A client of the registered collector.
+async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
+    let client = client(global)?;
+    let Some(CollectorEndpoint { id, address }) = client.collector_endpoint().await? else {
+        let sentence = "no collector is registered: start one, and run `ward collector register`";
+        return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+    };
+    let identity = client.identity();
+    Ok(CollectorClient::new(&address, &id, move || {
+        Arc::clone(&identity)
+    })?)
+}
