@@ -1,1 +1,34 @@
 //! What people declared of devices, beside what was observed.
+//!
+//! [`Declared`] is read from the cluster and [`Observed`] from the collector; [`Snapshot::join`]
+//! makes one [`Row`] of each device and unknown host. The commands and the web console show the
+//! same rows, and use the same sentences.
+
+mod attention;
+mod declared;
+mod detail;
+mod diagnose;
+mod documents;
+pub mod edit;
+pub mod export;
+mod field;
+mod impact;
+mod join;
+pub mod limits;
+mod observed;
+mod query;
+mod row;
+mod snapshot;
+pub mod words;
+
+pub use attention::{Attention, AttentionKind};
+pub use declared::{Declared, Gateway, Stored};
+pub use detail::Detail;
+pub use diagnose::{Cause, Diagnosis};
+pub use documents::{Class, DeviceDocument};
+pub use field::{Field, Fields, LIFE_SUPPORT};
+pub use impact::Impact;
+pub use observed::{Observed, collector_client};
+pub use query::{Query, Sort};
+pub use row::{Compared, Peer, Protection, Revisions, Row, RowRoute, Source, State};
+pub use snapshot::{GatewayRow, Snapshot};

@@ -1,0 +1,254 @@
+//! Reads what people declared from the cluster. Each read writes audit records.
+
+use std::collections::BTreeMap;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{
+    Absence, Absences, CollectorEndpoint, Device, Document, EntryStatus, Route, Service,
+};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::documents::{Class, DeviceDocument};
+use crate::field::Fields;
+
+/// The cluster's half of a snapshot.
+#[derive(Debug, Clone, Default)]
+pub struct Declared {
+    /// By id.
+    pub devices: Vec<Device>,
+    /// By device and service.
+    pub routes: Vec<(Route, EntryStatus)>,
+    /// By name.
+    pub services: Vec<(Service, EntryStatus)>,
+    /// Those that have announced themselves.
+    pub gateways: Vec<Gateway>,
+    /// By fingerprint.
+    pub classes: BTreeMap<String, Stored<Class>>,
+    /// By device id; see [`Declared::fields`].
+    pub documents: BTreeMap<String, Stored<DeviceDocument>>,
+    /// By device id; see [`Declared::absences`].
+    pub absences: BTreeMap<String, Stored<Absences>>,
+    /// Where the collector is, if one is registered.
+    pub collector: Option<CollectorEndpoint>,
+    /// What could not be read; sentences for people.
+    pub notices: Vec<String>,
+}
+
+/// The body of a document, and its last write.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Stored<T> {
+    /// The body.
+    #[serde(flatten)]
+    pub value: T,
+    /// Its revision.
+    pub revision: u64,
+    /// When it was written.
+    pub written_ms: u64,
+    /// The operator who wrote it.
+    pub author: String,
+}
+
+/// A gateway as the cluster knows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Gateway {
+    /// Its id.
+    pub id: String,
+    /// `edge` or `core`.
+    pub role: &'static str,
+    /// For how long it had been without a lease when the cluster was read, if it was.
+    pub without_lease_ms: Option<u64>,
+    /// What it does not do for its devices, such as `ARCHIVE_STALLED`.
+    pub faults: Vec<String>,
+}
+
+impl Declared {
+    /// Reads all devices. What else cannot be read is left out, with a notice.
+    ///
+    /// # Errors
+    ///
+    /// When the devices cannot be listed.
+    pub async fn load(client: &Client) -> Result<Self, Error> {
+        let collector = client.collector_endpoint();
+        Box::pin(Self::read(client, None, collector)).await
+    }
+
+    /// As [`Declared::load`], for one device.
+    ///
+    /// # Errors
+    ///
+    /// `DEVICE_NOT_FOUND`, and when it cannot be described.
+    pub async fn load_device(client: &Client, device_id: &str) -> Result<Self, Error> {
+        let collector = client.collector_endpoint();
+        Box::pin(Self::read(client, Some(device_id), collector)).await
+    }
+
+    /// Reads one device or all, while `collector` finds the collector.
+    pub(crate) async fn read(
+        client: &Client,
+        only: Option<&str>,
+        collector: impl Future<Output = Result<Option<CollectorEndpoint>, Error>>,
+    ) -> Result<Self, Error> {
+        let devices = async {
+            match only {
+                Some(id) => client.describe_device(id).await.map(|device| vec![device]),
+                None => client.list_devices().await,
+            }
+        };
+        let (devices, routes, gateways, classes, documents, absences, collector) = futures::join!(
+            devices,
+            client.list_routes(only),
+            gateways(client),
+            read_documents(client, DocumentKind::Class, None),
+            read_documents(client, DocumentKind::Device, only),
+            read_documents(client, DocumentKind::Absence, only),
+            collector
+        );
+        let mut notices = Notices::default();
+        let routes = routes.map(|list| (list.routes, list.services));
+        let (routes, services) = notices.or_empty("routes", routes);
+        let registered = collector.as_ref().map(Option::is_some).ok();
+        let mut declared = Self {
+            devices: devices?,
+            routes,
+            services,
+            gateways: notices.or_empty("gateways", gateways),
+            classes: notices.bodies("classes", classes),
+            documents: notices.bodies("contacts", documents),
+            absences: notices.bodies("absences", absences),
+            collector: notices.or_empty("observations", collector),
+            notices: notices.sentences(),
+        };
+        if registered == Some(false) {
+            declared.notices.push(NO_COLLECTOR.to_owned());
+        }
+        Ok(declared)
+    }
+
+    /// The part that concerns one device.
+    pub(crate) fn only(&self, id: &str) -> Self {
+        fn entry<T: Clone>(all: &BTreeMap<String, T>, id: &str) -> BTreeMap<String, T> {
+            let found = all.get(id).map(|value| (id.to_owned(), value.clone()));
+            found.into_iter().collect()
+        }
+        let devices = self.devices.iter().filter(|device| device.id == id);
+        let routes = self.routes.iter().filter(|(route, _)| route.device == id);
+        Self {
+            devices: devices.cloned().collect(),
+            routes: routes.cloned().collect(),
+            services: self.services.clone(),
+            gateways: self.gateways.clone(),
+            classes: self.classes.clone(),
+            documents: entry(&self.documents, id),
+            absences: entry(&self.absences, id),
+            collector: self.collector.clone(),
+            notices: self.notices.clone(),
+        }
+    }
+
+    /// All declared fields of a device, without those of a former device with its id.
+    #[must_use]
+    pub fn fields(&self, device: &Device) -> Fields {
+        let document = self.documents.get(&device.id).map(|it| &it.value);
+        fields_of(device, document)
+    }
+
+    /// The planned absences of a device, without those of a former device with its id.
+    #[must_use]
+    pub fn absences(&self, device: &Device) -> &[Absence] {
+        let stored = self.absences.get(&device.id);
+        let stored = stored.filter(|stored| stored.written_ms >= device.enrolled_ms);
+        stored.map_or(&[], |stored| &stored.value.absences)
+    }
+}
+
+impl<T: DeserializeOwned> Stored<T> {
+    /// Reads a document whose body is JSON.
+    pub(crate) fn parse(document: &Document) -> Result<Self, Error> {
+        Ok(Self {
+            value: document.json()?,
+            revision: document.revision,
+            written_ms: document.written_ms,
+            author: document.author.clone(),
+        })
+    }
+}
+
+/// The fields of a device, with those of the document if it was written for this device.
+pub(crate) fn fields_of(device: &Device, document: Option<&DeviceDocument>) -> Fields {
+    let document = document.filter(|it| it.enrolled_ms == device.enrolled_ms);
+    let inventory = device.inventory.clone().unwrap_or_default();
+    Fields::new(inventory, document.cloned().unwrap_or_default())
+}
+
+async fn read_documents(
+    client: &Client,
+    kind: DocumentKind,
+    only: Option<&str>,
+) -> Result<Vec<Document>, Error> {
+    match only {
+        Some(name) => Ok(client.document(kind, name).await?.into_iter().collect()),
+        None => client.list_documents(kind).await,
+    }
+}
+
+async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
+    let (status, health) = client.cluster_and_gateways().await?;
+    let gateways = status.gateways.into_iter().map(|gateway| {
+        let health = health.iter().find(|it| it.gateway_id == gateway.id);
+        let without_lease = health.and_then(|it| it.without_lease());
+        let condition = health.and_then(|it| it.condition.as_ref());
+        let faults = condition.iter().flat_map(|it| &it.faults);
+        Gateway {
+            role: gateway.role.as_str(),
+            without_lease_ms: without_lease.and_then(|it| it.as_millis().try_into().ok()),
+            faults: faults.map(|fault| fault.reason.clone()).collect(),
+            id: gateway.id,
+        }
+    });
+    Ok(gateways.collect())
+}
+
+/// What is left out, by cause.
+#[derive(Default)]
+struct Notices(BTreeMap<String, Vec<&'static str>>);
+
+impl Notices {
+    fn or_empty<T: Default>(&mut self, what: &'static str, read: Result<T, Error>) -> T {
+        read.unwrap_or_else(|error| {
+            let causes = [
+                (Reason::Denied, "this identity may not read them"),
+                (Reason::VersionNewer, "the cluster runs an older version"),
+            ];
+            let cause = causes.iter().find(|(reason, _)| *reason == error.reason());
+            let cause = cause.map_or(error.message(), |(_, cause)| cause);
+            self.0.entry(cause.to_owned()).or_default().push(what);
+            T::default()
+        })
+    }
+
+    /// One document that is not readable hides no other.
+    fn bodies<T: DeserializeOwned>(
+        &mut self,
+        what: &'static str,
+        read: Result<Vec<Document>, Error>,
+    ) -> BTreeMap<String, Stored<T>> {
+        let documents = self.or_empty(what, read);
+        let bodies = documents.into_iter().filter_map(|document| {
+            let stored = self.or_empty("one document", Stored::parse(&document).map(Some));
+            Some((document.name, stored?))
+        });
+        bodies.collect()
+    }
+
+    fn sentences(self) -> Vec<String> {
+        let sentence = |(cause, what): (_, Vec<_>)| format!("without {}: {cause}", what.join(", "));
+        self.0.into_iter().map(sentence).collect()
+    }
+}
+
+const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \
+                            `ward collector register` names one";

@@ -1,0 +1,158 @@
+//! All that is known of one device.
+
+use collector_api::{CollectorClient, v1};
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use serde::Serialize;
+
+use crate::declared::Declared;
+use crate::diagnose::Diagnosis;
+use crate::limits::{COLLECTOR_WAIT, DAY_MS, EVENTS_MAX};
+use crate::observed::{Observed, within};
+use crate::row::{Compared, Row};
+use crate::snapshot::{Snapshot, read_both};
+
+/// A row with its facts, certificates, events and diagnosis.
+#[derive(Debug, Clone, Serialize)]
+pub struct Detail {
+    /// As in the snapshot.
+    pub now_ms: u64,
+    /// Whether the collector has answered.
+    pub is_observed: bool,
+    /// Its row.
+    pub row: Row,
+    /// Declared and observed values side by side.
+    pub comparison: Vec<Compared>,
+    /// By name, the latest value first.
+    pub facts: Vec<v1::ObservedFact>,
+    /// The latest first.
+    pub certificates: Vec<v1::ObservedCertificate>,
+    /// Its latest events, the newest first.
+    pub events: Vec<v1::Event>,
+    /// Whether it gets through, and why not.
+    pub diagnosis: Diagnosis,
+    /// What could not be read; sentences for people.
+    pub notices: Vec<String>,
+}
+
+/// The collector's answers about one device.
+#[derive(Default)]
+struct Answers {
+    observed: Observed,
+    described: v1::DescribeObservedDeviceResponse,
+    events: Vec<v1::Event>,
+    /// Recent refusals that name no device.
+    strangers: Vec<v1::Event>,
+}
+
+impl Detail {
+    /// Reads one device from the cluster and the collector.
+    ///
+    /// # Errors
+    ///
+    /// As [`Declared::load_device`].
+    pub async fn load(client: &Client, id: &str) -> Result<Self, Error> {
+        let observe = |collector| async move { Answers::read(&collector, id).await };
+        let (declared, answers) = Box::pin(read_both(client, Some(id), observe)).await?;
+        let answers = answers.unwrap_or_else(|error| Answers {
+            observed: Observed::failed(&error),
+            ..Answers::default()
+        });
+        Self::new(&declared, answers, id)
+    }
+
+    /// As [`Detail::load`] without reading the cluster. `id` may be that of an unknown host.
+    ///
+    /// # Errors
+    ///
+    /// `DEVICE_NOT_FOUND` if there is no such row.
+    pub async fn observe(
+        declared: &Declared,
+        collector: Option<&CollectorClient>,
+        id: &str,
+    ) -> Result<Self, Error> {
+        let answers = match collector {
+            Some(collector) => Box::pin(Answers::read(collector, id)).await,
+            None => Answers::default(),
+        };
+        Self::new(declared, answers, id)
+    }
+
+    fn new(declared: &Declared, mut answers: Answers, id: &str) -> Result<Self, Error> {
+        let snapshot = Snapshot::join(&declared.only(id), &answers.observed);
+        let is_known = |row: &&Row| row.is_enrolled() || !row.hosts.iter().any(is_certain);
+        let Some(row) = snapshot.row(id).filter(is_known).cloned() else {
+            let message = "no device or host has this id; see `ward device list`";
+            return Err(Error::new(Reason::DeviceNotFound, message));
+        };
+        // What is older belongs to a former device with this id.
+        let (since_ms, described) = (row.enrolled_ms, &mut answers.described);
+        described.facts.retain(|it| it.last_seen_ms >= since_ms);
+        described
+            .certificates
+            .retain(|it| it.last_seen_ms >= since_ms);
+        answers.events.retain(|it| it.time_ms >= since_ms);
+        let refusals = [&answers.events[..], &answers.strangers].concat();
+        Ok(Self {
+            diagnosis: snapshot.diagnose(&row, &refusals),
+            comparison: row.comparison(),
+            row,
+            facts: answers.described.facts,
+            certificates: answers.described.certificates,
+            events: answers.events,
+            now_ms: snapshot.now_ms,
+            is_observed: snapshot.is_observed,
+            notices: snapshot.notices,
+        })
+    }
+}
+
+fn is_certain(host: &v1::Host) -> bool {
+    host.confidence == "certain"
+}
+
+impl Answers {
+    async fn read(collector: &CollectorClient, id: &str) -> Self {
+        let mut answers = Self::default();
+        let devices = async {
+            if id.starts_with('?') {
+                return Ok(Vec::new());
+            }
+            let device_id = id.to_owned();
+            let request = v1::DescribeObservedDeviceRequest { device_id };
+            let since_ms = sys::clock::wall_ms().saturating_sub(DAY_MS);
+            (answers.described, answers.events, answers.strangers) = futures::try_join!(
+                within(
+                    collector,
+                    COLLECTOR_WAIT,
+                    collector.describe_observed_device(request)
+                ),
+                events(collector, id, &[], 0),
+                events(collector, "", &["refused"], since_ms)
+            )?;
+            answers.strangers.retain(|it| it.device_id.is_empty());
+            Ok(answers.described.device.take().into_iter().collect())
+        };
+        answers.observed = Observed::read(collector, devices).await;
+        let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
+        answers.observed.hosts.retain(is_its);
+        answers
+    }
+}
+
+async fn events(
+    collector: &CollectorClient,
+    device_id: &str,
+    kinds: &[&str],
+    since_ms: u64,
+) -> Result<Vec<v1::Event>, Error> {
+    let request = v1::ListEventsRequest {
+        device_id: device_id.to_owned(),
+        kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
+        since_ms,
+        limit: EVENTS_MAX,
+        ..v1::ListEventsRequest::default()
+    };
+    Ok(Box::pin(collector.list_events(request)).await?.events)
+}

@@ -1,0 +1,175 @@
+//! The diagnosis of each reason for which a gateway refuses.
+
+use std::net::IpAddr;
+
+use collector_api::{refusal, v1};
+use common::networks::parse_network;
+use common::route::FROM_ANY;
+
+use super::{Cause, Diagnosis};
+use crate::field::Field;
+use crate::row::{Row, RowRoute, is_same};
+use crate::words;
+
+/// The diagnosis of a device whose own connections are refused.
+pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
+    let event = row.refusal.as_ref()?;
+    let refused = event.refused.as_ref()?;
+    let route = route_of(row, refused);
+    let (why, advice) = match refused.reason == refusal::SOURCE_NOT_PERMITTED {
+        true => wrong_source(row, route, refused),
+        false => explain(row, route, refused),
+    };
+    let lead = lead(row, event, events, now_ms)?;
+    Some(diagnosis(refused, format!("{lead}: {why}."), advice))
+}
+
+/// The diagnosis of a device that has not talked since one of its listeners, which it shares with
+/// other devices, refused an address that no route permits.
+pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
+    let is_heard = row.last_seen_ms > 0 && row.silent_since_ms() == 0;
+    let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
+    let strangers = events.iter().filter(|it| it.device_id.is_empty());
+    let candidates = strangers
+        .filter(|it| it.time_ms > last_ms)
+        .filter_map(|event| {
+            let refused = event.refused.as_ref()?;
+            let mut routes = row.routes.iter();
+            let route =
+                routes.find(|it| it.listen == refused.listen && it.edge == event.gateway)?;
+            let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
+            let is_its =
+                |mac: &&str| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac);
+            Some((macs.iter().any(is_its), event, refused, route))
+        });
+    let candidates = candidates.filter(|(is_its, _, refused, _)| {
+        refused.reason == refusal::SOURCE_NOT_PERMITTED && (*is_its || !is_heard || last_ms == 0)
+    });
+    let (is_its, event, refused, route) = candidates.max_by_key(|it| (it.0, it.1.time_ms))?;
+    let lead = lead(row, event, events, now_ms)?;
+    let (why, advice) = wrong_source(row, Some(route), refused);
+    let why = match is_its {
+        true => format!("{lead}: {why}."),
+        false => format!("probably {lead}: {why}. Other devices use that listener too."),
+    };
+    Some(diagnosis(refused, why, advice))
+}
+
+fn diagnosis(refused: &v1::Refused, why: String, advice: String) -> Diagnosis {
+    Diagnosis {
+        reason: refused.reason.clone(),
+        ..Diagnosis::new(Cause::Refused, why, advice)
+    }
+}
+
+/// `refused 3 times since 05:12 at edge-1`: the refusals like `event` since the device last got
+/// through.
+fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Option<String> {
+    let refused = event.refused.as_ref()?;
+    let peers = row.peers.iter().filter(|it| it.conversation.is_some());
+    let peers = peers.filter(|peer| refused.service.is_empty() || peer.name == refused.service);
+    let through_ms = peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0);
+    let others = events.iter().filter(|it| {
+        let is_alike = it.gateway == event.gateway && it.device_id == event.device_id;
+        is_alike && it.id != event.id && it.time_ms > through_ms
+    });
+    let others = others.filter_map(|it| Some((it, it.refused.as_ref()?)));
+    let others = others.filter(|(_, it)| {
+        it.reason == refused.reason && it.source == refused.source && it.service == refused.service
+    });
+    let (mut count, mut first_ms) = (0_u64, event.time_ms);
+    for (event, refused) in others.chain([(event, refused)]) {
+        count = count.saturating_add(refused.count.max(1));
+        let has_first = refused.first_ms > 0;
+        first_ms = first_ms.min(if has_first {
+            refused.first_ms
+        } else {
+            event.time_ms
+        });
+    }
+    let (time, gateway) = (words::clock(first_ms, now_ms), &event.gateway);
+    Some(match count {
+        1 => format!("refused once since {time} at {gateway}"),
+        _ => format!("refused {count} times since {time} at {gateway}"),
+    })
+}
+
+fn route_of<'a>(row: &'a Row, refused: &v1::Refused) -> Option<&'a RowRoute> {
+    let by_service = row.routes.iter().find(|it| it.service == refused.service);
+    by_service.or_else(|| row.routes.iter().find(|it| it.listen == refused.listen))
+}
+
+/// How its route is changed: by a command, or in a file.
+fn how_to_edit(row: &Row, route: Option<&RowRoute>) -> String {
+    match route {
+        None => "in the gateway's gateway.toml".to_owned(),
+        Some(_) if row.routes.len() == 1 => format!("ward route edit {}", row.id),
+        Some(route) => format!("ward route edit {} --service {}", row.id, route.service),
+    }
+}
+
+fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
+    let source = &refused.source;
+    let permits = |network: &String| {
+        let (parsed, source) = (parse_network(network), source.parse::<IpAddr>());
+        network == FROM_ANY || parsed.is_ok_and(|it| source.is_ok_and(|ip| it.contains(&ip)))
+    };
+    if route.is_some_and(|route| route.from.iter().any(permits)) {
+        let why = format!("it came from {source}, which its route permits by now");
+        return (why, "Let the device connect again.".to_owned());
+    }
+    let permitted = route.map_or(&refused.permitted, |route| &route.from);
+    let why = match permitted.is_empty() {
+        true => format!("it comes from {source}, which its route does not permit"),
+        false => format!(
+            "it comes from {source}, its route permits {}",
+            permitted.join(", ")
+        ),
+    };
+    let edit = how_to_edit(row, route);
+    let advice = format!("Change `from` of the route ({edit}), or the device's address.");
+    (why, advice)
+}
+
+/// The sentences of [`REASONS`], filled in.
+fn explain(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
+    let mut known = REASONS.iter();
+    let known = known.find(|(reason, ..)| reason.eq_ignore_ascii_case(&refused.reason));
+    let (why, advice) = known.map_or((UNKNOWN.0, UNKNOWN.1), |it| (it.1, it.2));
+    let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
+    let service = or(
+        &refused.service,
+        route.map_or("its service", |it| &it.service),
+    );
+    let server = route.map_or("", |route| &route.server);
+    let server = format!("the server of {service}{}", in_brackets(server));
+    let values = [
+        ("{id}", &row.id),
+        ("{server}", &server),
+        ("{service}", &service),
+        ("{edit}", &how_to_edit(row, route)),
+        ("{reason}", &refused.reason),
+    ];
+    let fill = |text: &str| {
+        let values = values.iter();
+        values.fold(text.to_owned(), |text, (name, it)| text.replace(name, it))
+    };
+    (fill(why) + &in_brackets(&refused.detail), fill(advice))
+}
+
+fn in_brackets(text: &str) -> String {
+    match text.is_empty() {
+        true => String::new(),
+        false => format!(" ({text})"),
+    }
+}
+
+/// For a reason of a newer gateway.
+const UNKNOWN: (&str, &str) = ("the gateway says {reason}", "Look at the gateway's log.");
+
+/// Each reason, why, and what to do.
+const REASONS: &[(&str, &str, &str)] = &[(
+    "UPSTREAM_REFUSED",
+    "{server} refuses connections",
+    "Start the server's program, or correct its address (ward service edit {service}).",
+)];

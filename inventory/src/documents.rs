@@ -1,0 +1,27 @@
+//! The bodies of the cluster's documents about devices. Readers ignore fields that they lack.
+
+use serde::{Deserialize, Serialize};
+
+/// What all devices with one fingerprint are: a document of the kind `class`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Class {
+    /// What people call them, such as `Mindray N Series`.
+    pub name: String,
+    /// Their manufacturer, or empty.
+    pub vendor: String,
+    /// The criticality of those that have none declared, or empty.
+    pub criticality: String,
+}
+
+/// What is declared of a device beyond its inventory: a document of the kind `device`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DeviceDocument {
+    /// When its device was enrolled. It does not apply to another one with the same id.
+    pub enrolled_ms: u64,
+    /// Whom to call before it is contained.
+    pub contact: String,
+    /// Its number in the maintenance system.
+    pub asset_number: String,
+}

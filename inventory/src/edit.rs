@@ -1,0 +1,223 @@
+//! Changes what is declared: fields, classes and planned absences.
+
+use std::collections::BTreeMap;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{Absence, Absences, Device};
+use serde::Serialize;
+
+use crate::declared::fields_of;
+use crate::documents::{Class, DeviceDocument};
+use crate::field::{Field, Fields, check_length};
+use crate::limits::{ABSENCES_MAX, ATTEMPTS_MAX};
+use crate::row::Revisions;
+
+/// New values of fields; the empty text empties one.
+pub type Changes = BTreeMap<Field, String>;
+
+/// Changes the given fields of a device, and returns it with all its fields. Contact and asset
+/// number are read, and returned, only if one of them is given.
+///
+/// With `expected` it changes only what the caller has seen. Without, a concurrent change of
+/// other fields is kept.
+///
+/// # Errors
+///
+/// `CONFLICT` when a record that would change has not the expected revision; `INVALID_ARGUMENT`
+/// for a value over 256 bytes; `DEVICE_NOT_FOUND`; `DENIED`.
+pub async fn update_device(
+    client: &Client,
+    id: &str,
+    changes: &Changes,
+    expected: Option<Revisions>,
+) -> Result<(Device, Fields), Error> {
+    check(changes)?;
+    let mut attempts = 1;
+    loop {
+        match Box::pin(update_once(client, id, changes, expected)).await {
+            Err(error) if error.reason() == Reason::Conflict && expected.is_none() => {
+                if attempts == ATTEMPTS_MAX {
+                    return Err(error);
+                }
+                attempts += 1;
+            }
+            updated => return updated,
+        }
+    }
+}
+
+/// Refuses values that cannot be stored.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` for a value over 256 bytes.
+pub fn check(changes: &Changes) -> Result<(), Error> {
+    let mut changes = changes.iter();
+    changes.try_for_each(|(field, value)| check_length(field.as_str(), value))
+}
+
+async fn update_once(
+    client: &Client,
+    id: &str,
+    changes: &Changes,
+    expected: Option<Revisions>,
+) -> Result<(Device, Fields), Error> {
+    let mut device = client.describe_device(id).await?;
+    if device.inventory.is_none() {
+        let message = "this identity may not read the inventory, so it cannot update it";
+        return Err(Error::new(Reason::Denied, message));
+    }
+    let in_document = [Field::Contact, Field::AssetNumber];
+    let document = match in_document.iter().any(|it| changes.contains_key(it)) {
+        true => client.document(DocumentKind::Device, id).await?,
+        false => None,
+    };
+    let revision = document.as_ref().map_or(0, |it| it.revision);
+    let document: Option<DeviceDocument> = document.and_then(|it| it.json().ok());
+    let before = fields_of(&device, document.as_ref());
+    let mut after = before.clone();
+    for (field, value) in changes {
+        after.set(*field, value);
+    }
+    let (inventory, document) = (after.inventory(), after.document(device.enrolled_ms));
+    let changes_document = document != before.document(device.enrolled_ms);
+    if let Some(expected) = expected
+        && (expected.device != device.revision || changes_document && expected.document != revision)
+    {
+        let message = format!("{id} was changed meanwhile; load it again, and repeat the change");
+        return Err(Error::new(Reason::Conflict, message));
+    }
+    if changes_document {
+        put(client, DocumentKind::Device, id, &document, revision).await?;
+    }
+    if inventory != before.inventory() {
+        device = client
+            .update_device(id, &inventory, device.revision)
+            .await?;
+        device.inventory = Some(inventory);
+    }
+    Ok((device, after))
+}
+
+/// Names all devices with this fingerprint, in place of the class with this `revision`, which is 0
+/// if there is none. Returns the new revision.
+///
+/// # Errors
+///
+/// `CONFLICT` when it has another revision; `INVALID_ARGUMENT` for an empty name or a text over
+/// 256 bytes; `DENIED`.
+pub async fn set_class(
+    client: &Client,
+    fingerprint: &str,
+    class: &Class,
+    revision: u64,
+) -> Result<u64, Error> {
+    if class.name.trim().is_empty() {
+        let message = "a class needs a name, such as \"Mindray N Series\"";
+        return Err(Error::new(Reason::InvalidArgument, message));
+    }
+    check_length("name", &class.name)?;
+    check_length("vendor", &class.vendor)?;
+    check_length("criticality", &class.criticality)?;
+    put(client, DocumentKind::Class, fingerprint, class, revision).await
+}
+
+/// Deletes the class that has this `revision`.
+///
+/// # Errors
+///
+/// `CONFLICT` when it has another revision, or is gone; `DENIED`.
+pub async fn delete_class(client: &Client, fingerprint: &str, revision: u64) -> Result<(), Error> {
+    let kind = DocumentKind::Class;
+    client.delete_document(kind, fingerprint, revision).await
+}
+
+/// Adds a planned absence of a device. Returns all its absences.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` for a period that is empty or over, and beyond 64 future absences;
+/// `DEVICE_NOT_FOUND`; `DENIED`.
+pub async fn add_absence(
+    client: &Client,
+    id: &str,
+    absence: &Absence,
+) -> Result<Vec<Absence>, Error> {
+    check_length("the reason", &absence.reason)?;
+    let now_ms = sys::clock::wall_ms();
+    let invalid = |message| Err(Error::new(Reason::InvalidArgument, message));
+    if absence.period_ms.end <= absence.period_ms.start.max(now_ms) {
+        return invalid("an absence must end after its start, and in the future");
+    }
+    let add = |absences: &mut Vec<Absence>| {
+        absences.retain(|it| it.period_ms != absence.period_ms);
+        absences.push(absence.clone());
+        absences.sort_by_key(|it| it.period_ms.end);
+        while absences.len() > ABSENCES_MAX {
+            if absences.remove(0).period_ms.end > now_ms {
+                return invalid("the device has too many planned absences; end them first");
+            }
+        }
+        Ok(())
+    };
+    change_absences(client, id, add).await
+}
+
+/// Ends the current absence of a device now, and removes its future ones. Returns what is left.
+///
+/// # Errors
+///
+/// `DEVICE_NOT_FOUND`; `DENIED`.
+pub async fn end_absences(client: &Client, id: &str) -> Result<Vec<Absence>, Error> {
+    let now_ms = sys::clock::wall_ms();
+    let end = |absences: &mut Vec<Absence>| {
+        absences.retain(|it| it.period_ms.start < now_ms);
+        for absence in absences {
+            absence.period_ms.end = absence.period_ms.end.min(now_ms);
+        }
+        Ok(())
+    };
+    change_absences(client, id, end).await
+}
+
+async fn change_absences(
+    client: &Client,
+    id: &str,
+    change: impl Fn(&mut Vec<Absence>) -> Result<(), Error>,
+) -> Result<Vec<Absence>, Error> {
+    let device = client.describe_device(id).await?;
+    let mut attempts = 1;
+    loop {
+        let document = client.document(DocumentKind::Absence, id).await?;
+        let revision = document.as_ref().map_or(0, |it| it.revision);
+        let own = document.filter(|it| it.written_ms >= device.enrolled_ms);
+        let mut body: Absences = own.and_then(|it| it.json().ok()).unwrap_or_default();
+        change(&mut body.absences)?;
+        if revision == 0 && body.absences.is_empty() {
+            return Ok(Vec::new());
+        }
+        match put(client, DocumentKind::Absence, id, &body, revision).await {
+            Err(error) if error.reason() == Reason::Conflict && attempts < ATTEMPTS_MAX => {
+                attempts += 1;
+            }
+            written => return written.map(|_| body.absences),
+        }
+    }
+}
+
+/// Writes a document whose body is JSON.
+pub(crate) async fn put(
+    client: &Client,
+    kind: DocumentKind,
+    name: &str,
+    body: &impl Serialize,
+    revision: u64,
+) -> Result<u64, Error> {
+    let body = serde_json::to_vec(body).map_err(|error| {
+        Error::new(Reason::Internal, "a document cannot be encoded").with_source(error)
+    })?;
+    client.put_document(kind, name, &body, revision).await
+}

@@ -1,0 +1,88 @@
+//! Rows as files for other programs.
+
+use crate::field::Field;
+use crate::row::Row;
+
+/// The columns of [`csv`] that an import ignores; they follow `device` and the declared fields.
+pub const DERIVED_COLUMNS: [&str; 17] = [
+    "what",
+    "what_source",
+    "state",
+    "class",
+    "class_criticality",
+    "fingerprint",
+    "gateway",
+    "first_seen",
+    "last_seen",
+    "talks_to",
+    "protected",
+    "observed_address",
+    "observed_vendor",
+    "observed_model",
+    "observed_software_version",
+    "observed_mac",
+    "differences",
+];
+
+/// CSV with the declared fields under their names, and what was observed in columns of its own.
+#[must_use]
+pub fn csv(rows: &[&Row]) -> String {
+    let declared = ["device"].into_iter().chain(Field::ALL.map(Field::as_str));
+    let header = declared.chain(DERIVED_COLUMNS).map(str::to_owned).collect();
+    let rows = rows.iter().map(|row| {
+        let declared = Field::ALL.map(|field| row.declared.get(field).to_owned());
+        let cells = [row.id.clone()].into_iter().chain(declared);
+        cells.chain(derived(row)).collect()
+    });
+    table([header].into_iter().chain(rows))
+}
+
+fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
+    let class = row.class.clone().unwrap_or_default();
+    let peers: Vec<_> = row.peers.iter().map(|peer| &*peer.name).collect();
+    let differences: Vec<_> = row.differences.iter().map(|it| it.as_str()).collect();
+    [
+        &*row.what,
+        row.what_source.as_str(),
+        row.state.words(),
+        &class.name,
+        &class.criticality,
+        row.fingerprint(),
+        &row.gateway,
+        &time(row.first_seen_ms),
+        &time(row.last_seen_ms),
+        &peers.join(" "),
+        row.protected,
+        &row.address,
+        row.observed_value(Field::Vendor),
+        row.observed_value(Field::Model),
+        row.observed_value(Field::SoftwareVersion),
+        row.observed_value(Field::Mac),
+        &differences.join(" "),
+    ]
+    .map(str::to_owned)
+}
+
+/// RFC 3339 in UTC, to the second; empty for never.
+pub(crate) fn time(ms: u64) -> String {
+    let seconds = i64::try_from(ms / 1_000).ok().filter(|_| ms > 0);
+    let time = seconds.and_then(|it| jiff::Timestamp::from_second(it).ok());
+    time.map(|time| time.to_string()).unwrap_or_default()
+}
+
+/// Rows as CSV (RFC 4180). A cell that a spreadsheet would run as a formula is marked as text by
+/// a leading `'`, and so is one that an import would read differently.
+pub fn table(rows: impl Iterator<Item = Vec<String>>) -> String {
+    const MARKED: [char; 8] = ['=', '+', '-', '@', '\t', '\r', '\'', '"'];
+    let cell = |cell: &String| {
+        let is_marked = cell.starts_with(MARKED) || cell.trim_start().starts_with(MARKED);
+        let text = format!("{}{cell}", if is_marked { "'" } else { "" });
+        // Spreadsheets of some countries also split at semicolons and tabs.
+        match text.contains([',', ';', '\t', '"', '\r', '\n']) {
+            true => format!("\"{}\"", text.replace('"', "\"\"")),
+            false => text,
+        }
+    };
+    let line = |row: Vec<String>| row.iter().map(cell).collect::<Vec<_>>().join(",") + "\n";
+    rows.map(line).collect()
+}

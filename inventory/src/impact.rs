@@ -1,0 +1,100 @@
+//! What stops when a device is contained, and whom to call.
+
+use kms_client::model::{ContainLevel, ContainOrder};
+use serde::Serialize;
+
+use crate::field::{Field, LIFE_SUPPORT};
+use crate::row::{Protection, Row};
+
+/// The effect of a containment order on one device.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Impact {
+    /// The services that it can no longer reach, as far as they are known.
+    pub stops: Vec<String>,
+    /// The services that it can still reach.
+    pub continues: Vec<String>,
+    /// Its peers past Ward, which no order affects.
+    pub past_ward: Vec<String>,
+    /// Its criticality, or empty.
+    pub criticality: String,
+    /// Whom to call, or empty.
+    pub contact: String,
+    /// Whether a person must confirm the order: it cuts off a life-support device, or one with a
+    /// clinical contact.
+    pub needs_confirmation: bool,
+    /// All of this for people, a sentence each.
+    pub sentences: Vec<String>,
+}
+
+impl Impact {
+    /// The effect of `order` on the device of `row`.
+    #[must_use]
+    pub fn of(row: &Row, order: &ContainOrder) -> Self {
+        let through = row.peers.iter().filter(|it| it.conversation.is_some());
+        let routed = row.routes.iter().map(|route| &route.service);
+        let services = through.map(|peer| &peer.name).chain(routed).cloned();
+        let mut services: Vec<_> = services.collect();
+        services.sort();
+        services.dedup();
+        let cuts = order.level >= ContainLevel::Restrict;
+        let is_open = |it: &String| !cuts || order.services.contains(it);
+        let (continues, stops): (Vec<_>, _) = services.into_iter().partition(is_open);
+        let past_ward = row.peers.iter();
+        let past_ward = past_ward.filter(|it| it.protection == Protection::PastWard);
+        let matters = row.criticality == LIFE_SUPPORT || !row.contact.is_empty();
+        let mut impact = Self {
+            stops,
+            continues,
+            past_ward: past_ward.map(|peer| peer.name.clone()).collect(),
+            criticality: row.criticality.clone(),
+            contact: row.contact.clone(),
+            needs_confirmation: cuts && matters,
+            sentences: Vec::new(),
+        };
+        impact.sentences = impact.describe(row, cuts);
+        impact
+    }
+
+    fn describe(&self, row: &Row, cuts: bool) -> Vec<String> {
+        let known = [&*row.what, &row.place, &row.criticality];
+        let known: Vec<_> = known.into_iter().filter(|it| !it.is_empty()).collect();
+        let device = match known.is_empty() {
+            true => row.id.clone(),
+            false => format!("{} ({})", row.id, known.join(", ")),
+        };
+        if !cuts {
+            return vec![format!("{device}: nothing stops.")];
+        }
+        let stops = self.stops.iter().map(|service| with_kinds(row, service));
+        let stops = match (stops.collect::<Vec<_>>().join(", "), self.continues.len()) {
+            (none, 0) if none.is_empty() => "all its connections through Ward stop".to_owned(),
+            (none, _) if none.is_empty() => "none of its known connections stops".to_owned(),
+            (stops, _) => format!("its connections to {stops} stop"),
+        };
+        let mut sentences = vec![format!("{device}: {stops}.")];
+        if !self.continues.is_empty() {
+            sentences.push(format!("It still reaches {}.", self.continues.join(", ")));
+        }
+        if !self.past_ward.is_empty() {
+            let peers = crate::words::first_of(&self.past_ward, 3);
+            sentences.push(format!("Its traffic past Ward, to {peers}, does not stop."));
+        }
+        sentences.push(match (&*row.contact, row.declared.get(Field::Owner)) {
+            ("", "") => "It has no clinical contact.".to_owned(),
+            ("", owner) => format!("It has no clinical contact; its owner is {owner}."),
+            (contact, _) => format!("Call {contact}."),
+        });
+        sentences
+    }
+}
+
+/// A service with the kinds of message that the device sends to it.
+fn with_kinds(row: &Row, service: &str) -> String {
+    let peers = row.peers.iter().filter(|peer| peer.name == service);
+    let conversations = peers.filter_map(|peer| peer.conversation.as_ref());
+    let kinds: Vec<_> = conversations.flat_map(|it| &it.message_kinds).collect();
+    match kinds.is_empty() {
+        true => service.to_owned(),
+        false => format!("{service} ({})", crate::words::first_of(&kinds, 3)),
+    }
+}

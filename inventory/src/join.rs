@@ -1,0 +1,317 @@
+//! Makes the row of a device or of an unknown host.
+
+use std::cmp::Reverse;
+
+use collector_api::{fact, refusal, v1};
+use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
+
+use crate::declared::Declared;
+use crate::field::Field;
+use crate::limits::{NEW_MS, PEER_CURRENT_MS};
+use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
+use crate::words;
+
+/// What all rows are made from.
+pub(crate) struct Join<'a> {
+    pub(crate) declared: &'a Declared,
+    /// Whether the collector has answered.
+    pub(crate) is_observed: bool,
+    pub(crate) now_ms: u64,
+}
+
+/// What is known of one device besides its record.
+#[derive(Default)]
+pub(crate) struct Parts<'a> {
+    pub(crate) observed: Option<&'a v1::ObservedDevice>,
+    pub(crate) hosts: Vec<&'a v1::Host>,
+    pub(crate) routes: Vec<&'a (Route, EntryStatus)>,
+}
+
+impl Join<'_> {
+    pub(crate) fn device(&self, device: &Device, parts: &Parts<'_>) -> Row {
+        let mut observed = parts.observed.and_then(|it| since_enrolment(it, device));
+        let conversations = observed.as_mut().map(|it| it.conversations.drain(..));
+        let mut peers: Vec<_> = conversations.into_iter().flatten().map(peer).collect();
+        let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
+        let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
+        let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= device.enrolled_ms);
+        let past_ward = past_ward.filter(|it| routes.iter().all(|way| way.listen != it.address));
+        peers.extend(past_ward.map(|it| host_peer(it, Protection::PastWard)));
+        let fingerprint = observed.as_ref().map_or("", |it| &it.fingerprint);
+        let class = self.declared.classes.get(fingerprint);
+        let document = self.declared.documents.get(&device.id);
+        let absences = self.declared.absences(device).iter();
+        let absences = absences.filter(|it| it.period_ms.end > self.now_ms);
+        let mut row = Row {
+            id: device.id.clone(),
+            declared: self.declared.fields(device),
+            class: class.map(|class| class.value.clone()),
+            hosts: parts.hosts.iter().copied().cloned().collect(),
+            absences: absences.cloned().collect(),
+            containment: Some(device.containment.clone()),
+            enrolled_ms: device.enrolled_ms,
+            revisions: Revisions {
+                device: device.revision,
+                document: document.map_or(0, |it| it.revision),
+                class: class.map_or(0, |it| it.revision),
+            },
+            observed,
+            peers,
+            routes,
+            ..Row::default()
+        };
+        row.absences.sort_by_key(|it| it.period_ms.start);
+        row.refusal = current_refusal(&row, device).cloned();
+        row.gateway = gateway(&row, device);
+        self.summarize(&mut row);
+        row.state = self.state(&row, device);
+        finish(row)
+    }
+
+    pub(crate) fn unknown_host(&self, host: &v1::Host) -> Row {
+        let peers = host.peers.iter();
+        let peers = peers.map(|it| host_peer(it, Protection::NotEnrolled));
+        let mut row = Row {
+            id: format!("?{}", host.address),
+            state: State::Unknown,
+            peers: peers.collect(),
+            hosts: vec![host.clone()],
+            ..Row::default()
+        };
+        self.summarize(&mut row);
+        row.protection = Protection::NotEnrolled;
+        finish(row)
+    }
+
+    fn route(&self, (route, status): &(Route, EntryStatus)) -> RowRoute {
+        let services = &self.declared.services;
+        let service = services.iter().find(|(it, _)| it.name == route.service);
+        let both = || [status].into_iter().chain(service.map(|(_, it)| it));
+        let mut pending: Vec<_> = both().flat_map(|it| it.pending.clone()).collect();
+        pending.sort();
+        pending.dedup();
+        RowRoute {
+            service: route.service.clone(),
+            protocol: route.protocol.clone(),
+            edge: route.edge.clone(),
+            listen: route.listen.to_string(),
+            from: route.from.clone(),
+            server: service.map_or(String::new(), |(it, _)| it.upstream.clone()),
+            pending,
+            errors: both().flat_map(|it| it.errors.clone()).collect(),
+        }
+    }
+
+    /// Fills the columns that follow from the row's parts.
+    fn summarize(&self, row: &mut Row) {
+        row.peers.sort_by_key(|peer| Reverse(peer.last_seen_ms));
+        let through = row.observed.iter();
+        let through = through.map(|it| (it.first_seen_ms, it.last_seen_ms, &it.address));
+        let past = row.hosts.iter();
+        let seen = through.chain(past.map(|it| (it.first_seen_ms, it.last_seen_ms, &it.address)));
+        let first = seen.clone().map(|it| it.0).filter(|first| *first > 0).min();
+        row.first_seen_ms = first.map_or(0, |first| first.max(row.enrolled_ms));
+        row.last_seen_ms = seen.clone().map(|it| it.1).max().unwrap_or(0);
+        let address = seen.map(|it| it.2).find(|address| !address.is_empty());
+        row.address = address.cloned().unwrap_or_default();
+        row.is_new = first.is_some() && self.now_ms.saturating_sub(row.first_seen_ms) < NEW_MS;
+        let oldest_ms = row.last_seen_ms.saturating_sub(PEER_CURRENT_MS);
+        let current = row.peers.partition_point(|it| it.last_seen_ms >= oldest_ms);
+        let current = &row.peers[..current];
+        let protection = current.iter().map(|peer| peer.protection).min();
+        row.protection = protection.unwrap_or_default();
+        row.talks_to = words::talks_to(current);
+        row.seen_by = seen_by(row);
+        (row.what, row.what_source) = what(row);
+        (row.criticality, row.criticality_source) = criticality(row);
+        row.place = row.declared.get(Field::Location).to_owned();
+        row.contact = row.declared.get(Field::Contact).to_owned();
+        row.differences = row.find_differences();
+    }
+
+    fn state(&self, row: &Row, device: &Device) -> State {
+        let observed = row.observed.as_ref();
+        let is_absent = |it: &kms_client::model::Absence| it.period_ms.contains(&self.now_ms);
+        let has_connected = observed.is_some_and(|it| it.last_seen_ms > 0);
+        let is_silent = observed.is_some_and(|it| it.silent_since_ms > 0);
+        let is_contained = device.containment.level >= ContainLevel::Restrict;
+        let states = [
+            (device.is_retired(), State::Retired),
+            (device.state == DeviceState::Revoked, State::Revoked),
+            (is_contained, State::Contained),
+            (row.refusal.is_some(), State::Refused),
+            (row.absences.iter().any(is_absent), State::Absent),
+            (!self.is_observed, State::Enrolled),
+            (!has_connected, State::NeverSeen),
+            (is_silent, State::Silent),
+            (row.is_new, State::New),
+        ];
+        let first = states.into_iter().find(|(applies, _)| *applies);
+        first.map_or(State::Active, |(_, state)| state)
+    }
+}
+
+/// What was observed of this device, without what was observed of a former one with its id.
+fn since_enrolment(observed: &v1::ObservedDevice, device: &Device) -> Option<v1::ObservedDevice> {
+    let since_ms = device.enrolled_ms;
+    let last_refusal = observed.last_refusal.clone();
+    let last_refusal = last_refusal.filter(|it| it.time_ms >= since_ms);
+    if (1..since_ms).contains(&observed.last_seen_ms) {
+        return last_refusal.map(|refusal| v1::ObservedDevice {
+            device_id: device.id.clone(),
+            gateway: refusal.gateway.clone(),
+            last_refusal: Some(refusal),
+            ..v1::ObservedDevice::default()
+        });
+    }
+    let mut observed = observed.clone();
+    observed.last_refusal = last_refusal;
+    let conversations = &mut observed.conversations;
+    conversations.retain(|it| it.last_seen_ms.max(it.first_seen_ms) >= since_ms);
+    Some(observed)
+}
+
+/// The last refusal, unless its cause is known to be gone or to be another host's.
+fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
+    let observed = row.observed.as_ref()?;
+    let event = observed.last_refusal.as_ref()?;
+    let refused = event.refused.as_ref()?;
+    let is_released =
+        refused.reason == "DEVICE_CONTAINED" && device.containment.level < ContainLevel::Restrict;
+    // A listener with one device's routes names that device, whoever connects to it.
+    let mut peers = row.peers.iter().filter(|it| it.conversation.is_some());
+    let is_stranger = refused.reason == refusal::SOURCE_NOT_PERMITTED
+        && peers.any(|peer| {
+            let is_same = refused.service.is_empty() || refused.service == peer.name;
+            is_same && peer.last_seen_ms > event.time_ms
+        });
+    (!is_released && !is_stranger).then_some(event)
+}
+
+fn peer(conversation: v1::Conversation) -> Peer {
+    let id = conversation.id.clone().unwrap_or_default();
+    let has_tls = |version: &str| version.starts_with("TLS");
+    let both_have_tls = has_tls(&conversation.device_tls) && has_tls(&conversation.server_tls);
+    let protection = if id.protocol == "tls" {
+        Protection::AllTheWay
+    } else if conversation.plaintext_fallback {
+        Protection::Plaintext
+    } else if both_have_tls {
+        Protection::AllTheWay
+    } else {
+        Protection::AllButLastMetre
+    };
+    Peer {
+        name: id.service,
+        protocol: id.protocol,
+        first_seen_ms: conversation.first_seen_ms,
+        last_seen_ms: conversation.last_seen_ms.max(conversation.first_seen_ms),
+        protection,
+        refused: false,
+        conversation: Some(conversation),
+    }
+}
+
+fn host_peer(peer: &v1::HostPeer, protection: Protection) -> Peer {
+    Peer {
+        name: peer.address.clone(),
+        protocol: peer.transport.clone(),
+        first_seen_ms: peer.first_seen_ms,
+        last_seen_ms: peer.last_seen_ms,
+        protection,
+        refused: peer.refused,
+        conversation: None,
+    }
+}
+
+fn gateway(row: &Row, device: &Device) -> String {
+    let reported = row.observed.iter().map(|it| &it.gateway);
+    let routed = row.routes.iter().map(|route| &route.edge);
+    let mut known = reported.chain(&device.gateway).chain(routed);
+    known.find(|it| !it.is_empty()).cloned().unwrap_or_default()
+}
+
+fn seen_by(row: &Row) -> String {
+    let through = row.peers.iter().filter(|it| it.conversation.is_some());
+    let mut protocols: Vec<_> = through.map(|peer| &*peer.protocol).collect();
+    protocols.sort_unstable();
+    protocols.dedup();
+    if !protocols.is_empty() {
+        return format!("{} {}", protocols.join(","), row.gateway);
+    }
+    let sources = row.hosts.first().map(|host| host.sources.join(","));
+    sources.unwrap_or_default()
+}
+
+fn what(row: &Row) -> (String, Source) {
+    let [vendor, model] = [Field::Vendor, Field::Model].map(|field| row.declared.get(field));
+    let class = row.class.as_ref().filter(|class| !class.name.is_empty());
+    match class {
+        Some(class) if model.is_empty() => (words::make(&class.vendor, &class.name), Source::Class),
+        _ if !vendor.is_empty() || !model.is_empty() => {
+            (words::make(vendor, model), Source::Declared)
+        }
+        _ => match observed_name(row) {
+            name if name.is_empty() => (name, Source::None),
+            name => (name, Source::Observed),
+        },
+    }
+}
+
+fn observed_name(row: &Row) -> String {
+    let [vendor, model] = [Field::Vendor, Field::Model].map(|field| row.observed_value(field));
+    if !model.is_empty() {
+        return words::make(vendor, model);
+    }
+    if !vendor.is_empty() {
+        return format!("{vendor} (by MAC)");
+    }
+    let hostname = row.hosts.first().map_or("", |host| &host.hostname);
+    let uid = row.fact(fact::DICOM_IMPLEMENTATION_UID);
+    let names = [
+        ("", hostname),
+        ("DICOM implementation ", uid),
+        ("MQTT client ", row.fact(fact::MQTT_VERSION)),
+    ];
+    let name = names.into_iter().find(|(_, value)| !value.is_empty());
+    name.map_or(String::new(), |(kind, value)| format!("{kind}{value}"))
+}
+
+fn criticality(row: &Row) -> (String, Source) {
+    let of_class = row.class.as_ref().map_or("", |class| &class.criticality);
+    match (row.declared.get(Field::Criticality), of_class) {
+        ("", "") => (String::new(), Source::None),
+        ("", of_class) => (of_class.to_owned(), Source::Class),
+        (declared, _) => (declared.to_owned(), Source::Declared),
+    }
+}
+
+/// Adds the words that depend on all other columns.
+fn finish(mut row: Row) -> Row {
+    row.protected = row.protection.words();
+    let mut texts = vec![&*row.id, &row.what, &row.criticality, &row.gateway];
+    texts.extend([row.state.words(), row.protected, &row.seen_by]);
+    texts.extend(Field::ALL.map(|field| row.declared.get(field)));
+    texts.extend(row.class.iter().map(|class| &*class.name));
+    if let Some(it) = &row.observed {
+        texts.extend([&*it.address, &it.mac, &it.hardware_vendor]);
+        texts.extend([&*it.fingerprint, &it.software_version]);
+        texts.extend(it.fingerprint_facts.iter().map(|fact| &*fact.value));
+        texts.extend(it.names.iter().map(String::as_str));
+    }
+    for it in &row.hosts {
+        texts.extend([&*it.address, &it.mac, &it.hardware_vendor, &it.hostname]);
+    }
+    for peer in &row.peers {
+        texts.push(&peer.name);
+        let kinds = peer.conversation.iter().flat_map(|it| &it.message_kinds);
+        texts.extend(kinds.map(String::as_str));
+    }
+    for route in &row.routes {
+        texts.extend([&*route.service, &route.protocol]);
+        texts.extend(route.from.iter().map(String::as_str));
+    }
+    texts.retain(|text| !text.is_empty());
+    row.search_text = texts.join("\n").to_lowercase();
+    row
+}

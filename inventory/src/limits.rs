@@ -1,0 +1,39 @@
+//! Limits and periods.
+
+use std::time::Duration;
+
+/// A day in milliseconds.
+pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// A device is new for so long after it was first seen.
+pub const NEW_MS: u64 = 7 * DAY_MS;
+
+/// A peer counts for a device's protection until the device has been active so long without it.
+pub const PEER_CURRENT_MS: u64 = 30 * DAY_MS;
+
+/// A certificate needs attention so long before it expires.
+pub const CERTIFICATE_WARNING_MS: u64 = 30 * DAY_MS;
+
+/// A gap in an archive needs attention for so long.
+pub const ARCHIVE_GAP_WARNING_MS: u64 = 7 * DAY_MS;
+
+/// How long a list waits for the collector before it shows the declared data alone.
+pub const COLLECTOR_WAIT: Duration = Duration::from_secs(10);
+
+/// How long a list waits for the collector's status, which shows that it is there.
+pub const COLLECTOR_STATUS_WAIT: Duration = Duration::from_secs(2);
+
+/// A declared field, or a text of a class or an absence.
+pub const FIELD_BYTES_MAX: usize = 256;
+
+/// Planned absences of one device; those that have ended go first.
+pub const ABSENCES_MAX: usize = 64;
+
+/// Events that are read for one device.
+pub const EVENTS_MAX: u32 = 200;
+
+/// Devices that one item of attention names.
+pub const ATTENTION_DEVICES_MAX: usize = 10;
+
+/// Attempts of a change while others change the same record.
+pub const ATTEMPTS_MAX: u32 = 10;

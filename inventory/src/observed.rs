@@ -1,0 +1,100 @@
+//! Reads what was observed from the collector.
+
+use std::time::Duration;
+
+use collector_api::{CollectorClient, v1};
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::CollectorEndpoint;
+
+use crate::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
+
+/// The collector's half of a snapshot. The default is that of a cluster without a collector.
+#[derive(Debug, Clone, Default)]
+pub struct Observed {
+    /// The collector's clock when it answered; `None` if it did not, or there is none.
+    pub now_ms: Option<u64>,
+    /// By id.
+    pub devices: Vec<v1::ObservedDevice>,
+    /// What was seen outside of Ward's routes.
+    pub hosts: Vec<v1::Host>,
+    /// The collector's store, and the gateways that report.
+    pub status: v1::GetCollectorStatusResponse,
+    /// What could not be read; sentences for people.
+    pub notices: Vec<String>,
+}
+
+/// A client of the collector at `endpoint` with the identity of `client`. It connects when used.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` for an address that is not `HOST:PORT`.
+pub fn collector_client(
+    client: &Client,
+    endpoint: &CollectorEndpoint,
+) -> Result<CollectorClient, Error> {
+    let client = client.clone();
+    CollectorClient::new(&endpoint.address, &endpoint.id, move || client.identity())
+}
+
+impl Observed {
+    /// Reads all devices and hosts. A collector that does not answer gives a notice.
+    pub async fn load(collector: &CollectorClient) -> Self {
+        let devices = collector.list_observed_devices(v1::ListObservedDevicesRequest {});
+        let devices = async { devices.await.map(|list| list.devices) };
+        Self::read(collector, devices).await
+    }
+
+    /// Reads status and hosts while `devices` reads the devices.
+    pub(crate) async fn read(
+        collector: &CollectorClient,
+        devices: impl Future<Output = Result<Vec<v1::ObservedDevice>, Error>>,
+    ) -> Self {
+        let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
+        let hosts = collector.list_hosts(v1::ListHostsRequest {});
+        let all = futures::future::try_join3(
+            within(collector, COLLECTOR_STATUS_WAIT, status),
+            within(collector, COLLECTOR_WAIT, devices),
+            async { Ok(within(collector, COLLECTOR_WAIT, hosts).await) },
+        );
+        let (status, devices, hosts) = match Box::pin(all).await {
+            Ok(answers) => answers,
+            Err(error) => return Self::failed(&error),
+        };
+        let (hosts, notices) = match hosts {
+            Ok(list) => (list.hosts, Vec::new()),
+            Err(error) => (Vec::new(), vec![format!("without unknown hosts: {error}")]),
+        };
+        Self {
+            now_ms: Some(status.now_ms),
+            devices,
+            hosts,
+            status,
+            notices,
+        }
+    }
+
+    /// The half of a collector that could not be read.
+    #[must_use]
+    pub fn failed(error: &Error) -> Self {
+        Self {
+            notices: vec![format!("only what was declared is shown: {error}")],
+            ..Self::default()
+        }
+    }
+}
+
+/// The answer to a call, or an error once `wait` has passed.
+pub(crate) async fn within<T>(
+    collector: &CollectorClient,
+    wait: Duration,
+    call: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let answer = tokio::time::timeout(wait, Box::pin(call)).await;
+    answer.unwrap_or_else(|_| {
+        let address = collector.address();
+        let message = format!("the collector at {address} has not answered within {wait:?}");
+        Err(Error::new(Reason::Unavailable, message))
+    })
+}

@@ -1,0 +1,164 @@
+//! Searches, filters and sorts rows.
+
+use serde::{Deserialize, Serialize};
+
+use crate::field::LIFE_SUPPORT;
+use crate::row::{Protection, Row, State};
+use crate::snapshot::Snapshot;
+
+/// Which rows, in which order. A row must pass every filter that is set.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Query {
+    /// Words that must all occur, in any case, in anything that is known of the row.
+    pub search: String,
+    /// Any of these states. `new` and `silent` include rows that also have a more urgent one.
+    pub states: Vec<State>,
+    /// First seen at or after this time.
+    pub first_seen_since_ms: Option<u64>,
+    /// Exactly this place; the empty text selects rows without one.
+    pub place: Option<String>,
+    /// Seen by, assigned to or routed at this gateway.
+    pub gateway: Option<String>,
+    /// With a conversation or a route of this protocol.
+    pub protocol: Option<String>,
+    /// With this peer, or a route to this service.
+    pub peer: Option<String>,
+    /// With this protection.
+    pub protection: Option<Protection>,
+    /// With this criticality.
+    pub criticality: Option<String>,
+    /// With this fingerprint.
+    pub fingerprint: Option<String>,
+    /// Only rows with an observed value that contradicts the declared one.
+    pub differs: bool,
+    /// Only the rows of this item of attention.
+    pub attention: Option<crate::attention::AttentionKind>,
+    /// The column; rows with the same value stay in the order of the snapshot.
+    pub sort: Sort,
+    /// Whether the order is reversed.
+    pub reverse: bool,
+}
+
+/// A column to sort by.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Sort {
+    /// Devices by id, then unknown hosts.
+    #[default]
+    Id,
+    /// The most urgent state first, and within it the most critical device.
+    State,
+    /// What it is.
+    What,
+    /// Its place.
+    Place,
+    /// The most critical first.
+    Criticality,
+    /// Its contact.
+    Contact,
+    /// Its gateway.
+    Gateway,
+    /// Who has seen it.
+    SeenBy,
+    /// The newest first.
+    FirstSeen,
+    /// The latest first.
+    LastSeen,
+    /// Its peers.
+    TalksTo,
+    /// The weakest first.
+    Protection,
+}
+
+impl Snapshot {
+    /// The rows that match, in order.
+    #[must_use]
+    pub fn select(&self, query: &Query) -> Vec<&Row> {
+        let search = query.search.to_lowercase();
+        let words: Vec<_> = search.split_whitespace().collect();
+        let rows = self.rows.iter().filter(|row| {
+            query.passes(row, self.now_ms) && words.iter().all(|it| row.search_text.contains(it))
+        });
+        let mut rows: Vec<_> = rows.collect();
+        if query.sort != Sort::Id {
+            rows.sort_by_cached_key(|row| query.sort.key(row));
+        }
+        if query.reverse {
+            rows.reverse();
+        }
+        rows
+    }
+}
+
+impl Query {
+    fn passes(&self, row: &Row, now_ms: u64) -> bool {
+        let has_state = |state: &State| {
+            row.state == *state
+                || (*state == State::New && row.is_new)
+                || (*state == State::Silent && row.silent_since_ms() > 0)
+        };
+        let is_at = |id: &String| {
+            let mut through = row.peers.iter().filter_map(|it| it.conversation.as_ref());
+            row.gateway == *id
+                || row.routes.iter().any(|route| route.edge == *id)
+                || through.any(|it| it.edge == *id || it.core == *id)
+        };
+        let speaks = |protocol: &String| {
+            let mut through = row.peers.iter().filter(|it| it.conversation.is_some());
+            through.any(|peer| peer.protocol == *protocol)
+                || row.routes.iter().any(|route| route.protocol == *protocol)
+        };
+        let talks_to = |name: &String| {
+            row.peers.iter().any(|peer| peer.name == *name)
+                || row.routes.iter().any(|route| route.service == *name)
+        };
+        let is =
+            |wanted: &Option<String>, value: &str| wanted.as_ref().is_none_or(|it| it == value);
+        let is_recent = |since_ms: u64| row.first_seen_ms >= since_ms.max(1);
+        (self.states.is_empty() || self.states.iter().any(has_state))
+            && self.first_seen_since_ms.is_none_or(is_recent)
+            && is(&self.place, &row.place)
+            && is(&self.criticality, &row.criticality)
+            && is(&self.fingerprint, row.fingerprint())
+            && self.gateway.as_ref().is_none_or(is_at)
+            && self.protocol.as_ref().is_none_or(speaks)
+            && self.peer.as_ref().is_none_or(talks_to)
+            && self.protection.is_none_or(|it| it == row.protection)
+            && (!self.differs || !row.differences.is_empty())
+            && self.attention.is_none_or(|it| it.concerns(row, now_ms))
+    }
+}
+
+impl Sort {
+    /// Empty texts come last.
+    fn key(self, row: &Row) -> (u64, String) {
+        let text = |text: &str| (u64::from(text.is_empty()), text.to_lowercase());
+        let number = |number: u64| (number, String::new());
+        match self {
+            Self::Id => number(0),
+            Self::State => number(row.state as u64 * 8 + criticality_rank(row)),
+            Self::What => text(&row.what),
+            Self::Place => text(&row.place),
+            Self::Criticality => number(criticality_rank(row)),
+            Self::Contact => text(&row.contact),
+            Self::Gateway => text(&row.gateway),
+            Self::SeenBy => text(&row.seen_by),
+            Self::FirstSeen => number(u64::MAX - row.first_seen_ms),
+            Self::LastSeen => number(u64::MAX - row.last_seen_ms),
+            Self::TalksTo => text(&row.talks_to),
+            Self::Protection => number(row.protection as u64),
+        }
+    }
+}
+
+/// 0 for the most critical devices, 4 for those without a criticality.
+pub(crate) fn criticality_rank(row: &Row) -> u64 {
+    match &*row.criticality {
+        LIFE_SUPPORT => 0,
+        "diagnostic" => 1,
+        "administrative" => 3,
+        "" => 4,
+        _ => 2,
+    }
+}

@@ -1,0 +1,358 @@
+//! One device or unknown host: what was declared beside what was observed.
+
+use collector_api::v1;
+use kms_client::model::{Absence, Containment};
+use serde::{Deserialize, Serialize};
+
+use crate::documents::Class;
+use crate::field::{Field, Fields, normal_mac};
+
+/// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
+/// Its texts were chosen by people and devices: escape them for display.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Row {
+    /// The device id; for an unknown host, `?` and its address.
+    pub id: String,
+    /// What it is, such as `Mindray N Series`; empty if nothing is known.
+    pub what: String,
+    /// Where `what` comes from.
+    pub what_source: Source,
+    /// The first state that applies.
+    pub state: State,
+    /// Whether it was first seen in the last 7 days, whatever its state.
+    pub is_new: bool,
+    /// Its declared location.
+    pub place: String,
+    /// Its declared criticality, or else that of its class.
+    pub criticality: String,
+    /// Where `criticality` comes from.
+    pub criticality_source: Source,
+    /// Whom to call before it is contained.
+    pub contact: String,
+    /// The edge gateway that last reported it, or else the one that it is assigned to.
+    pub gateway: String,
+    /// Its latest IP address.
+    pub address: String,
+    /// Its protocols and its gateway, such as `hl7 edge-2`; or the tools that saw it.
+    pub seen_by: String,
+    /// When it was first seen.
+    pub first_seen_ms: u64,
+    /// When it was last seen, through Ward or past it.
+    pub last_seen_ms: u64,
+    /// Whom it talks to, the latest first.
+    pub peers: Vec<Peer>,
+    /// The first peers in a few words, such as `lab ORU^R01`.
+    pub talks_to: String,
+    /// The weakest protection of its current peers.
+    pub protection: Protection,
+    /// `protection` in words, such as `all but the last metre`.
+    pub protected: &'static str,
+    /// What people declared; empty for an unknown host.
+    pub declared: Fields,
+    /// The class of its fingerprint, if that has a name.
+    pub class: Option<Class>,
+    /// What gateways reported; its conversations are in `peers`.
+    pub observed: Option<v1::ObservedDevice>,
+    /// The fields whose observed value is not the declared one; see [`Row::comparison`].
+    pub differences: Vec<Field>,
+    /// The unknown host; for a device, the hosts that are certainly this device.
+    pub hosts: Vec<v1::Host>,
+    /// Its routes in the cluster. Those of a `gateway.toml` are not known here.
+    pub routes: Vec<RowRoute>,
+    /// The refusal that keeps it from getting through.
+    pub refusal: Option<v1::Event>,
+    /// Its current and future planned absences, the earliest first.
+    pub absences: Vec<Absence>,
+    /// The containment order in force; `None` for an unknown host.
+    pub containment: Option<Containment>,
+    /// When it was enrolled; 0 for an unknown host.
+    pub enrolled_ms: u64,
+    /// What an edit of this row must find.
+    pub revisions: Revisions,
+    /// All that a search finds, in lower case.
+    #[serde(skip)]
+    pub(crate) search_text: String,
+}
+
+/// The revisions of the records of a row; 0 for a document that does not exist.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Revisions {
+    /// Of the device.
+    pub device: u64,
+    /// Of its document with contact and asset number.
+    pub document: u64,
+    /// Of the class of its fingerprint.
+    pub class: u64,
+}
+
+/// Where a value comes from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Source {
+    /// There is no value.
+    #[default]
+    None,
+    /// A person declared it of this device.
+    Declared,
+    /// A person declared it of all devices with its fingerprint.
+    Class,
+    /// The device says it, or its address suggests it.
+    Observed,
+}
+
+/// The state of a row, the most urgent first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    /// A gateway refuses its connections.
+    Refused,
+    /// It has always sent, and does not.
+    Silent,
+    /// It is restricted or isolated.
+    Contained,
+    /// A host that is not enrolled.
+    Unknown,
+    /// No gateway has carried a connection of it.
+    NeverSeen,
+    /// It was first seen in the last 7 days.
+    New,
+    /// It is absent as planned.
+    Absent,
+    /// It was seen, and nothing is wrong.
+    Active,
+    /// It is enrolled, and the collector was not read.
+    #[default]
+    Enrolled,
+    /// It is revoked.
+    Revoked,
+    /// It was taken out of service.
+    Retired,
+}
+
+/// How traffic is protected, the weakest first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Protection {
+    /// The host is not enrolled.
+    NotEnrolled,
+    /// It went past the tunnel in plain text, by an order.
+    Plaintext,
+    /// It does not pass Ward.
+    PastWard,
+    /// The tunnel protects it; between a gateway and the device or server it is plain text.
+    AllButLastMetre,
+    /// TLS from the device to the server.
+    AllTheWay,
+    /// No traffic was seen.
+    #[default]
+    NotKnown,
+}
+
+/// Whom a device or host talks to.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Peer {
+    /// The service; past Ward, `IP:PORT`.
+    pub name: String,
+    /// Such as `hl7`; past Ward, `tcp` or `udp`.
+    pub protocol: String,
+    /// When they first talked.
+    pub first_seen_ms: u64,
+    /// When they last talked.
+    pub last_seen_ms: u64,
+    /// How that is protected.
+    pub protection: Protection,
+    /// Whether the peer is a gateway's listener that refused the host.
+    pub refused: bool,
+    /// Gateways, server, TLS, kinds of message and volume; `None` past Ward.
+    pub conversation: Option<v1::Conversation>,
+}
+
+/// A route of a device.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct RowRoute {
+    /// The service.
+    pub service: String,
+    /// The protocol.
+    pub protocol: String,
+    /// The edge gateway.
+    pub edge: String,
+    /// The address that the device connects to.
+    pub listen: String,
+    /// The addresses and networks that the device may have.
+    pub from: Vec<String>,
+    /// The service's server.
+    pub server: String,
+    /// The gateways that have not applied the route or its service yet.
+    pub pending: Vec<String>,
+    /// Why gateways cannot apply them, each with its id.
+    pub errors: Vec<(String, String)>,
+}
+
+/// A field as declared and as observed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Compared {
+    /// Which.
+    pub field: Field,
+    /// What a person declared, or empty.
+    pub declared: String,
+    /// What was observed, or empty.
+    pub observed: String,
+    /// Whether they contradict each other. Vendors and models never do: a device names its
+    /// software or its network card as often as itself.
+    pub differs: bool,
+}
+
+impl Row {
+    /// Whether it is a device of the cluster, not an unknown host.
+    #[must_use]
+    pub fn is_enrolled(&self) -> bool {
+        self.state != State::Unknown
+    }
+
+    /// Whether it is enrolled, and neither revoked nor retired.
+    #[must_use]
+    pub fn is_in_service(&self) -> bool {
+        !matches!(self.state, State::Unknown | State::Revoked | State::Retired)
+    }
+
+    /// Its fingerprint, or empty.
+    #[must_use]
+    pub fn fingerprint(&self) -> &str {
+        self.observed.as_ref().map_or("", |it| &it.fingerprint)
+    }
+
+    /// Since when it is silent, or 0.
+    #[must_use]
+    pub fn silent_since_ms(&self) -> u64 {
+        let observed = self.observed.as_ref();
+        let observed = observed.filter(|_| matches!(self.state, State::Silent | State::Refused));
+        observed.map_or(0, |it| it.silent_since_ms)
+    }
+
+    /// The observed value of a field; empty for a field that cannot be observed.
+    #[must_use]
+    pub fn observed_value(&self, field: Field) -> &str {
+        use collector_api::fact;
+        let host = |value: fn(&v1::Host) -> &str| self.hosts.first().map_or("", value);
+        let seen =
+            |value: fn(&v1::ObservedDevice) -> &str| self.observed.as_ref().map_or("", value);
+        let candidates = match field {
+            Field::Vendor => [
+                self.fact(fact::HL7_SOFTWARE_VENDOR),
+                seen(|it| &it.hardware_vendor),
+                host(|it| &it.hardware_vendor),
+                "",
+            ],
+            Field::Model => [
+                self.fact(fact::HL7_SOFTWARE_PRODUCT),
+                self.fact(fact::HL7_APPLICATION),
+                self.fact(fact::ASTM_SENDER),
+                self.fact(fact::DICOM_IMPLEMENTATION_VERSION),
+            ],
+            Field::SoftwareVersion => [seen(|it| &it.software_version), "", "", ""],
+            Field::Mac => [seen(|it| &it.mac), host(|it| &it.mac), "", ""],
+            Field::Serial
+            | Field::Location
+            | Field::Owner
+            | Field::Criticality
+            | Field::DataSensitivity
+            | Field::Contact
+            | Field::AssetNumber => [""; 4],
+        };
+        let found = candidates.into_iter().find(|value| !value.is_empty());
+        found.unwrap_or_default()
+    }
+
+    /// Vendor, model, software version and MAC address, side by side.
+    #[must_use]
+    pub fn comparison(&self) -> Vec<Compared> {
+        use Field::{Mac, Model, SoftwareVersion, Vendor};
+        let compared = |field| Compared {
+            field,
+            declared: self.declared.get(field).to_owned(),
+            observed: self.observed_value(field).to_owned(),
+            differs: self.differences.contains(&field),
+        };
+        [Vendor, Model, SoftwareVersion, Mac].map(compared).to_vec()
+    }
+
+    /// The value of a fact of its fingerprint, or empty.
+    pub(crate) fn fact(&self, name: &str) -> &str {
+        let mut facts = self.observed.iter().flat_map(|it| &it.fingerprint_facts);
+        let found = facts.find(|fact| fact.name == name);
+        found.map_or("", |fact| &fact.value)
+    }
+
+    /// The fields whose observed value contradicts the declared one.
+    pub(crate) fn find_differences(&self) -> Vec<Field> {
+        let differs = |field: &Field| {
+            let (declared, observed) = (self.declared.get(*field), self.observed_value(*field));
+            !declared.is_empty() && !observed.is_empty() && !is_same(*field, declared, observed)
+        };
+        let fields = [Field::SoftwareVersion, Field::Mac];
+        fields.into_iter().filter(differs).collect()
+    }
+}
+
+/// Whether two values of a field differ only in spelling.
+pub(crate) fn is_same(field: Field, a: &str, b: &str) -> bool {
+    let normal = |text: &str| {
+        let text = text.trim().to_lowercase();
+        if field == Field::Mac {
+            return normal_mac(&text).unwrap_or(text);
+        }
+        let number = text.strip_prefix('v').map(str::trim_start);
+        let number = number.filter(|it| it.starts_with(|first: char| first.is_ascii_digit()));
+        let number = number.filter(|_| field == Field::SoftwareVersion);
+        number.unwrap_or(&text).to_owned()
+    };
+    a == b || normal(a) == normal(b)
+}
+
+impl Source {
+    /// Its name in JSON and CSV; empty for none.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::None => "",
+            Self::Declared => "declared",
+            Self::Class => "class",
+            Self::Observed => "observed",
+        }
+    }
+}
+
+impl State {
+    /// The state for people.
+    #[must_use]
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Refused => "refused",
+            Self::Silent => "silent",
+            Self::Contained => "contained",
+            Self::Unknown => "unknown",
+            Self::NeverSeen => "never seen",
+            Self::New => "new",
+            Self::Absent => "absent",
+            Self::Active => "active",
+            Self::Enrolled => "enrolled",
+            Self::Revoked => "revoked",
+            Self::Retired => "retired",
+        }
+    }
+}
+
+impl Protection {
+    /// The answer to "protected?".
+    #[must_use]
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::NotEnrolled => "no, not enrolled",
+            Self::Plaintext => "no, in plain text",
+            Self::PastWard => "no, goes past Ward",
+            Self::AllButLastMetre => "all but the last metre",
+            Self::AllTheWay => "all the way",
+            Self::NotKnown => "",
+        }
+    }
+}

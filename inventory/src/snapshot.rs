@@ -1,0 +1,181 @@
+//! All rows at one time.
+
+use std::collections::{BTreeMap, HashMap};
+
+use collector_api::{CollectorClient, v1};
+use common::error::Error;
+use futures::channel::oneshot;
+use kms_client::Client;
+use serde::Serialize;
+
+use crate::declared::{Declared, Gateway};
+use crate::join::{Join, Parts};
+use crate::observed::{Observed, collector_client};
+use crate::row::Row;
+
+/// Devices, unknown hosts and gateways. See also [`Snapshot::select`] and
+/// [`Snapshot::attention`].
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Snapshot {
+    /// The collector's clock, or else this machine's.
+    pub now_ms: u64,
+    /// Whether the collector has answered. If not, rows have only what was declared.
+    pub is_observed: bool,
+    /// Devices by id, then unknown hosts by address.
+    pub rows: Vec<Row>,
+    /// By id.
+    pub gateways: Vec<GatewayRow>,
+    /// What could not be read; sentences for people.
+    pub notices: Vec<String>,
+    /// What the collector says of itself; sentences for people.
+    pub warnings: Vec<String>,
+    /// How many observed devices the declared half lacks. If it grows, that half is out of date.
+    pub unlisted: usize,
+}
+
+/// A gateway as the cluster and the collector know it.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct GatewayRow {
+    /// What the cluster knows.
+    #[serde(flatten)]
+    pub gateway: Gateway,
+    /// What the collector knows; `None` if it never reported.
+    pub reporter: Option<v1::Reporter>,
+}
+
+impl GatewayRow {
+    /// Whether its reports arrive.
+    #[must_use]
+    pub fn is_reporting(&self) -> bool {
+        self.reporter.as_ref().is_some_and(|it| it.reporting)
+    }
+}
+
+impl Snapshot {
+    /// Reads the cluster and the collector at the same time, and joins them.
+    ///
+    /// # Errors
+    ///
+    /// As [`Declared::load`].
+    pub async fn load(client: &Client) -> Result<Self, Error> {
+        let (declared, observed) = Self::load_halves(client).await?;
+        Ok(Self::join(&declared, &observed))
+    }
+
+    /// As [`Snapshot::load`], for a caller that keeps the halves.
+    ///
+    /// # Errors
+    ///
+    /// As [`Declared::load`].
+    pub async fn load_halves(client: &Client) -> Result<(Declared, Observed), Error> {
+        let observe = |collector| async move { Observed::load(&collector).await };
+        let (declared, observed) = Box::pin(read_both(client, None, observe)).await?;
+        let observed = observed.unwrap_or_else(|error| Observed::failed(&error));
+        Ok((declared, observed))
+    }
+
+    /// Makes the rows. No I/O; either half may be older than the other.
+    #[must_use]
+    pub fn join(declared: &Declared, observed: &Observed) -> Self {
+        let join = Join {
+            declared,
+            is_observed: observed.now_ms.is_some(),
+            now_ms: observed.now_ms.unwrap_or_else(sys::clock::wall_ms),
+        };
+        let ids = declared.devices.iter().map(|device| &*device.id);
+        let mut parts: HashMap<_, _> = ids.map(|id| (id, Parts::default())).collect();
+        let (mut unlisted, mut unknown) = (0, Vec::new());
+        for route in &declared.routes {
+            if let Some(parts) = parts.get_mut(&*route.0.device) {
+                parts.routes.push(route);
+            }
+        }
+        for device in &observed.devices {
+            match parts.get_mut(&*device.device_id) {
+                Some(parts) => parts.observed = Some(device),
+                None => unlisted += 1,
+            }
+        }
+        for host in &observed.hosts {
+            match parts.get_mut(&*host.device_id) {
+                Some(parts) if host.confidence == "certain" => parts.hosts.push(host),
+                _ => unknown.push(join.unknown_host(host)),
+            }
+        }
+        let devices = declared.devices.iter();
+        let devices = devices.map(|device| join.device(device, &parts[&*device.id]));
+        Self {
+            now_ms: join.now_ms,
+            is_observed: join.is_observed,
+            rows: devices.chain(unknown).collect(),
+            gateways: gateways(declared, observed),
+            notices: [&declared.notices[..], &observed.notices].concat(),
+            warnings: observed.status.warnings.clone(),
+            unlisted,
+        }
+    }
+
+    /// The row with this id.
+    #[must_use]
+    pub fn row(&self, id: &str) -> Option<&Row> {
+        self.rows.iter().find(|row| row.id == id)
+    }
+
+    /// The gateway with this id.
+    #[must_use]
+    pub fn gateway(&self, id: &str) -> Option<&GatewayRow> {
+        self.gateways.iter().find(|it| it.gateway.id == id)
+    }
+}
+
+/// Reads one device or all from the cluster, and runs `observe` as soon as the collector's address
+/// is known. Without a collector its result is the default.
+pub(crate) async fn read_both<T: Default, F: Future<Output = T>>(
+    client: &Client,
+    only: Option<&str>,
+    observe: impl FnOnce(CollectorClient) -> F,
+) -> Result<(Declared, Result<T, Error>), Error> {
+    let (sender, receiver) = oneshot::channel();
+    let endpoint = async {
+        let endpoint = client.collector_endpoint().await?;
+        if let Some(endpoint) = &endpoint {
+            // The receiver outlives this future.
+            let _ = sender.send(collector_client(client, endpoint));
+        }
+        Ok(endpoint)
+    };
+    let observed = async {
+        Ok(match receiver.await {
+            Ok(Ok(collector)) => Ok(observe(collector).await),
+            Ok(Err(error)) => Err(error),
+            Err(oneshot::Canceled) => Ok(T::default()),
+        })
+    };
+    let declared = Box::pin(Declared::read(client, only, endpoint));
+    futures::future::try_join(declared, Box::pin(observed)).await
+}
+
+fn gateways(declared: &Declared, observed: &Observed) -> Vec<GatewayRow> {
+    let rows = declared.gateways.iter().map(|gateway| {
+        let gateway = gateway.clone();
+        let reporter = None;
+        (gateway.id.clone(), GatewayRow { gateway, reporter })
+    });
+    let mut rows: BTreeMap<_, _> = rows.collect();
+    for reporter in &observed.status.reporters {
+        // Where the cluster's gateways are known, one that is not among them was revoked.
+        if declared.gateways.is_empty() {
+            let row = rows.entry(reporter.gateway.clone()).or_default();
+            row.gateway.id.clone_from(&reporter.gateway);
+            row.gateway.role = if reporter.role == "core" {
+                "core"
+            } else {
+                "edge"
+            };
+        }
+        if let Some(row) = rows.get_mut(&reporter.gateway) {
+            row.reporter = Some(reporter.clone());
+        }
+    }
+    rows.into_values().collect()
+}

@@ -1,0 +1,75 @@
+//! Phrases that lists, diagnoses and reports share.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::row::Peer;
+
+/// How long ago a time is, such as `4 s` or `2 min`; `never` for 0.
+#[must_use]
+pub fn age(time_ms: u64, now_ms: u64) -> String {
+    if time_ms == 0 {
+        return "never".to_owned();
+    }
+    match now_ms.saturating_sub(time_ms) / 1_000 {
+        seconds @ 0..120 => format!("{seconds} s"),
+        seconds @ 120..7_200 => format!("{} min", seconds / 60),
+        seconds @ 7_200..172_800 => format!("{} h", seconds / 3_600),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// A time in this machine's zone: `05:12` on the day of `now_ms`, otherwise with its date.
+#[must_use]
+pub fn clock(time_ms: u64, now_ms: u64) -> String {
+    let local = |ms: u64| {
+        let time = Timestamp::from_millisecond(ms.try_into().ok()?).ok()?;
+        Some(time.to_zoned(TimeZone::system()))
+    };
+    let Some(time) = local(time_ms) else {
+        return "an unknown time".to_owned();
+    };
+    match local(now_ms).is_some_and(|now| now.date() == time.date()) {
+        true => time.strftime("%H:%M").to_string(),
+        false => time.strftime("%Y-%m-%d %H:%M").to_string(),
+    }
+}
+
+/// A count with its noun, such as `1 device` or `2 devices`.
+#[must_use]
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// The first `shown` names, and how many more there are.
+#[must_use]
+pub fn first_of<T: AsRef<str>>(names: &[T], shown: usize) -> String {
+    let first: Vec<_> = names.iter().take(shown).map(AsRef::as_ref).collect();
+    match names.len() - first.len() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
+}
+
+/// Vendor and model as one name, which has the vendor once.
+pub(crate) fn make(vendor: &str, model: &str) -> String {
+    let brand = vendor.split_whitespace().next().unwrap_or_default();
+    match model.to_lowercase().starts_with(&brand.to_lowercase()) {
+        true => model.to_owned(),
+        false => format!("{vendor} {model}").trim_end().to_owned(),
+    }
+}
+
+/// The first peers, each with its first kinds of message.
+pub(crate) fn talks_to(peers: &[Peer]) -> String {
+    let words = |peer: &Peer| {
+        let kinds = peer.conversation.iter().flat_map(|it| &it.message_kinds);
+        let words = [&peer.name].into_iter().chain(kinds.take(2));
+        let words: Vec<_> = words.map(String::as_str).collect();
+        words.join(" ") + if peer.refused { " (refused)" } else { "" }
+    };
+    // By name, so that a column does not change with each message.
+    let mut peers: Vec<_> = peers.iter().collect();
+    peers.sort_by_key(|peer| (peer.conversation.is_none(), &peer.name));
+    first_of(&peers.into_iter().map(words).collect::<Vec<_>>(), 2)
+}
