@@ -3,6 +3,7 @@
 //! Gateways report through [`CollectorClient`]; the tool and the console query through it.
 
 mod client;
+pub mod event;
 pub mod fact;
 pub mod limits;
 pub mod refusal;
