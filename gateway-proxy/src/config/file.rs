@@ -62,6 +62,8 @@ pub struct ConfigFile {
     pub reverse_listeners: Vec<ReverseListener>,
     /// Core: whether and where copies are stored.
     pub archive: Option<Archive>,
+    /// Where the gateway reports what it observes; it observes nothing when this is not given.
+    pub collector: Option<Collector>,
     /// Data threads; one per core when it is not given.
     pub threads: Option<usize>,
     /// How many seconds flows may continue when the gateway is stopped.
@@ -90,6 +92,20 @@ pub struct Ops {
     /// Whether `listen` may be every address of this host.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub any_address: bool,
+}
+
+/// `[collector]`
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Collector {
+    /// Its listener, `host:port`.
+    pub address: String,
+    /// Its application id, verified against its certificate; `collector` when it is not given.
+    pub id: Option<String>,
+    /// Most MiB of the event log; 256 when it is not given.
+    pub log_max_mib: Option<u64>,
+    /// How often traffic is logged while the collector answers; 60 when it is not given.
+    pub counters_seconds: Option<u64>,
 }
 
 /// `[bounds]`

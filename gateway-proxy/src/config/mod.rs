@@ -3,6 +3,7 @@
 
 mod bounds;
 mod cluster;
+mod collector;
 mod cores;
 mod listen;
 pub(crate) mod merge;
@@ -24,6 +25,7 @@ use std::time::Duration;
 use archive::writer;
 pub use bounds::{Bounds, OwnAddress};
 pub use cluster::ClusterSettings;
+pub use collector::CollectorSettings;
 use common::address::HostPort;
 use common::identity::IdentityDir;
 use common::ids::{DeviceId, GatewayId, ServiceName};
@@ -64,6 +66,8 @@ pub struct Config {
     pub role: RoleConfig,
     /// What it provides for routes and services of the cluster.
     pub cluster: ClusterSettings,
+    /// Where it reports, if it does.
+    pub collector: Option<CollectorSettings>,
 }
 
 /// What one half of the pair does.
@@ -257,8 +261,10 @@ impl Config {
             Role::Edge => RoleConfig::Edge(routes::edge(&written)?),
             Role::Core => RoleConfig::Core(Box::new(core(&written)?)),
         };
+        let collector = written.collector.as_ref().map(CollectorSettings::check);
         Ok(Self {
             id: parse("id", &written.id)?,
+            collector: collector.transpose()?,
             cluster: ClusterSettings::check(&written)?,
             identity_dir: written.identity_dir,
             state_dir: written.state_dir,
@@ -285,6 +291,8 @@ impl Config {
                 own.extend(core.reverse.iter().map(|it| OwnAddress::from(it.listen)));
             }
         }
+        let collector = self.collector.iter();
+        own.extend(collector.map(|it| OwnAddress::from(&it.address)));
         // A gateway does not start without them.
         let nodes = IdentityDir::new(&self.identity_dir).load_endpoints();
         own.extend(nodes.iter().flatten().flat_map(OwnAddress::of_node));

@@ -6,8 +6,8 @@ use common::ids::GatewayId;
 use super::cores::Cores;
 use super::file::{ConfigFile, Role};
 use super::{
-    ClusterSettings, Config, ConfigError, drain, memory_max, one_line, parse, reverse, routes,
-    service, threads,
+    ClusterSettings, CollectorSettings, Config, ConfigError, drain, memory_max, one_line, parse,
+    reverse, routes, service, threads,
 };
 use crate::limits::CONFIG_BYTES_MAX;
 
@@ -43,6 +43,8 @@ impl Config {
         problems.extend(threads(written.threads).err());
         problems.extend(drain(written.drain_seconds).err());
         problems.extend(memory_max(written.memory_max_mib).err());
+        let collector = written.collector.iter();
+        problems.extend(collector.filter_map(|it| CollectorSettings::check(it).err()));
         match written.role {
             Role::Edge => match Cores::check(&written.cores) {
                 Ok(cores) => {

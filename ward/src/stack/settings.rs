@@ -202,6 +202,7 @@ impl Settings<'_> {
             services: Vec::new(),
             reverse_listeners: Vec::new(),
             archive: None,
+            collector: None,
             threads: None,
             drain_seconds: None,
             memory_max_mib: None,
