@@ -36,6 +36,8 @@ pub struct Declared {
     pub collector: Option<CollectorEndpoint>,
     /// What could not be read; sentences for people.
     pub notices: Vec<String>,
+    /// Whether `documents` could not be read, so that contacts and asset numbers are missing.
+    pub lacks_documents: bool,
 }
 
 /// The body of a document, and its last write.
@@ -113,6 +115,7 @@ impl Declared {
         let registered = collector.as_ref().map(Option::is_some).ok();
         let mut declared = Self {
             devices: devices?,
+            lacks_documents: documents.is_err(),
             routes,
             services,
             gateways: notices.or_empty("gateways", gateways),
@@ -146,6 +149,7 @@ impl Declared {
             absences: entry(&self.absences, id),
             collector: self.collector.clone(),
             notices: self.notices.clone(),
+            lacks_documents: self.lacks_documents,
         }
     }
 
@@ -250,5 +254,6 @@ impl Notices {
     }
 }
 
-const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \
+/// The notice of a cluster without a collector.
+pub const NO_COLLECTOR: &str = "no collector is registered, so only what was declared is shown; \
                             `ward collector register` names one";

@@ -1,6 +1,6 @@
 //! All that is known of one device.
 
-use collector_api::{CollectorClient, v1};
+use collector_api::{CollectorClient, event, v1};
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
@@ -129,7 +129,7 @@ impl Answers {
                     collector.describe_observed_device(request)
                 ),
                 events(collector, id, &[], 0),
-                events(collector, "", &["refused"], since_ms)
+                events(collector, "", &[event::REFUSED], since_ms)
             )?;
             answers.strangers.retain(|it| it.device_id.is_empty());
             Ok(answers.described.device.take().into_iter().collect())

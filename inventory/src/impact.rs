@@ -1,10 +1,18 @@
 //! What stops when a device is contained, and whom to call.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use collector_api::{CollectorClient, v1};
+use common::error::Error;
+use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
 
 use crate::field::{Field, LIFE_SUPPORT};
+use crate::limits::{IMPACT_COLLECTOR_WAIT, IMPACT_DESCRIBED_MAX};
+use crate::observed::{Observed, within};
 use crate::row::{Protection, Row};
+use crate::snapshot::{Snapshot, read_both};
 
 /// The effect of a containment order on one device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -55,6 +63,33 @@ impl Impact {
         impact
     }
 
+    /// The effect of `order` on those of these devices that are in service, and notices of what
+    /// could not be read. It waits only briefly for the collector.
+    ///
+    /// # Errors
+    ///
+    /// When the devices cannot be read.
+    pub async fn load(
+        client: &Client,
+        ids: &[String],
+        order: &ContainOrder,
+    ) -> Result<(BTreeMap<String, Self>, Vec<String>), Error> {
+        let only = ids.first().filter(|_| ids.len() == 1).map(String::as_str);
+        let observe = |collector| async move {
+            let observed = async { Ok(observe(&collector, ids).await) };
+            let observed = within(&collector, IMPACT_COLLECTOR_WAIT, observed).await;
+            observed.unwrap_or_else(|error| Observed::failed(&error))
+        };
+        let (declared, observed) = Box::pin(read_both(client, only, observe)).await?;
+        let observed = observed.unwrap_or_else(|error| Observed::failed(&error));
+        let snapshot = Snapshot::join(&declared, &observed);
+        let ids: BTreeSet<_> = ids.iter().collect();
+        let rows = snapshot.rows.iter();
+        let rows = rows.filter(|row| row.is_in_service() && ids.contains(&row.id));
+        let impacts = rows.map(|row| (row.id.clone(), Self::of(row, order)));
+        Ok((impacts.collect(), snapshot.notices))
+    }
+
     fn describe(&self, row: &Row, cuts: bool) -> Vec<String> {
         let known = [&*row.what, &row.place, &row.criticality];
         let known: Vec<_> = known.into_iter().filter(|it| !it.is_empty()).collect();
@@ -86,6 +121,22 @@ impl Impact {
         });
         sentences
     }
+}
+
+/// Reads a few devices one by one, which is faster than the list of all.
+async fn observe(collector: &CollectorClient, ids: &[String]) -> Observed {
+    if ids.len() > IMPACT_DESCRIBED_MAX {
+        return Observed::load(collector).await;
+    }
+    let describe = |id: &String| {
+        let device_id = id.clone();
+        collector.describe_observed_device(v1::DescribeObservedDeviceRequest { device_id })
+    };
+    let devices = async {
+        let described = futures::future::try_join_all(ids.iter().map(describe)).await?;
+        Ok(described.into_iter().filter_map(|it| it.device).collect())
+    };
+    Observed::read(collector, devices).await
 }
 
 /// A service with the kinds of message that the device sends to it.

@@ -176,8 +176,8 @@ fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
     let observed = row.observed.as_ref()?;
     let event = observed.last_refusal.as_ref()?;
     let refused = event.refused.as_ref()?;
-    let is_released =
-        refused.reason == "DEVICE_CONTAINED" && device.containment.level < ContainLevel::Restrict;
+    let is_released = refused.reason == refusal::DEVICE_CONTAINED
+        && device.containment.level < ContainLevel::Restrict;
     // A listener with one device's routes names that device, whoever connects to it.
     let mut peers = row.peers.iter().filter(|it| it.conversation.is_some());
     let is_stranger = refused.reason == refusal::SOURCE_NOT_PERMITTED

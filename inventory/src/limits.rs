@@ -37,3 +37,30 @@ pub const ATTENTION_DEVICES_MAX: usize = 10;
 
 /// Attempts of a change while others change the same record.
 pub const ATTEMPTS_MAX: u32 = 10;
+
+/// An edge and a core report the same refusal within this time.
+pub const SAME_REFUSAL_MS: u64 = 2 * 60 * 1_000;
+
+/// How long a containment at a terminal waits for the collector.
+pub const IMPACT_COLLECTOR_WAIT: Duration = Duration::from_millis(400);
+
+/// Devices of one order that are asked of the collector one by one.
+pub const IMPACT_DESCRIBED_MAX: usize = 32;
+
+/// Devices that an import writes at a time.
+pub const IMPORT_WRITES_MAX: usize = 32;
+
+/// Columns of an imported file.
+pub const COLUMNS_MAX: usize = 512;
+
+/// The period of the first report.
+pub const FIRST_REPORT_MS: u64 = 31 * DAY_MS;
+
+/// Events that a report reads in one call.
+pub const REPORT_PAGE_EVENTS: u32 = 10_000;
+
+/// Calls for the events of one report.
+pub const REPORT_PAGES_MAX: usize = 20;
+
+/// Documents that hold the text of one report.
+pub const REPORT_PARTS_MAX: usize = 128;

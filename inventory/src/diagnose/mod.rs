@@ -1,5 +1,6 @@
 //! Why a device does not get through, and what to do.
 
+mod reasons;
 mod refusal;
 
 use collector_api::v1;
@@ -122,7 +123,7 @@ impl Snapshot {
             return Diagnosis::new(
                 Cause::NotObserved,
                 format!("not known: {routes}, and no collector says what its gateway has seen."),
-                "Look at the gateway's log, or at its open connections (ward gateway status).",
+                "Look at the gateway's log, or at its open connections (ward gateway flows).",
             );
         }
         if last_ms == 0 {
@@ -219,7 +220,7 @@ fn route_pending(row: &Row) -> Option<Diagnosis> {
     Some(Diagnosis::new(
         Cause::RoutePending,
         format!("its route to {service} is not applied yet by {gateways}."),
-        "If that lasts more than a few seconds, check the gateways (ward status).",
+        "If that lasts more than a few seconds, check the gateways (ward cluster status).",
     ))
 }
 

@@ -6,14 +6,17 @@ use collector_api::{refusal, v1};
 use common::networks::parse_network;
 use common::route::FROM_ANY;
 
+use super::reasons::{REASONS, UNKNOWN};
 use super::{Cause, Diagnosis};
 use crate::field::Field;
+use crate::limits::SAME_REFUSAL_MS;
 use crate::row::{Row, RowRoute, is_same};
 use crate::words;
 
 /// The diagnosis of a device whose own connections are refused.
 pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
     let event = row.refusal.as_ref()?;
+    let event = at_core(row, event, events).unwrap_or(event);
     let refused = event.refused.as_ref()?;
     let route = route_of(row, refused);
     let (why, advice) = match refused.reason == refusal::SOURCE_NOT_PERMITTED {
@@ -53,6 +56,20 @@ pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Optio
         false => format!("probably {lead}: {why}. Other devices use that listener too."),
     };
     Some(diagnosis(refused, why, advice))
+}
+
+/// The core's report of a refusal that the edge has passed on: only the core knows the details.
+fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<&'a v1::Event> {
+    let refused = event.refused.as_ref()?;
+    let is_the_same = |other: &&v1::Event| {
+        let is_near = other.time_ms.abs_diff(event.time_ms) < SAME_REFUSAL_MS;
+        let is_alike = other.refused.as_ref().is_some_and(|it| {
+            let is_source = it.reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
+            it.service == refused.service && (it.reason == refused.reason || is_source)
+        });
+        other.device_id == row.id && other.gateway != row.gateway && is_near && is_alike
+    };
+    events.iter().filter(is_the_same).max_by_key(|it| it.id)
 }
 
 fn diagnosis(refused: &v1::Refused, why: String, advice: String) -> Diagnosis {
@@ -134,7 +151,7 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
 /// The sentences of [`REASONS`], filled in.
 fn explain(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (String, String) {
     let mut known = REASONS.iter();
-    let known = known.find(|(reason, ..)| reason.eq_ignore_ascii_case(&refused.reason));
+    let known = known.find(|(reason, ..)| *reason == refused.reason);
     let (why, advice) = known.map_or((UNKNOWN.0, UNKNOWN.1), |it| (it.1, it.2));
     let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
     let service = or(
@@ -149,6 +166,8 @@ fn explain(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (Strin
         ("{service}", &service),
         ("{edit}", &how_to_edit(row, route)),
         ("{reason}", &refused.reason),
+        ("{source}", &or(&refused.source, "an unknown address")),
+        ("{permitted}", &or(&refused.permitted.join(", "), "others")),
     ];
     let fill = |text: &str| {
         let values = values.iter();
@@ -163,13 +182,3 @@ fn in_brackets(text: &str) -> String {
         false => format!(" ({text})"),
     }
 }
-
-/// For a reason of a newer gateway.
-const UNKNOWN: (&str, &str) = ("the gateway says {reason}", "Look at the gateway's log.");
-
-/// Each reason, why, and what to do.
-const REASONS: &[(&str, &str, &str)] = &[(
-    "UPSTREAM_REFUSED",
-    "{server} refuses connections",
-    "Start the server's program, or correct its address (ward service edit {service}).",
-)];

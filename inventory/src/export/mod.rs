@@ -1,5 +1,10 @@
 //! Rows as files for other programs.
 
+mod cyclonedx;
+mod netbox;
+
+pub use self::cyclonedx::cyclonedx;
+pub use self::netbox::netbox;
 use crate::field::Field;
 use crate::row::Row;
 
@@ -61,6 +66,20 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
         &differences.join(" "),
     ]
     .map(str::to_owned)
+}
+
+/// Vendor and model as people declared them, of the device or of its class; each may be empty.
+fn declared_make(row: &Row) -> [&str; 2] {
+    let class = row.class.as_ref();
+    let of_class = class.map_or(["", ""], |class| [&*class.vendor, &class.name]);
+    let own = [Field::Vendor, Field::Model].map(|field| row.declared.get(field));
+    [0, 1].map(|at| {
+        if own[at].is_empty() {
+            of_class[at]
+        } else {
+            own[at]
+        }
+    })
 }
 
 /// RFC 3339 in UTC, to the second; empty for never.

@@ -1,0 +1,67 @@
+//! CSV for the bulk import of devices into NetBox.
+
+use super::{declared_make, table};
+use crate::field::Field;
+use crate::row::{Row, State};
+
+/// The enrolled devices among `rows`, at this site. NetBox requires a manufacturer and a device
+/// type: where nobody has declared one, it is `Unknown`. What was observed is in `comments`.
+#[must_use]
+pub fn netbox(rows: &[&Row], site: &str) -> String {
+    let devices = rows.iter().filter(|row| row.is_enrolled()).map(|row| {
+        let make = declared_make(row).map(|it| if it.is_empty() { "Unknown" } else { it });
+        let cells = [
+            &*row.id,
+            "Medical device",
+            make[0],
+            make[1],
+            status(row.state),
+            site,
+            &row.place,
+            row.declared.get(Field::Serial),
+            row.declared.get(Field::AssetNumber),
+            &comments(row),
+        ];
+        cells.map(str::to_owned).to_vec()
+    });
+    let header = COLUMNS.map(str::to_owned).to_vec();
+    table([header].into_iter().chain(devices))
+}
+
+fn status(state: State) -> &'static str {
+    match state {
+        State::Active | State::New | State::Enrolled | State::Unknown => "active",
+        State::NeverSeen => "planned",
+        State::Refused | State::Silent | State::Contained | State::Absent => "offline",
+        State::Revoked | State::Retired => "decommissioning",
+    }
+}
+
+/// NetBox reads comments as Markdown, so each value is a span of code.
+fn comments(row: &Row) -> String {
+    let observed = [
+        ("model", row.observed_value(Field::Model)),
+        ("software", row.observed_value(Field::SoftwareVersion)),
+        ("address", &row.address),
+        ("MAC", row.observed_value(Field::Mac)),
+    ];
+    let observed = observed.iter().filter(|(_, value)| !value.is_empty());
+    let observed = observed.map(|(name, value)| format!("{name} `{}`", value.replace('`', "'")));
+    match observed.collect::<Vec<_>>().join(", ") {
+        none if none.is_empty() => none,
+        observed => format!("Observed by Ward: {observed}"),
+    }
+}
+
+const COLUMNS: [&str; 10] = [
+    "name",
+    "role",
+    "manufacturer",
+    "device_type",
+    "status",
+    "site",
+    "location",
+    "serial",
+    "asset_tag",
+    "comments",
+];

@@ -1,0 +1,281 @@
+//! Which column of a file is which field. A mapping is kept for the header that it was made for.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use super::names::{self, DEVICE, NAMES, PHONE, ROOM, normal, rank};
+use crate::declared::Stored;
+use crate::edit::put;
+use crate::field::Field;
+use crate::limits::COLUMNS_MAX;
+
+/// What a column is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// The device's id in Ward.
+    Device,
+    /// A declared field. Several columns of a location or a contact are joined.
+    Field(Field),
+    /// Nothing that Ward keeps.
+    Ignored,
+}
+
+/// The target of each column of a header.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mapping {
+    columns: Vec<(String, Target)>,
+}
+
+/// The mappings that the cluster keeps.
+#[derive(Debug, Clone, Default)]
+pub struct KeptMappings(BTreeMap<String, Stored<Body>>);
+
+/// A document of the kind `mapping`: the name of each column's target.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct Body {
+    columns: BTreeMap<String, String>,
+}
+
+impl Mapping {
+    /// Proposes a mapping from the names of the columns. Empty names become `column 3` and so on.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for more than 512 columns.
+    pub fn propose(header: &[String]) -> Result<Self, Error> {
+        let named = header.iter().rposition(|name| !name.is_empty());
+        let header = &header[..named.map_or(0, |last| last + 1)];
+        if header.len() > COLUMNS_MAX {
+            return Err(invalid(format!("it has more than {COLUMNS_MAX} columns")));
+        }
+        let mut mapping = Self {
+            columns: Vec::new(),
+        };
+        for (index, name) in header.iter().enumerate() {
+            let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
+            let name = match normal(&name).is_empty() || mapping.position(&name).is_some() {
+                true => format!("{name} column {}", index + 1).trim().to_owned(),
+                false => name,
+            };
+            mapping.columns.push((name, Target::Ignored));
+        }
+        for (field, names) in NAMES {
+            mapping.propose_best(names, Target::Field(field));
+        }
+        mapping.propose_best(ROOM, Target::Field(Field::Location));
+        mapping.propose_best(PHONE, Target::Field(Field::Contact));
+        mapping.propose_best(DEVICE, Target::Device);
+        // Elsewhere a name is a description, and an id the number on the device's label.
+        let is_netbox = ["site", "role"].map(|it| mapping.position(it).is_some()) == [true; 2];
+        let (name, target) = match is_netbox {
+            true => ("name", Target::Device),
+            false => ("id", Target::Field(Field::AssetNumber)),
+        };
+        if !mapping.has(target) {
+            mapping.propose_best(name, target);
+        }
+        Ok(mapping)
+    }
+
+    fn propose_best(&mut self, names: &str, target: Target) {
+        let free = self.columns.iter_mut().filter(|it| it.1 == Target::Ignored);
+        let ranked = free.filter_map(|it| Some((rank(names, &normal(&it.0))?, it)));
+        if let Some((_, best)) = ranked.min_by_key(|(rank, _)| *rank) {
+            best.1 = target;
+        }
+    }
+
+    /// Each column with its target.
+    #[must_use]
+    pub fn columns(&self) -> &[(String, Target)] {
+        &self.columns
+    }
+
+    /// Whether a column has this target.
+    #[must_use]
+    pub fn has(&self, target: Target) -> bool {
+        self.columns.iter().any(|column| column.1 == target)
+    }
+
+    /// Whether two names mean the same column.
+    #[must_use]
+    pub fn is_same_column(one: &str, other: &str) -> bool {
+        normal(one) == normal(other)
+    }
+
+    /// Whether all columns have the names of Ward's own export, so that nobody needs to be asked.
+    #[must_use]
+    pub fn is_literal(&self) -> bool {
+        self.columns.iter().all(|(name, target)| match target {
+            Target::Ignored => names::is_derived(name),
+            Target::Device | Target::Field(_) => normal(name) == normal(&target.to_string()),
+        })
+    }
+
+    /// Gives a column a target, which another column then loses, unless it can be joined.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` if there is no such column.
+    pub fn set(&mut self, column: &str, target: Target) -> Result<(), Error> {
+        let Some(at) = self.position(column) else {
+            let names: Vec<_> = self.columns.iter().map(|(name, _)| &**name).collect();
+            let names = names.join(", ");
+            return Err(invalid(format!(
+                "no column is called {column}; there are {names}"
+            )));
+        };
+        if !matches!(target, Target::Field(Field::Location | Field::Contact)) {
+            let others = self.columns.iter_mut().filter(|it| it.1 == target);
+            others.for_each(|other| other.1 = Target::Ignored);
+        }
+        self.columns[at].1 = target;
+        Ok(())
+    }
+
+    /// Refuses a mapping by which no row could be matched with a device.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT`.
+    pub fn check(&self) -> Result<(), Error> {
+        let keys = [Field::AssetNumber, Field::Serial, Field::Mac].map(Target::Field);
+        if self.has(Target::Device) || keys.iter().any(|key| self.has(*key)) {
+            return Ok(());
+        }
+        Err(invalid(
+            "no column says which device a row is; name one with --map 'COLUMN=asset_number', or \
+             as device, serial or mac",
+        ))
+    }
+
+    fn position(&self, column: &str) -> Option<usize> {
+        let mut names = self.columns.iter();
+        names.position(|(name, _)| Self::is_same_column(name, column))
+    }
+
+    /// The name of its document, which does not depend on the order of the columns.
+    fn name(&self) -> String {
+        let mut names: Vec<_> = self.columns.iter().map(|(name, _)| normal(name)).collect();
+        names.sort();
+        hex::encode(&digest(&SHA256, names.join("\n").as_bytes()).as_ref()[..8])
+    }
+
+    fn body(&self) -> Body {
+        let columns = self.columns.iter();
+        let columns = columns.map(|(name, target)| (normal(name), target.to_string()));
+        Body {
+            columns: columns.collect(),
+        }
+    }
+}
+
+impl KeptMappings {
+    /// Reads all of them.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_documents`].
+    pub async fn load(client: &Client) -> Result<Self, Error> {
+        let documents = client.list_documents(DocumentKind::Mapping).await?;
+        let kept = documents.into_iter().map(|document| {
+            let unreadable = Stored {
+                revision: document.revision,
+                ..Stored::default()
+            };
+            let stored = Stored::parse(&document).unwrap_or(unreadable);
+            (document.name, stored)
+        });
+        Ok(Self(kept.collect()))
+    }
+
+    /// Whether any of them has a target for this column.
+    #[must_use]
+    pub fn knows(&self, column: &str) -> bool {
+        let column = normal(column);
+        let mut all = self.0.values();
+        all.any(|kept| kept.value.columns.contains_key(&column))
+    }
+
+    /// Replaces a proposal by the mapping that is kept for its header, and returns whether there
+    /// is one. Otherwise it takes what applies of the one that shares most of its columns.
+    pub fn restore(&self, mapping: &mut Mapping) -> bool {
+        let shared = |kept: &&Stored<Body>| {
+            let columns = kept.value.columns.keys();
+            columns.filter(|it| mapping.position(it).is_some()).count()
+        };
+        let own = self.0.get(&mapping.name());
+        let own = own.filter(|kept| !kept.value.columns.is_empty());
+        let similar = self.0.values().max_by_key(shared);
+        let similar = similar.filter(|kept| 2 * shared(kept) > mapping.columns.len());
+        for (column, target) in own.or(similar).iter().flat_map(|it| &it.value.columns) {
+            if let Ok(target) = target.parse() {
+                // A similar header lacks some columns.
+                let _ = mapping.set(column, target);
+            }
+        }
+        own.is_some()
+    }
+
+    /// Keeps a mapping for its header, unless it is kept already.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::put_document`].
+    pub async fn keep(&self, client: &Client, mapping: &Mapping) -> Result<(), Error> {
+        let (name, body) = (mapping.name(), mapping.body());
+        let kept = self.0.get(&name);
+        if kept.is_some_and(|kept| kept.value.columns == body.columns) {
+            return Ok(());
+        }
+        let revision = kept.map_or(0, |kept| kept.revision);
+        put(client, DocumentKind::Mapping, &name, &body, revision).await?;
+        Ok(())
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Device => "device",
+            Self::Field(field) => field.as_str(),
+            Self::Ignored => "ignore",
+        })
+    }
+}
+
+impl FromStr for Target {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let fields = Field::ALL.map(Self::Field);
+        let all = [&[Self::Device][..], &fields, &[Self::Ignored]].concat();
+        let name = if text.trim().is_empty() {
+            "ignore"
+        } else {
+            text
+        };
+        let found = all
+            .iter()
+            .find(|it| normal(&it.to_string()) == normal(name));
+        found.copied().ok_or_else(|| {
+            let names: Vec<_> = all.iter().map(Self::to_string).collect();
+            invalid(format!(
+                "{text} is not a field; use one of {}",
+                names.join(", ")
+            ))
+        })
+    }
+}
+
+fn invalid(message: impl Into<String>) -> Error {
+    Error::new(Reason::InvalidArgument, message)
+}

@@ -1,0 +1,371 @@
+//! Matches the rows of a file with devices, and says what each would change. No I/O.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde::Serialize;
+
+use super::mapping::Target;
+use super::record::{KEYS, Record, comparable};
+use crate::field::{Field, Fields};
+use crate::row::{Row, is_same};
+use crate::snapshot::Snapshot;
+use crate::words::counted;
+
+/// What an import would do.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Plan {
+    /// In the order of the file.
+    pub rows: Vec<PlannedRow>,
+    /// The devices in service that no row is about.
+    pub not_in_file: Vec<String>,
+}
+
+/// What one row would do.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct PlannedRow {
+    /// Its line in the file.
+    pub line: usize,
+    /// The id of its device; empty if that is not known.
+    pub device: String,
+    /// What becomes of it.
+    pub outcome: Outcome,
+    /// `device`, `asset_number`, `serial`, `mac` or `observed_mac`; empty without a match.
+    pub matched_by: &'static str,
+    /// The fields that change.
+    pub changes: Vec<Change>,
+    /// The fields in which the row, `after`, contradicts what was observed, `before`.
+    pub not_as_observed: Vec<Change>,
+    /// Why it is unreadable or has failed, and what to do.
+    pub problem: String,
+}
+
+/// What becomes of a row.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// Its device has all its values.
+    #[default]
+    Match,
+    /// Its device is enrolled.
+    New,
+    /// Its device gets its values.
+    Differs,
+    /// It is left out.
+    Unreadable,
+    /// It is an unknown host of Ward's own export, and is left out.
+    Skipped,
+    /// The cluster has refused it.
+    Failed,
+}
+
+/// A field with two values.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Change {
+    /// Which.
+    pub field: Field,
+    /// What Ward has.
+    pub before: String,
+    /// What the file has.
+    pub after: String,
+}
+
+impl Plan {
+    /// Compares the rows of a file with the devices of a snapshot.
+    #[must_use]
+    pub fn new(snapshot: &Snapshot, records: &[Record]) -> Self {
+        let devices = Devices::new(snapshot);
+        let rows = records.iter().map(|record| {
+            let mut row = PlannedRow {
+                line: record.line,
+                ..PlannedRow::default()
+            };
+            if let Err(problem) = devices.plan(record, &mut row) {
+                row.refuse(problem);
+            }
+            row
+        });
+        let mut rows: Vec<_> = rows.collect();
+        refuse_doubles(&mut rows, records);
+        let mut others = devices.by_id;
+        for row in &rows {
+            others.remove(&*row.device);
+        }
+        let others = others.into_values().filter(|row| row.is_in_service());
+        let not_in_file = others.map(|row| row.id.clone()).collect();
+        Self { rows, not_in_file }
+    }
+
+    /// The rows with this outcome.
+    pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = &PlannedRow> {
+        self.rows.iter().filter(move |row| row.outcome == outcome)
+    }
+
+    /// `412 rows: 380 match, 21 new, 9 differ, 2 unreadable (line 17: …)`.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let count = |outcome| self.with(outcome).count();
+        let [same, new, differ] = [Outcome::Match, Outcome::New, Outcome::Differs].map(count);
+        let rows = counted(self.rows.len(), "row");
+        let mut text = format!("{rows}: {same} match, {new} new, {differ} differ");
+        if let skipped @ 1.. = count(Outcome::Skipped) {
+            text += &format!(", {} skipped", counted(skipped, "unknown host"));
+        }
+        for (outcome, word) in [
+            (Outcome::Unreadable, "unreadable"),
+            (Outcome::Failed, "failed"),
+        ] {
+            match self.with(outcome).next() {
+                Some(PlannedRow { line, problem, .. }) => {
+                    text += &format!(", {} {word} (line {line}: {problem})", count(outcome));
+                }
+                None if outcome == Outcome::Unreadable => text += ", 0 unreadable",
+                None => {}
+            }
+        }
+        text
+    }
+}
+
+impl PlannedRow {
+    fn refuse(&mut self, problem: String) {
+        (self.outcome, self.problem) = (Outcome::Unreadable, problem);
+        self.changes.clear();
+        self.not_as_observed.clear();
+    }
+
+    fn changes(&self, field: Field) -> bool {
+        self.changes.iter().any(|change| change.field == field)
+    }
+}
+
+/// The enrolled devices by their keys.
+struct Devices<'a> {
+    by_id: BTreeMap<&'a str, &'a Row>,
+    by_key: HashMap<(Field, String), Vec<&'a Row>>,
+    by_observed_mac: HashMap<String, Vec<&'a Row>>,
+}
+
+impl<'a> Devices<'a> {
+    fn new(snapshot: &'a Snapshot) -> Self {
+        let rows = snapshot.rows.iter().filter(|row| row.is_enrolled());
+        let mut devices = Self {
+            by_id: rows.clone().map(|row| (&*row.id, row)).collect(),
+            by_key: HashMap::new(),
+            by_observed_mac: HashMap::new(),
+        };
+        for row in rows {
+            for key in keys(&row.declared) {
+                devices.by_key.entry(key).or_default().push(row);
+            }
+            let mac = comparable(Field::Mac, row.observed_value(Field::Mac));
+            if !mac.is_empty() && row.is_in_service() {
+                devices.by_observed_mac.entry(mac).or_default().push(row);
+            }
+        }
+        devices
+    }
+
+    /// Fills `row` as far as it gets, so that an unreadable row still names its device.
+    fn plan(&self, record: &Record, row: &mut PlannedRow) -> Result<(), String> {
+        if record.device.starts_with('?') {
+            row.outcome = Outcome::Skipped;
+            return Ok(());
+        }
+        let found = self.find(record);
+        if let Ok(Some((device, matched_by))) = found {
+            (row.device, row.matched_by) = (device.id.clone(), matched_by);
+        }
+        record.problem.clone().map_or(Ok(()), Err)?;
+        let device = found?.map(|(device, _)| device);
+        let none = Fields::default();
+        row.changes = changes(device.map_or(&none, |it| &it.declared), &record.fields);
+        let counts = |(target, _): &&(Target, String)| match target {
+            Target::Field(field) => row.changes(*field),
+            Target::Device | Target::Ignored => device.is_none(),
+        };
+        if let Some((_, doubt)) = record.doubts.iter().find(counts) {
+            return Err(doubt.clone());
+        }
+        self.check_keys(record, row)?;
+        let Some(device) = device else {
+            (row.device, row.outcome) = (self.new_id(record)?, Outcome::New);
+            return Ok(());
+        };
+        row.not_as_observed = not_as_observed(device, &record.fields);
+        if row.changes.is_empty() {
+            return Ok(());
+        }
+        row.outcome = Outcome::Differs;
+        match device.is_in_service() {
+            true => Ok(()),
+            false => Err(format!(
+                "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
+                device.id,
+                device.state.words()
+            )),
+        }
+    }
+
+    fn find(&self, record: &Record) -> Result<Option<(&'a Row, &'static str)>, String> {
+        let by_id = record.new_id().and_then(|id| self.by_id.get(&*id).copied());
+        let is_named = !record.device.is_empty();
+        if let Some(device) = by_id.filter(|_| is_named) {
+            return Ok(Some((device, "device")));
+        }
+        for key in keys(&record.fields) {
+            let (field, holders) = (key.0, self.holders(&key, record));
+            let serving = holders.iter().filter(|it| it.is_in_service());
+            match (&serving.collect::<Vec<_>>()[..], holders.first()) {
+                ([one, other, ..], _) => {
+                    let (name, one, other) = (field.as_str(), &one.id, &other.id);
+                    return Err(format!(
+                        "{one} and {other} both have its {name}: correct one"
+                    ));
+                }
+                ([device], _) if field != Field::Mac || !contradicts(device, record) => {
+                    return Ok(Some((**device, field.as_str())));
+                }
+                ([], Some(former)) if !is_named && !contradicts(former, record) => {
+                    return Ok(Some((*former, field.as_str())));
+                }
+                _ => {}
+            }
+        }
+        let observed = self.by_observed_mac.get(record.fields.get(Field::Mac));
+        let observed = observed.filter(|all| all.len() == 1).map(|all| all[0]);
+        // An import that was interrupted has enrolled a device without its asset number.
+        let weak = [(by_id, "device"), (observed, "observed_mac")].into_iter();
+        let mut weak = weak.filter_map(|(device, matched_by)| Some((device?, matched_by)));
+        Ok(weak.find(|(device, _)| !contradicts(device, record)))
+    }
+
+    /// The devices that have a key of the record. Serial numbers are unique only for one vendor.
+    fn holders(&self, key: &(Field, String), record: &Record) -> Vec<&'a Row> {
+        let holders = self.by_key.get(key).into_iter().flatten().copied();
+        let counts =
+            |it: &&Row| key.0 != Field::Serial || may_share_vendor(&it.declared, &record.fields);
+        holders.filter(counts).collect()
+    }
+
+    /// Refuses to give a device a key of another one.
+    fn check_keys(&self, record: &Record, row: &PlannedRow) -> Result<(), String> {
+        for key in keys(&record.fields).filter(|key| row.changes(key.0)) {
+            let mut others = self.holders(&key, record).into_iter();
+            if let Some(other) = others.find(|it| it.is_in_service() && it.id != row.device) {
+                let (name, value, other) = (key.0.as_str(), record.fields.get(key.0), &other.id);
+                return Err(format!("{name} {value} is that of {other}: correct one"));
+            }
+        }
+        Ok(())
+    }
+
+    fn new_id(&self, record: &Record) -> Result<String, String> {
+        if record.is_single_cell {
+            return Err("it has only one cell, like a heading or a sum: remove it".to_owned());
+        }
+        let Some(id) = record.new_id() else {
+            let problem = "it has no device, asset number, serial or MAC address that can be an id";
+            return Err(problem.to_owned());
+        };
+        match self.by_id.contains_key(&*id) {
+            true => Err(format!(
+                "the id {id} is another device's: add a column `device`"
+            )),
+            false => Ok(id),
+        }
+    }
+}
+
+/// The keys that are not empty, as they are compared.
+fn keys(fields: &Fields) -> impl Iterator<Item = (Field, String)> {
+    let key = |field| (field, comparable(field, fields.get(field)).to_lowercase());
+    KEYS.map(key).into_iter().filter(|key| !key.1.is_empty())
+}
+
+fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
+    let [one, other] = [one, other].map(|fields| {
+        let mut words = fields.get(Field::Vendor).split_whitespace();
+        super::names::normal(words.next().unwrap_or_default())
+    });
+    one.starts_with(&other) || other.starts_with(&one)
+}
+
+/// Whether the device is known to have another asset number or serial than the record.
+fn contradicts(device: &Row, record: &Record) -> bool {
+    [Field::AssetNumber, Field::Serial].iter().any(|field| {
+        let (declared, listed) = (device.declared.get(*field), record.fields.get(*field));
+        !declared.is_empty() && !listed.is_empty() && !is_same(*field, declared, listed)
+    })
+}
+
+/// An empty cell changes nothing.
+fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
+    let differs = |field: &Field| {
+        let (before, after) = (declared.get(*field), listed.get(*field));
+        !after.is_empty() && before != after && comparable(*field, before) != after
+    };
+    let change = |field| Change {
+        field,
+        before: declared.get(field).to_owned(),
+        after: listed.get(field).to_owned(),
+    };
+    Field::ALL.into_iter().filter(differs).map(change).collect()
+}
+
+fn not_as_observed(device: &Row, listed: &Fields) -> Vec<Change> {
+    let compared = [Field::SoftwareVersion, Field::Mac].map(|field| Change {
+        field,
+        before: device.observed_value(field).to_owned(),
+        after: listed.get(field).to_owned(),
+    });
+    let differs = |it: &Change| {
+        !it.before.is_empty() && !it.after.is_empty() && !is_same(it.field, &it.before, &it.after)
+    };
+    compared.into_iter().filter(differs).collect()
+}
+
+/// Refuses rows that would store what another row has too: nobody can tell which is right. Of
+/// identical rows the first counts.
+fn refuse_doubles(rows: &mut [PlannedRow], records: &[Record]) {
+    let mut groups: BTreeMap<(Option<Field>, String), Vec<usize>> = BTreeMap::new();
+    let mut first_of: HashMap<_, usize> = HashMap::new();
+    for (index, (row, record)) in rows.iter_mut().zip(records).enumerate() {
+        if matches!(row.outcome, Outcome::Unreadable | Outcome::Skipped) {
+            continue;
+        }
+        let values = (&record.device, Field::ALL.map(|it| record.fields.get(it)));
+        let first = *first_of.entry(values).or_insert(row.line);
+        if first != row.line {
+            row.refuse(format!("it repeats line {first}: remove it"));
+            continue;
+        }
+        let keys = keys(&record.fields).map(|(field, value)| (Some(field), value));
+        for key in keys.chain([(None, row.device.clone())]) {
+            groups.entry(key).or_default().push(index);
+        }
+    }
+    // Keys first: a doubled serial says more than the id that was made of it.
+    for ((field, _), group) in groups.iter().rev().filter(|(_, it)| it.len() > 1) {
+        for &index in group {
+            let (row, fields) = (&rows[index], &records[index].fields);
+            let stores = match field {
+                Some(field) => row.changes(*field),
+                None => matches!(row.outcome, Outcome::New | Outcome::Differs),
+            };
+            let is_rival = |other: &&usize| {
+                let by_vendor = || may_share_vendor(fields, &records[**other].fields);
+                **other != index && (*field != Some(Field::Serial) || by_vendor())
+            };
+            let Some(other) = group.iter().find(is_rival).filter(|_| stores) else {
+                continue;
+            };
+            let (name, value) = match field {
+                Some(field) => (field.as_str(), fields.get(*field)),
+                None => ("device", &*row.device),
+            };
+            let line = records[*other].line;
+            let problem = format!("{name} {value} is also in line {line}: correct one");
+            rows[index].refuse(problem);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Writes what a plan says. Each row is written by itself, so an import can be repeated.
+
+use std::collections::HashMap;
+
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use futures::{StreamExt, stream};
+use kms_client::Client;
+use kms_client::model::{Device, NewDevice};
+
+use super::plan::{Outcome, Plan, PlannedRow};
+use crate::declared::Declared;
+use crate::edit::put;
+use crate::field::Fields;
+use crate::limits::IMPORT_WRITES_MAX;
+
+/// Enrols the new devices of a plan that was made from `declared`, and updates those that differ.
+/// A row that the cluster refuses becomes [`Outcome::Failed`]. Once a request is denied or gets no
+/// answer, no further row is begun.
+///
+/// # Errors
+///
+/// The first refusal.
+pub async fn apply(client: &Client, declared: &Declared, plan: &mut Plan) -> Result<(), Error> {
+    let devices: HashMap<_, _> = declared.devices.iter().map(|it| (&*it.id, it)).collect();
+    let stopped = std::sync::OnceLock::new();
+    let rows = plan.rows.iter_mut();
+    let rows = rows.filter(|row| matches!(row.outcome, Outcome::New | Outcome::Differs));
+    let writes = rows.map(async |row| {
+        let device = devices.get(&*row.device).copied();
+        let error = match stopped.get() {
+            Some(reason) => Error::new(*reason, "not tried after an earlier failure"),
+            None => Box::pin(write(client, declared, device, row)).await.err()?,
+        };
+        if !OF_ONE_ROW.contains(&error.reason()) {
+            stopped.get_or_init(|| error.reason());
+        }
+        (row.outcome, row.problem) = (Outcome::Failed, error.message().to_owned());
+        Some(error)
+    });
+    let errors: Vec<_> = stream::iter(writes)
+        .buffered(IMPORT_WRITES_MAX)
+        .collect()
+        .await;
+    errors.into_iter().flatten().next().map_or(Ok(()), Err)
+}
+
+async fn write(
+    client: &Client,
+    declared: &Declared,
+    device: Option<&Device>,
+    row: &PlannedRow,
+) -> Result<(), Error> {
+    let before = device.map_or_else(Fields::default, |device| declared.fields(device));
+    let mut after = before.clone();
+    for change in &row.changes {
+        after.set(change.field, &change.after);
+    }
+    let (id, inventory) = (&row.device, after.inventory());
+    let enrolled_ms = match device {
+        Some(device) if inventory == before.inventory() => device.enrolled_ms,
+        Some(device) => {
+            client
+                .update_device(id, &inventory, device.revision)
+                .await?;
+            device.enrolled_ms
+        }
+        None => {
+            let new = NewDevice {
+                id: id.clone(),
+                inventory,
+                ..NewDevice::default()
+            };
+            client.enroll_device(&new).await?.enrolled_ms
+        }
+    };
+    let document = after.document(enrolled_ms);
+    if document != before.document(enrolled_ms) {
+        let revision = declared.documents.get(id).map_or(0, |it| it.revision);
+        put(client, DocumentKind::Device, id, &document, revision).await?;
+    }
+    Ok(())
+}
+
+/// Refusals that say nothing about other rows.
+const OF_ONE_ROW: [Reason; 5] = [
+    Reason::Conflict,
+    Reason::DeviceExists,
+    Reason::DeviceRevoked,
+    Reason::NameTaken,
+    Reason::InvalidArgument,
+];
