@@ -148,9 +148,11 @@ pub async fn add_absence(
 ) -> Result<Vec<Absence>, Error> {
     check_length("the reason", &absence.reason)?;
     let now_ms = sys::clock::wall_ms();
-    let invalid = |message| Err(Error::new(Reason::InvalidArgument, message));
+    let invalid = |message| Error::new(Reason::InvalidArgument, message);
     if absence.period_ms.end <= absence.period_ms.start.max(now_ms) {
-        return invalid("an absence must end after its start, and in the future");
+        return Err(invalid(
+            "an absence must end after its start, and in the future",
+        ));
     }
     let add = |absences: &mut Vec<Absence>| {
         absences.retain(|it| it.period_ms != absence.period_ms);
@@ -158,7 +160,9 @@ pub async fn add_absence(
         absences.sort_by_key(|it| it.period_ms.end);
         while absences.len() > ABSENCES_MAX {
             if absences.remove(0).period_ms.end > now_ms {
-                return invalid("the device has too many planned absences; end them first");
+                return Err(invalid(
+                    "the device has too many planned absences; end them first",
+                ));
             }
         }
         Ok(())

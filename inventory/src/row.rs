@@ -71,7 +71,7 @@ pub struct Row {
     pub revisions: Revisions,
     /// All that a search finds, in lower case.
     #[serde(skip)]
-    pub(crate) search_text: String,
+    pub search_text: String,
 }
 
 /// The revisions of the records of a row; 0 for a document that does not exist.

@@ -17,8 +17,10 @@ impl Table {
     }
 
     /// Adds a row.
-    pub(crate) fn row<const N: usize>(&mut self, cells: [String; N]) {
-        self.0.add_row(cells.iter().map(|cell| visible_value(cell)));
+    pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
+        let cells = cells.into_iter();
+        self.0
+            .add_row(cells.map(|cell| visible_value(&cell).into_owned()));
     }
 
     /// The table, a line a row, without blanks at the ends.

@@ -15,18 +15,26 @@ use crate::edit::put;
 use crate::field::Fields;
 use crate::limits::IMPORT_WRITES_MAX;
 
-/// Enrols the new devices of a plan that was made from `declared`, and updates those that differ.
+/// Updates the devices that differ in a plan that was made from `declared`; with `enroll` it also
+/// enrols the new ones.
+///
 /// A row that the cluster refuses becomes [`Outcome::Failed`]. Once a request is denied or gets no
 /// answer, no further row is begun.
 ///
 /// # Errors
 ///
 /// The first refusal.
-pub async fn apply(client: &Client, declared: &Declared, plan: &mut Plan) -> Result<(), Error> {
+pub async fn apply(
+    client: &Client,
+    declared: &Declared,
+    plan: &mut Plan,
+    enroll: bool,
+) -> Result<(), Error> {
     let devices: HashMap<_, _> = declared.devices.iter().map(|it| (&*it.id, it)).collect();
     let stopped = std::sync::OnceLock::new();
     let rows = plan.rows.iter_mut();
-    let rows = rows.filter(|row| matches!(row.outcome, Outcome::New | Outcome::Differs));
+    let rows = rows
+        .filter(|row| row.outcome == Outcome::Differs || (enroll && row.outcome == Outcome::New));
     let writes = rows.map(async |row| {
         let device = devices.get(&*row.device).copied();
         let error = match stopped.get() {

@@ -6,6 +6,7 @@ mod archives;
 mod audit;
 mod backups;
 pub(crate) mod checks;
+mod classes;
 mod cluster;
 mod confirm;
 mod crypto;
@@ -63,6 +64,7 @@ pub(crate) use quotas::QuotaVerb;
 pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
 use self::backups::BackupVerb;
+use self::classes::ClassVerb;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
@@ -140,9 +142,12 @@ pub(crate) enum Verb {
     /// Connect devices to services: one, or many from a CSV file.
     #[command(subcommand)]
     Route(RouteVerb),
-    /// List, update, move, retire and contain devices.
+    /// List, diagnose, import, update, retire and contain devices.
     #[command(subcommand)]
     Device(DeviceVerb),
+    /// Name a kind of device once: all devices with its fingerprint get the name.
+    #[command(subcommand)]
+    Class(ClassVerb),
     /// Permit and forbid what operators, gateways and applications may do.
     #[command(subcommand)]
     Policy(PolicyVerb),
@@ -239,6 +244,7 @@ impl Cli {
             | Verb::Identity(_)
             | Verb::Service(_)
             | Verb::Route(_)
+            | Verb::Class(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
             | Verb::Mac(_)
@@ -318,6 +324,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
+        Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
         Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),

@@ -26,6 +26,15 @@ pub(crate) fn of_address(cell: &str) -> Option<String> {
     of_id(cell).or_else(|| is_number.then(|| converted("number")))
 }
 
+/// The same for free text such as a version, where `4.0` and `10.01.05` are what they seem.
+pub(crate) fn of_text(cell: &str) -> Option<String> {
+    let parts: Vec<_> = cell.split('.').collect();
+    let is_version = parts.iter().all(|part| is_digits(part))
+        && !matches!(*parts, [_, _, year] if year.len() == 4);
+    let is_changed = is_formula_error(cell) || (is_date(cell) && !is_version);
+    is_changed.then(|| of_id(cell)).flatten()
+}
+
 /// Whether it is `#REF!`, `#NAME?`, `#N/A` or the like, in any language.
 pub(super) fn is_formula_error(cell: &str) -> bool {
     let Some(name) = cell.strip_prefix('#') else {

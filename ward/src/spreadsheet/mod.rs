@@ -1,5 +1,5 @@
-//! CSV as spreadsheets save it, for `ward route import` and `export`: any common charset and
-//! separator, a title above the header, empty rows.
+//! CSV as spreadsheets save it, for imports and exports of routes and devices: any common charset
+//! and separator, a title above the header, empty rows.
 
 mod charset;
 pub(crate) mod conversions;
@@ -54,6 +54,26 @@ impl Sheet {
         text: &str,
         is_column: impl Fn(&str) -> bool,
     ) -> Result<Option<Self>, String> {
+        Self::find_as(text, is_column, Origin::Ward)
+    }
+
+    /// As [`Sheet::find`], for a list of another program. Where no row has two known names, its
+    /// header is the first row with the most cells. `#4711` is a value, not a comment.
+    pub(crate) fn find_foreign(
+        text: &str,
+        is_column: impl Fn(&str) -> bool,
+    ) -> Result<Option<Self>, String> {
+        match Self::find_as(text, is_column, Origin::Foreign)? {
+            None => Self::find_as(text, |cell| !cell.is_empty(), Origin::Foreign),
+            found => Ok(found),
+        }
+    }
+
+    fn find_as(
+        text: &str,
+        is_column: impl Fn(&str) -> bool,
+        origin: Origin,
+    ) -> Result<Option<Self>, String> {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let (mut best, mut most) = (None, 1);
         for separator in SEPARATORS {
@@ -71,8 +91,11 @@ impl Sheet {
         let Some(header) = rows.next() else {
             return Ok(None);
         };
-        let rows = rows.filter(|row| row.has_data() && row.cells != header.cells);
+        let rows = rows.filter(|row| row.has_data(origin) && row.cells != header.cells);
         let rows: Vec<_> = rows.collect();
+        if origin == Origin::Foreign {
+            most = header.cells.iter().filter(|it| !it.is_empty()).count();
+        }
         match rows.iter().find(|row| row.hides_rows(separator, most)) {
             Some(Row { line, .. }) => Err(format!(
                 "line {line} has a quotation mark that is not closed, so the lines below it are \
@@ -83,13 +106,20 @@ impl Sheet {
     }
 }
 
+/// Whose columns a table has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Ward,
+    Foreign,
+}
+
 impl Row {
-    fn has_data(&self) -> bool {
+    fn has_data(&self, origin: Origin) -> bool {
         let Some(first) = self.cells.iter().find(|cell| !cell.is_empty()) else {
             return false;
         };
         let is_comment = self.cells[0].starts_with('#') && !conversions::is_formula_error(first);
-        !is_comment
+        !is_comment || (origin == Origin::Foreign && !first.starts_with("# ") && first != "#")
     }
 
     /// Whether a cell continues with a line that has the cells of a whole row.
@@ -133,21 +163,7 @@ fn cell(text: &str) -> String {
 }
 
 /// Writes rows as CSV. A cell that a spreadsheet would run as a formula is marked as text.
-pub(crate) fn write(rows: impl Iterator<Item = Vec<String>>) -> Result<String, Failure> {
-    let as_text = |cell: String| match cell.starts_with(['=', '+', '-', '@', '\'', '\t', '\r']) {
-        true => format!("'{cell}"),
-        false => cell,
-    };
-    let failed =
-        |error: &(dyn std::error::Error + 'static)| Failure::with_reason("INTERNAL", error);
-    let mut writer = csv::Writer::from_writer(Vec::new());
-    for row in rows {
-        let written = writer.write_record(row.into_iter().map(as_text));
-        written.map_err(|error| failed(&error))?;
-    }
-    let bytes = writer.into_inner().map_err(|error| failed(error.error()))?;
-    String::from_utf8(bytes).map_err(|error| failed(&error))
-}
+pub(crate) use inventory::export::table as write;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The header is one of so many rows at the top.
@@ -192,7 +208,7 @@ mod tests {
     #[test]
     fn formulas_are_written_as_text_and_read_back() {
         let rows = [["a", "b"], ["=1+1", "+/x, 'y"]].map(|row| row.map(String::from).to_vec());
-        let text = write(rows.iter().cloned()).unwrap();
+        let text = write(rows.iter().cloned());
         assert_eq!(text, "a,b\n'=1+1,\"'+/x, 'y\"\n");
         assert_eq!(find(&text).unwrap().unwrap().rows[0].cells, rows[1]);
     }

@@ -6,8 +6,8 @@ use common::case_id::case_label;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, ContainmentReport, Device};
 
-use super::RetireArguments;
 use super::each::{self, Outcome};
+use super::{RetireArguments, impact};
 use crate::arguments::GlobalOptions;
 use crate::commands::devices::view::ReportView;
 use crate::commands::policies::known_services;
@@ -22,9 +22,6 @@ pub(super) async fn contain(
     arguments: ContainArguments,
 ) -> Result<(), Failure> {
     let ids = &arguments.devices.ids;
-    if arguments.level == Level::Revoke && !arguments.yes {
-        confirm::confirm_devices(global, client, ids).await?;
-    }
     let order = ContainOrder {
         level: match arguments.level {
             Level::Observe => ContainLevel::Observe,
@@ -35,6 +32,17 @@ pub(super) async fn contain(
         services: arguments.service,
         case_id: case(&arguments.order),
     };
+    if arguments.dry_run {
+        return impact::show(global, client, ids, &order).await;
+    }
+    if !arguments.yes {
+        let matters = impact::announce(client, ids, &order).await;
+        match arguments.level == Level::Revoke {
+            true => confirm::confirm_devices(global, client, ids).await?,
+            false if matters => impact::confirm(ids)?,
+            false => {}
+        }
+    }
     let wait = Wait::of(arguments.order.wait);
     let order_one = async |id: &str| Ok(client.contain_device(id, &order).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
@@ -52,6 +60,7 @@ pub(super) async fn revoke(
 ) -> Result<(), Failure> {
     let ids = &arguments.devices.ids;
     if !arguments.yes {
+        impact::announce(client, ids, &ContainOrder::of(ContainLevel::Revoke)).await;
         confirm::confirm_devices(global, client, ids).await?;
     }
     let (case, wait) = (case(&arguments.order), Wait::of(arguments.order.wait));
@@ -69,6 +78,7 @@ pub(super) async fn retire(
 ) -> Result<(), Failure> {
     let ids = &arguments.devices.ids;
     if !arguments.yes {
+        impact::announce(client, ids, &ContainOrder::of(ContainLevel::Revoke)).await;
         confirm::confirm_retirement(global, client, ids).await?;
     }
     let wait = Wait::of(arguments.wait);

@@ -1,37 +1,33 @@
 //! `ward device list`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
-use common::route::Route;
+use common::flow_policy::plain_order_id;
+use inventory::{Field, Row, Snapshot, State, words};
 use kms_client::Client;
-use kms_client::model::{ContainLevel, Device, DeviceState, Inventory};
+use kms_client::model::{ContainLevel, Device};
 use serde::Serialize;
 
+use super::filter::Filter;
+use super::notices::print_notices;
+use super::observed::ObservedView;
 use super::plaintext;
 use super::view::{DeviceView, state_text};
-use crate::commands::routes::values;
 use crate::error::Failure;
-use crate::listing::{self, count_line, is_in_location};
-use crate::output::{Format, Output, print, print_note};
+use crate::listing::{self, count_line};
+use crate::output::{Format, Output, print};
 use crate::text::{Table, counted};
 use crate::time::local;
 
 /// Which devices, in which order.
 #[derive(Args, Debug)]
 pub(crate) struct ListArguments {
-    /// Only those whose location has this part, such as ICU-2.
-    #[arg(long, value_name = "TEXT")]
-    location: Option<String>,
-    /// Only those in this state.
-    #[arg(long, value_name = "STATE", value_enum)]
-    state: Option<State>,
-    /// Only those that have a route with this protocol in the cluster.
-    #[arg(long, value_name = "PROTOCOL", value_parser = values::protocol)]
-    protocol: Option<String>,
-    /// Only those that are assigned to this edge gateway, or have a route at it.
-    #[arg(long, visible_alias = "edge", value_name = "EDGE", value_parser = values::name)]
-    gateway: Option<String>,
+    #[command(flatten)]
+    filter: Filter,
+    /// Show the columns of what was declared: vendor, model, gateway, enrolment.
+    #[arg(long)]
+    declared: bool,
     /// Sort by this column.
     #[arg(long, value_name = "COLUMN", value_enum)]
     sort: Option<Order>,
@@ -41,27 +37,20 @@ pub(crate) struct ListArguments {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum State {
-    /// Neither revoked nor retired.
-    Active,
-    /// Observed, restricted or isolated.
-    Contained,
-    /// Revoked, but not retired.
-    Revoked,
-    /// Taken out of service.
-    Retired,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
 enum Order {
     #[value(alias = "id")]
     Device,
     State,
+    What,
     Vendor,
     Model,
     Gateway,
     Enrolled,
     Location,
+    FirstSeen,
+    #[value(alias = "last")]
+    LastSeen,
+    Protected,
 }
 
 /// Prints the devices that match.
@@ -70,132 +59,212 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListArguments,
 ) -> Result<(), Failure> {
-    let (devices, plain, routes) = futures::join!(
-        client.list_devices(),
-        plaintext::orders(client),
-        routes(client, arguments)
-    );
-    let (mut devices, routes) = (devices?, routes?);
-    let all = devices.len();
-    arguments.filter(&mut devices, &routes);
-    let key = arguments.sort.map(|order| move |it: &Device| order.key(it));
-    listing::sort(&mut devices, key, arguments.reverse);
-    let view = |device| DeviceView::from(device).in_plain(plain.as_ref());
-    let devices = devices.into_iter().map(view).collect();
-    print(format, &DeviceList { devices, all })
-}
-
-/// The routes, where a filter needs them.
-async fn routes(client: &Client, arguments: &ListArguments) -> Result<Vec<Route>, Failure> {
-    if arguments.protocol.is_none() && arguments.gateway.is_none() {
-        return Ok(Vec::new());
-    }
-    let routes = client.list_routes(None).await?.routes;
-    Ok(routes.into_iter().map(|(route, _)| route).collect())
-}
-
-impl ListArguments {
-    fn filter(&self, devices: &mut Vec<Device>, routes: &[Route]) {
-        let with_route = |matches: &dyn Fn(&Route) -> bool| -> BTreeSet<&str> {
-            let routes = routes.iter().filter(|route| matches(route));
-            routes.map(|route| &*route.device).collect()
-        };
-        if let Some(part) = &self.location {
-            devices.retain(|it| is_in_location(inventory(it, |it| &it.location), part));
-        }
-        if let Some(state) = self.state {
-            devices.retain(|device| state.includes(device));
-        }
-        if let Some(gateway) = &self.gateway {
-            let there = with_route(&|route| route.edge == *gateway);
-            devices.retain(|it| it.gateway.as_ref() == Some(gateway) || there.contains(&*it.id));
-        }
-        if let Some(protocol) = &self.protocol {
-            let known = with_route(&|_| true);
-            let active = devices.iter().filter(|it| it.state == DeviceState::Active);
-            if let count @ 1.. = active.filter(|it| !known.contains(&*it.id)).count() {
-                print_note(format_args!(
-                    "left out: {} without a route in the cluster, whose protocol is not known",
-                    counted(count as u64, "device")
-                ));
-            }
-            let speaking = with_route(&|route| route.protocol == *protocol);
-            devices.retain(|device| speaking.contains(&*device.id));
-        }
-    }
-}
-
-impl State {
-    fn includes(self, device: &Device) -> bool {
-        let is_active = device.state == DeviceState::Active;
-        match self {
-            Self::Active => is_active,
-            Self::Contained => is_active && device.containment.level != ContainLevel::None,
-            Self::Revoked => !is_active && !device.is_retired(),
-            Self::Retired => device.is_retired(),
-        }
-    }
+    let (halves, plain) = futures::join!(Snapshot::load_halves(client), plaintext::orders(client));
+    let (declared, observed) = halves?;
+    let snapshot = Snapshot::join(&declared, &observed);
+    print_notices(&snapshot.notices, format);
+    let mut rows = arguments.filter.select(&snapshot)?;
+    let is_observed = snapshot.is_observed && !arguments.declared;
+    let has_hosts = match format {
+        Format::Text => is_observed,
+        Format::Json => arguments.filter.wants_hosts(),
+    };
+    rows.retain(|row| has_hosts || row.is_enrolled());
+    let key = arguments.sort.map(|order| move |it: &&Row| order.key(it));
+    listing::sort(&mut rows, key, arguments.reverse);
+    let list = DeviceList {
+        rows,
+        devices: declared.devices.iter().map(|it| (&*it.id, it)).collect(),
+        plain,
+        now_ms: snapshot.now_ms,
+        is_observed,
+        is_for_news: arguments.filter.is_for_news(),
+    };
+    print(format, &list)
 }
 
 impl Order {
-    fn key(self, device: &Device) -> String {
+    fn key(self, row: &Row) -> String {
+        let level = row
+            .containment
+            .as_ref()
+            .map_or(0, |order| order.level as u8);
         match self {
-            Self::Device => device.id.clone(),
-            Self::State => format!("{} {}", state_text(device), device.containment.level as u8),
-            Self::Vendor => inventory(device, |it| &it.vendor).to_owned(),
-            Self::Model => inventory(device, |it| &it.model).to_owned(),
-            Self::Gateway => device.gateway.clone().unwrap_or_default(),
-            Self::Enrolled => device.enrolled_ms.to_string(),
-            Self::Location => inventory(device, |it| &it.location).to_owned(),
+            Self::Device => row.id.clone(),
+            Self::State => format!("{} {level}", row.state as u8),
+            Self::What => row.what.clone(),
+            Self::Vendor => row.declared.get(Field::Vendor).to_owned(),
+            Self::Model => row.declared.get(Field::Model).to_owned(),
+            Self::Gateway => row.gateway.clone(),
+            Self::Enrolled => row.enrolled_ms.to_string(),
+            Self::Location => row.place.clone(),
+            Self::FirstSeen => row.first_seen_ms.to_string(),
+            Self::LastSeen => row.last_seen_ms.to_string(),
+            Self::Protected => (row.protection as u8).to_string(),
         }
     }
 }
 
-fn inventory(device: &Device, field: fn(&Inventory) -> &str) -> &str {
-    device.inventory.as_ref().map_or("", field)
+/// Rows, as shown: one JSON array.
+struct DeviceList<'a> {
+    rows: Vec<&'a Row>,
+    /// All, by id.
+    devices: HashMap<&'a str, &'a Device>,
+    /// The orders for plain text, where they are known.
+    plain: Option<BTreeMap<String, u64>>,
+    now_ms: u64,
+    /// Whether the table has the columns of what was observed.
+    is_observed: bool,
+    is_for_news: bool,
 }
 
-/// Devices, as shown: one JSON array.
 #[derive(Serialize)]
-#[serde(transparent)]
-struct DeviceList {
-    devices: Vec<DeviceView>,
-    #[serde(skip)]
-    all: usize,
+#[serde(untagged)]
+enum RowView<'a> {
+    Device(Box<DeviceView>),
+    Host {
+        device_id: &'a str,
+        state: State,
+        observed: Box<Option<ObservedView>>,
+    },
 }
 
-impl Output for DeviceList {
+impl Serialize for DeviceList<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.rows.iter().map(|row| {
+            let Some(device) = self.devices.get(&*row.id) else {
+                return RowView::Host {
+                    device_id: &row.id,
+                    state: row.state,
+                    observed: Box::new(ObservedView::of(row)),
+                };
+            };
+            let view = DeviceView::from((*device).clone()).with_row(row);
+            RowView::Device(Box::new(view.in_plain(self.plain.as_ref())))
+        }))
+    }
+}
+
+impl Output for DeviceList<'_> {
     fn text(&self) -> String {
-        let mut table = Table::new(&[
-            "DEVICE",
-            "STATE",
-            "CONTAINED",
-            "PLAIN UNTIL",
-            "VENDOR",
-            "MODEL",
-            "GATEWAY",
-            "ENROLLED",
-            "LOCATION",
-        ]);
-        for device in &self.devices {
-            let known = |field: fn(&Inventory) -> &str| {
-                device.inventory.as_ref().map_or("", field).to_owned()
+        let table = match self.is_observed {
+            true => self.observed_table(),
+            false => self.declared_table(),
+        };
+        let shown = self.rows.iter().filter(|row| row.is_enrolled()).count();
+        let count = count_line(shown, self.devices.len(), "device");
+        match (self.rows.len() - shown) as u64 {
+            0 => table + &count,
+            hosts => format!(
+                "{table}{}, {}\n",
+                count.trim_end(),
+                counted(hosts, "unknown host")
+            ),
+        }
+    }
+}
+
+impl DeviceList<'_> {
+    /// The state is left out where the filter says it, and the location where nobody declared one.
+    fn observed_table(&self) -> String {
+        let says_more = |row: &&Row| !matches!(&*self.state(row), "new" | "unknown");
+        let has_state = !self.is_for_news || self.rows.iter().any(says_more);
+        let has_location = self.rows.iter().any(|row| !row.place.is_empty());
+        let shown = |[id, state, what, seen_by, last, peers, protected, place]: [String; 8]| {
+            let cells = [id].into_iter().chain(has_state.then_some(state));
+            let cells = cells.chain([what, seen_by, last, peers, protected]);
+            cells.chain(has_location.then_some(place)).collect()
+        };
+        let rows = self.rows.iter().map(|row| {
+            [
+                row.id.clone(),
+                self.state(row),
+                shortened(&row.what),
+                row.seen_by.clone(),
+                words::age(row.last_seen_ms, self.now_ms),
+                shortened(&row.talks_to),
+                row.protected.to_owned(),
+                row.place.clone(),
+            ]
+        });
+        let heading: Vec<String> = shown(OBSERVED_COLUMNS.map(str::to_owned));
+        let mut table = Table::new(&heading.iter().map(String::as_str).collect::<Vec<_>>());
+        rows.for_each(|cells| table.row(shown(cells)));
+        table.text()
+    }
+
+    fn state(&self, row: &Row) -> String {
+        let level = row.containment.as_ref().map(|order| order.level);
+        let state = match level.unwrap_or_default() {
+            ContainLevel::None | ContainLevel::Revoke => row.state.words().to_owned(),
+            ContainLevel::Observe => format!("{}, observed", row.state.words()),
+            ContainLevel::Restrict => "restricted".to_owned(),
+            ContainLevel::Isolate => "isolated".to_owned(),
+        };
+        match self.plain_until_ms(row) {
+            Some(until_ms) => format!("{state}, plain until {}", local(until_ms)),
+            None => state,
+        }
+    }
+
+    fn plain_until_ms(&self, row: &Row) -> Option<u64> {
+        self.plain.as_ref()?.get(&plain_order_id(&row.id)).copied()
+    }
+
+    fn declared_table(&self) -> String {
+        let mut table = Table::new(&DECLARED_COLUMNS);
+        for row in &self.rows {
+            let Some(device) = self.devices.get(&*row.id) else {
+                continue;
             };
             table.row([
-                device.device_id.clone(),
-                device.state_text.to_owned(),
+                row.id.clone(),
+                state_text(device).to_owned(),
                 device.containment.level.to_string(),
-                match device.plain_until {
-                    Some(_) => device.plain_until_ms.map(local).unwrap_or_default(),
+                match self.plain {
+                    Some(_) => self.plain_until_ms(row).map(local).unwrap_or_default(),
                     None => "not known".to_owned(),
                 },
-                known(|inventory| &inventory.vendor),
-                known(|inventory| &inventory.model),
-                device.gateway.clone(),
-                local(device.enrolled_ms),
-                known(|inventory| &inventory.location),
+                row.declared.get(Field::Vendor).to_owned(),
+                row.declared.get(Field::Model).to_owned(),
+                device.gateway.clone().unwrap_or_default(),
+                local(row.enrolled_ms),
+                row.place.clone(),
             ]);
         }
-        table.text() + &count_line(self.devices.len(), self.all, "device")
+        table.text()
     }
 }
+
+/// A device must not make a column as wide as it likes.
+fn shortened(text: &str) -> String {
+    match text.char_indices().nth(CELL_LETTERS_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+const CELL_LETTERS_MAX: usize = 48;
+
+const OBSERVED_COLUMNS: [&str; 8] = [
+    "DEVICE",
+    "STATE",
+    "WHAT IT IS",
+    "SEEN BY",
+    "LAST",
+    "TALKS TO",
+    "PROTECTED",
+    "LOCATION",
+];
+
+const DECLARED_COLUMNS: [&str; 9] = [
+    "DEVICE",
+    "STATE",
+    "CONTAINED",
+    "PLAIN UNTIL",
+    "VENDOR",
+    "MODEL",
+    "GATEWAY",
+    "ENROLLED",
+    "LOCATION",
+];

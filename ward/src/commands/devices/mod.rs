@@ -1,12 +1,21 @@
 //! `ward device …`.
 
+mod absence;
 pub(crate) mod contain;
+mod describe;
 pub(crate) mod each;
-pub(crate) mod inventory;
+mod export;
+mod filter;
+mod impact;
+mod import;
 pub(crate) mod known;
 mod list;
+pub(super) mod notices;
+mod observed;
 pub(crate) mod plaintext;
 mod relocate;
+mod report;
+mod update;
 pub(crate) mod verbs;
 pub(crate) mod view;
 
@@ -17,9 +26,13 @@ use std::time::Duration;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Subcommand};
 
-use self::inventory::{InventoryArguments, UpdateArguments};
+use self::absence::AbsenceArguments;
+use self::export::ExportArguments;
+use self::import::ImportArguments;
 use self::list::ListArguments;
 use self::relocate::MoveArguments;
+use self::report::ReportArguments;
+use self::update::{InventoryArguments, UpdateArguments};
 use crate::duration;
 use crate::route::DeviceName;
 
@@ -40,13 +53,31 @@ pub(crate) enum DeviceVerb {
     /// Their archive and history stay, and `enroll --anew` can use their ids again. Asks for
     /// confirmation at a terminal.
     Retire(RetireArguments),
-    /// List devices by id.
+    /// List devices and unknown hosts: what each is, when it was last seen, whom it talks to.
     List(ListArguments),
-    /// Show one device, and the progress of its containment.
+    /// Show one device: what was declared, what was observed, the progress of its containment.
+    #[command(visible_alias = "show")]
     Describe(DeviceArguments),
+    /// Say why a device does not get through, and what to do.
+    Diagnose(DeviceArguments),
+    /// Plan, show or end the absence of a device, in which it is not reported as silent.
+    Absence(AbsenceArguments),
+    /// Compare with the list of a maintenance system in CSV, and take its values.
+    ///
+    /// The columns may have any names: a mapping is proposed, confirmed once, and kept. Rows are
+    /// matched by id, asset number, serial and MAC address; those that match no device are
+    /// enrolled. An empty cell erases nothing. Unreadable rows are left out, and the exit status is
+    /// then 1.
+    Import(ImportArguments),
+    /// Write devices to standard output: CSV, CSV for NetBox, or CycloneDX.
+    Export(ExportArguments),
+    /// Show what is missing, unknown or changed since the last signed report, and sign that.
+    Report(ReportArguments),
     /// Contain devices; the order replaces the one in force.
     ///
-    /// Each device has its own result; the exit status is 1 if any has failed.
+    /// At a terminal it first says what stops and whom to call, and asks if a device is life
+    /// support or has a clinical contact. Each device has its own result; the exit status is 1 if
+    /// any has failed.
     Contain(ContainArguments),
     /// End the containment of devices.
     Release(DevicesArguments),
@@ -116,9 +147,12 @@ pub(crate) struct ContainArguments {
     pub(crate) service: Vec<String>,
     #[command(flatten)]
     pub(crate) order: OrderArguments,
-    /// Do not ask for confirmation before --level revoke, which is permanent.
+    /// Give the order at once, without a question; also for --level revoke, which is permanent.
     #[arg(long)]
     pub(crate) yes: bool,
+    /// Only say what would stop and whom to call.
+    #[arg(long, conflicts_with = "wait")]
+    pub(crate) dry_run: bool,
 }
 
 /// Which devices, why.

@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use inventory::{DeviceDocument, Row, edit};
 use kms_client::Client;
-use kms_client::model::{Device, Inventory, NewDevice};
+use kms_client::model::{Inventory, NewDevice};
 use kms_server::nearest::nearest;
 
 use super::known::known;
-use super::{contain, inventory, list, plaintext, relocate};
+use super::{
+    absence, contain, describe, export, import, list, plaintext, relocate, report, update,
+};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::commands::devices::view::DeviceView;
@@ -18,50 +21,52 @@ use crate::output::{print, print_note};
 /// Does what was typed after `ward device`.
 pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), Failure> {
     let client = client(global)?;
-    let device = match verb {
-        DeviceVerb::List(arguments) => {
-            return list::run(&client, global.format(), &arguments).await;
+    let (client, format) = (&client, global.format());
+    match verb {
+        DeviceVerb::List(arguments) => list::run(client, format, &arguments).await,
+        DeviceVerb::Describe(device) => describe::run(client, format, device.id.as_str()).await,
+        DeviceVerb::Diagnose(device) => {
+            describe::diagnose(client, format, device.id.as_str()).await
         }
-        DeviceVerb::Describe(device) => {
-            let id = device.id.as_str();
-            let report = known(&client, id, contain::describe(&client, id)).await?;
-            let report = report.in_plain(plaintext::orders(&client).await.as_ref());
-            return print(global.format(), &report);
-        }
-        DeviceVerb::Contain(arguments) => {
-            return contain::contain(global, &client, arguments).await;
-        }
-        DeviceVerb::Revoke(arguments) => return contain::revoke(global, &client, arguments).await,
-        DeviceVerb::Retire(arguments) => return contain::retire(global, &client, arguments).await,
-        DeviceVerb::Release(devices) => {
-            return contain::release(global, &client, &devices.ids).await;
-        }
+        DeviceVerb::Absence(arguments) => absence::run(client, format, &arguments).await,
+        DeviceVerb::Import(arguments) => import::run(client, format, &arguments).await,
+        DeviceVerb::Export(arguments) => export::run(client, &arguments).await,
+        DeviceVerb::Report(arguments) => report::run(client, format, &arguments).await,
+        DeviceVerb::Contain(arguments) => contain::contain(global, client, arguments).await,
+        DeviceVerb::Revoke(arguments) => contain::revoke(global, client, arguments).await,
+        DeviceVerb::Retire(arguments) => contain::retire(global, client, arguments).await,
+        DeviceVerb::Release(devices) => contain::release(global, client, &devices.ids).await,
+        DeviceVerb::Move(arguments) => relocate::run(client, format, &arguments).await,
+        DeviceVerb::Enroll(device) => print(format, &enroll(client, *device).await?),
         DeviceVerb::AllowPlaintext(arguments) => {
             let id = arguments.device.id.as_str();
-            let order = known(&client, id, plaintext::run(&client, &arguments)).await?;
-            return print(global.format(), &order);
+            print(
+                format,
+                &known(client, id, plaintext::run(client, &arguments)).await?,
+            )
         }
-        DeviceVerb::Enroll(device) => enroll(&client, *device).await?,
         DeviceVerb::Update(arguments) => {
             let id = arguments.device.id.as_str();
-            known(&client, id, inventory::update(&client, &arguments)).await?
-        }
-        DeviceVerb::Move(arguments) => {
-            return relocate::run(&client, global.format(), &arguments).await;
+            print(
+                format,
+                &known(client, id, update::run(client, &arguments)).await?,
+            )
         }
         DeviceVerb::OfflineAllowance(arguments) => {
             let allowance = Duration::from_secs(arguments.seconds.into());
             let id = arguments.device.id.as_str();
-            known(&client, id, client.set_offline_allowance(id, allowance)).await?
+            let device = known(client, id, client.set_offline_allowance(id, allowance)).await?;
+            print(format, &DeviceView::from(device))
         }
-    };
-    print(global.format(), &DeviceView::from(device))
+    }
 }
 
 /// Enrols a device. Warns if its gateway does not exist yet, since any other one is refused.
-async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device, Failure> {
+async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<DeviceView, Failure> {
     let replace_revoked = arguments.replace_revoked;
-    let device = new_device(arguments);
+    let (changes, fields) = (arguments.inventory.changes(), arguments.inventory.fields());
+    edit::check(&changes)?;
+    let device = new_device(arguments, fields.inventory());
     let device = match replace_revoked {
         true => client.reenroll_device(&device).await?,
         false => client.enroll_device(&device).await?,
@@ -79,13 +84,25 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
             ));
         }
     }
-    Ok(device)
+    if fields.document(0) != DeviceDocument::default() {
+        let updated = edit::update_device(client, &device.id, &changes, None).await;
+        let partly = format!(
+            "{} is enrolled, without contact and asset number",
+            device.id
+        );
+        updated.map_err(|error| Failure::from(error).of(partly))?;
+    }
+    let row = Row {
+        declared: fields,
+        ..Row::default()
+    };
+    Ok(DeviceView::from(device).with_row(&row))
 }
 
-fn new_device(arguments: NewDeviceArguments) -> NewDevice {
+fn new_device(arguments: NewDeviceArguments, inventory: Inventory) -> NewDevice {
     NewDevice {
         id: arguments.id.to_string(),
-        inventory: arguments.inventory.applied_to(Inventory::default()),
+        inventory,
         gateway: Some(arguments.gateway).filter(|gateway| !gateway.is_empty()),
         offline_allowance: arguments
             .offline_allowance

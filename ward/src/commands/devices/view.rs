@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use common::flow_policy::plain_order_id;
+use inventory::{Field, Fields, Row};
 use kms_client::model::{
-    ContainLevel, Containment, ContainmentReport, Device, Inventory, PendingGateway,
+    Absence, ContainLevel, Containment, ContainmentReport, Device, Inventory, PendingGateway,
 };
 use serde::Serialize;
 use sys::talk::visible_value;
 
+use super::observed::ObservedView;
 use crate::output::Output;
 use crate::text::time;
 use crate::time::local;
@@ -53,10 +55,10 @@ impl ReportView {
         (id.to_owned(), level.to_owned(), order)
     }
 
-    /// With the order for plain text that there is for the device among these.
-    pub(super) fn in_plain(self, orders: Option<&BTreeMap<String, u64>>) -> Self {
+    /// With more about its device.
+    pub(super) fn map(self, change: impl FnOnce(DeviceView) -> DeviceView) -> Self {
         Self {
-            device: self.device.in_plain(orders),
+            device: change(self.device),
             ..self
         }
     }
@@ -118,6 +120,49 @@ pub(super) struct DeviceView {
     #[serde(skip)]
     pub(crate) plain_until_ms: Option<u64>,
     pub(crate) containment: Containment,
+    /// Where it was read.
+    #[serde(flatten)]
+    document: Option<DocumentView>,
+    /// Where it was read.
+    #[serde(flatten)]
+    presence: Option<PresenceView>,
+}
+
+#[derive(Serialize)]
+struct DocumentView {
+    contact: String,
+    asset_number: String,
+}
+
+#[derive(Serialize)]
+struct PresenceView {
+    /// Current and future ones.
+    absences: Vec<AbsenceView>,
+    /// Null if nothing was observed, or the collector was not read.
+    observed: Option<ObservedView>,
+}
+
+/// A planned absence, as shown.
+#[derive(Serialize)]
+pub(super) struct AbsenceView {
+    from: String,
+    to: String,
+    reason: String,
+    #[serde(skip)]
+    pub(super) text: String,
+}
+
+impl From<&Absence> for AbsenceView {
+    fn from(Absence { period_ms, reason }: &Absence) -> Self {
+        let (from, to) = (local(period_ms.start), local(period_ms.end));
+        let colon = if reason.is_empty() { "" } else { ": " };
+        Self {
+            from: time(period_ms.start),
+            to: time(period_ms.end),
+            reason: reason.clone(),
+            text: format!("from {from} to {to}{colon}{reason}"),
+        }
+    }
 }
 
 /// The state for people, who tell a retired device from a revoked one.
@@ -145,6 +190,8 @@ impl From<Device> for DeviceView {
             enrolled: time(device.enrolled_ms),
             device_id: device.id,
             inventory: device.inventory,
+            document: None,
+            presence: None,
         }
     }
 }
@@ -171,7 +218,34 @@ impl DeviceView {
                 ("data sensitivity", &inventory.data_sensitivity),
             ]);
         }
+        if let Some(document) = &self.document {
+            rows.push(("contact", &document.contact));
+            rows.push(("asset number", &document.asset_number));
+        }
+        let absences = self.presence.iter().flat_map(|it| &it.absences);
+        rows.extend(absences.map(|absence| ("absent", &*absence.text)));
         rows
+    }
+
+    /// With its contact and its asset number.
+    pub(super) fn with_document(mut self, fields: &Fields) -> Self {
+        self.document = Some(DocumentView {
+            contact: fields.get(Field::Contact).to_owned(),
+            asset_number: fields.get(Field::AssetNumber).to_owned(),
+        });
+        self
+    }
+
+    /// With what its row has beyond the cluster's record.
+    pub(super) fn with_row(self, row: &Row) -> Self {
+        self.with_observed(row, ObservedView::of(row))
+    }
+
+    /// As [`DeviceView::with_row`], with more of what was observed.
+    pub(super) fn with_observed(mut self, row: &Row, observed: Option<ObservedView>) -> Self {
+        let absences = row.absences.iter().map(AbsenceView::from).collect();
+        self.presence = Some(PresenceView { absences, observed });
+        self.with_document(&row.declared)
     }
 
     /// With the order for plain text that there is for it among these, where they are known.

@@ -28,7 +28,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 27] = [
     ),
     ("", "start run", "`ward up` runs everything on this machine"),
     ("", "invite", INVITE),
-    ("device", "add create new register connect import", CONNECT),
+    ("device", "add create new register connect", CONNECT),
     (
         "device",
         "remove delete rm del decommission unenroll deregister",

@@ -81,7 +81,7 @@ pub(super) async fn export(client: &Client, arguments: &ListArguments) -> Result
     let header = columns.iter().map(ToString::to_string).collect();
     let row = |route: &Shown<'_, Route>| columns.iter().map(|it| it.text(route.entry)).collect();
     let rows = std::iter::once(header).chain(routes.iter().map(row));
-    output::stored(&spreadsheet::write(rows)?)
+    output::stored(&spreadsheet::write(rows))
 }
 
 /// Prints the routes of one device.

@@ -1,0 +1,202 @@
+//! `ward class …`: names for fingerprints.
+
+use std::collections::BTreeMap;
+
+use clap::{Args, Subcommand};
+use inventory::{Class, Declared, Row, Snapshot, edit, words};
+use kms_client::Client;
+use kms_server::nearest::nearest;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::devices::notices::print_notices;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::{Failure, Reason};
+use crate::listing::count_line;
+use crate::output::{Output, print};
+use crate::text::{Table, counted};
+
+/// What to do with classes.
+#[derive(Debug, Subcommand)]
+pub(crate) enum ClassVerb {
+    /// List the fingerprints of all devices, with their names; the most frequent first.
+    List,
+    /// Name all devices with one fingerprint, also those that come later.
+    ///
+    /// Only the options that are given change. What is declared of a device itself comes first.
+    Set(SetArguments),
+    /// Remove the name of a fingerprint.
+    Delete(ClassName),
+}
+
+/// Which class.
+#[derive(Args, Debug)]
+pub(crate) struct ClassName {
+    /// A device that has the fingerprint, or the fingerprint.
+    #[arg(value_name = "DEVICE|FINGERPRINT")]
+    class: String,
+}
+
+/// Which class, and what its devices are.
+#[derive(Args, Debug)]
+pub(crate) struct SetArguments {
+    #[command(flatten)]
+    class: ClassName,
+    /// What they are, such as 'Mindray N Series'.
+    #[arg(long, required_unless_present_any = ["vendor", "criticality"])]
+    name: Option<String>,
+    /// Their manufacturer.
+    #[arg(long)]
+    vendor: Option<String>,
+    /// The criticality of those that have none declared: life-support, diagnostic, administrative.
+    #[arg(long)]
+    criticality: Option<String>,
+}
+
+/// Does what was typed after `ward class`.
+pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), Failure> {
+    let (client, format) = (&client(global)?, global.format());
+    let (declared, observed) = Snapshot::load_halves(client).await?;
+    let snapshot = Snapshot::join(&declared, &observed);
+    print_notices(&snapshot.notices, format);
+    let mut classes = classes(&declared, &snapshot);
+    match verb {
+        ClassVerb::List => {
+            let mut classes: Vec<_> = classes.into_values().collect();
+            classes.sort_by_key(|class| std::cmp::Reverse(class.devices.len()));
+            print(format, &ClassList(classes))
+        }
+        ClassVerb::Set(arguments) => {
+            let class = find(&mut classes, &snapshot, &arguments.class.class)?;
+            print(format, &set(client, class, arguments).await?)
+        }
+        ClassVerb::Delete(name) => {
+            let mut view = find(&mut classes, &snapshot, &name.class)?;
+            if view.revision > 0 {
+                edit::delete_class(client, view.fingerprint, view.revision).await?;
+            }
+            (view.class, view.revision) = (Class::default(), 0);
+            print(format, &view)
+        }
+    }
+}
+
+async fn set<'a>(
+    client: &Client,
+    mut view: ClassView<'a>,
+    arguments: SetArguments,
+) -> Result<ClassView<'a>, Failure> {
+    let before = view.class.clone();
+    view.class = Class {
+        name: arguments.name.unwrap_or(view.class.name),
+        vendor: arguments.vendor.unwrap_or(view.class.vendor),
+        criticality: arguments.criticality.unwrap_or(view.class.criticality),
+    };
+    if view.class != before || view.revision == 0 {
+        view.revision =
+            edit::set_class(client, view.fingerprint, &view.class, view.revision).await?;
+    }
+    Ok(view)
+}
+
+/// Every fingerprint that has a name or a device in service.
+fn classes<'a>(declared: &'a Declared, snapshot: &'a Snapshot) -> BTreeMap<&'a str, ClassView<'a>> {
+    let mut classes = BTreeMap::<_, ClassView<'_>>::new();
+    for (fingerprint, stored) in &declared.classes {
+        let view = classes.entry(&**fingerprint).or_default();
+        (view.class, view.revision) = (stored.value.clone(), stored.revision);
+    }
+    let rows = snapshot.rows.iter().filter(|row| row.is_in_service());
+    for row in rows.filter(|row| !row.fingerprint().is_empty()) {
+        let view = classes.entry(row.fingerprint()).or_default();
+        view.devices.push(&row.id);
+        let facts = row.observed.iter().flat_map(|it| &it.fingerprint_facts);
+        view.facts.extend(facts.map(|it| (&*it.name, &*it.value)));
+    }
+    for (fingerprint, view) in &mut classes {
+        view.fingerprint = fingerprint;
+    }
+    classes
+}
+
+fn find<'a>(
+    classes: &mut BTreeMap<&'a str, ClassView<'a>>,
+    snapshot: &'a Snapshot,
+    typed: &str,
+) -> Result<ClassView<'a>, Failure> {
+    let device = snapshot.row(typed);
+    if let Some(class) = classes.remove(device.map_or(typed, Row::fingerprint)) {
+        return Ok(class);
+    }
+    if !snapshot.is_observed {
+        let sentence = "fingerprints are what the collector has observed, which was not read";
+        return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+    }
+    let ids = snapshot.rows.iter().map(|row| &*row.id);
+    let sentence = match (device, nearest(typed, ids.chain(classes.keys().copied()))) {
+        (Some(Row { id, .. }), _) => format!(
+            "{id} has no fingerprint: it has not been seen to name itself; say what it is with \
+             `ward device update {id} --model MODEL`"
+        ),
+        (None, Some(meant)) => format!("no such device or fingerprint; did you mean {meant}?"),
+        (None, None) => "no such device or fingerprint; see `ward class list`".to_owned(),
+    };
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+}
+
+/// A fingerprint, as shown.
+#[derive(Default, Serialize)]
+struct ClassView<'a> {
+    fingerprint: &'a str,
+    /// Empty texts if it has no name.
+    #[serde(flatten)]
+    class: Class,
+    /// 0 if it has no name.
+    revision: u64,
+    /// What its devices say of themselves.
+    facts: BTreeMap<&'a str, &'a str>,
+    devices: Vec<&'a str>,
+}
+
+impl Output for ClassView<'_> {
+    fn text(&self) -> String {
+        let (fingerprint, name) = (self.fingerprint, visible_value(&self.class.name));
+        let count = counted(self.devices.len() as u64, "device");
+        let colon = if self.devices.is_empty() { "" } else { ": " };
+        let devices = format!("{count}{colon}{}", words::first_of(&self.devices, 5));
+        match self.revision {
+            0 => format!("{fingerprint} has no name; {devices}\n"),
+            _ => format!("{fingerprint} is {name}; {devices}\n"),
+        }
+    }
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct ClassList<'a>(Vec<ClassView<'a>>);
+
+impl Output for ClassList<'_> {
+    fn text(&self) -> String {
+        let heading = [
+            "FINGERPRINT",
+            "NAME",
+            "CRITICALITY",
+            "DEVICES",
+            "SUCH AS",
+            "THEY SAY",
+        ];
+        let mut table = Table::new(&heading);
+        for view in &self.0 {
+            table.row([
+                view.fingerprint.to_owned(),
+                view.class.name.clone(),
+                view.class.criticality.clone(),
+                view.devices.len().to_string(),
+                view.devices.first().copied().unwrap_or_default().to_owned(),
+                view.facts.values().copied().collect::<Vec<_>>().join(", "),
+            ]);
+        }
+        table.text() + &count_line(self.0.len(), self.0.len(), "fingerprint")
+    }
+}

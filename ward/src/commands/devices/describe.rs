@@ -1,0 +1,206 @@
+//! `ward device describe` and `diagnose`.
+
+use inventory::{Detail, Diagnosis, Peer, words};
+use kms_client::Client;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::known::known;
+use super::notices::print_notices;
+use super::observed::ObservedView;
+use super::view::ReportView;
+use super::{contain, plaintext};
+use crate::error::Failure;
+use crate::output::{Format, Output, print};
+use crate::text::{Table, grouped, size};
+use crate::time::{formatted, local};
+
+/// Prints all that is known of a device.
+pub(super) async fn run(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
+    let (report, detail, plain) = futures::join!(
+        known(client, id, contain::describe(client, id)),
+        Detail::load(client, id),
+        plaintext::orders(client)
+    );
+    let (report, detail) = (report?, detail?);
+    print_notices(&detail.notices, format);
+    let report = report.map(|device| {
+        let device = device.with_observed(&detail.row, ObservedView::detailed(&detail));
+        device.in_plain(plain.as_ref())
+    });
+    print(format, &Description { report, detail })
+}
+
+/// Prints why a device does not get through, and what to do.
+pub(super) async fn diagnose(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
+    let detail = known(client, id, Detail::load(client, id)).await?;
+    print_notices(&detail.notices, format);
+    let view = DiagnosisView {
+        device_id: id,
+        diagnosis: detail.diagnosis,
+    };
+    print(format, &view)
+}
+
+#[derive(Serialize)]
+struct DiagnosisView<'a> {
+    device_id: &'a str,
+    #[serde(flatten)]
+    diagnosis: Diagnosis,
+}
+
+impl Output for DiagnosisView<'_> {
+    fn text(&self) -> String {
+        let Diagnosis { why, advice, .. } = &self.diagnosis;
+        format!("{}\n{}\n", visible_value(why), visible_value(advice))
+    }
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Description {
+    report: ReportView,
+    #[serde(skip)]
+    detail: Detail,
+}
+
+impl Output for Description {
+    fn text(&self) -> String {
+        let detail = &self.detail;
+        if !detail.is_observed {
+            return self.report.text();
+        }
+        let sections = [
+            self.report.text(),
+            summary(detail),
+            comparison(detail),
+            conversations(detail),
+            facts(detail),
+            certificates(detail),
+            events(detail),
+        ];
+        let sections: Vec<_> = sections.into_iter().filter(|it| !it.is_empty()).collect();
+        sections.join("\n")
+    }
+}
+
+fn summary(detail: &Detail) -> String {
+    let row = &detail.row;
+    let seen = |ms| if ms == 0 { String::new() } else { local(ms) };
+    let sourced = |value: &str, source: &str| match value {
+        "" => String::new(),
+        _ => format!("{value} ({source})"),
+    };
+    let class = row.class.clone().unwrap_or_default();
+    let twins = row
+        .observed
+        .as_ref()
+        .map(|it| it.same_hardware_as.join(", "));
+    let lines = [
+        ("now", detail.diagnosis.why.clone()),
+        ("what it is", sourced(&row.what, row.what_source.as_str())),
+        ("fingerprint", row.fingerprint().to_owned()),
+        ("class", class.name),
+        ("class criticality", class.criticality),
+        ("address", row.address.clone()),
+        ("first seen", seen(row.first_seen_ms)),
+        ("last seen", seen(row.last_seen_ms)),
+        ("protected", row.protected.to_owned()),
+        ("same hardware as", twins.unwrap_or_default()),
+    ];
+    let lines = lines.iter().filter(|(_, value)| !value.is_empty());
+    let line = |(name, value): &(_, String)| format!("{name:<17} {}\n", visible_value(value));
+    lines.map(line).collect()
+}
+
+fn comparison(detail: &Detail) -> String {
+    let compared = detail.comparison.iter();
+    let rows = compared.filter(|it| !it.observed.is_empty()).map(|it| {
+        let (name, note) = (it.field.as_str(), if it.differs { "differs" } else { "" });
+        [&*name.replace('_', " "), &it.declared, &it.observed, note].map(str::to_owned)
+    });
+    table(["FIELD", "DECLARED", "OBSERVED", ""], rows)
+}
+
+fn conversations(detail: &Detail) -> String {
+    let cells = |peer: &Peer| {
+        let through = peer.conversation.clone().unwrap_or_default();
+        let is_reverse = through.id.is_some_and(|id| id.reverse);
+        let volume = format!(
+            "{} in {}",
+            size(through.bytes_24h),
+            grouped(through.flows_24h)
+        );
+        let way = [through.edge, through.core, through.server];
+        let way: Vec<_> = way.into_iter().filter(|it| !it.is_empty()).collect();
+        [
+            format!(
+                "{}{}",
+                peer.name,
+                if is_reverse { " (connects to it)" } else { "" }
+            ),
+            peer.protocol.clone(),
+            words::first_of(&through.message_kinds, 4),
+            way.join(" → "),
+            words::age(peer.last_seen_ms, detail.now_ms),
+            peer.conversation
+                .as_ref()
+                .map_or(String::new(), |_| volume + " flows"),
+            peer.protection.words().to_owned(),
+        ]
+    };
+    let heading = [
+        "TALKS TO",
+        "PROTOCOL",
+        "MESSAGES",
+        "WAY",
+        "LAST",
+        "24 HOURS",
+        "PROTECTED",
+    ];
+    table(heading, detail.row.peers.iter().map(cells))
+}
+
+fn facts(detail: &Detail) -> String {
+    let rows = detail.facts.iter().map(|fact| {
+        let (first, last) = (minute(fact.first_seen_ms), minute(fact.last_seen_ms));
+        [&fact.name, &fact.value, &fact.source, &first, &last].map(String::clone)
+    });
+    table(["FACT", "VALUE", "SOURCE", "FIRST SEEN", "LAST SEEN"], rows)
+}
+
+fn certificates(detail: &Detail) -> String {
+    let rows = detail.certificates.iter().filter_map(|observed| {
+        let it = observed.certificate.clone()?;
+        Some([
+            it.usage,
+            it.subject,
+            minute(it.not_after_ms),
+            observed.source.clone(),
+        ])
+    });
+    table(["CERTIFICATE", "SUBJECT", "ENDS", "SOURCE"], rows)
+}
+
+fn events(detail: &Detail) -> String {
+    let latest = detail.events.iter().take(EVENTS_SHOWN_MAX);
+    let rows = latest.map(|it| [minute(it.time_ms), it.message.clone()]);
+    table(["LATEST EVENTS", ""], rows)
+}
+
+/// Empty without rows.
+fn table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let mut rows = rows.peekable();
+    if rows.peek().is_none() {
+        return String::new();
+    }
+    let mut table = Table::new(&heading);
+    rows.for_each(|cells| table.row(cells));
+    table.text()
+}
+
+fn minute(time_ms: u64) -> String {
+    formatted(time_ms, "%Y-%m-%d %H:%M")
+}
+
+const EVENTS_SHOWN_MAX: usize = 10;

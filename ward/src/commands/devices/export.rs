@@ -1,0 +1,56 @@
+//! `ward device export`.
+
+use clap::{Args, ValueEnum};
+use inventory::{Snapshot, export};
+use kms_client::Client;
+use ring::rand::{SecureRandom, SystemRandom};
+
+use super::filter::Filter;
+use super::notices::print_notices;
+use crate::error::{Failure, Reason};
+use crate::output::{Format, json, stored};
+
+/// Which devices, in which format.
+#[derive(Args, Debug)]
+pub(crate) struct ExportArguments {
+    /// The format.
+    #[arg(long, value_name = "FORMAT", value_enum, default_value = "csv")]
+    format: ExportFormat,
+    /// With --format netbox: the site, as NetBox names it.
+    #[arg(long, value_name = "NAME", default_value = "Hospital")]
+    site: String,
+    #[command(flatten)]
+    filter: Filter,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ExportFormat {
+    /// Declared and observed values in columns of their own; `import` reads it.
+    Csv,
+    /// CSV for the bulk import of devices into NetBox.
+    Netbox,
+    /// A CycloneDX 1.6 bill of materials in JSON.
+    Cyclonedx,
+}
+
+/// Writes the devices that match to standard output.
+pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<(), Failure> {
+    let snapshot = Snapshot::load(client).await?;
+    print_notices(&snapshot.notices, Format::Text);
+    let mut rows = arguments.filter.select(&snapshot)?;
+    rows.retain(|row| row.is_enrolled() || arguments.filter.wants_hosts());
+    stored(&match arguments.format {
+        ExportFormat::Csv => export::csv(&rows),
+        ExportFormat::Netbox => export::netbox(&rows, &arguments.site),
+        ExportFormat::Cyclonedx => {
+            json(&export::cyclonedx(&rows, snapshot.now_ms, random()?))? + "\n"
+        }
+    })
+}
+
+fn random() -> Result<[u8; 16], Failure> {
+    let mut bytes = [0; 16];
+    let filled = SystemRandom::new().fill(&mut bytes);
+    filled.map_err(|_| Failure::new(Reason::INTERNAL, "the system has no random bytes"))?;
+    Ok(bytes)
+}

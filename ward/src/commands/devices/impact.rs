@@ -1,0 +1,85 @@
+//! Before a containment: what stops, and whom to call. A script reads nothing and is not asked.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use inventory::{Impact, NO_COLLECTOR, words};
+use kms_client::Client;
+use kms_client::model::{ContainLevel, ContainOrder};
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::known::with_nearest;
+use super::notices::{print_notices, print_plain};
+use crate::arguments::GlobalOptions;
+use crate::commands::confirm;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note, prompt};
+
+/// At a terminal, prints the effect of an order. Returns whether a person must confirm it. What
+/// cannot be read quickly does not hold the order up.
+pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrder) -> bool {
+    if !confirm::is_at_terminal() || order.level < ContainLevel::Restrict {
+        return false;
+    }
+    let loaded = tokio::time::timeout(CLUSTER_WAIT, Box::pin(Impact::load(client, ids, order)));
+    let Ok(Ok((impacts, notices))) = loaded.await else {
+        print_note("what stops and whom to call could not be read");
+        return false;
+    };
+    let notices = notices.iter().filter(|notice| *notice != NO_COLLECTOR);
+    notices.for_each(print_plain);
+    for impact in impacts.values() {
+        print_plain(impact.sentences.join(" "));
+    }
+    impacts.values().any(|impact| impact.needs_confirmation)
+}
+
+/// Asks whether the devices shall be contained.
+pub(super) fn confirm(ids: &[String]) -> Result<(), Failure> {
+    let ids = words::first_of(ids, 5);
+    let answer = prompt(&format!("Contain {}? [y/N] ", visible_value(&ids)))?;
+    match &*answer.trim().to_lowercase() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::new(Reason::INTERRUPTED, "nothing was contained")),
+    }
+}
+
+/// Prints the effect of an order that is not given.
+pub(super) async fn show(
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+    order: &ContainOrder,
+) -> Result<(), Failure> {
+    let (impacts, notices) = match Impact::load(client, ids, order).await {
+        Ok(loaded) => loaded,
+        Err(error) => return Err(with_nearest(client, &ids[0], error.into()).await),
+    };
+    print_notices(&notices, global.format());
+    let other = ids.iter().find(|id| !impacts.contains_key(*id));
+    print(global.format(), &Impacts(impacts))?;
+    match other {
+        Some(id) => {
+            let failure = Failure::new(Reason::INVALID_ARGUMENT, "it is not a device in service");
+            Err(failure.of(visible_value(id)))
+        }
+        None => Ok(()),
+    }
+}
+
+/// By device id.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Impacts(BTreeMap<String, Impact>);
+
+impl Output for Impacts {
+    fn text(&self) -> String {
+        let lines = self.0.values().map(|impact| impact.sentences.join(" "));
+        let lines = lines.map(|line| format!("{}\n", visible_value(&line)));
+        lines.collect::<String>() + "Nothing was changed.\n"
+    }
+}
+
+/// How long the reads of the cluster may hold an order up.
+const CLUSTER_WAIT: Duration = Duration::from_secs(3);

@@ -1,0 +1,157 @@
+//! A list of devices in a file, and the mapping of its columns.
+
+use std::path::Path;
+
+use clap::Args;
+use inventory::import::{KeptMappings, Mapping, Record, Target, is_known_column};
+use inventory::{Declared, Field};
+use kms_client::Client;
+
+use crate::commands::devices::notices::print_plain;
+use crate::error::{Failure, Reason};
+use crate::output::{print_note, prompt};
+use crate::spreadsheet::{self, Sheet, conversions};
+use crate::text::Table;
+
+/// Corrections of the mapping.
+#[derive(Args, Debug)]
+pub(crate) struct MapArguments {
+    /// Read a column as a field, such as 'Tag No=asset_number'; may be repeated. The fields are
+    /// device, vendor, model, serial, software_version, mac, location, owner, criticality,
+    /// data_sensitivity, contact, asset_number, and ignore. Other columns are read as proposed.
+    #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment)]
+    map: Vec<(String, Target)>,
+}
+
+/// A table with its mapping.
+pub(crate) struct DeviceFile {
+    name: String,
+    sheet: Sheet,
+    kept: KeptMappings,
+    pub(super) mapping: Mapping,
+    /// Whether a person has stated the mapping, or there is nothing to decide.
+    pub(super) is_confirmed: bool,
+}
+
+impl DeviceFile {
+    /// Reads a file, and prints its mapping unless that is the kept one.
+    pub(crate) async fn read(
+        client: &Client,
+        path: &Path,
+        MapArguments { map }: &MapArguments,
+    ) -> Result<Self, Failure> {
+        let (name, text) = (path.display().to_string(), spreadsheet::read(path)?);
+        let kept = KeptMappings::load(client).await.unwrap_or_else(|error| {
+            print_plain(format!("kept mappings are not read: {error}"));
+            KeptMappings::default()
+        });
+        let is_column = |cell: &str| {
+            let is_given = |(column, _): &(String, _)| Mapping::is_same_column(column, cell);
+            is_known_column(cell) || kept.knows(cell) || map.iter().any(is_given)
+        };
+        let invalid = |problem: &str| Failure::new(Reason::INVALID_ARGUMENT, problem).of(&name);
+        let sheet = Sheet::find_foreign(&text, is_column).map_err(|it| invalid(&it))?;
+        let sheet = sheet.ok_or_else(|| invalid("no line names two or more columns"))?;
+        if sheet.rows.is_empty() {
+            return Err(invalid("there is no row below the header"));
+        }
+        let mut mapping =
+            Mapping::propose(&sheet.header.cells).map_err(|it| invalid(it.message()))?;
+        let is_settled = kept.restore(&mut mapping) || mapping.is_literal();
+        let before = mapping.clone();
+        for (column, target) in map {
+            mapping
+                .set(column, *target)
+                .map_err(|it| invalid(it.message()))?;
+        }
+        let is_news = !is_settled || mapping != before;
+        let file = Self {
+            is_confirmed: is_settled || !map.is_empty(),
+            name,
+            sheet,
+            kept,
+            mapping,
+        };
+        if is_news {
+            file.print_mapping();
+        }
+        Ok(file)
+    }
+
+    fn print_mapping(&self) {
+        let mut table = Table::new(&["COLUMN", "IS READ AS", "FOR EXAMPLE"]);
+        for (index, (name, target)) in self.mapping.columns().iter().enumerate() {
+            let mut cells = self
+                .sheet
+                .rows
+                .iter()
+                .filter_map(|row| row.cells.get(index));
+            let example = cells.find(|cell| !cell.is_empty()).map_or("", |cell| cell);
+            let example = example.chars().take(EXAMPLE_LETTERS_MAX).collect();
+            table.row([name.clone(), target.to_string(), example]);
+        }
+        print_note(table.text());
+    }
+
+    /// Lets a person correct the mapping until it is confirmed.
+    pub(super) fn ask(&mut self) -> Result<(), Failure> {
+        loop {
+            let answer = prompt("Import with this mapping? [y/N, or COLUMN=FIELD to correct it] ")?;
+            let corrected = match &*answer.trim().to_lowercase() {
+                "y" | "yes" => return Ok(()),
+                "" | "n" | "no" => {
+                    return Err(Failure::new(Reason::INTERRUPTED, "nothing was changed"));
+                }
+                _ => assignment(answer.trim()).and_then(|(column, target)| {
+                    let set = self.mapping.set(&column, target);
+                    set.map_err(|error| error.to_string())
+                }),
+            };
+            match corrected {
+                Ok(()) => self.print_mapping(),
+                Err(problem) => print_plain(problem),
+            }
+        }
+    }
+
+    /// Its rows, read by the mapping.
+    pub(crate) fn records(&self) -> Result<Vec<Record>, Failure> {
+        let checked = self.mapping.check();
+        checked.map_err(|error| Failure::from(error).of(&self.name))?;
+        let rows = self.sheet.rows.iter();
+        let records = rows.map(|row| Record::read(&self.mapping, row.line, &row.cells, damage));
+        Ok(records.collect())
+    }
+
+    /// Refuses to match rows by asset numbers that are not known: all would seem new.
+    pub(crate) fn check_readable(&self, declared: &Declared) -> Result<(), Failure> {
+        let has = |field| self.mapping.has(Target::Field(field));
+        if declared.lacks_documents && (has(Field::AssetNumber) || has(Field::Contact)) {
+            let sentence = "nothing was changed: the devices' asset numbers and contacts could not \
+                            be read; leave those columns out with --map 'COLUMN=ignore'";
+            return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+        }
+        Ok(())
+    }
+
+    /// Keeps the mapping for the next file with this header.
+    pub(super) async fn keep(&self, client: &Client) -> Result<(), common::error::Error> {
+        self.kept.keep(client, &self.mapping).await
+    }
+}
+
+fn assignment(text: &str) -> Result<(String, Target), String> {
+    let (column, target) = text.rsplit_once('=').ok_or("write COLUMN=FIELD")?;
+    let target = target.parse::<Target>().map_err(|it| it.to_string())?;
+    Ok((column.trim().to_owned(), target))
+}
+
+fn damage(target: Target, cell: &str) -> Option<String> {
+    let ids = [Field::Serial, Field::AssetNumber, Field::Mac].map(Target::Field);
+    match target == Target::Device || ids.contains(&target) {
+        true => conversions::of_id(cell),
+        false => conversions::of_text(cell),
+    }
+}
+
+const EXAMPLE_LETTERS_MAX: usize = 40;

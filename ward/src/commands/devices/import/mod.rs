@@ -1,0 +1,84 @@
+//! `ward device import`: reads a file, has its mapping confirmed, compares, and writes.
+
+pub(super) mod file;
+mod view;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use inventory::import::{self, Outcome, Plan};
+use inventory::{Snapshot, words};
+use kms_client::Client;
+
+use self::file::{DeviceFile, MapArguments};
+use self::view::ImportView;
+use super::notices::{print_notices, print_plain};
+use crate::commands::confirm;
+use crate::error::{Failure, Reason};
+use crate::output::{Format, print};
+
+/// Which file, and how it is read.
+#[derive(Args, Debug)]
+pub(crate) struct ImportArguments {
+    /// The CSV file, as a spreadsheet saves it; - for standard input.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Show what is new, what differs and what is unreadable, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    map: MapArguments,
+    /// Take the proposed mapping without a question.
+    #[arg(long)]
+    yes: bool,
+    /// Do not enrol the devices of rows that match none.
+    #[arg(long)]
+    no_enroll: bool,
+}
+
+/// Imports the readable rows; fails afterwards if there are others.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &ImportArguments,
+) -> Result<(), Failure> {
+    let mut file = DeviceFile::read(client, &arguments.file, &arguments.map).await?;
+    if !file.is_confirmed && !arguments.dry_run && !arguments.yes {
+        if !confirm::is_at_terminal() {
+            let sentence = "nothing was changed: the mapping above is only a proposal; take it \
+                            with --yes, or correct it with --map 'COLUMN=FIELD'";
+            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        }
+        file.ask()?;
+    }
+    let records = file.records()?;
+    let (declared, observed) = Snapshot::load_halves(client).await?;
+    let snapshot = Snapshot::join(&declared, &observed);
+    print_notices(&snapshot.notices, Format::Json);
+    file.check_readable(&declared)?;
+    let mut plan = Plan::new(&snapshot, &records);
+    let mut written = Ok(());
+    if !arguments.dry_run {
+        if let Err(error) = file.keep(client).await {
+            print_plain(format!("the mapping is not kept: {error}"));
+        }
+        written = import::apply(client, &declared, &mut plan, !arguments.no_enroll).await;
+    }
+    let view = ImportView::new(
+        &plan,
+        &file.mapping,
+        arguments.dry_run,
+        !arguments.no_enroll,
+    );
+    print(format, &view)?;
+    let again = "the import is incomplete, and can be repeated";
+    written.map_err(|error| Failure::from(error).of(again))?;
+    match plan.with(Outcome::Unreadable).count() {
+        count @ 1.. if !arguments.dry_run => {
+            let rows = words::counted(count, "unreadable row");
+            let sentence = format!("left out: {rows}; correct the file, and import it again");
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        }
+        _ => Ok(()),
+    }
+}

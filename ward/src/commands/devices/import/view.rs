@@ -1,0 +1,111 @@
+//! How the result of an import is printed.
+
+use std::collections::BTreeMap;
+
+use inventory::import::{Change, Mapping, Outcome, Plan, PlannedRow};
+use inventory::words;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use crate::output::Output;
+use crate::text::Table;
+
+/// A plan, carried out or not.
+#[derive(Serialize)]
+pub(super) struct ImportView<'a> {
+    dry_run: bool,
+    /// Whether new devices are enrolled.
+    enroll: bool,
+    /// The field of each column.
+    mapping: BTreeMap<&'a str, String>,
+    counts: BTreeMap<&'static str, usize>,
+    #[serde(flatten)]
+    plan: &'a Plan,
+}
+
+impl<'a> ImportView<'a> {
+    pub(super) fn new(plan: &'a Plan, mapping: &'a Mapping, dry_run: bool, enroll: bool) -> Self {
+        let columns = mapping.columns().iter();
+        let counts = OUTCOMES.map(|(outcome, word)| (word, plan.with(outcome).count()));
+        Self {
+            dry_run,
+            enroll,
+            mapping: columns.map(|it| (&*it.0, it.1.to_string())).collect(),
+            counts: counts.into(),
+            plan,
+        }
+    }
+
+    fn ending(&self) -> String {
+        let count = |outcome| self.plan.with(outcome).count();
+        let enrolled = if self.enroll { count(Outcome::New) } else { 0 };
+        match (enrolled, count(Outcome::Differs)) {
+            (0, 0) if count(Outcome::Failed) > 0 => "No row was imported whole.".to_owned(),
+            (0, 0) => "Nothing was changed.".to_owned(),
+            _ if self.dry_run => "Nothing was changed.".to_owned(),
+            (enrolled, updated) => format!("Enrolled {enrolled}, updated {updated}."),
+        }
+    }
+}
+
+impl Output for ImportView<'_> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["LINE", "DEVICE", "RESULT", "DETAIL"]);
+        let mut is_empty = true;
+        for (outcome, word) in OUTCOMES {
+            for row in self.plan.with(outcome) {
+                let detail = detail(row);
+                if outcome == Outcome::New || !detail.is_empty() {
+                    table.row([
+                        row.line.to_string(),
+                        row.device.clone(),
+                        word.into(),
+                        detail,
+                    ]);
+                    is_empty = false;
+                }
+            }
+        }
+        let mut text = if is_empty {
+            String::new()
+        } else {
+            table.text()
+        };
+        if let others @ [_, ..] = &self.plan.not_in_file[..] {
+            text += &format!("Not in the file: {}.\n", words::first_of(others, 5));
+        }
+        let summary = self.plan.summary();
+        text + &format!("{}. {}\n", visible_value(&summary), self.ending())
+    }
+}
+
+fn detail(row: &PlannedRow) -> String {
+    if !row.problem.is_empty() {
+        return row.problem.clone();
+    }
+    let change = |Change {
+                      field,
+                      before,
+                      after,
+                  }: &Change| match before.is_empty() {
+        true => format!("{} {after}", field.as_str()),
+        false => format!("{} {before} → {after}", field.as_str()),
+    };
+    let observed = |it: &Change| format!("observed {} is {}", it.field.as_str(), it.before);
+    let by_mac = (row.matched_by == "observed_mac").then(|| "matched by its observed MAC".into());
+    let parts = by_mac.into_iter().chain(row.changes.iter().map(change));
+    let parts: Vec<_> = parts
+        .chain(row.not_as_observed.iter().map(observed))
+        .collect();
+    parts.join("; ")
+}
+
+/// What needs a person comes last, next to the summary.
+const OUTCOMES: [(Outcome, &str); 6] = [
+    (Outcome::Match, "match"),
+    (Outcome::Skipped, "skipped"),
+    (Outcome::New, "new"),
+    (Outcome::Differs, "differs"),
+    (Outcome::Unreadable, "unreadable"),
+    (Outcome::Failed, "failed"),
+];

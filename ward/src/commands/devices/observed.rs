@@ -1,0 +1,179 @@
+//! The JSON of what was observed of a device or an unknown host. Times are RFC 3339, or null.
+
+use collector_api::v1;
+use inventory::{Compared, Detail, Peer, Protection, Row, Source, State};
+use serde::Serialize;
+
+use crate::text::time;
+
+/// What was observed, and what follows from it.
+#[derive(Serialize)]
+pub(super) struct ObservedView {
+    state: State,
+    what: String,
+    what_source: Source,
+    fingerprint: String,
+    class: String,
+    /// The declared one, or else that of its class.
+    criticality: String,
+    gateway: String,
+    seen_by: String,
+    address: String,
+    first_seen: Option<String>,
+    last_seen: Option<String>,
+    silent_since: Option<String>,
+    protection: Protection,
+    comparison: Vec<Compared>,
+    same_hardware_as: Vec<String>,
+    conversations: Vec<ConversationView>,
+    /// Only of one device.
+    #[serde(flatten)]
+    detail: Option<DetailView>,
+}
+
+#[derive(Serialize)]
+struct ConversationView {
+    peer: String,
+    protocol: String,
+    first_seen: Option<String>,
+    last_seen: Option<String>,
+    protection: Protection,
+    /// Absent for traffic past Ward.
+    #[serde(flatten)]
+    through: Option<ThroughView>,
+}
+
+#[derive(Serialize)]
+struct ThroughView {
+    reverse: bool,
+    message_kinds: Vec<String>,
+    edge: String,
+    core: String,
+    server: String,
+    device_tls: String,
+    server_tls: String,
+    flows_24h: u64,
+    bytes_24h: u64,
+}
+
+#[derive(Serialize)]
+struct DetailView {
+    facts: Vec<FactView>,
+    certificates: Vec<CertificateView>,
+    events: Vec<EventView>,
+}
+
+#[derive(Serialize)]
+struct FactView {
+    name: String,
+    value: String,
+    source: String,
+    first_seen: Option<String>,
+    last_seen: Option<String>,
+}
+
+#[derive(Serialize)]
+struct CertificateView {
+    usage: String,
+    subject: String,
+    sha256: String,
+    ends: Option<String>,
+    source: String,
+}
+
+#[derive(Serialize)]
+struct EventView {
+    time: Option<String>,
+    kind: String,
+    gateway: String,
+    message: String,
+}
+
+impl ObservedView {
+    /// None if nothing was observed.
+    pub(super) fn of(row: &Row) -> Option<Self> {
+        let is_known = row.first_seen_ms > 0 || row.refusal.is_some() || !row.hosts.is_empty();
+        let twins = row.observed.iter().flat_map(|it| &it.same_hardware_as);
+        is_known.then(|| Self {
+            state: row.state,
+            what: row.what.clone(),
+            what_source: row.what_source,
+            fingerprint: row.fingerprint().to_owned(),
+            class: row.class.clone().unwrap_or_default().name,
+            criticality: row.criticality.clone(),
+            gateway: row.gateway.clone(),
+            seen_by: row.seen_by.clone(),
+            address: row.address.clone(),
+            first_seen: known(row.first_seen_ms),
+            last_seen: known(row.last_seen_ms),
+            silent_since: known(row.silent_since_ms()),
+            protection: row.protection,
+            comparison: row.comparison(),
+            same_hardware_as: twins.cloned().collect(),
+            conversations: row.peers.iter().map(conversation).collect(),
+            detail: None,
+        })
+    }
+
+    /// With facts, certificates and events.
+    pub(super) fn detailed(detail: &Detail) -> Option<Self> {
+        let fact = |fact: &v1::ObservedFact| FactView {
+            name: fact.name.clone(),
+            value: fact.value.clone(),
+            source: fact.source.clone(),
+            first_seen: known(fact.first_seen_ms),
+            last_seen: known(fact.last_seen_ms),
+        };
+        let event = |event: &v1::Event| EventView {
+            time: known(event.time_ms),
+            kind: event.kind.clone(),
+            gateway: event.gateway.clone(),
+            message: event.message.clone(),
+        };
+        let view = DetailView {
+            facts: detail.facts.iter().map(fact).collect(),
+            certificates: detail.certificates.iter().map(certificate).collect(),
+            events: detail.events.iter().map(event).collect(),
+        };
+        Some(Self {
+            detail: Some(view),
+            ..Self::of(&detail.row)?
+        })
+    }
+}
+
+fn conversation(peer: &Peer) -> ConversationView {
+    ConversationView {
+        peer: peer.name.clone(),
+        protocol: peer.protocol.clone(),
+        first_seen: known(peer.first_seen_ms),
+        last_seen: known(peer.last_seen_ms),
+        protection: peer.protection,
+        through: peer.conversation.clone().map(|it| ThroughView {
+            reverse: it.id.is_some_and(|id| id.reverse),
+            message_kinds: it.message_kinds,
+            edge: it.edge,
+            core: it.core,
+            server: it.server,
+            device_tls: it.device_tls,
+            server_tls: it.server_tls,
+            flows_24h: it.flows_24h,
+            bytes_24h: it.bytes_24h,
+        }),
+    }
+}
+
+fn certificate(observed: &v1::ObservedCertificate) -> CertificateView {
+    let certificate = observed.certificate.clone().unwrap_or_default();
+    CertificateView {
+        usage: certificate.usage,
+        subject: certificate.subject,
+        sha256: certificate.sha256,
+        ends: known(certificate.not_after_ms),
+        source: observed.source.clone(),
+    }
+}
+
+fn known(time_ms: u64) -> Option<String> {
+    (time_ms > 0).then(|| time(time_ms))
+}

@@ -1,0 +1,246 @@
+//! `ward device report`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::Args;
+use common::error::Error;
+use inventory::import::Plan;
+use inventory::report::{self, History, Kind, Report, SignedReport};
+use inventory::{Snapshot, collector_client};
+use kms_client::Client;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use super::import::file::{DeviceFile, MapArguments};
+use super::notices::{print_notices, print_plain};
+use crate::commands::confirm;
+use crate::error::{Failure, Reason};
+use crate::output::{Format, Output, print, print_note, prompt, stored};
+use crate::text::Table;
+
+/// Which report, and what is done with it.
+#[derive(Args, Debug)]
+#[command(mut_group("MapArguments", |group| group.requires("against")))]
+pub(crate) struct ReportArguments {
+    /// Also compare with the list of a maintenance system, as `import` reads it.
+    #[arg(long, value_name = "FILE")]
+    against: Option<PathBuf>,
+    #[command(flatten)]
+    map: MapArguments,
+    /// Sign it with your own key, and keep it in the cluster; the next report begins where it ends.
+    #[arg(long)]
+    sign: bool,
+    /// A remark that is signed with it.
+    #[arg(long, value_name = "TEXT", requires = "sign")]
+    comment: Option<String>,
+    /// Sign without a question.
+    #[arg(long, requires = "sign")]
+    yes: bool,
+    /// Write it as a page of HTML to print.
+    #[arg(long)]
+    html: bool,
+    /// List the signed reports, and verify each.
+    #[arg(long, conflicts_with_all = ["against", "sign", "html", "show"])]
+    list: bool,
+    /// Verify and show a signed report: its name, or `latest`.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["against", "sign"])]
+    show: Option<String>,
+}
+
+/// The kept reports by name, the oldest first.
+type Kept = BTreeMap<String, Result<SignedReport, Error>>;
+
+/// Makes a report, or shows those that were signed.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &ReportArguments,
+) -> Result<(), Failure> {
+    let kept = report::list(client).await?;
+    if arguments.list {
+        return list(format, &kept);
+    }
+    let show = |report: &Report, signed: Option<&SignedReport>| match arguments.html {
+        true => stored(&report.html(signed)),
+        false => print(format, &ReportText { report, signed }),
+    };
+    if let Some(name) = &arguments.show {
+        let signed = find(kept, name)?;
+        return show(&signed.report, Some(&signed));
+    }
+    let mut report = Box::pin(make(client, arguments, &kept)).await?;
+    if !arguments.sign {
+        return show(&report, None);
+    }
+    report.comment = arguments.comment.clone().unwrap_or_default();
+    // A second report within a second, or after the clock was set back.
+    if let Some(last) = kept.keys().next_back().filter(|last| **last >= report.name) {
+        report.name = format!("{last}a");
+    }
+    if !arguments.yes && confirm::is_at_terminal() {
+        ask(client, &report)?;
+    }
+    let signed = SignedReport::sign(report, &client.identity())?;
+    report::store(client, &signed).await?;
+    show(&signed.report, Some(&signed))
+}
+
+async fn make(
+    client: &Client,
+    arguments: &ReportArguments,
+    kept: &Kept,
+) -> Result<Report, Failure> {
+    let (declared, observed) = Snapshot::load_halves(client).await?;
+    let snapshot = Snapshot::join(&declared, &observed);
+    let previous = kept.values().rev().find_map(|it| it.as_ref().ok());
+    let history = match &declared.collector {
+        Some(endpoint) if snapshot.is_observed => {
+            let since_ms = Report::start_ms(previous, snapshot.now_ms);
+            let collector = collector_client(client, endpoint)?;
+            History::load(&collector, since_ms, observed.status.created_ms).await?
+        }
+        _ if arguments.sign || arguments.against.is_none() => {
+            print_notices(&snapshot.notices, Format::Text);
+            let sentence = "a report needs what the collector has observed, which was not read";
+            return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+        }
+        _ => History::default(),
+    };
+    let mut against = None;
+    if let Some(path) = &arguments.against {
+        let file = DeviceFile::read(client, path, &arguments.map).await?;
+        file.check_readable(&declared)?;
+        let name = path
+            .file_name()
+            .unwrap_or(path.as_os_str())
+            .to_string_lossy();
+        against = Some((name, Plan::new(&snapshot, &file.records()?)));
+    }
+    let against = against.as_ref().map(|(name, plan)| (&**name, plan));
+    let mut report = Report::new(&snapshot, &history, previous, against);
+    let is_later = |name: &&String| **name > report.previous;
+    let broken = kept.keys().filter(is_later);
+    let broken: Vec<_> = broken
+        .map(|name| format!("the signature of report {name} is not valid"))
+        .collect();
+    report.caveats.extend(broken);
+    Ok(report)
+}
+
+fn ask(client: &Client, report: &Report) -> Result<(), Failure> {
+    let signed = None;
+    print_note(ReportText { report, signed }.text());
+    let answer = prompt(&format!("Sign this report as {}? [y/N] ", client.id().id()))?;
+    match &*answer.trim().to_lowercase() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::new(Reason::INTERRUPTED, "nothing was signed")),
+    }
+}
+
+fn find(mut kept: Kept, name: &str) -> Result<SignedReport, Failure> {
+    let found = match name {
+        "latest" => kept.pop_last().map(|(_, report)| report),
+        _ => kept.remove(name),
+    };
+    let sentence = "there is no such report; `ward device report --list` shows the signed ones";
+    Ok(found.ok_or_else(|| Failure::new(Reason::INVALID_ARGUMENT, sentence))??)
+}
+
+/// Fails if a signature is not valid, or a report that a later one names is gone.
+fn list(format: Format, kept: &Kept) -> Result<(), Failure> {
+    let entries = kept.iter().map(|(name, opened)| {
+        let signed = opened.as_ref().ok();
+        let problem = match opened {
+            Err(error) => error.to_string(),
+            Ok(signed) if follows(&signed.report, kept) => String::new(),
+            Ok(signed) => format!(
+                "the report before it, {}, is gone or changed",
+                signed.report.previous
+            ),
+        };
+        Entry {
+            name,
+            signed_by: signed.map(|it| &*it.signed_by),
+            findings: signed.map(|it| it.report.findings.len()),
+            valid: problem.is_empty(),
+            problem,
+        }
+    });
+    let entries = Entries(entries.collect());
+    print(format, &entries)?;
+    match entries.0.iter().find(|entry| !entry.valid) {
+        Some(entry) => Err(Failure::new(Reason::CHECK_FAILED, &entry.problem).of(entry.name)),
+        None if kept.is_empty() && format == Format::Text => {
+            print_plain("no report was signed yet: `ward device report --sign`");
+            Ok(())
+        }
+        None => Ok(()),
+    }
+}
+
+fn follows(report: &Report, kept: &Kept) -> bool {
+    let previous = kept.get(&report.previous).and_then(|it| it.as_ref().ok());
+    report.previous.is_empty() || previous.is_some_and(|it| it.sha256 == report.previous_sha256)
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Entries<'a>(Vec<Entry<'a>>);
+
+#[derive(Serialize)]
+struct Entry<'a> {
+    name: &'a str,
+    signed_by: Option<&'a str>,
+    findings: Option<usize>,
+    valid: bool,
+    problem: String,
+}
+
+impl Output for Entries<'_> {
+    fn text(&self) -> String {
+        let mut table = Table::new(&["REPORT", "SIGNED BY", "FINDINGS", "SIGNATURE"]);
+        for entry in &self.0 {
+            table.row([
+                entry.name.to_owned(),
+                entry.signed_by.unwrap_or_default().to_owned(),
+                entry.findings.map(|it| it.to_string()).unwrap_or_default(),
+                if entry.valid { "valid" } else { &entry.problem }.to_owned(),
+            ]);
+        }
+        table.text()
+    }
+}
+
+struct ReportText<'a> {
+    report: &'a Report,
+    signed: Option<&'a SignedReport>,
+}
+
+impl Serialize for ReportText<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.signed {
+            Some(signed) => signed.serialize(serializer),
+            None => self.report.serialize(serializer),
+        }
+    }
+}
+
+impl Output for ReportText<'_> {
+    fn text(&self) -> String {
+        let heading = self.report.heading(self.signed).into_iter();
+        let line = |(label, value): (_, String)| format!("{label:<14} {}\n", visible_value(&value));
+        let mut text: String = heading.map(line).collect();
+        for kind in Kind::ALL {
+            let mut findings = self.report.of(kind).peekable();
+            if findings.peek().is_some() {
+                let mut table =
+                    Table::new(&[&kind.title().to_uppercase(), "WHAT IT IS", "FINDING"]);
+                findings
+                    .for_each(|it| table.row([&it.id, &it.what, &it.detail].map(String::clone)));
+                text += &format!("\n{}", table.text());
+            }
+        }
+        text
+    }
+}
