@@ -3,10 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{ARCHIVE_GAP_WARNING_MS, ATTENTION_DEVICES_MAX, CERTIFICATE_WARNING_MS};
-use crate::query::criticality_rank;
+use crate::phrases::{self, counted};
 use crate::row::{Protection, Row, Source, State};
 use crate::snapshot::Snapshot;
-use crate::words::{self, counted};
 
 /// Rows or a gateway with the same problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -81,7 +80,7 @@ impl Snapshot {
     fn of_rows(&self, (kind, urgent, title): (AttentionKind, bool, &str)) -> Option<Attention> {
         let rows = self.rows.iter();
         let mut rows: Vec<_> = rows.filter(|row| kind.concerns(row, self.now_ms)).collect();
-        rows.sort_by_key(|row| criticality_rank(row));
+        rows.sort_by_key(|row| row.criticality_rank());
         let noun = if rows.first()?.is_enrolled() {
             "device"
         } else {
@@ -112,7 +111,7 @@ impl Snapshot {
             }
             match &row.reporter {
                 Some(reporter) if !reporter.reporting => {
-                    let since = words::clock(reporter.last_report_ms, self.now_ms);
+                    let since = phrases::clock(reporter.last_report_ms, self.now_ms);
                     Some((true, format!("Gateway {id} has not reported since {since}")))
                 }
                 None if self.is_observed => {

@@ -43,7 +43,7 @@ struct Answers {
     described: v1::DescribeObservedDeviceResponse,
     events: Vec<v1::Event>,
     /// Recent refusals that name no device.
-    strangers: Vec<v1::Event>,
+    unattributed: Vec<v1::Event>,
 }
 
 impl Detail {
@@ -93,7 +93,7 @@ impl Detail {
             .certificates
             .retain(|it| it.last_seen_ms >= since_ms);
         answers.events.retain(|it| it.time_ms >= since_ms);
-        let refusals = [&answers.events[..], &answers.strangers].concat();
+        let refusals = [&answers.events[..], &answers.unattributed].concat();
         Ok(Self {
             diagnosis: snapshot.diagnose(&row, &refusals),
             comparison: row.comparison(),
@@ -122,7 +122,7 @@ impl Answers {
             let device_id = id.to_owned();
             let request = v1::DescribeObservedDeviceRequest { device_id };
             let since_ms = sys::clock::wall_ms().saturating_sub(DAY_MS);
-            (answers.described, answers.events, answers.strangers) = futures::try_join!(
+            (answers.described, answers.events, answers.unattributed) = futures::try_join!(
                 within(
                     collector,
                     COLLECTOR_WAIT,
@@ -131,7 +131,7 @@ impl Answers {
                 events(collector, id, &[], 0),
                 events(collector, "", &[event::REFUSED], since_ms)
             )?;
-            answers.strangers.retain(|it| it.device_id.is_empty());
+            answers.unattributed.retain(|it| it.device_id.is_empty());
             Ok(answers.described.device.take().into_iter().collect())
         };
         answers.observed = Observed::read(collector, devices).await;

@@ -9,7 +9,7 @@ use crate::documents::DeviceDocument;
 use crate::limits::FIELD_BYTES_MAX;
 
 /// The criticality of a device whose failure endangers a life.
-pub const LIFE_SUPPORT: &str = "life-support";
+pub const MOST_CRITICAL: &str = "life-support";
 
 /// A declared field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
 
-use crate::field::{Field, LIFE_SUPPORT};
+use crate::field::{Field, MOST_CRITICAL};
 use crate::limits::{IMPACT_COLLECTOR_WAIT, IMPACT_DESCRIBED_MAX};
 use crate::observed::{Observed, within};
 use crate::row::{Protection, Row};
@@ -49,7 +49,7 @@ impl Impact {
         let (continues, stops): (Vec<_>, _) = services.into_iter().partition(is_open);
         let past_ward = row.peers.iter();
         let past_ward = past_ward.filter(|it| it.protection == Protection::PastWard);
-        let matters = row.criticality == LIFE_SUPPORT || !row.contact.is_empty();
+        let matters = row.criticality == MOST_CRITICAL || !row.contact.is_empty();
         let mut impact = Self {
             stops,
             continues,
@@ -111,7 +111,7 @@ impl Impact {
             sentences.push(format!("It still reaches {}.", self.continues.join(", ")));
         }
         if !self.past_ward.is_empty() {
-            let peers = crate::words::first_of(&self.past_ward, 3);
+            let peers = crate::phrases::first_of(&self.past_ward, 3);
             sentences.push(format!("Its traffic past Ward, to {peers}, does not stop."));
         }
         sentences.push(match (&*row.contact, row.declared.get(Field::Owner)) {
@@ -146,6 +146,6 @@ fn with_kinds(row: &Row, service: &str) -> String {
     let kinds: Vec<_> = conversations.flat_map(|it| &it.message_kinds).collect();
     match kinds.is_empty() {
         true => service.to_owned(),
-        false => format!("{service} ({})", crate::words::first_of(&kinds, 3)),
+        false => format!("{service} ({})", crate::phrases::first_of(&kinds, 3)),
     }
 }

@@ -8,8 +8,8 @@ use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 use crate::declared::Declared;
 use crate::field::Field;
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
+use crate::phrases;
 use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
-use crate::words;
 
 /// What all rows are made from.
 pub(crate) struct Join<'a> {
@@ -35,7 +35,7 @@ impl Join<'_> {
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
         let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
         let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= device.enrolled_ms);
-        let past_ward = past_ward.filter(|it| routes.iter().all(|way| way.listen != it.address));
+        let past_ward = past_ward.filter(|it| routes.iter().all(|path| path.listen != it.address));
         peers.extend(past_ward.map(|it| host_peer(it, Protection::PastWard)));
         let fingerprint = observed.as_ref().map_or("", |it| &it.fingerprint);
         let class = self.declared.classes.get(fingerprint);
@@ -120,7 +120,7 @@ impl Join<'_> {
         let current = &row.peers[..current];
         let protection = current.iter().map(|peer| peer.protection).min();
         row.protection = protection.unwrap_or_default();
-        row.talks_to = words::talks_to(current);
+        row.talks_to = phrases::talks_to(current);
         row.seen_by = seen_by(row);
         (row.what, row.what_source) = what(row);
         (row.criticality, row.criticality_source) = criticality(row);
@@ -180,12 +180,12 @@ fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
         && device.containment.level < ContainLevel::Restrict;
     // A listener with one device's routes names that device, whoever connects to it.
     let mut peers = row.peers.iter().filter(|it| it.conversation.is_some());
-    let is_stranger = refused.reason == refusal::SOURCE_NOT_PERMITTED
+    let is_other_host = refused.reason == refusal::SOURCE_NOT_PERMITTED
         && peers.any(|peer| {
             let is_same = refused.service.is_empty() || refused.service == peer.name;
             is_same && peer.last_seen_ms > event.time_ms
         });
-    (!is_released && !is_stranger).then_some(event)
+    (!is_released && !is_other_host).then_some(event)
 }
 
 fn peer(conversation: v1::Conversation) -> Peer {
@@ -193,11 +193,11 @@ fn peer(conversation: v1::Conversation) -> Peer {
     let has_tls = |version: &str| version.starts_with("TLS");
     let both_have_tls = has_tls(&conversation.device_tls) && has_tls(&conversation.server_tls);
     let protection = if id.protocol == "tls" {
-        Protection::AllTheWay
+        Protection::EndToEnd
     } else if conversation.plaintext_fallback {
         Protection::Plaintext
     } else if both_have_tls {
-        Protection::AllTheWay
+        Protection::EndToEnd
     } else {
         Protection::AllButLastMetre
     };
@@ -247,9 +247,11 @@ fn what(row: &Row) -> (String, Source) {
     let [vendor, model] = [Field::Vendor, Field::Model].map(|field| row.declared.get(field));
     let class = row.class.as_ref().filter(|class| !class.name.is_empty());
     match class {
-        Some(class) if model.is_empty() => (words::make(&class.vendor, &class.name), Source::Class),
+        Some(class) if model.is_empty() => {
+            (phrases::make(&class.vendor, &class.name), Source::Class)
+        }
         _ if !vendor.is_empty() || !model.is_empty() => {
-            (words::make(vendor, model), Source::Declared)
+            (phrases::make(vendor, model), Source::Declared)
         }
         _ => match observed_name(row) {
             name if name.is_empty() => (name, Source::None),
@@ -261,7 +263,7 @@ fn what(row: &Row) -> (String, Source) {
 fn observed_name(row: &Row) -> String {
     let [vendor, model] = [Field::Vendor, Field::Model].map(|field| row.observed_value(field));
     if !model.is_empty() {
-        return words::make(vendor, model);
+        return phrases::make(vendor, model);
     }
     if !vendor.is_empty() {
         return format!("{vendor} (by MAC)");
@@ -288,9 +290,9 @@ fn criticality(row: &Row) -> (String, Source) {
 
 /// Adds the words that depend on all other columns.
 fn finish(mut row: Row) -> Row {
-    row.protected = row.protection.words();
+    row.protected = row.protection.label();
     let mut texts = vec![&*row.id, &row.what, &row.criticality, &row.gateway];
-    texts.extend([row.state.words(), row.protected, &row.seen_by]);
+    texts.extend([row.state.label(), row.protected, &row.seen_by]);
     texts.extend(Field::ALL.map(|field| row.declared.get(field)));
     texts.extend(row.class.iter().map(|class| &*class.name));
     if let Some(it) = &row.observed {

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::field::LIFE_SUPPORT;
 use crate::row::{Protection, Row, State};
 use crate::snapshot::Snapshot;
 
@@ -52,7 +51,8 @@ pub enum Sort {
     /// What it is.
     What,
     /// Its place.
-    Place,
+    #[serde(rename = "place")]
+    Location,
     /// The most critical first.
     Criticality,
     /// Its contact.
@@ -76,9 +76,9 @@ impl Snapshot {
     #[must_use]
     pub fn select(&self, query: &Query) -> Vec<&Row> {
         let search = query.search.to_lowercase();
-        let words: Vec<_> = search.split_whitespace().collect();
+        let terms: Vec<_> = search.split_whitespace().collect();
         let rows = self.rows.iter().filter(|row| {
-            query.passes(row, self.now_ms) && words.iter().all(|it| row.search_text.contains(it))
+            query.passes(row, self.now_ms) && terms.iter().all(|it| row.search_text.contains(it))
         });
         let mut rows: Vec<_> = rows.collect();
         if query.sort != Sort::Id {
@@ -113,8 +113,9 @@ impl Query {
             row.peers.iter().any(|peer| peer.name == *name)
                 || row.routes.iter().any(|route| route.service == *name)
         };
-        let is =
-            |wanted: &Option<String>, value: &str| wanted.as_ref().is_none_or(|it| it == value);
+        let is = |requested: &Option<String>, value: &str| {
+            requested.as_ref().is_none_or(|it| it == value)
+        };
         let is_recent = |since_ms: u64| row.first_seen_ms >= since_ms.max(1);
         (self.states.is_empty() || self.states.iter().any(has_state))
             && self.first_seen_since_ms.is_none_or(is_recent)
@@ -137,10 +138,10 @@ impl Sort {
         let number = |number: u64| (number, String::new());
         match self {
             Self::Id => number(0),
-            Self::State => number(row.state as u64 * 8 + criticality_rank(row)),
+            Self::State => number(row.state as u64 * 8 + row.criticality_rank()),
             Self::What => text(&row.what),
-            Self::Place => text(&row.place),
-            Self::Criticality => number(criticality_rank(row)),
+            Self::Location => text(&row.place),
+            Self::Criticality => number(row.criticality_rank()),
             Self::Contact => text(&row.contact),
             Self::Gateway => text(&row.gateway),
             Self::SeenBy => text(&row.seen_by),
@@ -149,16 +150,5 @@ impl Sort {
             Self::TalksTo => text(&row.talks_to),
             Self::Protection => number(row.protection as u64),
         }
-    }
-}
-
-/// 0 for the most critical devices, 4 for those without a criticality.
-pub(crate) fn criticality_rank(row: &Row) -> u64 {
-    match &*row.criticality {
-        LIFE_SUPPORT => 0,
-        "diagnostic" => 1,
-        "administrative" => 3,
-        "" => 4,
-        _ => 2,
     }
 }

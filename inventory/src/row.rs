@@ -5,7 +5,7 @@ use kms_client::model::{Absence, Containment};
 use serde::{Deserialize, Serialize};
 
 use crate::documents::Class;
-use crate::field::{Field, Fields, normal_mac};
+use crate::field::{Field, Fields, MOST_CRITICAL, normal_mac};
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
 /// Its texts were chosen by people and devices: escape them for display.
@@ -142,7 +142,8 @@ pub enum Protection {
     /// The tunnel protects it; between a gateway and the device or server it is plain text.
     AllButLastMetre,
     /// TLS from the device to the server.
-    AllTheWay,
+    #[serde(rename = "all_the_way")]
+    EndToEnd,
     /// No traffic was seen.
     #[default]
     NotKnown,
@@ -247,7 +248,7 @@ impl Row {
                 self.fact(fact::HL7_SOFTWARE_PRODUCT),
                 self.fact(fact::HL7_APPLICATION),
                 self.fact(fact::ASTM_SENDER),
-                self.fact(fact::DICOM_IMPLEMENTATION_VERSION),
+                self.dicom_implementation(),
             ],
             Field::SoftwareVersion => [seen(|it| &it.software_version), "", "", ""],
             Field::Mac => [seen(|it| &it.mac), host(|it| &it.mac), "", ""],
@@ -276,6 +277,44 @@ impl Row {
         [Vendor, Model, SoftwareVersion, Mac].map(compared).to_vec()
     }
 
+    /// 0 for the most critical devices, 4 for those without a criticality.
+    pub(crate) fn criticality_rank(&self) -> u64 {
+        match &*self.criticality {
+            MOST_CRITICAL => 0,
+            "diagnostic" => 1,
+            "administrative" => 3,
+            "" => 4,
+            _ => 2,
+        }
+    }
+
+    /// The version name of its DICOM implementation, unless it names its software otherwise.
+    fn dicom_implementation(&self) -> &str {
+        use collector_api::fact::{
+            DICOM_IMPLEMENTATION_UID, HL7_SOFTWARE_PRODUCT, HL7_SOFTWARE_VENDOR,
+        };
+        let has = |name| !self.fact(name).is_empty();
+        let is_dicom = has(DICOM_IMPLEMENTATION_UID)
+            && !has(HL7_SOFTWARE_PRODUCT)
+            && !has(HL7_SOFTWARE_VENDOR);
+        let observed = self.observed.as_ref().filter(|_| is_dicom);
+        observed.map_or("", |it| &it.software_version)
+    }
+
+    /// Whether a version or MAC address that people wrote down contradicts the observed one. The
+    /// version name of a DICOM implementation contradicts none: it is mostly a toolkit's.
+    pub(crate) fn contradicts(&self, field: Field, value: &str) -> bool {
+        let observed = self.observed_value(field);
+        let is_comparable = match field == Field::SoftwareVersion {
+            true => self.dicom_implementation().is_empty(),
+            false => field == Field::Mac,
+        };
+        is_comparable
+            && !value.is_empty()
+            && !observed.is_empty()
+            && !is_same(field, value, observed)
+    }
+
     /// The value of a fact of its fingerprint, or empty.
     pub(crate) fn fact(&self, name: &str) -> &str {
         let mut facts = self.observed.iter().flat_map(|it| &it.fingerprint_facts);
@@ -285,10 +324,7 @@ impl Row {
 
     /// The fields whose observed value contradicts the declared one.
     pub(crate) fn find_differences(&self) -> Vec<Field> {
-        let differs = |field: &Field| {
-            let (declared, observed) = (self.declared.get(*field), self.observed_value(*field));
-            !declared.is_empty() && !observed.is_empty() && !is_same(*field, declared, observed)
-        };
+        let differs = |field: &Field| self.contradicts(*field, self.declared.get(*field));
         let fields = [Field::SoftwareVersion, Field::Mac];
         fields.into_iter().filter(differs).collect()
     }
@@ -325,7 +361,7 @@ impl Source {
 impl State {
     /// The state for people.
     #[must_use]
-    pub fn words(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             Self::Refused => "refused",
             Self::Silent => "silent",
@@ -345,13 +381,13 @@ impl State {
 impl Protection {
     /// The answer to "protected?".
     #[must_use]
-    pub fn words(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             Self::NotEnrolled => "no, not enrolled",
             Self::Plaintext => "no, in plain text",
             Self::PastWard => "no, goes past Ward",
             Self::AllButLastMetre => "all but the last metre",
-            Self::AllTheWay => "all the way",
+            Self::EndToEnd => "all the way",
             Self::NotKnown => "",
         }
     }

@@ -7,9 +7,9 @@ use collector_api::v1;
 use kms_client::model::ContainLevel;
 use serde::Serialize;
 
+use crate::phrases::{self, age};
 use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
-use crate::words::{self, age};
 
 /// One line why, and one what to do. Both may have text that a device chose.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -90,14 +90,14 @@ impl Snapshot {
         let check =
             format!("Check that {id} runs and what it says (ward gateway status, on its host).");
         if let Some(lasts_ms) = gateway.gateway.without_lease_ms {
-            let since = words::clock(self.now_ms.saturating_sub(lasts_ms), self.now_ms);
+            let since = phrases::clock(self.now_ms.saturating_sub(lasts_ms), self.now_ms);
             let why =
                 format!("its gateway {id} has had no contact with the cluster since {since}.");
             return Some(Diagnosis::new(cause, why, check));
         }
         match &gateway.reporter {
             Some(reporter) if !reporter.reporting => {
-                let since = words::clock(reporter.last_report_ms, self.now_ms);
+                let since = phrases::clock(reporter.last_report_ms, self.now_ms);
                 let why = format!("not known: its gateway {id} has not reported since {since}.");
                 Some(Diagnosis::new(cause, why, check))
             }
@@ -131,7 +131,7 @@ impl Snapshot {
         }
         let ago = age(last_ms, self.now_ms);
         if row.state == State::Silent {
-            let since = words::clock(last_ms, self.now_ms);
+            let since = phrases::clock(last_ms, self.now_ms);
             return Diagnosis::new(
                 Cause::Silent,
                 format!(
@@ -163,7 +163,7 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
         );
         return Some(Diagnosis::new(Cause::NotEnrolled, why.trim_end(), advice));
     };
-    let (state, since) = (row.state.words(), words::clock(order.ordered_ms, now_ms));
+    let (state, since) = (row.state.label(), phrases::clock(order.ordered_ms, now_ms));
     Some(Diagnosis::new(
         Cause::Revoked,
         format!("{state} since {since}: no gateway carries its traffic."),
@@ -177,7 +177,7 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
 fn contained(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     let order = row.containment.as_ref();
     let order = order.filter(|_| row.state == State::Contained)?;
-    let since = words::clock(order.ordered_ms, now_ms);
+    let since = phrases::clock(order.ordered_ms, now_ms);
     let by = order.by.rsplit('/').next().unwrap_or_default();
     let case = match order.case_id.is_empty() {
         true => String::new(),
@@ -227,7 +227,7 @@ fn route_pending(row: &Row) -> Option<Diagnosis> {
 fn absent(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     let mut absences = row.absences.iter();
     let absence = absences.find(|it| it.period_ms.contains(&now_ms))?;
-    let until = words::clock(absence.period_ms.end, now_ms);
+    let until = phrases::clock(absence.period_ms.end, now_ms);
     let colon = if absence.reason.is_empty() { "" } else { ": " };
     Some(Diagnosis::new(
         Cause::Absent,

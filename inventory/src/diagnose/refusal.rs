@@ -10,8 +10,8 @@ use super::reasons::{REASONS, UNKNOWN};
 use super::{Cause, Diagnosis};
 use crate::field::Field;
 use crate::limits::SAME_REFUSAL_MS;
+use crate::phrases;
 use crate::row::{Row, RowRoute, is_same};
-use crate::words;
 
 /// The diagnosis of a device whose own connections are refused.
 pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
@@ -30,10 +30,10 @@ pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagno
 /// The diagnosis of a device that has not talked since one of its listeners, which it shares with
 /// other devices, refused an address that no route permits.
 pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
-    let is_heard = row.last_seen_ms > 0 && row.silent_since_ms() == 0;
+    let is_active = row.last_seen_ms > 0 && row.silent_since_ms() == 0;
     let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
-    let strangers = events.iter().filter(|it| it.device_id.is_empty());
-    let candidates = strangers
+    let unattributed = events.iter().filter(|it| it.device_id.is_empty());
+    let candidates = unattributed
         .filter(|it| it.time_ms > last_ms)
         .filter_map(|event| {
             let refused = event.refused.as_ref()?;
@@ -46,7 +46,7 @@ pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Optio
             Some((macs.iter().any(is_its), event, refused, route))
         });
     let candidates = candidates.filter(|(is_its, _, refused, _)| {
-        refused.reason == refusal::SOURCE_NOT_PERMITTED && (*is_its || !is_heard || last_ms == 0)
+        refused.reason == refusal::SOURCE_NOT_PERMITTED && (*is_its || !is_active || last_ms == 0)
     });
     let (is_its, event, refused, route) = candidates.max_by_key(|it| (it.0, it.1.time_ms))?;
     let lead = lead(row, event, events, now_ms)?;
@@ -104,7 +104,7 @@ fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Opti
             event.time_ms
         });
     }
-    let (time, gateway) = (words::clock(first_ms, now_ms), &event.gateway);
+    let (time, gateway) = (phrases::clock(first_ms, now_ms), &event.gateway);
     Some(match count {
         1 => format!("refused once since {time} at {gateway}"),
         _ => format!("refused {count} times since {time} at {gateway}"),

@@ -73,7 +73,7 @@ fn properties(row: &Row) -> Vec<Value> {
         ("ward:asset_number", declared(Field::AssetNumber)),
         ("ward:location", &row.place),
         ("ward:criticality", &row.criticality),
-        ("ward:state", row.state.words()),
+        ("ward:state", row.state.label()),
         ("ward:protected", row.protected),
         ("ward:observed:vendor", observed(Field::Vendor)),
         ("ward:observed:model", observed(Field::Model)),

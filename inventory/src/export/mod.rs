@@ -49,7 +49,7 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
     [
         &*row.what,
         row.what_source.as_str(),
-        row.state.words(),
+        row.state.label(),
         &class.name,
         &class.criticality,
         row.fingerprint(),

@@ -11,7 +11,7 @@ use kms_client::Client;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use super::names::{self, DEVICE, NAMES, PHONE, ROOM, normal, rank};
+use super::names::{self, DEVICE, NAMES, PHONE, SUBLOCATION, normal, rank};
 use crate::declared::Stored;
 use crate::edit::put;
 use crate::field::Field;
@@ -36,7 +36,7 @@ pub struct Mapping {
 
 /// The mappings that the cluster keeps.
 #[derive(Debug, Clone, Default)]
-pub struct KeptMappings(BTreeMap<String, Stored<Body>>);
+pub struct StoredMappings(BTreeMap<String, Stored<Body>>);
 
 /// A document of the kind `mapping`: the name of each column's target.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -70,7 +70,7 @@ impl Mapping {
         for (field, names) in NAMES {
             mapping.propose_best(names, Target::Field(field));
         }
-        mapping.propose_best(ROOM, Target::Field(Field::Location));
+        mapping.propose_best(SUBLOCATION, Target::Field(Field::Location));
         mapping.propose_best(PHONE, Target::Field(Field::Contact));
         mapping.propose_best(DEVICE, Target::Device);
         // Elsewhere a name is a description, and an id the number on the device's label.
@@ -178,7 +178,7 @@ impl Mapping {
     }
 }
 
-impl KeptMappings {
+impl StoredMappings {
     /// Reads all of them.
     ///
     /// # Errors
@@ -186,7 +186,7 @@ impl KeptMappings {
     /// As [`Client::list_documents`].
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let documents = client.list_documents(DocumentKind::Mapping).await?;
-        let kept = documents.into_iter().map(|document| {
+        let stored = documents.into_iter().map(|document| {
             let unreadable = Stored {
                 revision: document.revision,
                 ..Stored::default()
@@ -194,7 +194,7 @@ impl KeptMappings {
             let stored = Stored::parse(&document).unwrap_or(unreadable);
             (document.name, stored)
         });
-        Ok(Self(kept.collect()))
+        Ok(Self(stored.collect()))
     }
 
     /// Whether any of them has a target for this column.
@@ -202,20 +202,20 @@ impl KeptMappings {
     pub fn knows(&self, column: &str) -> bool {
         let column = normal(column);
         let mut all = self.0.values();
-        all.any(|kept| kept.value.columns.contains_key(&column))
+        all.any(|stored| stored.value.columns.contains_key(&column))
     }
 
     /// Replaces a proposal by the mapping that is kept for its header, and returns whether there
     /// is one. Otherwise it takes what applies of the one that shares most of its columns.
     pub fn restore(&self, mapping: &mut Mapping) -> bool {
-        let shared = |kept: &&Stored<Body>| {
-            let columns = kept.value.columns.keys();
+        let shared = |stored: &&Stored<Body>| {
+            let columns = stored.value.columns.keys();
             columns.filter(|it| mapping.position(it).is_some()).count()
         };
         let own = self.0.get(&mapping.name());
-        let own = own.filter(|kept| !kept.value.columns.is_empty());
+        let own = own.filter(|stored| !stored.value.columns.is_empty());
         let similar = self.0.values().max_by_key(shared);
-        let similar = similar.filter(|kept| 2 * shared(kept) > mapping.columns.len());
+        let similar = similar.filter(|stored| 2 * shared(stored) > mapping.columns.len());
         for (column, target) in own.or(similar).iter().flat_map(|it| &it.value.columns) {
             if let Ok(target) = target.parse() {
                 // A similar header lacks some columns.
@@ -230,13 +230,13 @@ impl KeptMappings {
     /// # Errors
     ///
     /// As [`Client::put_document`].
-    pub async fn keep(&self, client: &Client, mapping: &Mapping) -> Result<(), Error> {
+    pub async fn store(&self, client: &Client, mapping: &Mapping) -> Result<(), Error> {
         let (name, body) = (mapping.name(), mapping.body());
-        let kept = self.0.get(&name);
-        if kept.is_some_and(|kept| kept.value.columns == body.columns) {
+        let stored = self.0.get(&name);
+        if stored.is_some_and(|stored| stored.value.columns == body.columns) {
             return Ok(());
         }
-        let revision = kept.map_or(0, |kept| kept.revision);
+        let revision = stored.map_or(0, |stored| stored.revision);
         put(client, DocumentKind::Mapping, &name, &body, revision).await?;
         Ok(())
     }

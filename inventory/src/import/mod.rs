@@ -7,7 +7,7 @@ mod plan;
 mod record;
 mod write;
 
-pub use mapping::{KeptMappings, Mapping, Target};
+pub use mapping::{Mapping, StoredMappings, Target};
 pub use names::is_known_column;
 pub use plan::{Change, Outcome, Plan, PlannedRow};
 pub use record::Record;

@@ -8,7 +8,7 @@ use crate::field::Field;
 pub fn is_known_column(cell: &str) -> bool {
     let name = normal(cell);
     let all = NAMES.iter().map(|(_, names)| *names);
-    let mut all = all.chain([DEVICE, ROOM, PHONE, OTHER]);
+    let mut all = all.chain([DEVICE, SUBLOCATION, PHONE, OTHER]);
     all.any(|names| rank(names, &name).is_some())
 }
 
@@ -108,7 +108,7 @@ pub(super) const NAMES: [(Field, &str); 11] = [
 pub(super) const DEVICE: &str = "device deviceid wardid warddevice hostname";
 
 /// Further parts of a location, in the order in which they are appended.
-pub(super) const ROOM: &str = "room room# raum raum# zimmer zimmer# bed bed# bett bettplatz";
+pub(super) const SUBLOCATION: &str = "room room# raum raum# zimmer zimmer# bed bed# bett bettplatz";
 
 /// A further part of a contact.
 pub(super) const PHONE: &str = "contactphone phone phone# telephone telefon telefon# tel durchwahl";

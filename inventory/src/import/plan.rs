@@ -7,9 +7,9 @@ use serde::Serialize;
 use super::mapping::Target;
 use super::record::{KEYS, Record, comparable};
 use crate::field::{Field, Fields};
+use crate::phrases::counted;
 use crate::row::{Row, is_same};
 use crate::snapshot::Snapshot;
-use crate::words::counted;
 
 /// What an import would do.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -110,13 +110,13 @@ impl Plan {
         if let skipped @ 1.. = count(Outcome::Skipped) {
             text += &format!(", {} skipped", counted(skipped, "unknown host"));
         }
-        for (outcome, word) in [
+        for (outcome, label) in [
             (Outcome::Unreadable, "unreadable"),
             (Outcome::Failed, "failed"),
         ] {
             match self.with(outcome).next() {
                 Some(PlannedRow { line, problem, .. }) => {
-                    text += &format!(", {} {word} (line {line}: {problem})", count(outcome));
+                    text += &format!(", {} {label} (line {line}: {problem})", count(outcome));
                 }
                 None if outcome == Outcome::Unreadable => text += ", 0 unreadable",
                 None => {}
@@ -183,8 +183,8 @@ impl<'a> Devices<'a> {
             Target::Field(field) => row.changes(*field),
             Target::Device | Target::Ignored => device.is_none(),
         };
-        if let Some((_, doubt)) = record.doubts.iter().find(counts) {
-            return Err(doubt.clone());
+        if let Some((_, suspect)) = record.suspects.iter().find(counts) {
+            return Err(suspect.clone());
         }
         self.check_keys(record, row)?;
         let Some(device) = device else {
@@ -201,7 +201,7 @@ impl<'a> Devices<'a> {
             false => Err(format!(
                 "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
                 device.id,
-                device.state.words()
+                device.state.label()
             )),
         }
     }
@@ -284,8 +284,8 @@ fn keys(fields: &Fields) -> impl Iterator<Item = (Field, String)> {
 
 fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
     let [one, other] = [one, other].map(|fields| {
-        let mut words = fields.get(Field::Vendor).split_whitespace();
-        super::names::normal(words.next().unwrap_or_default())
+        let mut phrases = fields.get(Field::Vendor).split_whitespace();
+        super::names::normal(phrases.next().unwrap_or_default())
     });
     one.starts_with(&other) || other.starts_with(&one)
 }
@@ -318,9 +318,7 @@ fn not_as_observed(device: &Row, listed: &Fields) -> Vec<Change> {
         before: device.observed_value(field).to_owned(),
         after: listed.get(field).to_owned(),
     });
-    let differs = |it: &Change| {
-        !it.before.is_empty() && !it.after.is_empty() && !is_same(it.field, &it.before, &it.after)
-    };
+    let differs = |it: &Change| device.contradicts(it.field, &it.after);
     compared.into_iter().filter(differs).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use super::mapping::{Mapping, Target};
 use super::names::normal;
-use crate::field::{Field, Fields, LIFE_SUPPORT, check_length, normal_mac};
+use crate::field::{Field, Fields, MOST_CRITICAL, check_length, normal_mac};
 
 /// The values of a row. An empty one means that the row says nothing of that field.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub struct Record {
     /// Its fields.
     pub fields: Fields,
     /// Values that look damaged, and why. They count only if they would be stored.
-    pub doubts: Vec<(Target, String)>,
+    pub suspects: Vec<(Target, String)>,
     /// Why the whole row cannot be read.
     pub problem: Option<String>,
     /// Whether it has only one cell, like a heading or a sum.
@@ -47,11 +47,11 @@ impl Record {
             if *target == Target::Ignored || is_placeholder(*target, &cell) {
                 continue;
             }
-            let doubt = damage(*target, &cell).or_else(|| malformed(*target, &cell));
-            if let Some(doubt) = doubt {
+            let suspect = damage(*target, &cell).or_else(|| malformed(*target, &cell));
+            if let Some(suspect) = suspect {
                 let shown: String = cell.chars().take(SHOWN_LETTERS_MAX).collect();
-                let doubt = format!("{column} is \"{shown}\": {doubt}");
-                record.doubts.push((*target, doubt));
+                let suspect = format!("{column} is \"{shown}\": {suspect}");
+                record.suspects.push((*target, suspect));
             }
             record.add(*target, cell);
         }
@@ -80,8 +80,8 @@ impl Record {
         let keys = KEYS.map(|field| self.fields.get(field));
         let mut names = [&*self.device].into_iter().chain(keys);
         let name = names.find(|name| !name.is_empty())?.to_lowercase();
-        let is_kept = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
-        let letters = name.chars().map(|letter| match is_kept(letter) {
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
+        let letters = name.chars().map(|letter| match is_allowed(letter) {
             true => letter.to_string(),
             false if "äöüß".contains(letter) => normal(&letter.to_string()),
             false => " ".to_owned(),
@@ -109,7 +109,7 @@ fn one_line(cell: &str) -> String {
 fn standard(field: Field, value: String) -> String {
     let standard = match (field, &*normal(&value)) {
         (Field::Mac, _) => return normal_mac(&value).unwrap_or(value),
-        (Field::Criticality, "lifesupport" | "lifesustaining" | "lebenserhaltend") => LIFE_SUPPORT,
+        (Field::Criticality, "lifesupport" | "lifesustaining" | "lebenserhaltend") => MOST_CRITICAL,
         (Field::Criticality, "diagnostic" | "diagnostisch" | "diagnostik") => "diagnostic",
         (Field::Criticality, "administrative" | "administrativ") => "administrative",
         _ => return value,
@@ -131,8 +131,8 @@ fn is_placeholder(target: Target, cell: &str) -> bool {
     const OF_KEYS: [&str; 6] = ["none", "na", "ohne", "keine", "tbd", "0"];
     let cell = cell.to_lowercase();
     let is_key = KEYS.map(Target::Field).contains(&target);
-    let is_word = ANYWHERE.contains(&&*cell) || (is_key && OF_KEYS.contains(&&*cell));
-    (is_word && target != Target::Device) || cell.chars().all(|it| "-–—?./".contains(it))
+    let is_listed = ANYWHERE.contains(&&*cell) || (is_key && OF_KEYS.contains(&&*cell));
+    (is_listed && target != Target::Device) || cell.chars().all(|it| "-–—?./".contains(it))
 }
 
 fn malformed(target: Target, cell: &str) -> Option<String> {

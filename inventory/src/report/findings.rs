@@ -8,9 +8,9 @@ use super::{Finding, History, Kind, Report};
 use crate::field::Field;
 use crate::import::{Outcome, Plan, PlannedRow};
 use crate::limits::FIRST_REPORT_MS;
+use crate::phrases::{self, counted};
 use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
-use crate::words::{self, counted};
 
 /// The events that say that others are missing.
 pub(super) const LOSSES: [&str; 3] = [
@@ -95,16 +95,16 @@ impl Period {
             0 => "never seen".to_owned(),
             last_ms => format!("last seen {}", date(last_ms)),
         };
-        let is_gone = row.last_seen_ms < self.from_ms;
+        let is_unseen = row.last_seen_ms < self.from_ms;
         match row.state {
             State::NeverSeen if row.last_seen_ms > 0 => Some(format!("{seen}, only past Ward")),
             State::NeverSeen => Some(seen),
             State::Silent => Some(format!("silent, {seen}")),
-            State::Refused if is_gone || row.silent_since_ms() > 0 => {
+            State::Refused if is_unseen || row.silent_since_ms() > 0 => {
                 Some(format!("refused, {seen}"))
             }
-            State::Contained if is_gone => Some(format!("contained, {seen}")),
-            State::Active | State::New => is_gone.then_some(seen),
+            State::Contained if is_unseen => Some(format!("contained, {seen}")),
+            State::Active | State::New => is_unseen.then_some(seen),
             State::Refused
             | State::Contained
             | State::Absent
@@ -116,12 +116,12 @@ impl Period {
     }
 
     fn added_or_removed(&self, row: &Row) -> Option<String> {
-        let (word, time_ms) = match row.is_in_service() {
+        let (label, time_ms) = match row.is_in_service() {
             true => ("first seen", row.first_seen_ms),
-            false => (row.state.words(), row.containment.as_ref()?.ordered_ms),
+            false => (row.state.label(), row.containment.as_ref()?.ordered_ms),
         };
         let counts = !self.is_first && time_ms >= self.from_ms;
-        counts.then(|| format!("{word} {}", date(time_ms)))
+        counts.then(|| format!("{label} {}", date(time_ms)))
     }
 
     /// The peers that a device has gained or lost while it was there.
@@ -130,12 +130,12 @@ impl Period {
         let before_ms = self.from_ms.saturating_sub(FIRST_REPORT_MS)..self.from_ms;
         let peers = row.peers.iter().filter(move |_| was_there);
         peers.filter_map(move |peer| {
-            let way = if peer.conversation.is_none() {
+            let path = if peer.conversation.is_none() {
                 ", past Ward"
             } else {
                 ""
             };
-            let name = format!("{} ({}{way})", peer.name, peer.protocol);
+            let name = format!("{} ({}{path})", peer.name, peer.protocol);
             if peer.first_seen_ms >= self.from_ms {
                 return Some(format!(
                     "talks to {name} since {}",
@@ -193,7 +193,7 @@ fn only_listed(row: &PlannedRow) -> Finding {
         let found = row.changes.iter().find(|change| change.field == field);
         found.map_or("", |change| &change.after)
     };
-    let make = words::make(value(Field::Vendor), value(Field::Model));
+    let make = phrases::make(value(Field::Vendor), value(Field::Model));
     Finding {
         kind: Kind::Missing,
         id: row.device.clone(),
@@ -224,7 +224,7 @@ fn caveats(
     if snapshot.is_observed && !silent.is_empty() {
         caveats.push(format!(
             "gateways that do not report: {}",
-            words::first_of(&silent, 10)
+            phrases::first_of(&silent, 10)
         ));
     }
     let absent = snapshot.rows.iter().filter(|it| it.state == State::Absent);
@@ -239,7 +239,7 @@ fn caveats(
     if !lines.is_empty() {
         caveats.push(format!(
             "unreadable lines of the file: {}",
-            words::first_of(&lines, 10)
+            phrases::first_of(&lines, 10)
         ));
     }
     caveats

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use inventory::{Class, Declared, Row, Snapshot, edit, words};
+use inventory::{Class, Declared, Row, Snapshot, edit, phrases};
 use kms_client::Client;
 use kms_server::nearest::nearest;
 use serde::Serialize;
@@ -164,7 +164,7 @@ impl Output for ClassView<'_> {
         let (fingerprint, name) = (self.fingerprint, visible_value(&self.class.name));
         let count = counted(self.devices.len() as u64, "device");
         let colon = if self.devices.is_empty() { "" } else { ": " };
-        let devices = format!("{count}{colon}{}", words::first_of(&self.devices, 5));
+        let devices = format!("{count}{colon}{}", phrases::first_of(&self.devices, 5));
         match self.revision {
             0 => format!("{fingerprint} has no name; {devices}\n"),
             _ => format!("{fingerprint} is {name}; {devices}\n"),

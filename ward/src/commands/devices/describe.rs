@@ -1,6 +1,6 @@
 //! `ward device describe` and `diagnose`.
 
-use inventory::{Detail, Diagnosis, Peer, words};
+use inventory::{Detail, Diagnosis, Peer, phrases};
 use kms_client::Client;
 use serde::Serialize;
 use sys::talk::visible_value;
@@ -131,8 +131,8 @@ fn conversations(detail: &Detail) -> String {
             size(through.bytes_24h),
             grouped(through.flows_24h)
         );
-        let way = [through.edge, through.core, through.server];
-        let way: Vec<_> = way.into_iter().filter(|it| !it.is_empty()).collect();
+        let path = [through.edge, through.core, through.server];
+        let path: Vec<_> = path.into_iter().filter(|it| !it.is_empty()).collect();
         [
             format!(
                 "{}{}",
@@ -140,20 +140,20 @@ fn conversations(detail: &Detail) -> String {
                 if is_reverse { " (connects to it)" } else { "" }
             ),
             peer.protocol.clone(),
-            words::first_of(&through.message_kinds, 4),
-            way.join(" → "),
-            words::age(peer.last_seen_ms, detail.now_ms),
+            phrases::first_of(&through.message_kinds, 4),
+            path.join(" → "),
+            phrases::age(peer.last_seen_ms, detail.now_ms),
             peer.conversation
                 .as_ref()
                 .map_or(String::new(), |_| volume + " flows"),
-            peer.protection.words().to_owned(),
+            peer.protection.label().to_owned(),
         ]
     };
     let heading = [
         "TALKS TO",
         "PROTOCOL",
         "MESSAGES",
-        "WAY",
+        "PATH",
         "LAST",
         "24 HOURS",
         "PROTECTED",

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
 use common::flow_policy::plain_order_id;
-use inventory::{Field, Row, Snapshot, State, words};
+use inventory::{Field, Row, Snapshot, State, phrases};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, Device};
 use serde::Serialize;
@@ -167,8 +167,8 @@ impl Output for DeviceList<'_> {
 impl DeviceList<'_> {
     /// The state is left out where the filter says it, and the location where nobody declared one.
     fn observed_table(&self) -> String {
-        let says_more = |row: &&Row| !matches!(&*self.state(row), "new" | "unknown");
-        let has_state = !self.is_for_news || self.rows.iter().any(says_more);
+        let has_other_state = |row: &&Row| !matches!(&*self.state(row), "new" | "unknown");
+        let has_state = !self.is_for_news || self.rows.iter().any(has_other_state);
         let has_location = self.rows.iter().any(|row| !row.place.is_empty());
         let shown = |[id, state, what, seen_by, last, peers, protected, place]: [String; 8]| {
             let cells = [id].into_iter().chain(has_state.then_some(state));
@@ -181,7 +181,7 @@ impl DeviceList<'_> {
                 self.state(row),
                 shortened(&row.what),
                 row.seen_by.clone(),
-                words::age(row.last_seen_ms, self.now_ms),
+                phrases::age(row.last_seen_ms, self.now_ms),
                 shortened(&row.talks_to),
                 row.protected.to_owned(),
                 row.place.clone(),
@@ -196,8 +196,8 @@ impl DeviceList<'_> {
     fn state(&self, row: &Row) -> String {
         let level = row.containment.as_ref().map(|order| order.level);
         let state = match level.unwrap_or_default() {
-            ContainLevel::None | ContainLevel::Revoke => row.state.words().to_owned(),
-            ContainLevel::Observe => format!("{}, observed", row.state.words()),
+            ContainLevel::None | ContainLevel::Revoke => row.state.label().to_owned(),
+            ContainLevel::Observe => format!("{}, observed", row.state.label()),
             ContainLevel::Restrict => "restricted".to_owned(),
             ContainLevel::Isolate => "isolated".to_owned(),
         };

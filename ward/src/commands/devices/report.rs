@@ -16,7 +16,7 @@ use super::import::file::{DeviceFile, MapArguments};
 use super::notices::{print_notices, print_plain};
 use crate::commands::confirm;
 use crate::error::{Failure, Reason};
-use crate::output::{Format, Output, print, print_note, prompt, stored};
+use crate::output::{self, Format, Output, print, print_note, prompt};
 use crate::text::Table;
 
 /// Which report, and what is done with it.
@@ -49,7 +49,7 @@ pub(crate) struct ReportArguments {
 }
 
 /// The kept reports by name, the oldest first.
-type Kept = BTreeMap<String, Result<SignedReport, Error>>;
+type StoredReports = BTreeMap<String, Result<SignedReport, Error>>;
 
 /// Makes a report, or shows those that were signed.
 pub(super) async fn run(
@@ -57,29 +57,33 @@ pub(super) async fn run(
     format: Format,
     arguments: &ReportArguments,
 ) -> Result<(), Failure> {
-    let kept = report::list(client).await?;
+    let stored = report::list(client).await?;
     if arguments.list {
-        return list(format, &kept);
+        return list(format, &stored);
     }
     let show = |report: &Report, signed: Option<&SignedReport>| match arguments.html {
-        true => stored(&report.html(signed)),
+        true => output::stored(&report.html(signed)),
         false => print(format, &ReportText { report, signed }),
     };
     if let Some(name) = &arguments.show {
-        let signed = find(kept, name)?;
+        let signed = find(stored, name)?;
         return show(&signed.report, Some(&signed));
     }
-    let mut report = Box::pin(make(client, arguments, &kept)).await?;
+    let mut report = Box::pin(make(client, arguments, &stored)).await?;
     if !arguments.sign {
         return show(&report, None);
     }
     report.comment = arguments.comment.clone().unwrap_or_default();
     // A second report within a second, or after the clock was set back.
-    if let Some(last) = kept.keys().next_back().filter(|last| **last >= report.name) {
+    if let Some(last) = stored
+        .keys()
+        .next_back()
+        .filter(|last| **last >= report.name)
+    {
         report.name = format!("{last}a");
     }
     if !arguments.yes && confirm::is_at_terminal() {
-        ask(client, &report)?;
+        confirm_signature(client, &report)?;
     }
     let signed = SignedReport::sign(report, &client.identity())?;
     report::store(client, &signed).await?;
@@ -89,11 +93,11 @@ pub(super) async fn run(
 async fn make(
     client: &Client,
     arguments: &ReportArguments,
-    kept: &Kept,
+    stored: &StoredReports,
 ) -> Result<Report, Failure> {
     let (declared, observed) = Snapshot::load_halves(client).await?;
     let snapshot = Snapshot::join(&declared, &observed);
-    let previous = kept.values().rev().find_map(|it| it.as_ref().ok());
+    let previous = stored.values().rev().find_map(|it| it.as_ref().ok());
     let history = match &declared.collector {
         Some(endpoint) if snapshot.is_observed => {
             let since_ms = Report::start_ms(previous, snapshot.now_ms);
@@ -120,7 +124,7 @@ async fn make(
     let against = against.as_ref().map(|(name, plan)| (&**name, plan));
     let mut report = Report::new(&snapshot, &history, previous, against);
     let is_later = |name: &&String| **name > report.previous;
-    let broken = kept.keys().filter(is_later);
+    let broken = stored.keys().filter(is_later);
     let broken: Vec<_> = broken
         .map(|name| format!("the signature of report {name} is not valid"))
         .collect();
@@ -128,7 +132,7 @@ async fn make(
     Ok(report)
 }
 
-fn ask(client: &Client, report: &Report) -> Result<(), Failure> {
+fn confirm_signature(client: &Client, report: &Report) -> Result<(), Failure> {
     let signed = None;
     print_note(ReportText { report, signed }.text());
     let answer = prompt(&format!("Sign this report as {}? [y/N] ", client.id().id()))?;
@@ -138,22 +142,22 @@ fn ask(client: &Client, report: &Report) -> Result<(), Failure> {
     }
 }
 
-fn find(mut kept: Kept, name: &str) -> Result<SignedReport, Failure> {
+fn find(mut stored: StoredReports, name: &str) -> Result<SignedReport, Failure> {
     let found = match name {
-        "latest" => kept.pop_last().map(|(_, report)| report),
-        _ => kept.remove(name),
+        "latest" => stored.pop_last().map(|(_, report)| report),
+        _ => stored.remove(name),
     };
     let sentence = "there is no such report; `ward device report --list` shows the signed ones";
     Ok(found.ok_or_else(|| Failure::new(Reason::INVALID_ARGUMENT, sentence))??)
 }
 
 /// Fails if a signature is not valid, or a report that a later one names is gone.
-fn list(format: Format, kept: &Kept) -> Result<(), Failure> {
-    let entries = kept.iter().map(|(name, opened)| {
+fn list(format: Format, stored: &StoredReports) -> Result<(), Failure> {
+    let entries = stored.iter().map(|(name, opened)| {
         let signed = opened.as_ref().ok();
         let problem = match opened {
             Err(error) => error.to_string(),
-            Ok(signed) if follows(&signed.report, kept) => String::new(),
+            Ok(signed) if follows(&signed.report, stored) => String::new(),
             Ok(signed) => format!(
                 "the report before it, {}, is gone or changed",
                 signed.report.previous
@@ -171,7 +175,7 @@ fn list(format: Format, kept: &Kept) -> Result<(), Failure> {
     print(format, &entries)?;
     match entries.0.iter().find(|entry| !entry.valid) {
         Some(entry) => Err(Failure::new(Reason::CHECK_FAILED, &entry.problem).of(entry.name)),
-        None if kept.is_empty() && format == Format::Text => {
+        None if stored.is_empty() && format == Format::Text => {
             print_plain("no report was signed yet: `ward device report --sign`");
             Ok(())
         }
@@ -179,8 +183,8 @@ fn list(format: Format, kept: &Kept) -> Result<(), Failure> {
     }
 }
 
-fn follows(report: &Report, kept: &Kept) -> bool {
-    let previous = kept.get(&report.previous).and_then(|it| it.as_ref().ok());
+fn follows(report: &Report, stored: &StoredReports) -> bool {
+    let previous = stored.get(&report.previous).and_then(|it| it.as_ref().ok());
     report.previous.is_empty() || previous.is_some_and(|it| it.sha256 == report.previous_sha256)
 }
 

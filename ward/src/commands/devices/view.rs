@@ -125,7 +125,7 @@ pub(super) struct DeviceView {
     document: Option<DocumentView>,
     /// Where it was read.
     #[serde(flatten)]
-    presence: Option<PresenceView>,
+    activity: Option<ActivityView>,
 }
 
 #[derive(Serialize)]
@@ -135,7 +135,7 @@ struct DocumentView {
 }
 
 #[derive(Serialize)]
-struct PresenceView {
+struct ActivityView {
     /// Current and future ones.
     absences: Vec<AbsenceView>,
     /// Null if nothing was observed, or the collector was not read.
@@ -191,7 +191,7 @@ impl From<Device> for DeviceView {
             device_id: device.id,
             inventory: device.inventory,
             document: None,
-            presence: None,
+            activity: None,
         }
     }
 }
@@ -222,7 +222,7 @@ impl DeviceView {
             rows.push(("contact", &document.contact));
             rows.push(("asset number", &document.asset_number));
         }
-        let absences = self.presence.iter().flat_map(|it| &it.absences);
+        let absences = self.activity.iter().flat_map(|it| &it.absences);
         rows.extend(absences.map(|absence| ("absent", &*absence.text)));
         rows
     }
@@ -244,7 +244,7 @@ impl DeviceView {
     /// As [`DeviceView::with_row`], with more of what was observed.
     pub(super) fn with_observed(mut self, row: &Row, observed: Option<ObservedView>) -> Self {
         let absences = row.absences.iter().map(AbsenceView::from).collect();
-        self.presence = Some(PresenceView { absences, observed });
+        self.activity = Some(ActivityView { absences, observed });
         self.with_document(&row.declared)
     }
 

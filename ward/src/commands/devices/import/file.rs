@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::Args;
-use inventory::import::{KeptMappings, Mapping, Record, Target, is_known_column};
+use inventory::import::{Mapping, Record, StoredMappings, Target, is_known_column};
 use inventory::{Declared, Field};
 use kms_client::Client;
 
@@ -27,7 +27,7 @@ pub(crate) struct MapArguments {
 pub(crate) struct DeviceFile {
     name: String,
     sheet: Sheet,
-    kept: KeptMappings,
+    stored: StoredMappings,
     pub(super) mapping: Mapping,
     /// Whether a person has stated the mapping, or there is nothing to decide.
     pub(super) is_confirmed: bool,
@@ -41,13 +41,13 @@ impl DeviceFile {
         MapArguments { map }: &MapArguments,
     ) -> Result<Self, Failure> {
         let (name, text) = (path.display().to_string(), spreadsheet::read(path)?);
-        let kept = KeptMappings::load(client).await.unwrap_or_else(|error| {
+        let stored = StoredMappings::load(client).await.unwrap_or_else(|error| {
             print_plain(format!("kept mappings are not read: {error}"));
-            KeptMappings::default()
+            StoredMappings::default()
         });
         let is_column = |cell: &str| {
             let is_given = |(column, _): &(String, _)| Mapping::is_same_column(column, cell);
-            is_known_column(cell) || kept.knows(cell) || map.iter().any(is_given)
+            is_known_column(cell) || stored.knows(cell) || map.iter().any(is_given)
         };
         let invalid = |problem: &str| Failure::new(Reason::INVALID_ARGUMENT, problem).of(&name);
         let sheet = Sheet::find_foreign(&text, is_column).map_err(|it| invalid(&it))?;
@@ -57,7 +57,7 @@ impl DeviceFile {
         }
         let mut mapping =
             Mapping::propose(&sheet.header.cells).map_err(|it| invalid(it.message()))?;
-        let is_settled = kept.restore(&mut mapping) || mapping.is_literal();
+        let is_settled = stored.restore(&mut mapping) || mapping.is_literal();
         let before = mapping.clone();
         for (column, target) in map {
             mapping
@@ -69,7 +69,7 @@ impl DeviceFile {
             is_confirmed: is_settled || !map.is_empty(),
             name,
             sheet,
-            kept,
+            stored,
             mapping,
         };
         if is_news {
@@ -94,7 +94,7 @@ impl DeviceFile {
     }
 
     /// Lets a person correct the mapping until it is confirmed.
-    pub(super) fn ask(&mut self) -> Result<(), Failure> {
+    pub(super) fn confirm(&mut self) -> Result<(), Failure> {
         loop {
             let answer = prompt("Import with this mapping? [y/N, or COLUMN=FIELD to correct it] ")?;
             let corrected = match &*answer.trim().to_lowercase() {
@@ -135,8 +135,8 @@ impl DeviceFile {
     }
 
     /// Keeps the mapping for the next file with this header.
-    pub(super) async fn keep(&self, client: &Client) -> Result<(), common::error::Error> {
-        self.kept.keep(client, &self.mapping).await
+    pub(super) async fn store(&self, client: &Client) -> Result<(), common::error::Error> {
+        self.stored.store(client, &self.mapping).await
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use inventory::import::{self, Outcome, Plan};
-use inventory::{Snapshot, words};
+use inventory::{Snapshot, phrases};
 use kms_client::Client;
 
 use self::file::{DeviceFile, MapArguments};
@@ -49,7 +49,7 @@ pub(super) async fn run(
                             with --yes, or correct it with --map 'COLUMN=FIELD'";
             return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
         }
-        file.ask()?;
+        file.confirm()?;
     }
     let records = file.records()?;
     let (declared, observed) = Snapshot::load_halves(client).await?;
@@ -59,7 +59,7 @@ pub(super) async fn run(
     let mut plan = Plan::new(&snapshot, &records);
     let mut written = Ok(());
     if !arguments.dry_run {
-        if let Err(error) = file.keep(client).await {
+        if let Err(error) = file.store(client).await {
             print_plain(format!("the mapping is not kept: {error}"));
         }
         written = import::apply(client, &declared, &mut plan, !arguments.no_enroll).await;
@@ -75,7 +75,7 @@ pub(super) async fn run(
     written.map_err(|error| Failure::from(error).of(again))?;
     match plan.with(Outcome::Unreadable).count() {
         count @ 1.. if !arguments.dry_run => {
-            let rows = words::counted(count, "unreadable row");
+            let rows = phrases::counted(count, "unreadable row");
             let sentence = format!("left out: {rows}; correct the file, and import it again");
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use inventory::import::{Change, Mapping, Outcome, Plan, PlannedRow};
-use inventory::words;
+use inventory::phrases;
 use serde::Serialize;
 use sys::talk::visible_value;
 
@@ -26,7 +26,7 @@ pub(super) struct ImportView<'a> {
 impl<'a> ImportView<'a> {
     pub(super) fn new(plan: &'a Plan, mapping: &'a Mapping, dry_run: bool, enroll: bool) -> Self {
         let columns = mapping.columns().iter();
-        let counts = OUTCOMES.map(|(outcome, word)| (word, plan.with(outcome).count()));
+        let counts = OUTCOMES.map(|(outcome, label)| (label, plan.with(outcome).count()));
         Self {
             dry_run,
             enroll,
@@ -52,14 +52,14 @@ impl Output for ImportView<'_> {
     fn text(&self) -> String {
         let mut table = Table::new(&["LINE", "DEVICE", "RESULT", "DETAIL"]);
         let mut is_empty = true;
-        for (outcome, word) in OUTCOMES {
+        for (outcome, label) in OUTCOMES {
             for row in self.plan.with(outcome) {
                 let detail = detail(row);
                 if outcome == Outcome::New || !detail.is_empty() {
                     table.row([
                         row.line.to_string(),
                         row.device.clone(),
-                        word.into(),
+                        label.into(),
                         detail,
                     ]);
                     is_empty = false;
@@ -72,7 +72,7 @@ impl Output for ImportView<'_> {
             table.text()
         };
         if let others @ [_, ..] = &self.plan.not_in_file[..] {
-            text += &format!("Not in the file: {}.\n", words::first_of(others, 5));
+            text += &format!("Not in the file: {}.\n", phrases::first_of(others, 5));
         }
         let summary = self.plan.summary();
         text + &format!("{}. {}\n", visible_value(&summary), self.ending())

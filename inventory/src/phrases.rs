@@ -62,14 +62,14 @@ pub(crate) fn make(vendor: &str, model: &str) -> String {
 
 /// The first peers, each with its first kinds of message.
 pub(crate) fn talks_to(peers: &[Peer]) -> String {
-    let words = |peer: &Peer| {
+    let phrase = |peer: &Peer| {
         let kinds = peer.conversation.iter().flat_map(|it| &it.message_kinds);
-        let words = [&peer.name].into_iter().chain(kinds.take(2));
-        let words: Vec<_> = words.map(String::as_str).collect();
-        words.join(" ") + if peer.refused { " (refused)" } else { "" }
+        let parts = [&peer.name].into_iter().chain(kinds.take(2));
+        let parts: Vec<_> = parts.map(String::as_str).collect();
+        parts.join(" ") + if peer.refused { " (refused)" } else { "" }
     };
     // By name, so that a column does not change with each message.
     let mut peers: Vec<_> = peers.iter().collect();
     peers.sort_by_key(|peer| (peer.conversation.is_none(), &peer.name));
-    first_of(&peers.into_iter().map(words).collect::<Vec<_>>(), 2)
+    first_of(&peers.into_iter().map(phrase).collect::<Vec<_>>(), 2)
 }
