@@ -1,0 +1,143 @@
+//! One line why, and one what to do.
+
+use collector_api::{refusal as reasons, v1};
+use inventory::{Cause, Diagnosis, Observed};
+use kms_client::model::{ContainLevel, DeviceState};
+
+use crate::site::{NOW_MS, Site, refusal};
+
+/// `ct-2`, with a route and traffic.
+fn site() -> Site {
+    let mut site = Site::new();
+    site.enroll("ct-2", &[]);
+    site.route("ct-2");
+    site.see("ct-2", "CT");
+    site
+}
+
+fn diagnose(site: &Site, events: &[v1::Event]) -> Diagnosis {
+    site.snapshot().diagnose(&site.row("ct-2"), events)
+}
+
+/// The last of the events is the device's last refusal.
+fn refused(events: &[v1::Event]) -> Diagnosis {
+    let mut site = site();
+    site.observed.devices[0].last_refusal = events.last().cloned();
+    diagnose(&site, events)
+}
+
+#[test]
+fn a_wrong_source_is_counted_and_compared_with_the_route() {
+    let mut events = [0, 1, 2, 3].map(|id| refusal(id, "ct-2", reasons::SOURCE_NOT_PERMITTED));
+    // Before the device last got through.
+    events[0].time_ms = NOW_MS - 60_000;
+    let Diagnosis { why, advice, .. } = refused(&events);
+    assert!(why.starts_with("refused 3 times since "), "{why}");
+    let end = " at edge-1: it comes from 10.3.0.88, its route permits 10.3.0.80/29.";
+    assert!(why.ends_with(end), "{why}");
+    let expected = "Change `from` of the route (ward route edit ct-2), or the device's address.";
+    assert_eq!(advice, expected);
+
+    events[3].refused.as_mut().unwrap().source = "10.3.0.81".into();
+    assert_eq!(refused(&events).advice, "Let the device connect again.");
+}
+
+#[test]
+fn every_reason_of_a_gateway_has_sentences_of_its_own() {
+    let source = include_str!("../../../collector-api/src/refusal.rs");
+    let constants = source.lines().filter(|line| line.starts_with("pub const"));
+    let reasons: Vec<_> = constants.filter_map(|it| it.split('"').nth(1)).collect();
+    assert!(reasons.len() >= 19);
+    for reason in reasons
+        .iter()
+        .filter(|it| **it != reasons::DEVICE_CONTAINED)
+    {
+        let diagnosis = refused(&[refusal(1, "ct-2", reason)]);
+        let text = format!("{} {}", diagnosis.why, diagnosis.advice);
+        assert_eq!(
+            (diagnosis.cause, &*diagnosis.reason),
+            (Cause::Refused, *reason)
+        );
+        assert!(
+            !text.contains(['{', '\n']) && !text.contains(reason),
+            "{text}"
+        );
+    }
+    assert!(
+        refused(&[refusal(1, "ct-2", "NEWER")])
+            .why
+            .contains("NEWER")
+    );
+}
+
+#[test]
+fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
+    let mut events = [1, 2].map(|id| refusal(id, "ct-2", reasons::UPSTREAM_REFUSED));
+    events[0].gateway = "core-1".into();
+    events[0].refused.as_mut().unwrap().detail = "10.30.0.7:2575".into();
+    let why = refused(&events).why;
+    assert!(why.starts_with("refused once"), "{why}");
+    assert!(
+        why.contains("at core-1") && why.contains("10.30.0.7:2575"),
+        "{why}"
+    );
+}
+
+#[test]
+fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
+    let events = [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)];
+    let mut site = site();
+    assert_eq!(diagnose(&site, &events).cause, Cause::None);
+    site.observed.devices.clear();
+    let why = diagnose(&site, &events).why;
+    assert!(
+        why.starts_with("probably refused") && why.contains("10.3.0.88"),
+        "{why}"
+    );
+}
+
+#[test]
+fn every_other_cause_is_named() {
+    let check = |change: &dyn Fn(&mut Site), cause, text: &str| {
+        let mut site = site();
+        change(&mut site);
+        let diagnosis = diagnose(&site, &[]);
+        let lines = format!("{} {}", diagnosis.why, diagnosis.advice);
+        assert!(
+            diagnosis.cause == cause && lines.contains(text),
+            "{diagnosis:?}"
+        );
+    };
+    check(&|_| {}, Cause::None, "to lab 4 s ago");
+    check(
+        &|it| it.observed.devices.clear(),
+        Cause::NeverSeen,
+        "10.3.0.1:2575",
+    );
+    check(
+        &|it| it.observed = Observed::default(),
+        Cause::NotObserved,
+        "in force",
+    );
+    let silent = |it: &mut Site| it.observed.devices[0].silent_since_ms = 1;
+    check(&silent, Cause::Silent, "ward device absence ct-2");
+    let no_route = |it: &mut Site| (it.declared.routes, it.observed.devices) = (vec![], vec![]);
+    check(&no_route, Cause::NoRoute, "ward route add ct-2");
+    let pending = |it: &mut Site| it.declared.routes[0].1.pending.push("edge-1".into());
+    check(&pending, Cause::RoutePending, "edge-1");
+    let error = ("edge-1".to_owned(), "the port is in use".to_owned());
+    let failed = |it: &mut Site| it.declared.routes[0].1.errors.push(error.clone());
+    check(&failed, Cause::RouteFailed, "at edge-1: the port is in use");
+    let isolate = |it: &mut Site| it.declared.devices[0].containment.level = ContainLevel::Isolate;
+    check(&isolate, Cause::Contained, "ward device release ct-2");
+    let revoke = |it: &mut Site| it.declared.devices[0].state = DeviceState::Revoked;
+    check(&revoke, Cause::Revoked, "--anew");
+    let stopped = |it: &mut Site| it.observed.status.reporters[0].reporting = false;
+    check(
+        &stopped,
+        Cause::GatewayNotReporting,
+        "has not reported since",
+    );
+    let never = |it: &mut Site| it.observed.status.reporters.clear();
+    check(&never, Cause::GatewayNotReporting, "[collector]");
+}

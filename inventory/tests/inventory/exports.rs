@@ -1,0 +1,88 @@
+//! CSV, NetBox and CycloneDX.
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use inventory::{Field, Query, export};
+use serde_json::Value;
+
+use crate::site::{NOW_MS, Site};
+
+fn site() -> Site {
+    let mut site = Site::new();
+    let declared = [
+        (Field::Vendor, "Acme"),
+        (Field::Model, "M3"),
+        (Field::SoftwareVersion, "4.1"),
+    ];
+    site.enroll("mon-1", &declared);
+    site.enroll("mon-2", &[(Field::AssetNumber, "A2")]);
+    site.see("mon-1", "N").software_version = "4.2".into();
+    site.see("mon-2", "=1+1");
+    site.host("10.7.0.9");
+    site
+}
+
+#[test]
+fn no_cell_is_a_formula() {
+    let cells = [
+        "=1", "+1", "-1", "@a", "\ta", "\ra", " =1", "'a", "a;=1", "a\"b", "a-b",
+    ];
+    let text = export::table([cells.map(String::from).to_vec()].into_iter());
+    let expected = "'=1,'+1,'-1,'@a,\"'\ta\",\"'\ra\",' =1,''a,\"a;=1\",\"a\"\"b\",a-b\n";
+    assert_eq!(text, expected);
+    let snapshot = site().snapshot();
+    let text = export::csv(&snapshot.select(&Query::default()));
+    assert!(
+        text.contains(",'=1+1,") && !text.contains(",=1+1"),
+        "{text}"
+    );
+}
+
+#[test]
+fn netbox_gets_what_it_requires_and_no_observed_value_as_a_declared_one() {
+    let snapshot = site().snapshot();
+    let text = export::netbox(&snapshot.select(&Query::default()), "North");
+    let lines: Vec<_> = text.lines().collect();
+    assert!(lines[0].starts_with("name,role,manufacturer,device_type,status,site,"));
+    let expected = "mon-2,Medical device,Unknown,Unknown,active,North,,,A2,Observed by Ward: \
+                    model `=1+1`";
+    assert_eq!(lines[2..], [expected]);
+}
+
+/// What the validator of the CycloneDX project objects to; `None` where it is not installed.
+fn objections(bom: &Value) -> Option<String> {
+    const SCRIPT: &str = "import sys
+from cyclonedx.schema import SchemaVersion
+from cyclonedx.validation.json import JsonStrictValidator
+print(JsonStrictValidator(SchemaVersion.V1_6).validate_str(sys.stdin.read()) or '', end='')";
+    let mut python = Command::new("python3");
+    python.args(["-c", SCRIPT]).stderr(Stdio::null());
+    let mut python = python
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .ok()?;
+    let written = python.stdin.take()?.write_all(bom.to_string().as_bytes());
+    let output = python.wait_with_output().ok()?;
+    (written.is_ok() && output.status.success())
+        .then(|| String::from_utf8_lossy(&output.stdout).into())
+}
+
+#[test]
+fn the_bill_of_materials_is_valid_cyclonedx() {
+    let snapshot = site().snapshot();
+    let mut bom = export::cyclonedx(&snapshot.select(&Query::default()), NOW_MS, [0xff; 16]);
+    assert_eq!(bom["components"].as_array().unwrap().len(), 2);
+    assert_eq!(bom["components"][0]["version"], "4.1");
+    assert_eq!(
+        bom["dependencies"][0]["dependsOn"][0],
+        bom["services"][0]["bom-ref"]
+    );
+    let Some(found) = objections(&bom) else {
+        return sys::skip::skip("CycloneDX (pip install 'cyclonedx-python-lib[json-validation]')");
+    };
+    assert_eq!(found, "");
+    bom["components"][0]["type"] = "monitor".into();
+    assert_ne!(objections(&bom).unwrap(), "");
+}

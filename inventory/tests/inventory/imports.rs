@@ -1,0 +1,151 @@
+//! Mappings of columns, and what rows would change.
+
+use inventory::Field::{AssetNumber, Location, Mac, Serial, Vendor};
+use inventory::import::{Mapping, Outcome, Plan, Record, Target};
+use kms_client::model::DeviceState;
+
+use crate::site::Site;
+
+fn cells(line: &str) -> Vec<String> {
+    line.split(';').map(str::to_owned).collect()
+}
+
+/// The first line is the header.
+pub(crate) fn plan(site: &Site, lines: &[&str]) -> Plan {
+    let mapping = Mapping::propose(&cells(lines[0])).unwrap();
+    let damage = |_, cell: &str| cell.contains("E+").then(|| "a number".to_owned());
+    let rows = lines.iter().enumerate().skip(1);
+    let records = rows.map(|(at, line)| Record::read(&mapping, at + 1, &cells(line), damage));
+    Plan::new(&site.snapshot(), &records.collect::<Vec<_>>())
+}
+
+/// Each row as its outcome, its device and its problem.
+fn results(plan: &Plan) -> Vec<String> {
+    let rows = plan.rows.iter();
+    let texts = rows.map(|it| format!("{:?} {} {}", it.outcome, it.device, it.problem));
+    texts.map(|text| text.trim().to_owned()).collect()
+}
+
+#[test]
+fn usual_names_of_columns_are_recognised() {
+    for (header, expected) in [
+        (
+            "Inventar-Nr.;Bezeichnung;Hersteller;Typ;Seriennummer;Standort;Raum;SW-Stand",
+            "asset_number ignore vendor model serial location location software_version",
+        ),
+        (
+            "Control #;Name;MFR;Model No;S/N;Department;MAC Address;Type",
+            "asset_number ignore vendor model serial owner mac ignore",
+        ),
+        (
+            "ID;Name;Status;Site;Location;Role;Manufacturer;Type;Serial number;Asset tag",
+            "ignore device ignore ignore location ignore vendor model serial asset_number",
+        ),
+        (
+            "ID;Serial;Serial;;x",
+            "asset_number serial ignore ignore ignore",
+        ),
+    ] {
+        let mapping = Mapping::propose(&cells(header)).unwrap();
+        let targets = mapping.columns().iter().map(|it| it.1.to_string());
+        assert_eq!(targets.collect::<Vec<_>>().join(" "), expected);
+        assert!(!mapping.is_literal());
+    }
+    let mut mapping = Mapping::propose(&cells("Alpha;Beta")).unwrap();
+    assert!(mapping.check().is_err() && mapping.set("Gamma", Target::Device).is_err());
+    mapping
+        .set("alpha", "asset-number".parse().unwrap())
+        .unwrap();
+    mapping.check().unwrap();
+}
+
+#[test]
+fn rows_are_matched_by_each_key_and_empty_cells_erase_nothing() {
+    let mut site = Site::new();
+    site.enroll("by-id", &[(Location, "ICU")]);
+    site.enroll("by-asset", &[(AssetNumber, "A1"), (Location, "ICU")]);
+    site.enroll("by-serial", &[(Serial, "S1")]);
+    site.enroll("by-mac", &[(Mac, "00:a0:37:00:00:01")]);
+    site.enroll("by-observed", &[]);
+    site.enroll("unlisted", &[]);
+    site.see("by-observed", "N").mac = "00:a0:37:00:00:02".into();
+    let plan = plan(
+        &site,
+        &[
+            "device;asset_number;serial;mac;location",
+            "BY-ID;;n/a;;",
+            ";A1;-;;Ward 3",
+            "other name;;S1;;",
+            ";;;00A0.3700.0001;",
+            ";A2;;00-A0-37-00-00-02;",
+            ";MT 47/11;S2;;Röntgen",
+            "?10.7.0.9;;;;",
+        ],
+    );
+    let expected = "Match by-id,Differs by-asset,Match by-serial,Match by-mac,Differs by-observed,\
+                    New mt-47-11,Skipped";
+    assert_eq!(results(&plan).join(","), expected);
+    assert_eq!(plan.rows[1].changes.len(), 1);
+    assert_eq!(plan.not_in_file, ["unlisted"]);
+    let summary = "7 rows: 3 match, 1 new, 2 differ, 1 unknown host skipped, 0 unreadable";
+    assert_eq!(plan.summary(), summary);
+}
+
+#[test]
+fn what_cannot_be_decided_is_unreadable() {
+    let mut site = Site::new();
+    site.enroll(
+        "mon-1",
+        &[(AssetNumber, "A1"), (Serial, "S1"), (Vendor, "Acme")],
+    );
+    site.enroll("mon-2", &[(AssetNumber, "A2"), (Mac, "00:a0:37:00:00:01")]);
+    site.enroll("old", &[(AssetNumber, "A3")]).state = DeviceState::Revoked;
+    let long = format!("B1;{};;", "x".repeat(257));
+    for (rows, expected) in [
+        (&["B1;S9;;", "B2;s9;;"][..], "is also in line"),
+        (&["A2;S1;;"], "serial S1 is that of mon-1"),
+        (&["B1;;;00:a0:37:00:00:01"], "is that of mon-2"),
+        (&["A2;S7;;", "A2;S8;;"], "is also in line"),
+        (&["A3;S7;;"], "old is revoked"),
+        (&["B1;1.2E+11;;"], "serial is \"1.2E+11\": a number"),
+        (&["B1;;;00:a0"], "one MAC address"),
+        (&["B1;S9;Acme;;Inc."], "more cells"),
+        (&["Total 412;;;"], "only one cell"),
+        (&[";n/a;Acme;"], "can be an id"),
+        (&["mon-1;S9;;"], "another device's"),
+        (&[&*long], "more than 256 bytes"),
+    ] {
+        let plan = plan(&site, &[&["asset_number;serial;vendor;mac"], rows].concat());
+        for row in &plan.rows {
+            assert_eq!(row.outcome, Outcome::Unreadable, "{rows:?}");
+            assert!(
+                row.problem.contains(expected) && row.changes.is_empty(),
+                "{row:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_serial_may_repeat_across_vendors_and_a_repeated_row_counts_once() {
+    let lines = [
+        "asset_number;serial;vendor",
+        "B1;7;Acme",
+        "B2;7;Zeta",
+        "B1;7;Acme",
+    ];
+    let expected = [
+        "New b1",
+        "New b2",
+        "Unreadable b1 it repeats line 2: remove it",
+    ];
+    assert_eq!(results(&plan(&Site::new(), &lines)), expected);
+}
+
+#[test]
+fn a_device_that_an_interrupted_import_has_enrolled_is_completed() {
+    let mut site = Site::new();
+    site.enroll("a1", &[(Vendor, "Acme")]);
+    let plan = plan(&site, &["asset_number;vendor", "A1;Acme"]);
+    assert_eq!(results(&plan), ["Differs a1"]);
+}

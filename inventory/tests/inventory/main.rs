@@ -1,0 +1,10 @@
+//! Tests of the inventory on snapshots that are made in memory.
+
+#![expect(clippy::unwrap_used, reason = "a test that panics has failed")]
+
+mod diagnoses;
+mod exports;
+mod imports;
+mod reports;
+mod rows;
+mod site;
