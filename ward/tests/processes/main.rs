@@ -33,6 +33,8 @@ mod hosts;
 mod identities;
 mod imports;
 mod incarnations;
+mod inventory;
+mod inventory_observed;
 mod keys;
 mod languages;
 mod lifecycle;

@@ -200,10 +200,10 @@ fn check_stops(stack: &Stack, [first, second]: [&str; 2]) {
 }
 
 /// A program that listens, until this is dropped.
-struct Peer(Child);
+pub(crate) struct Peer(Child);
 
 impl Peer {
-    fn start(command: &mut Command, address: SocketAddr) -> Self {
+    pub(crate) fn start(command: &mut Command, address: SocketAddr) -> Self {
         let peer = Self(command.stderr(Stdio::null()).spawn().unwrap());
         wait_for("the peer to listen", || TcpStream::connect(address).ok());
         peer
@@ -217,7 +217,7 @@ impl Drop for Peer {
     }
 }
 
-fn is_installed(program: &str, argument: &str) -> bool {
+pub(crate) fn is_installed(program: &str, argument: &str) -> bool {
     let output = Command::new(program).arg(argument).output();
     output.is_ok_and(|output| output.status.success())
 }
@@ -303,7 +303,7 @@ fn python_hl7_receives_over_tls_what_it_received_first() {
 }
 
 /// pynetdicom has programs of the same names, which may come first in `PATH`.
-const DCMTK: &str = "/usr/bin";
+pub(crate) const DCMTK: &str = "/usr/bin";
 
 /// An image for `dump2dcm`.
 fn image(number: usize) -> String {
