@@ -7,6 +7,7 @@
 
 mod cluster;
 mod config;
+mod discovery;
 mod fingerprint;
 mod ingest;
 mod limits;

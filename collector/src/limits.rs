@@ -68,6 +68,18 @@ pub(crate) const FORMER_EDGES_MAX: usize = 4;
 /// Other devices that an event or a summary names.
 pub(crate) const DUPLICATES_SHOWN_MAX: usize = 8;
 
+// Hosts that do not pass Ward.
+
+pub(crate) const HOSTS_MAX: usize = 20_000;
+pub(crate) const HOST_PEERS_MAX: usize = 32;
+pub(crate) const HOST_PORTS_MAX: usize = 32;
+pub(crate) const HOST_RETENTION_MS: u64 = 90 * DAY_MS;
+pub(crate) const IMPORT_WARNINGS_MAX: usize = 10;
+/// An address is taken to have the same holder for this long.
+pub(crate) const ADDRESS_MATCH_MS: u64 = DAY_MS;
+/// A MAC address that this many IPv4 addresses have is a router's.
+pub(crate) const ROUTER_ADDRESSES_MIN: usize = 3;
+
 // What is stored of one gateway.
 
 pub(crate) const LOGS_MAX: usize = 4;

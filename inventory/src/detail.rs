@@ -80,6 +80,9 @@ impl Detail {
     }
 
     fn new(declared: &Declared, mut answers: Answers, id: &str) -> Result<Self, Error> {
+        crate::declared_mac::match_declared_macs(&mut answers.observed.hosts, &declared.devices);
+        let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
+        answers.observed.hosts.retain(is_its);
         let snapshot = Snapshot::join(&declared.only(id), &answers.observed);
         let is_known = |row: &&Row| row.is_enrolled() || !row.hosts.iter().any(is_certain);
         let Some(row) = snapshot.row(id).filter(is_known).cloned() else {
@@ -135,8 +138,6 @@ impl Answers {
             Ok(answers.described.device.take().into_iter().collect())
         };
         answers.observed = Observed::read(collector, devices).await;
-        let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
-        answers.observed.hosts.retain(is_its);
         answers
     }
 }

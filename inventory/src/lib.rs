@@ -6,6 +6,7 @@
 
 mod attention;
 mod declared;
+mod declared_mac;
 mod detail;
 mod diagnose;
 mod documents;
@@ -25,6 +26,7 @@ mod snapshot;
 
 pub use attention::{Attention, AttentionKind};
 pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};
+pub use declared_mac::match_declared_macs;
 pub use detail::Detail;
 pub use diagnose::{Cause, Diagnosis};
 pub use documents::{Class, DeviceDocument};

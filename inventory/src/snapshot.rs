@@ -82,6 +82,8 @@ impl Snapshot {
             is_observed: observed.now_ms.is_some(),
             now_ms: observed.now_ms.unwrap_or_else(sys::clock::wall_ms),
         };
+        let mut hosts = observed.hosts.clone();
+        crate::declared_mac::match_declared_macs(&mut hosts, &declared.devices);
         let ids = declared.devices.iter().map(|device| &*device.id);
         let mut parts: HashMap<_, _> = ids.map(|id| (id, Parts::default())).collect();
         let (mut unlisted, mut unknown) = (0, Vec::new());
@@ -96,7 +98,7 @@ impl Snapshot {
                 None => unlisted += 1,
             }
         }
-        for host in &observed.hosts {
+        for host in &hosts {
             match parts.get_mut(&*host.device_id) {
                 Some(parts) if host.confidence == "certain" => parts.hosts.push(host),
                 _ => unknown.push(join.unknown_host(host)),

@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use super::host::Host;
 use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
+use crate::model::Host;
 
 /// What an enrolled device can be recognised by.
 #[derive(Debug, Default)]
@@ -15,8 +15,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) device_id: &'a str,
     /// Where its latest flow came from.
     pub(crate) address: Option<IpAddr>,
-    pub(crate) observed_mac: Option<&'a str>,
-    pub(crate) declared_mac: Option<&'a str>,
+    pub(crate) mac: Option<&'a str>,
     pub(crate) last_seen_ms: u64,
 }
 
@@ -53,10 +52,12 @@ impl<'a> Matcher<'a> {
         let (mut by_address, mut by_mac) = (HashMap::new(), HashMap::new());
         for device in devices {
             if let Some(address) = device.address {
-                by_address.entry(address).or_insert_with(Vec::new).push(device);
+                by_address
+                    .entry(address)
+                    .or_insert_with(Vec::new)
+                    .push(device);
             }
-            let declared = device.declared_mac.filter(|mac| Some(*mac) != device.observed_mac);
-            for mac in device.observed_mac.into_iter().chain(declared) {
+            if let Some(mac) = device.mac {
                 by_mac.entry(mac).or_insert_with(Vec::new).push(device);
             }
         }
@@ -67,7 +68,11 @@ impl<'a> Matcher<'a> {
                 periods.entry(mac).or_insert_with(Vec::new).push(period);
             }
         }
-        Self { by_address, by_mac, periods }
+        Self {
+            by_address,
+            by_mac,
+            periods,
+        }
     }
 
     /// The host's MAC address, unless several addresses had it at about the same time: packets from
@@ -85,28 +90,50 @@ impl<'a> Matcher<'a> {
     pub(crate) fn find(&self, address: IpAddr, host: &Host) -> Match<'a> {
         use Confidence::{Certain, Possible};
         let mac = self.own_mac(host);
-        let with_mac = mac.and_then(|mac| self.by_mac.get(mac)).map_or(&[][..], Vec::as_slice);
+        let with_mac = mac
+            .and_then(|mac| self.by_mac.get(mac))
+            .map_or(&[][..], Vec::as_slice);
         let with_address = self.by_address.get(&address).map_or(&[][..], Vec::as_slice);
         let (device, confidence, evidence) = match (with_mac, with_address) {
             ([one], [other]) if one.device_id != other.device_id => {
                 let other = other.device_id;
-                (one, Possible, format!("it has its MAC address, but the IP address of {other}"))
+                (
+                    one,
+                    Possible,
+                    format!("it has its MAC address, but the IP address of {other}"),
+                )
             }
-            ([one], _) if one.observed_mac == mac => {
-                (one, Certain, "it has the MAC address that its edge gateway saw".to_owned())
-            }
-            ([one], _) => (one, Certain, "it has its declared MAC address".to_owned()),
-            (_, [one]) if mac.is_some() && one.observed_mac.is_some_and(|it| Some(it) != mac) => {
-                (one, Possible, "it has its IP address, but another MAC address".to_owned())
-            }
-            (_, [one]) if is_at_the_same_time(one, host) => {
-                (one, Certain, "it had its IP address at the same time".to_owned())
-            }
-            (_, [one]) => (one, Possible, "it had its IP address at another time".to_owned()),
+            ([one], _) => (
+                one,
+                Certain,
+                "it has the MAC address that its edge gateway saw".to_owned(),
+            ),
+            (_, [one]) if mac.is_some() && one.mac.is_some_and(|it| Some(it) != mac) => (
+                one,
+                Possible,
+                "it has its IP address, but another MAC address".to_owned(),
+            ),
+            (_, [one]) if is_at_the_same_time(one, host) => (
+                one,
+                Certain,
+                "it had its IP address at the same time".to_owned(),
+            ),
+            (_, [one]) => (
+                one,
+                Possible,
+                "it had its IP address at another time".to_owned(),
+            ),
             ([], []) => return unknown("no enrolled device has its IP or MAC address"),
             _ => return unknown("several enrolled devices have its IP or MAC address"),
         };
-        let (id, verb) = (device.device_id, if confidence == Certain { "is" } else { "may be" });
+        let (id, verb) = (
+            device.device_id,
+            if confidence == Certain {
+                "is"
+            } else {
+                "may be"
+            },
+        );
         Match {
             device: Some((id, confidence)),
             evidence: format!("this {verb} {id}: {evidence}"),
@@ -140,8 +167,7 @@ mod tests {
         Candidate {
             device_id,
             address: Some(ip(last)),
-            observed_mac: mac,
-            declared_mac: None,
+            mac,
             last_seen_ms: NOW_MS,
         }
     }
@@ -163,15 +189,10 @@ mod tests {
             device("mon-2", 2, None),
             device("nat-1", 3, None),
             device("nat-2", 3, None),
-            Candidate {
-                declared_mac: Some("d"),
-                ..device("pump-1", 4, None)
-            },
         ];
         for (hosts, expected) in [
             (vec![host(1, Some("a"), NOW_MS)], Some(("mon-1", Certain))),
             (vec![host(9, Some("a"), NOW_MS)], Some(("mon-1", Certain))),
-            (vec![host(9, Some("d"), NOW_MS)], Some(("pump-1", Certain))),
             (vec![host(2, None, NOW_MS)], Some(("mon-2", Certain))),
             (vec![host(2, None, NOW_MS / 2)], Some(("mon-2", Possible))),
             (vec![host(1, Some("b"), NOW_MS)], Some(("mon-1", Possible))),
@@ -180,7 +201,10 @@ mod tests {
             (vec![host(9, Some("b"), NOW_MS)], None),
             // A router's MAC address neither identifies nor contradicts.
             ([7, 8, 9].map(|it| host(it, Some("a"), NOW_MS)).into(), None),
-            ([1, 8, 9].map(|it| host(it, Some("r"), NOW_MS)).into(), Some(("mon-1", Certain))),
+            (
+                [1, 8, 9].map(|it| host(it, Some("r"), NOW_MS)).into(),
+                Some(("mon-1", Certain)),
+            ),
         ] {
             let matcher = Matcher::new(&devices, hosts.iter().map(|(ip, host)| (ip, host)));
             let found = matcher.find(hosts[0].0, &hosts[0].1);

@@ -162,6 +162,9 @@ impl Ingest<'_> {
             self.push(event, [service, "", ""]);
         }
         stored.plaintext_fallback = seen.plaintext_fallback;
+        if let Ok(listen) = seen.listen.parse::<std::net::SocketAddr>() {
+            stored.listen = listen.to_string();
+        }
     }
 
     fn core_side(

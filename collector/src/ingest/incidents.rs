@@ -9,6 +9,7 @@ use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
 use crate::limits::{COUNT_MAX, NETWORKS_MAX};
+use crate::model::{Host, Sighting, Source, Transport};
 
 impl Ingest<'_> {
     /// Stores refusals, also those of a source that is no device.
@@ -28,7 +29,7 @@ impl Ingest<'_> {
             detail: validate::text(&refused.detail),
             source_mac: validate::mac(&refused.source_mac).unwrap_or_default(),
         };
-        let service = refused.service.clone();
+        let (service, stranger) = (refused.service.clone(), self.stranger(&refused));
         let message = describe(device_id, self.scope.gateway, &refused);
         let event = Event {
             refused: Some(refused),
@@ -36,13 +37,33 @@ impl Ingest<'_> {
         };
         if device_id.is_empty() {
             self.changes.push_event(event);
-            return Ok(());
+        } else {
+            self.with_device((device_id, &service), self.time.ms, |ingest, device, _| {
+                let event = ingest.changes.push_event(event);
+                if (device.last_refusal.as_ref()).is_none_or(|it| it.time_ms <= event.time_ms) {
+                    device.last_refusal = Some(Box::new(event.clone()));
+                }
+            })?;
         }
-        self.with_device((device_id, &service), self.time.ms, |ingest, device, _| {
-            let event = ingest.changes.push_event(event);
-            if (device.last_refusal.as_ref()).is_none_or(|it| it.time_ms <= event.time_ms) {
-                device.last_refusal = Some(Box::new(event.clone()));
-            }
+        if let Some(sighting) = stranger {
+            let (address, host) = (sighting.address, Host::sighted(sighting, self.now_ms));
+            self.changes.add_host(self.observations, address, host);
+        }
+        Ok(())
+    }
+
+    /// The source of a refusal, if no route permits it.
+    fn stranger(&self, refused: &Refused) -> Option<Sighting> {
+        let address = refused.source.parse().ok();
+        let address = address.filter(|_| refused.reason == refusal::SOURCE_NOT_PERMITTED)?;
+        Some(Sighting {
+            mac: Some(refused.source_mac.clone()).filter(|mac| !mac.is_empty()),
+            peer: refused
+                .listen
+                .parse()
+                .ok()
+                .map(|listen| (Transport::Tcp, listen)),
+            ..Sighting::new(Source::Route, address, self.time.ms)
         })
     }
 

@@ -39,6 +39,8 @@ pub(crate) struct Conversation {
     pub(crate) edge: String,
     pub(crate) core: String,
     pub(crate) server: String,
+    /// The `IP:PORT` that the device connects to, or empty.
+    pub(crate) listen: String,
     pub(crate) device_tls: String,
     pub(crate) server_tls: String,
     pub(crate) plaintext_fallback: bool,

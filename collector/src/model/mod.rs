@@ -5,21 +5,27 @@
 
 mod active_hours;
 mod device;
+mod host;
 mod reporter;
+mod sighting;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
 use collector_api::v1::Event;
 pub(crate) use device::{Conversation, Device, Traffic};
+pub(crate) use host::{Host, Peer};
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
+pub(crate) use sighting::{Sighting, Source, Transport};
 
-use crate::limits::HOUR_MS;
+use crate::limits::{HOSTS_MAX, HOUR_MS};
 
 /// All devices and gateways.
 #[derive(Debug, Default)]
 pub(crate) struct Observations {
     pub(crate) devices: BTreeMap<String, Device>,
+    pub(crate) hosts: BTreeMap<IpAddr, Host>,
     pub(crate) reporters: BTreeMap<String, Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
     pub(crate) meta: Meta,
@@ -46,6 +52,9 @@ pub(crate) struct Changes {
     /// Those of `devices` whose facts, certificates or set of conversations have changed.
     pub(crate) details: HashSet<String>,
     pub(crate) removed_devices: Vec<String>,
+    pub(crate) hosts: HashMap<IpAddr, Host>,
+    /// Removed after `hosts` are written.
+    pub(crate) removed_hosts: Vec<IpAddr>,
     pub(crate) reporters: Vec<Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
     pub(crate) events: Vec<Event>,
@@ -65,6 +74,10 @@ impl Observations {
         for id in &changes.removed_devices {
             self.devices.remove(id);
         }
+        self.hosts.extend(changes.hosts);
+        for address in &changes.removed_hosts {
+            self.hosts.remove(address);
+        }
         for reporter in changes.reporters {
             self.reporters.insert(reporter.gateway.clone(), reporter);
         }
@@ -80,6 +93,8 @@ impl Changes {
             devices: HashMap::new(),
             details: HashSet::new(),
             removed_devices: Vec::new(),
+            hosts: HashMap::new(),
+            removed_hosts: Vec::new(),
             reporters: Vec::new(),
             assignments: HashMap::new(),
             events: Vec::new(),
@@ -93,6 +108,8 @@ impl Changes {
     pub(crate) fn needs_commit(&self) -> bool {
         !(self.devices.is_empty()
             && self.removed_devices.is_empty()
+            && self.hosts.is_empty()
+            && self.removed_hosts.is_empty()
             && self.assignments.is_empty()
             && self.events.is_empty()
             && self.records.is_empty())
@@ -113,6 +130,37 @@ impl Changes {
     /// Adds a changed device.
     pub(crate) fn put_device(&mut self, id: String, device: Device) {
         self.devices.insert(id, device);
+    }
+
+    /// Adds what was seen of a host to what is known of it.
+    pub(crate) fn add_host(&mut self, observations: &Observations, address: IpAddr, seen: Host) {
+        let stored = || {
+            observations
+                .hosts
+                .get(&address)
+                .cloned()
+                .unwrap_or_default()
+        };
+        self.hosts.entry(address).or_insert_with(stored).merge(seen);
+    }
+
+    /// Removes the hosts that were reported longest ago, if there would be too many.
+    pub(crate) fn limit_hosts(&mut self, observations: &Observations) {
+        if observations.hosts.len() + self.hosts.len() <= HOSTS_MAX {
+            return;
+        }
+        let unchanged = observations
+            .hosts
+            .iter()
+            .filter(|it| !self.hosts.contains_key(it.0));
+        let all = unchanged
+            .chain(&self.hosts)
+            .map(|(address, host)| (host.stored_ms, *address));
+        let mut all: Vec<_> = all.collect();
+        all.sort_unstable();
+        all.truncate(all.len().saturating_sub(HOSTS_MAX));
+        self.removed_hosts
+            .extend(all.into_iter().map(|(_, address)| address));
     }
 
     /// Adds an event, and returns it with its id.

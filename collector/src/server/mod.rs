@@ -8,6 +8,8 @@ mod services;
 
 use std::sync::Arc;
 
+use collector_api::limits::MESSAGE_BYTES_MAX;
+use collector_api::v1::discovery_service_server::DiscoveryServiceServer;
 use collector_api::v1::query_service_server::QueryServiceServer;
 use collector_api::v1::report_service_server::ReportServiceServer;
 use common::error::Error;
@@ -45,6 +47,9 @@ pub(crate) async fn serve(
         .add_service(
             ReportServiceServer::new(api.clone())
                 .max_decoding_message_size(REPORT_REQUEST_BYTES_MAX),
+        )
+        .add_service(
+            DiscoveryServiceServer::new(api.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX),
         )
         .add_service(QueryServiceServer::new(api).max_decoding_message_size(QUERY_BYTES_MAX))
         .serve_with_incoming_shutdown(incoming, stop);

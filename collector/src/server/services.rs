@@ -1,7 +1,8 @@
-//! The handlers of ReportService and QueryService. The guard has permitted each request.
+//! The handlers of all services. The guard has permitted each request.
 
 use std::sync::Arc;
 
+use collector_api::v1::discovery_service_server::DiscoveryService;
 use collector_api::v1::query_service_server::QueryService;
 use collector_api::v1::report_service_server::ReportService;
 use collector_api::{to_status, v1};
@@ -10,6 +11,7 @@ use common::reason::Reason;
 use tonic::{Request, Response, Status};
 
 use super::connection::Peer;
+use crate::discovery;
 use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
 use crate::state::Collector;
 use crate::summary::Summaries;
@@ -90,6 +92,27 @@ impl QueryService for Api {
         _: Request<v1::GetCollectorStatusRequest>,
     ) -> Answer<v1::GetCollectorStatusResponse> {
         self.answer(|collector| Ok(collector.status())).await
+    }
+}
+
+#[tonic::async_trait]
+impl DiscoveryService for Api {
+    async fn import_sightings(
+        &self,
+        request: Request<v1::ImportSightingsRequest>,
+    ) -> Answer<v1::ImportSightingsResponse> {
+        let request = request.into_inner();
+        self.answer(move |collector| collector.import(&request))
+            .await
+    }
+
+    async fn list_hosts(&self, _: Request<v1::ListHostsRequest>) -> Answer<v1::ListHostsResponse> {
+        self.answer(|collector| {
+            let view = collector.directory.view().unwrap_or_default();
+            let hosts = discovery::list::list(&collector.observations(), &view, &collector.vendors);
+            Ok(v1::ListHostsResponse { hosts })
+        })
+        .await
     }
 }
 

@@ -10,7 +10,9 @@ use tokio::time::sleep;
 
 use super::Collector;
 use crate::cluster::view::Absences;
-use crate::limits::{ABSENCES_TTL, CHECK_INTERVAL, EXPIRY_INTERVAL, FLUSH_INTERVAL, RETENTION_MS};
+use crate::limits::{
+    ABSENCES_TTL, CHECK_INTERVAL, EXPIRY_INTERVAL, FLUSH_INTERVAL, HOST_RETENTION_MS, RETENTION_MS,
+};
 use crate::model::{Changes, Observations};
 use crate::silent::{AbsencesNeeded, Check};
 
@@ -62,7 +64,13 @@ impl Collector {
         // Counted from the last report: a clock that jumps ahead must not delete the history.
         let reports = observations.reporters.values().map(|it| it.last_report_ms);
         let now_ms = sys::clock::wall_ms().min(reports.max().unwrap_or(0));
-        let changes = expired_devices(&observations, now_ms.saturating_sub(RETENTION_MS));
+        let mut changes = expired_devices(&observations, now_ms.saturating_sub(RETENTION_MS));
+        let before_ms = now_ms.saturating_sub(HOST_RETENTION_MS);
+        let expired = observations
+            .hosts
+            .iter()
+            .filter(|(_, host)| host.stored_ms < before_ms);
+        changes.removed_hosts = expired.map(|(address, _)| *address).collect();
         drop(observations);
         writer.store.expire(now_ms)?;
         if changes.needs_commit() {

@@ -1,5 +1,6 @@
 //! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
 
+mod imports;
 mod maintenance;
 mod reports;
 mod status;

@@ -55,9 +55,10 @@ impl Collector {
     pub(super) fn commit(
         &self,
         writer: &mut Writer,
-        changes: Changes,
+        mut changes: Changes,
         now_ms: u64,
     ) -> Result<(), Error> {
+        changes.limit_hosts(&self.observations());
         let mut deleted = None;
         let mut result = writer.store.commit(&changes, now_ms);
         if result

@@ -107,6 +107,7 @@ fn add_conversation(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> 
         plaintext_fallback: row.get(12)?,
         message_kinds: from_json(row, 13)?,
         server_facts: from_json(row, 14)?,
+        listen: row.get(15)?,
         recent: Vec::new(),
     });
     Ok(())
@@ -117,7 +118,8 @@ fn save_conversation(
     device_id: &str,
     conversation: &Conversation,
 ) -> rusqlite::Result<()> {
-    let replace = "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    let replace =
+        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     transaction.prepare_cached(replace)?.execute(params![
         device_id,
         int(conversation.number),
@@ -134,6 +136,7 @@ fn save_conversation(
         conversation.plaintext_fallback,
         json(&conversation.message_kinds)?,
         json(&conversation.server_facts)?,
+        conversation.listen,
     ])?;
     Ok(())
 }

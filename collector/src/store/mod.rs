@@ -7,6 +7,7 @@ mod backup;
 mod counters;
 mod devices;
 mod events;
+mod hosts;
 mod reporters;
 mod retention;
 mod schema;
@@ -90,6 +91,7 @@ impl Store {
             counters::load_recent(transaction, &mut devices, now_ms)?;
             Ok(Observations {
                 devices,
+                hosts: hosts::load(transaction)?,
                 reporters: reporters::load(transaction)?,
                 assignments: reporters::load_assignments(transaction)?,
                 meta: load_meta(transaction, now_ms)?,
@@ -107,6 +109,7 @@ impl Store {
             for event in &changes.events {
                 events::insert(transaction, event)?;
             }
+            hosts::save(transaction, changes)?;
             reporters::save(transaction, changes)?;
             save_meta(transaction, &changes.meta)
         })

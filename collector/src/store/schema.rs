@@ -62,6 +62,7 @@ CREATE TABLE conversations (
     plaintext_fallback INTEGER NOT NULL,
     message_kinds TEXT NOT NULL, -- JSON
     server_facts TEXT NOT NULL, -- JSON
+    listen TEXT NOT NULL,
     PRIMARY KEY (device_id, number)
 ) WITHOUT ROWID;
 CREATE TABLE facts (
@@ -85,6 +86,10 @@ CREATE TABLE certificates (
     last_seen_ms INTEGER NOT NULL,
     PRIMARY KEY (device_id, position)
 ) WITHOUT ROWID;
+CREATE TABLE hosts (
+    address TEXT PRIMARY KEY,
+    host TEXT NOT NULL -- JSON
+);
 CREATE TABLE hours (
     hour INTEGER NOT NULL,
     conversation INTEGER NOT NULL, -- conversations.number

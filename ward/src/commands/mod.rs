@@ -12,6 +12,7 @@ mod collector;
 mod confirm;
 mod crypto;
 mod devices;
+mod discovery;
 mod endpoints;
 pub(crate) mod gateway_socket;
 mod gateways;
@@ -67,6 +68,7 @@ pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, S
 use self::backups::BackupVerb;
 use self::classes::ClassVerb;
 use self::collector::CollectorVerb;
+use self::discovery::DiscoveryVerb;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
@@ -109,6 +111,9 @@ pub(crate) enum Verb {
     Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
     /// Run the collector, which stores what gateways observe; or show its status and events.
     Collector(ServeOrManage<CollectorVerb>),
+    /// Find hosts whose traffic does not pass Ward.
+    #[command(subcommand)]
+    Discovery(DiscoveryVerb),
     /// Check that this host can run Ward; exits with 1 when a check fails.
     Doctor(DoctorArguments),
     /// Create a new cluster and its first node on this host, or restore one from a backup.
@@ -242,6 +247,7 @@ impl Cli {
             Verb::Node(_)
             | Verb::Gateway(_)
             | Verb::Collector(_)
+            | Verb::Discovery(_)
             | Verb::Doctor(_)
             | Verb::Init(_)
             | Verb::Token(_)
@@ -306,6 +312,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             gateways::serve::run(&arguments, warnings)
         }
         Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Discovery(verb) => discovery::run(&global, verb),
         Verb::Collector(command) => collector::run(&global, command, warnings),
         Verb::Doctor(arguments) => {
             checks::doctor::report(&arguments, warnings).finish(global.format())

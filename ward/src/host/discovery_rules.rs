@@ -14,7 +14,11 @@ pub(crate) fn script(networks: &[IpNet], mirrors: &[String]) -> String {
     }
     let mut interfaces = String::new();
     for (at, mirror) in mirrors.iter().enumerate() {
-        table += &hook(&format!("mirror_{at}"), "mirror", &format!("ingress device \"{mirror}\""));
+        table += &hook(
+            &format!("mirror_{at}"),
+            "mirror",
+            &format!("ingress device \"{mirror}\""),
+        );
         interfaces += &format!("ip link set dev {mirror} up promisc on\n");
     }
     format!(
@@ -41,7 +45,9 @@ END
 fn sets(source: &str, networks: &[IpNet]) -> String {
     let (mut sets, mut select, mut note) = (String::new(), String::new(), String::new());
     for (version, ip) in [(4, "ip"), (6, "ip6")] {
-        let own = networks.iter().filter(|it| it.addr().is_ipv4() == (version == 4));
+        let own = networks
+            .iter()
+            .filter(|it| it.addr().is_ipv4() == (version == 4));
         let own: Vec<_> = own.map(ToString::to_string).collect();
         if own.is_empty() {
             continue;
@@ -59,7 +65,8 @@ fn sets(source: &str, networks: &[IpNet]) -> String {
 "
         );
         let own = own.join(", ");
-        select += &format!("        meta protocol {ip} {ip} saddr {{ {own} }} goto {name}_select\n");
+        select +=
+            &format!("        meta protocol {ip} {ip} saddr {{ {own} }} goto {name}_select\n");
         note += &format!(
             "    chain {name}_select {{
         tcp flags & (syn | ack) == syn goto {name}_note

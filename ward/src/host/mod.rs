@@ -8,6 +8,7 @@
 //! ```
 
 pub(crate) mod checks;
+pub(crate) mod discovery_rules;
 pub(crate) mod firewall;
 pub(crate) mod gateway_file;
 mod home;

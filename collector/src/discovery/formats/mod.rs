@@ -4,12 +4,14 @@ mod nftables;
 mod nmap;
 #[cfg(test)]
 mod tests;
+mod values;
 mod zeek;
 
 use common::error::Error;
 use common::reason::Reason;
 
-use super::sighting::{Problems, Sighting};
+use self::values::Problems;
+use crate::model::Sighting;
 
 /// Passes each sighting of a file to `found`; returns the format's name and what was unreadable.
 ///
@@ -22,9 +24,14 @@ pub(crate) fn read(
 ) -> Result<(&'static str, Problems), Error> {
     let invalid = |message: &str| Error::new(Reason::InvalidArgument, message);
     if content.starts_with(GZIP) {
-        return Err(invalid("the file is compressed: zcat FILE | ward discovery import -"));
+        return Err(invalid(
+            "the file is compressed: zcat FILE | ward discovery import -",
+        ));
     }
-    let content = content.strip_prefix(BOM).unwrap_or(content).trim_ascii_start();
+    let content = content
+        .strip_prefix(BOM)
+        .unwrap_or(content)
+        .trim_ascii_start();
     let head = String::from_utf8_lossy(&content[..content.len().min(HEAD_BYTES)]);
     let mut problems = Problems::default();
     let format = if head.starts_with('{') && head.contains("\"nftables\"") {

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::discovery::sighting::{Problems, Sighting, Source, Transport, normal_mac};
+use super::values::{Problems, normal_mac};
+use crate::model::{Sighting, Source, Transport};
 
 #[derive(Deserialize)]
 struct Listing {
@@ -37,7 +38,9 @@ pub(super) fn read(
     let listing: Listing = serde_json::from_slice(content)
         .map_err(|_| "the output of nft is incomplete or no JSON: list the table again with -j")?;
     let sets = listing.nftables.into_iter().filter_map(|object| object.set);
-    let sets: Vec<_> = sets.filter_map(|set| Some((source(&set.name)?, set))).collect();
+    let sets: Vec<_> = sets
+        .filter_map(|set| Some((source(&set.name)?, set)))
+        .collect();
     if sets.is_empty() {
         return Err("no set of Ward is listed: run the script of `ward discovery rules` first");
     }
@@ -74,7 +77,9 @@ fn sighting(source: Source, element: &Value, timeout_s: u64, now_ms: u64) -> Opt
     };
     let age_s = timeout_s.saturating_sub(element["expires"].as_u64().unwrap_or(0));
     let time_ms = now_ms.saturating_sub(age_s.saturating_mul(1000));
-    let transport = transport.as_str().map_or_else(|| transport.to_string(), str::to_owned);
+    let transport = transport
+        .as_str()
+        .map_or_else(|| transport.to_string(), str::to_owned);
     let peer = SocketAddr::new(to.as_str()?.parse().ok()?, port.as_u64()?.try_into().ok()?);
     Some(Sighting {
         mac: normal_mac(mac.as_str()?),

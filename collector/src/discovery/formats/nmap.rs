@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
-use crate::discovery::sighting::{Problems, Sighting, Source, Transport, normal_mac};
+use super::values::{Problems, normal_mac};
 use crate::limits::HOST_PORTS_MAX;
+use crate::model::{Sighting, Source, Transport};
 
 /// The `<host>` that is being read.
 #[derive(Default)]
@@ -45,7 +46,11 @@ pub(super) fn read(
             },
             Ok(Event::End(tag)) if tag.name().as_ref() == b"nmaprun" => return,
             Ok(Event::End(tag)) if tag.name().as_ref() == b"host" => {
-                match host.take().filter(|host| host.has_answered).map(Host::into_sighting) {
+                match host
+                    .take()
+                    .filter(|host| host.has_answered)
+                    .map(Host::into_sighting)
+                {
                     Some(Some(sighting)) => found(sighting),
                     Some(None) => problems.unreadable(format!("host {hosts} has no IP address")),
                     None => {}
@@ -98,7 +103,11 @@ fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
 }
 
 fn time_ms(tag: &BytesStart<'_>, name: &str) -> Option<u64> {
-    attribute(tag, name)?.parse::<u64>().ok()?.checked_mul(1000).filter(|ms| *ms > 0)
+    attribute(tag, name)?
+        .parse::<u64>()
+        .ok()?
+        .checked_mul(1000)
+        .filter(|ms| *ms > 0)
 }
 
 fn is_hostname(name: &str) -> bool {

@@ -8,10 +8,17 @@ const NOW_MS: u64 = 2_000_000_000_000;
 fn lines(content: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let (_, problems) = read(content.as_bytes(), NOW_MS, &mut |it| {
-        let mut words = vec![it.address.to_string(), ((NOW_MS - it.time_ms) / 1000).to_string()];
+        let mut words = vec![
+            it.address.to_string(),
+            ((NOW_MS - it.time_ms) / 1000).to_string(),
+        ];
         words.extend(it.mac.into_iter().chain(it.hostname));
         words.extend(it.peer.map(|(by, peer)| format!("{}>{peer}", by.as_str())));
-        words.extend(it.open_ports.iter().map(|(by, port)| format!("{}/{port}", by.as_str())));
+        words.extend(
+            it.open_ports
+                .iter()
+                .map(|(by, port)| format!("{}/{port}", by.as_str())),
+        );
         lines.push(words.join(" "));
     })
     .unwrap();
@@ -45,7 +52,10 @@ fn an_interrupted_scan_gives_the_hosts_that_answered() {
         <host><status state="up"/><address addr="10.7.0.10" addr"#;
     let lines = lines(scan);
     assert_eq!(lines[0], "10.7.0.9 5 00:a0:37:00:00:09 tcp/104");
-    assert!(lines[1].starts_with("the file ends or is damaged"), "{lines:?}");
+    assert!(
+        lines[1].starts_with("the file ends or is damaged"),
+        "{lines:?}"
+    );
     assert_eq!(lines.len(), 2);
 }
 

@@ -4,7 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde_json::{Map, Value};
 
-use crate::discovery::sighting::{Problems, Sighting, Source, Transport, normal_mac};
+use super::values::{Problems, normal_mac};
+use crate::model::{Sighting, Source, Transport};
 
 pub(super) fn read(content: &[u8], found: &mut dyn FnMut(Sighting), problems: &mut Problems) {
     let mut columns: Vec<String> = Vec::new();
@@ -17,9 +18,11 @@ pub(super) fn read(content: &[u8], found: &mut dyn FnMut(Sighting), problems: &m
             continue;
         }
         let read = match line.starts_with('{') {
-            true => serde_json::from_str(&line).ok().and_then(|object: Map<_, _>| {
-                read_connection(&|name| object.get(name).map(text), found)
-            }),
+            true => serde_json::from_str(&line)
+                .ok()
+                .and_then(|object: Map<_, _>| {
+                    read_connection(&|name| object.get(name).map(text), found)
+                }),
             false => {
                 let cells: Vec<_> = line.split('\t').collect();
                 let cell = |name: &str| cells.get(columns.iter().position(|it| it == name)?);
@@ -60,12 +63,20 @@ fn read_connection(
 }
 
 fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Zeek writes seconds since 1970, or ISO 8601 if it is set to.
 fn time_ms(text: &str) -> Option<u64> {
-    let iso = || text.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok();
+    let iso = || {
+        text.parse::<jiff::Timestamp>()
+            .ok()?
+            .as_millisecond()
+            .try_into()
+            .ok()
+    };
     seconds_to_ms(text).or_else(iso)
 }
 

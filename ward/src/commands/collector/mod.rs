@@ -114,7 +114,7 @@ impl Output for Registration {
 }
 
 /// A client of the registered collector.
-async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
+pub(super) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
     let client = client(global)?;
     let Some(CollectorEndpoint { id, address }) = client.collector_endpoint().await? else {
         let sentence = "no collector is registered: start one, and run `ward collector register`";

@@ -66,7 +66,10 @@ impl Host {
         self.last_seen_ms = self.last_seen_ms.max(other.last_seen_ms);
         self.stored_ms = self.stored_ms.max(other.stored_ms);
         self.sources.extend(other.sources);
-        for (known, seen) in [(&mut self.mac, other.mac), (&mut self.hostname, other.hostname)] {
+        for (known, seen) in [
+            (&mut self.mac, other.mac),
+            (&mut self.hostname, other.hostname),
+        ] {
             if seen.is_some() && (is_latest || known.is_none()) {
                 *known = seen;
             }

@@ -4,8 +4,6 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use crate::limits::IMPORT_WARNINGS_MAX;
-
 /// Who saw a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -64,7 +62,7 @@ pub(crate) struct Sighting {
     pub(crate) source: Source,
     pub(crate) address: IpAddr,
     pub(crate) time_ms: u64,
-    /// As [`normal_mac`] returns it.
+    /// In lower case, with colons.
     pub(crate) mac: Option<String>,
     pub(crate) hostname: Option<String>,
     /// Where it connected to.
@@ -84,32 +82,4 @@ impl Sighting {
             open_ports: Vec::new(),
         }
     }
-}
-
-/// What could not be read of a file. The warnings never repeat its content.
-#[derive(Debug, Default)]
-pub(crate) struct Problems {
-    pub(crate) unreadable: u64,
-    pub(crate) warnings: Vec<String>,
-}
-
-impl Problems {
-    pub(crate) fn unreadable(&mut self, warning: String) {
-        self.unreadable += 1;
-        self.warn(warning);
-    }
-
-    pub(crate) fn warn(&mut self, warning: String) {
-        if self.warnings.len() < IMPORT_WARNINGS_MAX {
-            self.warnings.push(warning);
-        }
-    }
-}
-
-/// A unicast MAC address in lower case with colons, from any common notation.
-pub(crate) fn normal_mac(text: &str) -> Option<String> {
-    let digits = text.trim().replace([':', '-', '.'], "");
-    let bytes = <[u8; 6]>::try_from(hex::decode(digits).ok()?).ok()?;
-    let is_unicast = bytes[0] & 1 == 0 && bytes != [0; 6];
-    is_unicast.then(|| bytes.map(|byte| format!("{byte:02x}")).join(":"))
 }

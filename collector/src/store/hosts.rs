@@ -1,0 +1,33 @@
+//! The rows of hosts that do not pass Ward.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use rusqlite::types::Type;
+use rusqlite::{Error, Transaction, params};
+
+use super::sql::{from_json, json};
+use crate::model::{Changes, Host};
+
+pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<IpAddr, Host>> {
+    let mut select = transaction.prepare("SELECT address, host FROM hosts")?;
+    let rows = select.query_map([], |row| {
+        let address = row.get::<_, String>(0)?.parse::<IpAddr>();
+        let address =
+            address.map_err(|it| Error::FromSqlConversionFailure(0, Type::Text, it.into()));
+        Ok((address?, from_json(row, 1)?))
+    })?;
+    rows.collect()
+}
+
+pub(super) fn save(transaction: &Transaction<'_>, changes: &Changes) -> rusqlite::Result<()> {
+    for (address, host) in &changes.hosts {
+        let mut replace = transaction.prepare_cached("REPLACE INTO hosts VALUES (?, ?)")?;
+        replace.execute(params![address.to_string(), json(host)?])?;
+    }
+    for address in &changes.removed_hosts {
+        let mut delete = transaction.prepare_cached("DELETE FROM hosts WHERE address = ?")?;
+        delete.execute([address.to_string()])?;
+    }
+    Ok(())
+}

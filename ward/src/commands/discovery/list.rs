@@ -1,0 +1,77 @@
+//! `ward discovery list`.
+
+use clap::Args;
+use collector_api::v1::{Host, ListHostsRequest};
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::commands::collector::connect;
+use crate::error::Failure;
+use crate::listing::count_line;
+use crate::output::{Output, print};
+use crate::text::Table;
+use crate::time;
+
+/// Which hosts.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    /// Only those that are not certainly an enrolled device.
+    #[arg(long)]
+    unknown: bool,
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct HostList {
+    hosts: Vec<Host>,
+    #[serde(skip)]
+    all: usize,
+}
+
+pub(super) async fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
+    let collector = connect(global).await?;
+    let mut hosts = collector.list_hosts(ListHostsRequest {}).await?.hosts;
+    let devices = crate::client::client(global)?.list_devices().await?;
+    inventory::match_declared_macs(&mut hosts, &devices);
+    let all = hosts.len();
+    hosts.retain(|host| !arguments.unknown || host.confidence != "certain");
+    print(global.format(), &HostList { hosts, all })
+}
+
+impl Output for HostList {
+    fn text(&self) -> String {
+        let heading = [
+            "ADDRESS", "MAC", "MAKER", "SEEN BY", "LAST", "TALKS TO", "OPEN", "DEVICE",
+        ];
+        let mut table = Table::new(&heading);
+        for host in &self.hosts {
+            let peers = host.peers.iter().map(|peer| match peer.refused {
+                true => format!("{} (refused)", peer.address),
+                false => peer.address.clone(),
+            });
+            table.row([
+                host.address.clone(),
+                host.mac.clone(),
+                host.hardware_vendor.clone(),
+                host.sources.join(","),
+                time::local(host.last_seen_ms),
+                first_few(peers.collect()),
+                first_few(host.open_ports.clone()),
+                match host.device_id.is_empty() {
+                    true => "unknown".to_owned(),
+                    false => host.evidence.trim_start_matches("this ").to_owned(),
+                },
+            ]);
+        }
+        table.text() + &count_line(self.hosts.len(), self.all, "host")
+    }
+}
+
+fn first_few(mut items: Vec<String>) -> String {
+    const SHOWN: usize = 2;
+    if items.len() > SHOWN {
+        let more = items.drain(SHOWN..).count();
+        items.push(format!("{more} more"));
+    }
+    items.join(", ")
+}

@@ -1,0 +1,57 @@
+//! `ward discovery …`: hosts whose traffic does not pass Ward.
+
+mod import;
+mod list;
+
+use clap::{Args, Subcommand};
+use common::networks::parse_network;
+use ipnet::IpNet;
+
+use self::import::ImportArguments;
+use self::list::ListArguments;
+use crate::arguments::GlobalOptions;
+use crate::client::call_kms;
+use crate::error::Failure;
+use crate::host::discovery_rules;
+use crate::output;
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DiscoveryVerb {
+    /// List the hosts that were seen, with the devices that they are or may be.
+    List(ListArguments),
+    /// Send the collector a file: the sets of nftables, nmap's XML, or Zeek's conn.log.
+    Import(ImportArguments),
+    /// Print the commands that make a host's kernel note connections. Changes nothing.
+    Rules(RulesArguments),
+}
+
+/// Which connections.
+#[derive(Args, Debug)]
+pub(crate) struct RulesArguments {
+    /// A network of devices, such as 10.7.0.0/16; may be repeated.
+    #[arg(long, value_name = "NETWORK", required = true, value_parser = parse_network)]
+    network: Vec<IpNet>,
+    /// An interface at a mirror port; may be repeated. What the host routes is always noted.
+    #[arg(long, value_name = "INTERFACE", value_parser = interface)]
+    mirror: Vec<String>,
+}
+
+/// Runs a verb.
+pub(crate) fn run(global: &GlobalOptions, verb: DiscoveryVerb) -> Result<(), Failure> {
+    match verb {
+        DiscoveryVerb::List(arguments) => call_kms(global, list::run(global, &arguments)),
+        DiscoveryVerb::Import(arguments) => import::run(global, &arguments),
+        DiscoveryVerb::Rules(RulesArguments { network, mirror }) => {
+            output::line(discovery_rules::script(&network, &mirror).trim_end())
+        }
+    }
+}
+
+/// The name is written into a shell script.
+fn interface(name: &str) -> Result<String, &'static str> {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    let is_name = (1..=15).contains(&name.len()) && name.bytes().all(is_allowed);
+    let advice = "write the name of an interface, such as eth2";
+    is_name.then(|| name.to_owned()).ok_or(advice)
+}
