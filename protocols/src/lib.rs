@@ -1,5 +1,6 @@
-//! HL7, DICOM, MQTT, ASTM and HTTP, as devices use them: where messages end, and whether a route's
-//! rules allow them. No I/O, no clock: the archive and the gateway feed bytes.
+//! HL7, DICOM, MQTT, ASTM and HTTP, as devices use them: where messages end, whether a route's
+//! rules allow them, and which names peers give themselves. No I/O, no clock: the archive and the
+//! gateway feed bytes.
 
 pub mod astm;
 pub mod dicom;
@@ -11,6 +12,7 @@ pub mod http;
 pub mod labels;
 pub mod message_framer;
 pub mod mqtt;
+pub mod names;
 pub mod path;
 pub mod protocol;
 pub mod responses;

@@ -129,7 +129,7 @@ impl CommandInfo {
 }
 
 /// A UID without its padding, when it is one.
-pub(super) fn uid(bytes: &[u8]) -> Option<&str> {
+pub(crate) fn uid(bytes: &[u8]) -> Option<&str> {
     let text = std::str::from_utf8(bytes)
         .ok()?
         .trim_end_matches(['\0', ' ']);

@@ -23,7 +23,7 @@ mod command;
 pub mod data_set;
 pub mod dimse;
 pub(crate) mod filter;
-mod headers;
+pub(crate) mod headers;
 mod messages;
 pub(crate) mod sop_classes;
 
@@ -31,7 +31,7 @@ use std::time::Duration;
 
 pub(crate) use associate::Associate;
 pub use association_request::{AssociationRequest, TransientRejection, reject_for_now};
-pub(crate) use command::Command;
+pub(crate) use command::{Command, uid};
 use envelope::context::reserved;
 use headers::{
     A_ASSOCIATE_AC, A_ASSOCIATE_RQ, FragmentHeader, HEADER_BYTES, P_DATA, PduHeader, name_of,

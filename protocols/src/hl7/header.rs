@@ -208,7 +208,11 @@ impl Fields<'_> {
 }
 
 /// The fields of a segment, whose name gets the index `first`.
-fn split<const N: usize>(segment: &[u8], separator: Option<u8>, first: usize) -> [&[u8]; N] {
+pub(crate) fn split<const N: usize>(
+    segment: &[u8],
+    separator: Option<u8>,
+    first: usize,
+) -> [&[u8]; N] {
     let mut fields = [&b""[..]; N];
     let found = segment.split(|byte| Some(*byte) == separator);
     for (field, found) in fields[first..].iter_mut().zip(found) {
@@ -228,7 +232,7 @@ fn commit_block(text: &[u8]) -> Option<&'static str> {
 
 /// Three capital letters or digits, as all codes and events have (tables 0076 and 0003): longer
 /// text could be anything.
-fn short(text: &[u8]) -> Option<&str> {
+pub(crate) fn short(text: &[u8]) -> Option<&str> {
     let fits = text.len() == 3
         && text
             .iter()
@@ -237,7 +241,7 @@ fn short(text: &[u8]) -> Option<&str> {
 }
 
 /// A trigger event; all but a few have a digit, and names have none.
-fn event(text: &[u8]) -> Option<&str> {
+pub(crate) fn event(text: &[u8]) -> Option<&str> {
     short(text).filter(|event| event.bytes().any(|byte| byte.is_ascii_digit()))
 }
 

@@ -18,7 +18,7 @@
 //! directions share which messages are pending (`pending`).
 
 pub(crate) mod filter;
-mod header;
+pub(crate) mod header;
 pub mod message;
 mod pending;
 

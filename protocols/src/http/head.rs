@@ -9,7 +9,7 @@ use crate::path::Method;
 pub(crate) const FIELDS_MAX: usize = 128;
 
 /// The content of a head.
-pub(super) enum Head {
+pub(crate) enum Head {
     /// From a client.
     Request { method: Method, body: Option<Body> },
     /// From a server; its request can exclude a body.
@@ -29,7 +29,7 @@ pub(crate) enum Body {
 
 impl Head {
     /// Reads a whole head; `None` when it is none.
-    pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let mut fields = [EMPTY_HEADER; FIELDS_MAX];
         if bytes.starts_with(b"HTTP/") {
             let mut response = Response::new(&mut fields);

@@ -31,7 +31,7 @@ use crate::framer::{Completeness, Framer, FramerState, FramerStep, IDLE_TIMEOUT}
 use crate::path::Method;
 
 /// Longest head that is read; few servers take more.
-pub(super) const HEAD_BYTES_MAX: usize = 32 * 1024;
+pub(crate) const HEAD_BYTES_MAX: usize = 32 * 1024;
 
 /// So many requests may wait for their responses. Clients that send the next one before the
 /// response of the last are rare.

@@ -1,0 +1,29 @@
+//! Names are bounded text, and found alike in whatever pieces a stream arrives.
+#![no_main]
+
+use protocols::names::{Finding, NAME_BYTES_MAX, NameReader};
+use protocols::protocol::Protocol;
+
+fn read(protocol: Protocol, stream: &[u8], piece_bytes: usize) -> Vec<String> {
+    let (mut reader, mut all) = (NameReader::new(protocol), Vec::new());
+    for piece in stream.chunks(piece_bytes) {
+        reader.read(piece, &mut |finding| {
+            if let Finding::Names(names) = finding {
+                for (_, name) in names {
+                    assert!(name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control));
+                }
+            }
+            all.push(format!("{finding:?}"));
+        });
+    }
+    all
+}
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+    let [protocol, piece_bytes, stream @ ..] = bytes else {
+        return;
+    };
+    let protocol = Protocol::ALL[usize::from(*protocol) % Protocol::ALL.len()];
+    let in_pieces = read(protocol, stream, usize::from(*piece_bytes) + 1);
+    assert_eq!(in_pieces, read(protocol, stream, usize::MAX));
+});

@@ -1,0 +1,111 @@
+//! What can be found, and what the grammar of each protocol implements.
+
+use std::borrow::Cow;
+
+use crate::text::readable;
+
+/// Something that a peer has sent about itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Finding<'a> {
+    /// The names in one header; at least one.
+    Names(&'a [Name<'a>]),
+    /// A kind of message that is no acknowledgement, such as `ORU^R01`, `C-STORE` or `POST`.
+    MessageKind(&'a str),
+    /// What a server of TLS has chosen, such as `TLS 1.2`; `none` if it speaks something else.
+    TlsVersion(&'static str),
+}
+
+/// A name: at most [`NAME_BYTES_MAX`] bytes, not empty, without control characters.
+pub type Name<'a> = (NameKind, Cow<'a, str>);
+
+/// Where a name was found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum NameKind {
+    /// The first component of MSH-3.
+    Hl7Application,
+    /// The second component of MSH-3, if the third is `EUI-64`.
+    Hl7Eui64,
+    /// The first component of MSH-4.
+    Hl7Facility,
+    /// The first component of MSH-12.
+    Hl7Version,
+    /// The first component of SFT-1.
+    Hl7SoftwareVendor,
+    /// SFT-2.
+    Hl7SoftwareVersion,
+    /// SFT-3.
+    Hl7SoftwareProduct,
+    /// The calling title of a request, or the called one of an acceptance.
+    DicomAeTitle,
+    /// The called title of a request.
+    DicomCalledAeTitle,
+    /// The implementation class UID.
+    DicomImplementationUid,
+    /// The implementation version name.
+    DicomImplementationVersion,
+    /// The first component of the sender in a header record.
+    AstmSender,
+    /// The other components of that field.
+    AstmSenderDetail,
+    /// The version in CONNECT.
+    MqttVersion,
+}
+
+/// Longer text is no name, and could be anything: it is left out, not shortened.
+pub const NAME_BYTES_MAX: usize = 128;
+
+/// The headers of one protocol.
+pub(super) trait Grammar {
+    /// Reads the next bytes, at least one; they begin where the last step ended. A step that passes
+    /// no byte changes the grammar's state.
+    fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step;
+}
+
+/// What a grammar makes of the next bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// More have to come.
+    Short,
+    /// The next step begins so many bytes further, whether all of them have come or not.
+    Pass(u64),
+    /// Nothing more can be found.
+    End,
+}
+
+impl Step {
+    pub(super) fn pass(count: usize) -> Self {
+        Self::Pass(count as u64)
+    }
+}
+
+/// The text of a name, if it is one. What is not printable ASCII is written as [`readable`] does.
+pub(super) fn text(bytes: &[u8]) -> Option<Cow<'_, str>> {
+    let bytes = bytes.trim_ascii();
+    if bytes.is_empty() || bytes.len() > NAME_BYTES_MAX {
+        return None;
+    }
+    match bytes.iter().all(|byte| (b' '..=b'~').contains(byte)) {
+        true => std::str::from_utf8(bytes).ok().map(Cow::Borrowed),
+        false => readable(bytes)
+            .filter(|name| name.len() <= NAME_BYTES_MAX)
+            .map(Cow::Owned),
+    }
+}
+
+/// Passes on those of the names that are there.
+pub(super) fn report<const N: usize>(
+    names: [(NameKind, Option<Cow<'_, str>>); N],
+    found: &mut dyn FnMut(Finding<'_>),
+) {
+    let mut present = [const { (NameKind::MqttVersion, Cow::Borrowed("")) }; N];
+    let mut count = 0;
+    for (kind, name) in names {
+        if let Some(name) = name {
+            present[count] = (kind, name);
+            count += 1;
+        }
+    }
+    if count > 0 {
+        found(Finding::Names(&present[..count]));
+    }
+}

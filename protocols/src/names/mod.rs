@@ -1,0 +1,116 @@
+//! Finds the names that a peer gives itself, and the kinds of its messages, in the first bytes of
+//! one direction of a flow. Called by a gateway's observer, after the bytes were forwarded.
+//!
+//! | Protocol | What is read | What is skipped |
+//! |---|---|---|
+//! | HL7 | MSH, and an SFT right behind it | everything up to the end of the frame |
+//! | DICOM | titles and implementation of an association; command fields | data sets, passwords |
+//! | ASTM | the sender in the header record of a session | everything up to the next session |
+//! | MQTT | the version in CONNECT; packet types | topics, client ids, payloads |
+//! | HTTP | methods | paths, fields, bodies |
+//! | TLS | the version in the server's hello | everything else |
+
+mod astm;
+mod dicom;
+mod finding;
+mod hl7;
+mod http;
+mod mqtt;
+mod tls;
+
+pub use finding::{Finding, NAME_BYTES_MAX, Name, NameKind};
+use finding::{Grammar, Step};
+
+use crate::protocol::Protocol;
+
+/// So much of each direction is read at most.
+pub const SAMPLE_BYTES_MAX: usize = 64 * 1024;
+
+/// Reads one direction of a flow. No `Debug`: it may hold bytes of messages.
+pub struct NameReader {
+    /// Absent once nothing more can be found.
+    grammar: Option<Box<dyn Grammar>>,
+    /// The beginning of what the grammar reads next.
+    held: Vec<u8>,
+    /// So many of the next bytes are not read.
+    skip: u64,
+    /// Of [`SAMPLE_BYTES_MAX`].
+    left: usize,
+}
+
+impl NameReader {
+    /// Whether anything can be found in the bytes of the peer that has connected (`is_client`), or
+    /// of the other one.
+    #[must_use]
+    pub fn reads(protocol: Protocol, is_client: bool) -> bool {
+        match protocol {
+            Protocol::Hl7 | Protocol::Dicom | Protocol::Astm | Protocol::Mqtt => true,
+            Protocol::Http => is_client,
+            Protocol::Tls => !is_client,
+            Protocol::Tcp => false,
+        }
+    }
+
+    /// Starts before the first byte.
+    #[must_use]
+    pub fn new(protocol: Protocol) -> Self {
+        let grammar: Option<Box<dyn Grammar>> = match protocol {
+            Protocol::Hl7 => Some(Box::<hl7::Hl7>::default()),
+            Protocol::Dicom => Some(Box::<dicom::Dicom>::default()),
+            Protocol::Astm => Some(Box::<astm::Astm>::default()),
+            Protocol::Mqtt => Some(Box::<mqtt::Mqtt>::default()),
+            Protocol::Http => Some(Box::<http::Http>::default()),
+            Protocol::Tls => Some(Box::new(tls::Tls)),
+            Protocol::Tcp => None,
+        };
+        Self {
+            grammar,
+            held: Vec::new(),
+            skip: 0,
+            left: SAMPLE_BYTES_MAX,
+        }
+    }
+
+    /// Takes the next bytes. What is found depends on the stream alone, not on its pieces.
+    pub fn read(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) {
+        let bytes = &bytes[..bytes.len().min(self.left)];
+        self.left -= bytes.len();
+        let mut held = std::mem::take(&mut self.held);
+        if held.is_empty() {
+            let used = self.parse(bytes, found);
+            held = bytes[used..].to_vec();
+        } else {
+            held.extend_from_slice(bytes);
+            let used = self.parse(&held, found);
+            if used > 0 {
+                held = held[used..].to_vec();
+            }
+        }
+        if self.left > 0 {
+            self.held = held;
+        }
+    }
+
+    /// How many bytes wait for the rest of a header.
+    #[must_use]
+    pub fn held_bytes(&self) -> usize {
+        self.held.len()
+    }
+
+    /// Returns how many of the bytes are not needed any more.
+    fn parse(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> usize {
+        let mut used = 0;
+        loop {
+            let skipped = self.skip.min((bytes.len() - used) as u64);
+            (used, self.skip) = (used + skipped as usize, self.skip - skipped);
+            let Some(grammar) = self.grammar.as_mut().filter(|_| used < bytes.len()) else {
+                return bytes.len();
+            };
+            match grammar.step(&bytes[used..], found) {
+                Step::Short => return used,
+                Step::Pass(count) => self.skip = count,
+                Step::End => self.grammar = None,
+            }
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! What is found in the first bytes of a flow, and what never is.
+
+use proptest::prelude::*;
+use protocols::names::{Finding, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
+use protocols::protocol::Protocol;
+
+/// Each name, kind and version as a line.
+fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> Vec<String> {
+    let (mut reader, mut lines) = (NameReader::new(protocol), Vec::new());
+    for piece in pieces {
+        reader.read(piece, &mut |finding| match finding {
+            Finding::Names(names) => {
+                for (kind, name) in names {
+                    assert!((1..=NAME_BYTES_MAX).contains(&name.len()), "{name}");
+                    assert!(!name.contains(char::is_control), "{name:?}");
+                    lines.push(format!("{kind:?}={name}"));
+                }
+            }
+            Finding::MessageKind(text) | Finding::TlsVersion(text) => lines.push(text.to_owned()),
+        });
+    }
+    lines
+}
+
+#[track_caller]
+fn check(protocol: Protocol, stream: impl AsRef<[u8]>, expected: &[&str]) {
+    let stream = stream.as_ref();
+    assert_eq!(read(protocol, [stream]), expected);
+    assert_eq!(read(protocol, stream.chunks(1)), expected, "byte by byte");
+}
+
+fn hl7(application: &str, rest: &str) -> String {
+    format!("\x0bMSH|^~\\&|{application}||LAB||20260101||ORU^R01^ORU_R01|1|P|2.6\r{rest}\x1c\r")
+}
+
+const MONITOR: [&str; 3] = ["Hl7Application=MON", "Hl7Version=2.6", "ORU^R01"];
+
+#[test]
+fn hl7_has_its_names_in_msh_and_sft() {
+    let application = "MINDRAY_N_SERIES^00a037009B077696^EUI-64";
+    let message = hl7(application, "SFT|Mindray^L|1.2|N22|77\rSFT|Other|9|X\r");
+    let expected = [
+        "Hl7Application=MINDRAY_N_SERIES",
+        "Hl7Eui64=00A037009B077696",
+        "Hl7Version=2.6",
+        "Hl7SoftwareVendor=Mindray",
+        "Hl7SoftwareVersion=1.2",
+        "Hl7SoftwareProduct=N22",
+        "ORU^R01",
+    ];
+    check(Protocol::Hl7, message, &expected);
+    check(Protocol::Hl7, hl7("MON^1.2.3^ISO", ""), &MONITOR);
+    check(Protocol::Hl7, hl7("MON^DOE^EUI-64", ""), &MONITOR);
+    let batch = hl7("MON", "").replace("MSH", "FHS|^~\\&|F\r\nBHS|^~\\&|B\r\nMSH");
+    check(Protocol::Hl7, batch, &MONITOR);
+    let other_separators = "\x0bMSH#$~\\&#MON$X#ICU#####ACK$R01#1#P#2.3\x1c\r";
+    let expected = ["Hl7Application=MON", "Hl7Facility=ICU", "Hl7Version=2.3"];
+    check(Protocol::Hl7, other_separators, &expected);
+}
+
+/// Mutations: an SB begins a message anywhere; an SFT counts anywhere.
+#[test]
+fn hl7_text_that_poses_as_a_header_is_not_read() {
+    let header = "MSH|^~\\&|DOE|JOHN|||||ADT^A01|1|P|2.5\rSFT|DOE|1|JOHN";
+    for before in ["", "\r", "\n", "\x0b", "\r\x0b", "\x1c", "\x1c\x0b"] {
+        let message = hl7("MON", &format!("PID|1\rOBX|1|TX|||{before}{header}\r"));
+        check(Protocol::Hl7, message.repeat(2), &MONITOR.repeat(2));
+    }
+    check(Protocol::Hl7, hl7("MON", "PID|1\rSFT|DOE|1\r"), &MONITOR);
+    check(Protocol::Hl7, hl7("MON", "SFT DOE|JOHN|1\r"), &MONITOR);
+    check(Protocol::Hl7, format!("PID|1\r\x0b{header}\x1c\r"), &[]);
+    // Its line end was lost, so that a later segment has moved into its fields.
+    let joined = "\x0bMSH|^~\\&|PID|DOE||1||DOE^JOHN||19700101|M\r\x1c\r";
+    check(Protocol::Hl7, joined, &[]);
+}
+
+#[test]
+fn hl7_names_are_bounded_and_have_no_control_characters() {
+    check(Protocol::Hl7, hl7(&"A".repeat(4096), ""), &MONITOR[1..]);
+    let endless = hl7(&"A".repeat(20_000), "") + &hl7("MON", "");
+    check(Protocol::Hl7, endless, &MONITOR);
+    for (sent, found) in [
+        ("<script>x</script>", "<script>x</script>"),
+        ("A\x1b[2J\0B", r"A\x1B[2J\x00B"),
+        ("Dräger\u{202e}", r"Dräger\xE2\x80\xAE"),
+    ] {
+        let expected = [&format!("Hl7Application={found}"), MONITOR[1], MONITOR[2]];
+        check(Protocol::Hl7, hl7(sent, ""), &expected);
+    }
+}
+
+#[test]
+fn nothing_is_read_behind_the_sample() {
+    let long = hl7("MON", &"x".repeat(SAMPLE_BYTES_MAX));
+    check(Protocol::Hl7, long + &hl7("LATE", ""), &MONITOR);
+}
+
+fn item(kind: u8, value: &[u8]) -> Vec<u8> {
+    [&[kind, 0], &(value.len() as u16).to_be_bytes()[..], value].concat()
+}
+
+fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {
+    [&[kind, 0], &(body.len() as u32).to_be_bytes()[..], body].concat()
+}
+
+fn association(kind: u8) -> Vec<u8> {
+    let user = [
+        item(0x58, b"\x02\0\0\x05smith\0\x06secret"),
+        item(0x52, b"1.2.276.0.7\0"),
+        item(0x55, b"OFFIS_DCMTK_367 "),
+    ];
+    let body = [
+        &b"\0\x01\0\0PACS            CT 1\0\0\0\0\0\0\0\0\0\0\0\0"[..],
+        &[0; 32],
+        &item(0x10, b"1.2.840.10008.3.1.1.1"),
+        &item(0x50, &user.concat()),
+    ];
+    pdu(kind, &body.concat())
+}
+
+/// A command set in two fragments, and a data set that contains an association.
+fn dimse(field: u16) -> Vec<u8> {
+    let fragment = |flags: u8, bytes: &[u8]| {
+        let length = (bytes.len() as u32 + 2).to_be_bytes();
+        [&length[..], &[1, flags], bytes].concat()
+    };
+    let first = [&b"\0\0\0\x01\x02\0\0\0"[..], &field.to_le_bytes()].concat();
+    let rest = [
+        fragment(3, b"\0\0\0\x08\x02\0\0\0\x01\0"),
+        fragment(2, &association(1)),
+    ];
+    [pdu(4, &fragment(1, &first)), pdu(4, &rest.concat())].concat()
+}
+
+#[test]
+fn dicom_has_its_names_in_the_association() {
+    let [class, version] = [
+        "DicomImplementationUid=1.2.276.0.7",
+        "DicomImplementationVersion=OFFIS_DCMTK_367",
+    ];
+    let request = [association(1), dimse(0x0001), dimse(0x0020)].concat();
+    let titles = ["DicomAeTitle=CT 1", "DicomCalledAeTitle=PACS"];
+    let expected = [titles, [class, version], ["C-STORE", "C-FIND"]].concat();
+    check(Protocol::Dicom, request, &expected);
+    let acceptance = [association(2), dimse(0x8001)].concat();
+    let expected = ["DicomAeTitle=PACS", class, version];
+    check(Protocol::Dicom, acceptance, &expected);
+    check(Protocol::Dicom, pdu(1, &b"DOE^JOHN".repeat(20)), &[]);
+    check(Protocol::Dicom, dimse(0x0001), &[]);
+}
+
+const ASTM: &str = "\x05\x021H|\\^&||secret|cobas^2.1^4711^^|||||||P|1\r\x0300\r\n\
+    \x022P|1||||\x1700\r\n\x021H|\\^&|||DOE^JOHN|\r\x0300\r\n\x04";
+
+#[test]
+fn astm_has_its_sender_in_the_first_frame_of_a_session() {
+    let expected = ["AstmSender=cobas", "AstmSenderDetail=2.1^4711"];
+    check(Protocol::Astm, ASTM.repeat(2), &expected.repeat(2));
+    let unframed = "H|\\^&|||XN\rP|1\rH|\\^&|||DOE\r";
+    check(Protocol::Astm, unframed, &["AstmSender=XN"]);
+    check(Protocol::Astm, "\x05\x021H|\\^&|||cob\x1700\r\n", &[]);
+    check(Protocol::Astm, "\x05\x021HOUSE|a|b|c|DOE|\r", &[]);
+}
+
+const MQTT: &[u8] = b"\x10\x0f\0\x04MQTT\x04\x02\0\x3c\0\x03DOE\xc0\0\x30\x06\0\x03DOE!";
+
+#[test]
+fn mqtt_has_a_version_and_packet_types() {
+    check(Protocol::Mqtt, MQTT, &["MqttVersion=3.1.1", "PUBLISH"]);
+    let old = b"\x10\x0e\0\x06MQIsdp\x03\x02\0\x3c\0\0\x82\0";
+    check(Protocol::Mqtt, old, &["MqttVersion=3.1", "SUBSCRIBE"]);
+    check(Protocol::Mqtt, b"0123456789", &[]);
+}
+
+const HTTP: &str = "POST /Patient/DOE HTTP/1.1\r\nContent-Length: 18\r\n\r\nPUT / HTTP/1.1\r\n\r\n\
+    PATCH / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nDOE\r\n0\r\n\r\n\
+    DOE / HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n";
+
+#[test]
+fn http_has_known_methods() {
+    check(Protocol::Http, HTTP, &["POST", "PATCH", "GET"]);
+}
+
+fn server_hello(minor: u8, extensions: &[u8]) -> Vec<u8> {
+    let hello = [&[3, minor][..], &[7; 32], &[1, 9, 0, 1, 0], extensions].concat();
+    let record = item(2, &hello);
+    [&[22, 3, minor, 0, record.len() as u8][..], &record].concat()
+}
+
+#[test]
+fn tls_has_the_version_that_its_server_chose() {
+    check(Protocol::Tls, server_hello(1, &[]), &["TLS 1.0"]);
+    let renegotiation = [0, 5, 255, 1, 0, 1, 0];
+    check(Protocol::Tls, server_hello(3, &renegotiation), &["TLS 1.2"]);
+    let selected = [0, 6, 0, 43, 0, 2, 3, 4];
+    check(Protocol::Tls, server_hello(3, &selected), &["TLS 1.3"]);
+    check(Protocol::Tls, "HTTP/1.1 400", &["none"]);
+}
+
+fn streams() -> Vec<(Protocol, Vec<u8>)> {
+    vec![
+        (Protocol::Hl7, hl7("MON", "SFT|A|1|B\rPID|1\r").into()),
+        (Protocol::Dicom, [association(1), dimse(1)].concat()),
+        (Protocol::Astm, ASTM.into()),
+        (Protocol::Mqtt, MQTT.into()),
+        (Protocol::Http, HTTP.into()),
+        (Protocol::Tls, server_hello(3, &[0, 6, 0, 43, 0, 2, 3, 4])),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn damaged_streams_are_read_alike_in_any_pieces(
+        (protocol, stream) in prop::sample::select(streams()),
+        damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..8),
+        piece_bytes in 1_usize..40,
+    ) {
+        let mut stream = stream.repeat(2);
+        for (at, byte) in damage {
+            *at.get_mut(&mut stream) = byte;
+        }
+        let whole = read(protocol, [&stream[..]]);
+        prop_assert_eq!(read(protocol, stream.chunks(piece_bytes)), whole);
+    }
+
+    /// Only the end of a frame, which every receiver takes for one, lets a header follow.
+    #[test]
+    fn no_content_of_an_hl7_message_adds_a_name(
+        parts in prop::collection::vec(prop::sample::select(vec![
+            "\r", "\n", "\x0b", "|", "SFT|DOE|1|X", "MSH|^~\\&|DOE||||||ADT^A01|1|P|2.5", "BHS|",
+        ]), 0..12),
+    ) {
+        let message = hl7("MON", &format!("OBX|{}", parts.concat()));
+        prop_assert_eq!(read(Protocol::Hl7, [message.as_bytes()]), MONITOR);
+    }
+}
