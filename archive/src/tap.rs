@@ -84,6 +84,9 @@ pub trait Tap: Send {
     /// gap.
     fn record(&mut self, bytes: &[u8]);
 
+    /// The other gateway has accepted the flow. Only the tap towards the service is informed.
+    fn accepted(&mut self) {}
+
     /// So many bytes were taken from the sender and will never be forwarded: a gap.
     fn missed(&mut self, _bytes: u64) {}
 

@@ -13,8 +13,13 @@ use crate::tap::{Direction, FlowInfo};
 const LINES_MAX: u32 = 20;
 const MINUTE: Duration = Duration::from_secs(60);
 
+/// Informed of gaps, on the archive's thread: the device, or an empty text if that is unknown; the
+/// cause; the bytes, or 0 if they are unknown. It must not block.
+pub type GapListener = fn(&str, GapCause, u64);
+
 /// Owned by the archive's thread.
 pub(super) struct GapLog {
+    listener: GapListener,
     /// When the minute began whose lines are counted.
     since: Instant,
     lines: u32,
@@ -23,8 +28,9 @@ pub(super) struct GapLog {
 }
 
 impl GapLog {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(listener: GapListener) -> Self {
         Self {
+            listener,
             since: sys::clock::monotonic(),
             lines: 0,
             unlogged: 0,
@@ -39,6 +45,7 @@ impl GapLog {
         bytes: u64,
         cause: GapCause,
     ) {
+        (self.listener)(flow.device.as_str(), cause, bytes);
         if self.may_log(sys::clock::monotonic()) {
             tracing::warn!(
                 flow = %flow.flow, device = %flow.device, direction = name_of(direction), bytes,
@@ -50,6 +57,7 @@ impl GapLog {
 
     /// Whole flows of a device are not in the archive.
     pub(super) fn flows(&mut self, device: &str, flows: u32, cause: GapCause) {
+        (self.listener)(device, cause, 0);
         if self.may_log(sys::clock::monotonic()) {
             tracing::warn!(
                 device,
@@ -93,7 +101,7 @@ mod tests {
     // Mutation: the lines of a minute are never counted again from zero.
     #[test]
     fn the_number_of_lines_is_limited_for_each_minute() {
-        let mut log = GapLog::new();
+        let mut log = GapLog::new(|_, _, _| {});
         let begun = log.since;
         for minute in 0..3 {
             let now = begun + minute * MINUTE;

@@ -46,6 +46,7 @@ pub use backpressure::{Backpressure, ExhaustedCapacity, Lack};
 use common::ids::DeviceId;
 pub use data_keys::{DataKeyProvider, Lease, ObjectKey};
 pub use device_names::ExpectedNames;
+pub use gap_log::GapListener;
 use queue::{QueueReceiver, QueueSender, queue};
 pub use retention::{FailMode, RetentionRule, RetentionRules};
 use segments::FirstOpenSegment;
@@ -137,6 +138,19 @@ impl ArchiveWriter {
         settings: WriterConfig,
         keys: Arc<dyn DataKeyProvider>,
     ) -> Result<Self, StartError> {
+        Self::start_with(settings, keys, |_, _, _| {})
+    }
+
+    /// As [`start`](Self::start), with a listener for gaps.
+    ///
+    /// # Errors
+    ///
+    /// As [`start`](Self::start).
+    pub fn start_with(
+        settings: WriterConfig,
+        keys: Arc<dyn DataKeyProvider>,
+        on_gap: GapListener,
+    ) -> Result<Self, StartError> {
         let lock = acquire(&settings)?;
         let (queue, receiver) = queue(settings.queue_bytes);
         let queue = Arc::new(queue);
@@ -156,6 +170,7 @@ impl ArchiveWriter {
         let resources = WorkerResources {
             keys: keys.clone(),
             backpressure,
+            on_gap,
         };
         let body = move || {
             let _guard = AbortOnPanic;
@@ -275,6 +290,7 @@ fn run(
     let mut writer = SegmentWriter::new(dir, recovered.next_sequence, *segment_bytes, *segment_age);
     writer.publish_open_from(open_from);
     recovered.write(&mut writer, sys::clock::wall_ms());
+    recovered.announce_gaps(resources.on_gap);
     if Worker::new(receiver, writer, resources).run(*stop_timeout)
         && let Err(error) = unclean_stop::clear(dir)
     {

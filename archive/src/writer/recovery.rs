@@ -16,6 +16,7 @@ use envelope::segment::{
     segment_name, sequence_of,
 };
 
+use super::gap_log::GapListener;
 use super::object::name_of;
 use super::segment::SegmentWriter;
 use super::stream::index;
@@ -133,6 +134,15 @@ impl Recovered {
                 flows = self.lost.len(),
                 "the last stop was not clean: gaps recorded"
             );
+        }
+    }
+
+    /// Informs a listener of the gaps that [`write`](Self::write) appends.
+    pub(super) fn announce_gaps(&self, listener: GapListener) {
+        let unknown = self.unclean_since_ms.map(|_| "");
+        let devices = self.lost.values().map(|lost| lost.device.as_str());
+        for device in unknown.into_iter().chain(devices) {
+            listener(device, GapCause::UncleanStop, 0);
         }
     }
 

@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::flow::ArchivedFlow;
-use super::gap_log::GapLog;
+use super::gap_log::{GapListener, GapLog};
 use super::limits::{RETRY, TICK_BUSY, TICK_QUIET};
 use super::metrics;
 use super::queue::{Event, QueueReceiver};
@@ -52,6 +52,7 @@ pub(super) struct Worker {
 pub(super) struct WorkerResources {
     pub(super) keys: Arc<dyn DataKeyProvider>,
     pub(super) backpressure: Arc<Backpressure>,
+    pub(super) on_gap: GapListener,
 }
 
 impl Worker {
@@ -60,11 +61,15 @@ impl Worker {
         writer: SegmentWriter,
         resources: WorkerResources,
     ) -> Self {
-        let WorkerResources { keys, backpressure } = resources;
+        let WorkerResources {
+            keys,
+            backpressure,
+            on_gap,
+        } = resources;
         Self {
             receiver,
             writer,
-            gap_log: GapLog::new(),
+            gap_log: GapLog::new(on_gap),
             keys,
             backpressure,
             flows: HashMap::new(),
