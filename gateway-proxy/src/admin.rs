@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::edge::core_health::CoreState;
+pub use crate::reporting::ReportingStatus;
 
 /// The socket's name, in the `state_dir` of the gateway.
 pub const SOCKET: &str = "admin.sock";
@@ -124,6 +125,9 @@ pub struct Status {
     /// What it has of the cluster's routes and services.
     #[serde(default)]
     pub cluster_routes: RoutesState,
+    /// Its reports, if its settings name a collector.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reporting: Option<ReportingStatus>,
 }
 
 /// The cluster's routes and services at a gateway.

@@ -12,6 +12,7 @@ pub mod flow;
 pub mod limits;
 pub mod memory;
 mod process;
+mod reporting;
 pub mod socket;
 mod telemetry;
 pub mod tunnel;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use collector_api::refusal;
 use metrics::counter;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
@@ -103,6 +104,34 @@ impl RejectReason {
             Self::FlowUnknown => "FLOW_UNKNOWN",
             Self::DeviceTls => "DEVICE_TLS",
             Self::UpstreamTls => "UPSTREAM_TLS",
+        }
+    }
+
+    /// The reason as a collector gets it, of a flow from a device whose route is known.
+    pub(crate) fn reported(self) -> &'static str {
+        match self {
+            Self::DeviceContained => refusal::DEVICE_CONTAINED,
+            Self::NoLease => refusal::NO_LEASE,
+            Self::CertificateExpired => refusal::CERTIFICATE_EXPIRED,
+            Self::ServiceUnknown => refusal::SERVICE_UNKNOWN,
+            Self::Denied | Self::FlowUnknown => refusal::DENIED,
+            Self::Overloaded => refusal::OVERLOADED,
+            Self::UpstreamRefused => refusal::UPSTREAM_REFUSED,
+            Self::UpstreamUnreachable => refusal::UPSTREAM_UNREACHABLE,
+            Self::CoreUnreachable => refusal::CORE_UNREACHABLE,
+            Self::EdgeUnreachable => refusal::EDGE_UNREACHABLE,
+            Self::SourceDenied => refusal::SERVICE_SOURCE_NOT_PERMITTED,
+            Self::NoProxyHeader => refusal::NO_PROXY_HEADER,
+            Self::DeviceTls => refusal::DEVICE_TLS,
+            Self::UpstreamTls => refusal::UPSTREAM_TLS,
+        }
+    }
+
+    /// The same of a flow from a server: what it connects to is the device.
+    pub(crate) fn reported_in_reverse(self) -> &'static str {
+        match self == Self::UpstreamRefused || self == Self::UpstreamUnreachable {
+            true => refusal::DEVICE_UNREACHABLE,
+            false => self.reported(),
         }
     }
 

@@ -2,6 +2,7 @@
 //! `run` calls [`serve`] on each data thread.
 
 mod hold;
+mod report;
 mod resume_registry;
 mod reverse;
 mod reverse_tunnels;

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::reverse_tunnels::{OfferError, ServerFlow, TunnelOffer};
-use super::{CoreContext, device_of};
+use super::{CoreContext, device_of, report};
 use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
 use crate::config::ReverseListener;
 use crate::drain::Drain;
@@ -25,6 +25,7 @@ use crate::flow::reject::FirstBytes;
 use crate::flow::serve::{ConnectError, Recording, forward, not_opened};
 use crate::flow::{FlowEnd, FlowParts, LocalSide};
 use crate::limits::{OFFER_ANSWER_TIMEOUT, OFFER_IDLE_TIMEOUT, OFFER_TIMEOUT};
+use crate::reporting::LocalPeer;
 use crate::socket::listener::{self, IncomingConnection, Listener};
 use crate::socket::{LocalConnection, LocalOptions};
 use crate::tunnel::frame::{ControlFrame, FlowNumber, Open, ResumeKey};
@@ -44,6 +45,7 @@ pub async fn listen(
             () = drain.started() => break,
         };
         if !reverse.from.contains(accepted.source.ip()) {
+            report::server_not_permitted(&reverse, &accepted);
             listener::reset_denied(accepted, Some((&reverse.device, &reverse.service)));
             continue;
         }
@@ -304,12 +306,14 @@ async fn run(
     } = *request;
     let mut tunnel = tunnel;
     let mut resumable = shared.resumable.register(&info.device, &open);
-    let record = FlowRecord::new(&info, &open, local.tls_version());
+    let peer = LocalPeer::ConnectingServer(open.source.map(|source| source.ip()));
+    let record = FlowRecord::new(&info, &open, peer.clone(), local.tls_version());
     let recording = Recording {
         info,
         taps: &*shared.taps,
         core: None,
         side: LocalSide::Upstream,
+        peer,
     };
     let parts = FlowParts {
         local: &mut local,
@@ -374,6 +378,7 @@ fn reject(
     reason: RejectReason,
 ) {
     flow_refused(reason);
+    report::server_refused(&info.device, open, reason);
     if let Some(Line { left_out }) = refusal_line(info.device.as_str(), reason) {
         let source = open.source.map(tracing::field::display);
         tracing::info!(flow = %open.flow, device = %info.device, service = %info.service, source,

@@ -49,6 +49,11 @@ impl Services {
         self.0.store(Arc::new(next));
     }
 
+    /// The service of this name.
+    pub(super) fn get(&self, name: &ServiceName) -> Option<Arc<Service>> {
+        Some(Arc::clone(&self.0.load().get(name)?.service))
+    }
+
     /// The service that a device may reach with this flow.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 //! [`super::serve`].
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use archive::tap::FlowInfo;
 use common::address::network_prefix;
@@ -14,7 +15,7 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use super::hold::Held;
 use super::resume_registry::{ArrivedTunnel, ResumeCommand, ResumeRequest};
 use super::services::ResolvedService;
-use super::{CoreContext, device_of, reverse};
+use super::{CoreContext, device_of, report, reverse};
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
@@ -24,6 +25,7 @@ use crate::flow::serve::{
     serve_opened,
 };
 use crate::limits::{HANDSHAKE_TIMEOUT, REFUSAL_LINES_MAX};
+use crate::reporting::LocalPeer;
 use crate::socket::LocalConnection;
 use crate::socket::listener::IncomingConnection;
 use crate::telemetry;
@@ -45,6 +47,7 @@ pub(super) async fn serve(
         Ok(established) => established,
         Err(error) => {
             telemetry::tunnel_refused("HANDSHAKE");
+            report::tunnel_refused(source, &error);
             // The peer's identity is not known before the handshake is complete.
             if let Some(Line { left_out }) = REFUSED.next(source.ip()) {
                 let error = common::error::with_causes(&error);
@@ -140,6 +143,9 @@ async fn serve_flow(
     let (device, admitted, service) = match admit(shared, certificate, &mut opened) {
         Ok(admitted) => admitted,
         Err(reason) => {
+            if let Some(device) = device_of(certificate) {
+                report::not_admitted(&shared.services, &device, &opened.open, reason);
+            }
             let connection = opened;
             return Err(RejectedFlow { reason, connection });
         }
@@ -157,6 +163,7 @@ async fn serve_flow(
         taps: &*shared.taps,
         core: None,
         side: LocalSide::Upstream,
+        peer: LocalPeer::Server(Arc::clone(&service.service)),
     };
     serve_opened(admitted, opened, connected, recording, &mut resumable).await
 }
@@ -191,7 +198,8 @@ async fn connect(
 ) -> Result<LocalConnection, ConnectError> {
     let OpenedFlow { tunnel, open, .. } = opened;
     let target = || service.target(open);
-    let mut connected = connect_for_peer(target(), tunnel, guard).await;
+    let failed = |failure| report::not_connected(&info.device, open, failure);
+    let mut connected = connect_for_peer(target(), tunnel, guard, failed).await;
     if let Err(ConnectError::Rejected(reason)) = connected
         && may_hold(reason, open.protocol)
     {
@@ -205,7 +213,8 @@ async fn connect(
         connected = Box::pin(held.connect(target, tunnel, guard, reason)).await;
         opened.is_answered = connected.is_ok();
     }
-    if connected.is_ok() {
+    if let Ok(server) = &connected {
+        report::connected(info, server);
         service.reached.notify_waiters();
     }
     connected

@@ -26,6 +26,7 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::Semaphore;
 
 use super::credentials::Credentials;
+use super::report;
 use crate::admission::DeviceTable;
 use crate::limits::{
     CERTIFICATE_CHECK_INTERVAL, CERTIFICATE_RETRY_MAX, ENROLMENTS_MAX, KMS_RETRY_INTERVAL,
@@ -171,6 +172,15 @@ impl DeviceCertificates {
     pub(crate) fn is_accepted(&self, device: &DeviceId) -> bool {
         let found = self.0.binary_search_by(|store| store.device.cmp(device));
         found.is_ok_and(|at| self.0[at].is_valid() && !self.0[at].is_refused())
+    }
+
+    /// Reports the certificates in use, to a reporter that is newer than they are.
+    pub(crate) fn report_all(&self) {
+        for store in self.0.iter() {
+            if let Some(identity) = store.identity() {
+                report::tunnel_certificate(&store.device, identity.certificate());
+            }
+        }
     }
 
     /// Devices without a certificate that is still valid.
@@ -391,6 +401,7 @@ impl DeviceCertificate {
         for (credentials, tls) in configs {
             credentials.replace(Arc::new(tls));
         }
+        report::tunnel_certificate(&self.device, identity.certificate());
         let in_use = self.identity.lock();
         *in_use.unwrap_or_else(PoisonError::into_inner) = Some(identity.clone());
     }

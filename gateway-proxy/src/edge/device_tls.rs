@@ -7,9 +7,10 @@ use std::sync::Arc;
 use common::ids::DeviceId;
 use protocols::protocol::Protocol;
 
-use super::DeviceConnection;
+use super::{DeviceConnection, report};
 use crate::admission::FlowGuard;
 use crate::admission::refusal::RejectReason;
+use crate::config::Route;
 use crate::flow::reject::FirstBytes;
 use crate::socket::tls::device::{DetectedTls, DeviceTlsAcceptor, detect};
 use crate::telemetry;
@@ -18,11 +19,11 @@ use crate::telemetry;
 /// understood, so that TLS which is too old is refused.
 pub(super) async fn secure(
     connection: &mut DeviceConnection,
-    device: &DeviceId,
+    route: &Route,
     guard: &FlowGuard,
     acceptor: &Arc<DeviceTlsAcceptor>,
-    has_rules: bool,
 ) -> Result<(), RejectReason> {
+    let (device, has_rules) = (&route.device, route.rules.is_some());
     let received = tokio::select! {
         biased;
         denied = guard.stopped() => return Err(denied.into()),
@@ -33,10 +34,14 @@ pub(super) async fn secure(
             let tls = offer.as_str();
             tracing::info!(%device, tls, "TLS of the device too old for the rules of its route: \
                 its content cannot be checked");
+            let detail =
+                format!("it offers no newer TLS than {tls}, in which `allow` sees nothing");
+            connection.detail = Some(detail.into());
             return Err(RejectReason::DeviceTls);
         }
         Ok(DetectedTls::Tls(tls)) => {
             telemetry::device_tls(tls.version(), "terminated");
+            report::certificates(route, &tls);
             connection.local.secure(tls);
         }
         // Counted where it passes.
@@ -53,6 +58,7 @@ pub(super) async fn secure(
         Err(error) => {
             let error = common::error::with_causes(&error);
             tracing::info!(%device, error, "TLS of the device not usable");
+            connection.detail = Some(error.into());
             return Err(RejectReason::DeviceTls);
         }
     }

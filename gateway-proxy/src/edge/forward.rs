@@ -14,7 +14,7 @@ use super::dial::DialError;
 use super::hold::Hold;
 use super::pool::{PooledTunnel, TunnelPool};
 use super::resume::ResumeClient;
-use super::{DeviceConnection, EdgeContext, plaintext};
+use super::{DeviceConnection, EdgeContext, plaintext, report};
 use crate::admission::refusal::{RejectReason, RejectedFlow, flow_refused, refusal_line};
 use crate::admission::{Admission, AdmittedFlow, FlowGuard};
 use crate::config::Route;
@@ -23,6 +23,7 @@ use crate::flow::reject::{FirstBytes, Rejecter};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse};
 use crate::limits::REFUSAL_LINES_MAX;
 use crate::memory::MemoryReservation;
+use crate::reporting::LocalPeer;
 use crate::socket::filter::FilteredReader;
 use crate::socket::listener::IncomingConnection;
 use crate::socket::tls::device::DeviceTlsAcceptor;
@@ -79,6 +80,7 @@ impl ForwardToCore {
             local: LocalConnection::accepted(accepted.tcp).with(options),
             protocol: route.protocol,
             first_bytes: FirstBytes::new(route.protocol, &route.device),
+            detail: None,
         };
         let secured = match &admitted {
             Ok((admitted, ())) => self.secure(&mut connection, &admitted.guard).await,
@@ -86,7 +88,10 @@ impl ForwardToCore {
         };
         let rejected = match (admitted, secured) {
             (Ok((admitted, ())), Ok(())) => Box::pin(self.forward(admitted, connection)).await,
-            (Err(reason), _) | (Ok(_), Err(reason)) => Err(RejectedFlow { reason, connection }),
+            (Err(reason), _) | (Ok(_), Err(reason)) => {
+                report::refused(route, &mut connection, reason);
+                Err(RejectedFlow { reason, connection })
+            }
         };
         let Err(RejectedFlow { reason, connection }) = rejected else {
             return;
@@ -111,11 +116,9 @@ impl ForwardToCore {
         let Some(acceptor) = &self.acceptor else {
             return Ok(());
         };
-        let has_rules = self.route.rules.is_some();
         // Boxed: the flow's task would otherwise reserve the memory of a handshake for as long as
         // it lasts.
-        let device = &self.route.device;
-        Box::pin(secure(connection, device, guard, acceptor, has_rules)).await
+        Box::pin(secure(connection, &self.route, guard, acceptor)).await
     }
 
     async fn forward(
@@ -147,11 +150,13 @@ impl ForwardToCore {
                 Some(filter) => connection.local.filter_with(filter),
                 None => {
                     let reason = RejectReason::Denied;
+                    report::refused(&self.route, &mut connection, reason);
                     return Err(RejectedFlow { reason, connection });
                 }
             }
         }
-        let record = FlowRecord::new(&info, &open, connection.local.tls_version());
+        let (peer, tls) = (connection.source.ip(), connection.local.tls_version());
+        let record = FlowRecord::new(&info, &open, LocalPeer::Device(peer), tls);
         let ended = self.offer(&mut connection, &record, &mut open, guard).await;
         let ended = match ended {
             Ok(ended) => ended,
@@ -195,6 +200,9 @@ impl ForwardToCore {
         loop {
             let opened = self.open(connection, record, open, guard).await;
             let ended = self.or_plaintext(opened, connection, record, guard).await;
+            if !hold.has_begun() {
+                report::offered(&self.route, connection, &ended);
+            }
             // Boxed: every flow's task has room for this call, and few wait in it.
             if !hold.concerns(&ended)
                 || !Box::pin(hold.again(&ended, &mut connection.local, &self.cores)).await
@@ -254,13 +262,16 @@ impl ForwardToCore {
         };
         let taps = connection.first_bytes.taps();
         // Boxed: every flow's task would reserve memory for this call, and hardly any makes it.
-        Box::pin(plaintext::run(
+        let ended = Box::pin(plaintext::run(
             &mut connection.local,
             server,
             (record, taps),
             &guard,
-        ))
-        .await
+        ));
+        ended.await.map_err(|failure| {
+            connection.detail = Some(failure.detail.into());
+            failure.reason
+        })
     }
 
     /// Offers the flow to one core, and forwards it to its end if that accepts it.
@@ -291,6 +302,9 @@ impl ForwardToCore {
                     if let Some(Line { left_out }) = NO_TUNNEL.next((device.clone(), id.clone())) {
                         tracing::warn!(%device, core = %id, error = why, left_out, "no tunnel");
                     }
+                    connection
+                        .detail
+                        .get_or_insert(format!("{id}: {why}").into());
                     // No request was sent to the core, and it is not known to be unreachable.
                     let is_crowd = matches!(error, DialError::Congested);
                     return match is_crowd && core.pool.connector().rank() < HealthRank::Away {
@@ -375,6 +389,7 @@ impl ForwardToCore {
             pool.connector().health().suspect(opened);
         }
         update_health(pool, &report, reused);
+        connection.detail = report::core_answer(&pool.core().id, &report);
         let again = RetryDecision::after(&report, reused);
         (report, again)
     }

@@ -38,6 +38,11 @@ impl<'a> Hold<'a> {
         }
     }
 
+    /// Whether the flow is held already.
+    pub(super) fn has_begun(&self) -> bool {
+        self.left.is_some()
+    }
+
     /// Whether the flow was refused for now, by the time that its device may have left.
     pub(super) fn concerns(&self, opened: &Result<FlowResult, RejectReason>) -> bool {
         !self.info.protocol.awaits_answer()

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::EdgeContext;
 use super::core_selector::CoreSelector;
 use super::forward::ForwardToCore;
+use super::{EdgeContext, report};
 use crate::config::Route;
 use crate::drain::Drain;
 use crate::socket::listener::{self, IncomingConnection, Listener};
@@ -62,6 +62,7 @@ fn dispatcher(
         // Routes that share a listener have no address in common.
         let source = accepted.source.ip();
         let Some(forward) = routes.iter().find(|it| it.route().from.contains(source)) else {
+            report::source_not_permitted(routes.iter().map(|it| it.route()), &accepted);
             let only = match &routes[..] {
                 [only] => Some((&only.route().device, &only.route().service)),
                 _ => None,

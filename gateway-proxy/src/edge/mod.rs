@@ -15,6 +15,7 @@ mod offer_slots;
 mod plaintext;
 mod pool;
 mod proxy_header;
+mod report;
 mod resume;
 mod reverse;
 mod reverse_status;
@@ -72,6 +73,8 @@ pub(crate) struct DeviceConnection {
     /// What is forwarded: what the route says, or TLS that is left as it is.
     protocol: Protocol,
     first_bytes: FirstBytes,
+    /// What has failed last, for the report of a refusal.
+    detail: Option<Box<str>>,
 }
 
 impl EdgeContext {

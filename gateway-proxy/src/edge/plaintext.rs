@@ -19,7 +19,7 @@ use crate::admission::refusal::RejectReason;
 use crate::admission::{DenyReason, FlowGuard};
 use crate::flow::access_log::PlaintextGauge;
 use crate::flow::registry::FlowRecord;
-use crate::flow::serve::{ConnectTarget, connect};
+use crate::flow::serve::{ConnectFailure, ConnectTarget, connect};
 use crate::flow::{FlowEnd, FlowResult};
 use crate::limits::{LOCAL_USER_TIMEOUT, POLL_STEPS_MAX, UPSTREAM_CONNECT_TIMEOUT};
 use crate::memory::MemoryReservation;
@@ -94,7 +94,7 @@ pub(super) async fn run(
     server: &HostPort,
     (record, taps): (&FlowRecord, FlowTaps),
     guard: &FlowGuard,
-) -> Result<FlowResult, RejectReason> {
+) -> Result<FlowResult, ConnectFailure> {
     let options = LocalOptions::new(record.info().protocol, LOCAL_USER_TIMEOUT);
     let target = ConnectTarget::to(server, options, UPSTREAM_CONNECT_TIMEOUT);
     let connected = tokio::select! {

@@ -7,6 +7,7 @@ use sys::log::Line;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
+use super::report;
 use crate::admission::refusal::{RejectReason, refusal_line};
 use crate::limits::{PROXY_CHECK_TIMEOUT, PROXY_HEADERS_MAX};
 use crate::socket::listener::IncomingConnection;
@@ -30,6 +31,7 @@ impl HeaderReader {
         let Ok(_permit) = self.0.try_acquire() else {
             let reason = RejectReason::Overloaded;
             crate::admission::refusal::flow_refused(reason);
+            report::proxy_refused(proxy.ip(), passed_on.destination, reason);
             if let Some(Line { left_out }) = refusal_line(&proxy.ip().to_string(), reason) {
                 tracing::warn!(%proxy, left_out, "too many connections wait for their PROXY header");
             }
@@ -40,6 +42,7 @@ impl HeaderReader {
             Err(error) => {
                 let reason = RejectReason::NoProxyHeader;
                 crate::admission::refusal::flow_refused(reason);
+                report::proxy_refused(proxy.ip(), passed_on.destination, reason);
                 if let Some(Line { left_out }) = refusal_line(&proxy.ip().to_string(), reason) {
                     let error = common::error::with_causes(&error);
                     tracing::warn!(%proxy, error, left_out, "no PROXY header");

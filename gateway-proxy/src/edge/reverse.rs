@@ -12,23 +12,25 @@ use archive::tap::NullTap;
 use common::identity::CertificateInfo;
 use tokio::time::Instant;
 
-use super::EdgeContext;
 use super::core_health::Ping;
 use super::offer_slots::{OfferSlot, OfferSlots};
 use super::pool::{CoreConnector, PooledTunnel, TunnelGeneration, TunnelPool};
 use super::resume::ResumeClient;
 use super::reverse_status::ReverseRouteStatus;
+use super::{EdgeContext, report};
 use crate::admission::AdmittedFlow;
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::config::ReverseRoute;
 use crate::drain::Drain;
 use crate::flow::serve::{
-    ConnectTarget, OpenedFlow, Recording, answer_rejected, connect_for_peer, serve_opened,
+    ConnectFailure, ConnectTarget, OpenedFlow, Recording, answer_rejected, connect_for_peer,
+    serve_opened,
 };
 use crate::flow::{LocalSide, TunnelReuse};
 use crate::limits::{
     DEVICE_CONNECT_TIMEOUT, IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL,
 };
+use crate::reporting::LocalPeer;
 use crate::socket::LocalOptions;
 use crate::tunnel::frame::{ControlFrame, FlowNumber, Open};
 use crate::tunnel::{Tunnel, TunnelError, TunnelRequest};
@@ -178,13 +180,19 @@ impl OfferedTunnel {
         let admitted = match self.admit(core, &mut opened) {
             Ok(admitted) => admitted,
             Err(reason) => {
+                report::server_refused(route, reason, String::new());
                 let connection = opened;
                 return Err(RejectedFlow { reason, connection });
             }
         };
         let options = LocalOptions::new(route.protocol, route.user_timeout);
         let target = ConnectTarget::to(&route.target, options, DEVICE_CONNECT_TIMEOUT);
-        let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard).await;
+        let failed = |it: ConnectFailure| report::server_refused(route, it.reason, it.detail);
+        let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard, failed).await;
+        let device = connected
+            .as_ref()
+            .ok()
+            .and_then(|it| it.tcp().peer_addr().ok());
         let _active = self.pool.connector().health().count_flow();
         let mut resume = ResumeClient::new(&self.pool, &opened.open);
         let recording = Recording {
@@ -192,6 +200,7 @@ impl OfferedTunnel {
             taps: &NullTap,
             core: Some(&self.pool.core().id),
             side: LocalSide::Device,
+            peer: LocalPeer::ListeningDevice(device.map(|address| address.ip())),
         };
         let served = serve_opened(admitted, opened, connected, recording, &mut resume).await;
         Ok(match served?.leave(LocalSide::Device) {

@@ -147,9 +147,10 @@ pub(crate) async fn run_opening(
 /// Forwards a flow whose OPEN was answered by OPEN_OK: ours, queued in the tunnel, or the peer's.
 pub(crate) async fn run_answered(
     parts: FlowParts<'_>,
-    taps: FlowTaps,
+    mut taps: FlowTaps,
     side: LocalSide,
 ) -> FlowResult {
+    taps.to_service.accepted();
     let (flow, next_tunnel) = Flow::new(parts, taps, side);
     run(flow, next_tunnel).await
 }
@@ -410,7 +411,11 @@ impl Flow<'_> {
             return Ok(());
         };
         match &flow.answer {
-            Some(OpenResponse::Accepted) => self.unanswered = None,
+            Some(OpenResponse::Accepted) => {
+                if self.unanswered.take().is_some() {
+                    self.outbound.accepted();
+                }
+            }
             Some(OpenResponse::Rejected { reason, retryable }) => {
                 return Err(FlowEnd::Rejected {
                     reason: reason.clone(),

@@ -12,45 +12,54 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
-use archive::tap::{FlowInfo, FlowTaps, PollReadable, Tap};
+use archive::tap::{Direction, FlowInfo, FlowTaps, PollReadable, Tap};
 use common::ids::GatewayId;
 
-use crate::flow::FlowResult;
+use crate::admission::DenyReason;
+use crate::admission::refusal::RejectReason;
 use crate::flow::access_log::FlowState;
+use crate::flow::{FlowEnd, FlowResult};
 use crate::limits::{FLOW_RECORD_FIRST, FLOW_RECORD_INTERVAL_MAX};
+use crate::reporting::{self, ConversationKey, FlowCounters, LocalPeer, ObservedFlow, Sampler};
 use crate::tunnel::frame::Open;
 
 /// The log records of one flow. It is listed from its first [`open`](Self::open) to its end.
 pub(crate) struct FlowRecord(Arc<RegistryEntry>);
 
 struct RegistryEntry {
-    number: u64,
     info: FlowInfo,
+    peer: LocalPeer,
     local_tls: Option<&'static str>,
     source: Option<SocketAddr>,
     /// Of an edge. Another one when the last did not take the flow.
     core: ArcSwapOption<GatewayId>,
     plain: AtomicBool,
     since: Instant,
-    to_service: Arc<AtomicU64>,
-    to_device: Arc<AtomicU64>,
+    counters: Arc<FlowCounters>,
     /// When it is logged again, in seconds from its opening. 0 before that.
     due_s: AtomicU64,
 }
 
 impl FlowRecord {
-    /// Of a flow that is about to be opened, and the TLS of its local connection.
-    pub(crate) fn new(info: &FlowInfo, open: &Open, local_tls: Option<&'static str>) -> Self {
+    /// Of a flow that is about to be opened, and the peer and the TLS of its local connection.
+    pub(crate) fn new(
+        info: &FlowInfo,
+        open: &Open,
+        peer: LocalPeer,
+        local_tls: Option<&'static str>,
+    ) -> Self {
         Self(Arc::new(RegistryEntry {
-            number: NUMBERS.fetch_add(1, Ordering::Relaxed),
             info: info.clone(),
+            peer,
             local_tls,
             source: open.source,
             core: ArcSwapOption::empty(),
             plain: AtomicBool::new(false),
             since: sys::clock::monotonic(),
-            to_service: Arc::default(),
-            to_device: Arc::default(),
+            counters: Arc::new(FlowCounters {
+                number: NUMBERS.fetch_add(1, Ordering::Relaxed),
+                ..FlowCounters::default()
+            }),
             due_s: AtomicU64::new(0),
         }))
     }
@@ -70,24 +79,39 @@ impl FlowRecord {
             .swap(FLOW_RECORD_FIRST.as_secs(), Ordering::Relaxed)
             == 0
         {
-            part(live.number).insert(live.number, Arc::clone(live));
+            let number = live.counters.number;
+            part(number).insert(number, Arc::clone(live));
             crate::flow::access_log::log_flow_opened(&live.info, &live.state());
         }
+        let [to_service, to_device] = reporting::flow_opened(|| live.observed());
+        let counting = |tap, direction, sampler| {
+            Box::new(CountingTap {
+                tap,
+                counters: Arc::clone(&live.counters),
+                direction,
+                sampler,
+            })
+        };
         FlowTaps {
-            to_service: CountingTap::through(taps.to_service, &live.to_service),
-            to_device: CountingTap::through(taps.to_device, &live.to_device),
+            to_service: counting(taps.to_service, Direction::ToService, to_service),
+            to_device: counting(taps.to_device, Direction::ToDevice, to_device),
         }
     }
 
     /// The flow goes in plain text, past every core, and these follow its bytes.
     pub(crate) fn open_plaintext(&self, taps: FlowTaps) -> FlowTaps {
         self.0.plain.store(true, Ordering::Relaxed);
-        self.open(taps, None)
+        let mut taps = self.open(taps, None);
+        taps.to_service.accepted();
+        taps
     }
 
     /// The flow has ended.
     pub(crate) fn end(self, report: &FlowResult) {
         self.0.unlist();
+        if let Some(denied) = cut_by(&report.ending, &self.0.peer) {
+            reporting::flow_cut(&self.0.info.device, RejectReason::from(denied).reported());
+        }
         crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), Some(report));
     }
 }
@@ -105,10 +129,29 @@ impl Drop for FlowRecord {
 impl RegistryEntry {
     /// Whether it was listed until now.
     fn unlist(&self) -> bool {
-        part(self.number).remove(&self.number).is_some()
+        let number = self.counters.number;
+        part(number).remove(&number).is_some()
+    }
+
+    fn observed(&self) -> ObservedFlow {
+        ObservedFlow {
+            conversation: ConversationKey {
+                device: self.info.device.clone(),
+                service: self.info.service.clone(),
+                protocol: self.info.protocol,
+                is_reverse: self.peer.is_reverse(),
+            },
+            peer: self.peer.clone(),
+            tls: self.local_tls,
+            is_plaintext: self.plain.load(Ordering::Relaxed),
+            since: self.since,
+            counters: Arc::clone(&self.counters),
+            bytes_before: None,
+        }
     }
 
     fn state(&self) -> FlowState {
+        let [to_service, to_device] = self.counters.bytes();
         FlowState {
             flow: self.info.flow.to_string(),
             device: self.info.device.to_string(),
@@ -119,8 +162,8 @@ impl RegistryEntry {
             local_tls: self.local_tls.map(str::to_owned),
             source: self.source,
             lasted_s: self.since.elapsed().as_secs(),
-            to_service: self.to_service.load(Ordering::Relaxed),
-            to_device: self.to_device.load(Ordering::Relaxed),
+            to_service,
+            to_device,
         }
     }
 
@@ -133,6 +176,23 @@ impl RegistryEntry {
         }
         is_due
     }
+}
+
+/// Why a flow was cut. Either gateway may be first, so an edge counts those of its core, too.
+fn cut_by(ending: &FlowEnd, peer: &LocalPeer) -> Option<DenyReason> {
+    if let FlowEnd::Aborted(reason) = ending {
+        let mut all = [
+            DenyReason::Contained,
+            DenyReason::Denied,
+            DenyReason::NoLease,
+        ]
+        .into_iter();
+        return all.find(|denied| peer.is_device() && denied.as_str() == reason);
+    }
+    let FlowEnd::Revoked(denied) = ending else {
+        return None;
+    };
+    Some(*denied)
 }
 
 /// When a flow is logged again after `due_s`.
@@ -168,17 +228,23 @@ pub(crate) fn log_long_lived() {
     }
 }
 
+/// Announces the flows that are older than the reporter to it.
+pub(crate) fn report_all() {
+    for live in each() {
+        reporting::flow_opened(|| ObservedFlow {
+            bytes_before: Some(live.counters.bytes()),
+            ..live.observed()
+        });
+    }
+}
+
 /// Counts what a tap is given.
 struct CountingTap {
     tap: Box<dyn Tap>,
-    bytes: Arc<AtomicU64>,
-}
-
-impl CountingTap {
-    fn through(tap: Box<dyn Tap>, bytes: &Arc<AtomicU64>) -> Box<dyn Tap> {
-        let bytes = Arc::clone(bytes);
-        Box::new(Self { tap, bytes })
-    }
+    counters: Arc<FlowCounters>,
+    direction: Direction,
+    /// Until the first bytes were copied for the reporter, if there is one.
+    sampler: Option<Sampler>,
 }
 
 impl Tap for CountingTap {
@@ -195,8 +261,15 @@ impl Tap for CountingTap {
     }
 
     fn record(&mut self, bytes: &[u8]) {
-        self.bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        let counter = self.counters.of(self.direction);
+        counter.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         self.tap.record(bytes);
+        self.sampler
+            .take_if(|sampler| !sampler.copy(&self.counters, self.direction, bytes));
+    }
+
+    fn accepted(&mut self) {
+        self.counters.is_accepted.store(true, Ordering::Relaxed);
     }
 
     fn finished(&mut self) {
@@ -232,7 +305,8 @@ fn each() -> impl Iterator<Item = Arc<RegistryEntry>> {
 
 /// The one line of a flow that ended before it was opened.
 pub(crate) fn log_flow(info: &FlowInfo, open: &Open, report: &FlowResult) {
-    FlowRecord::new(info, open, None).end(report);
+    // Only the peer of an open flow is reported.
+    FlowRecord::new(info, open, LocalPeer::ConnectingServer(None), None).end(report);
 }
 
 #[cfg(test)]
@@ -241,7 +315,6 @@ mod tests {
     use common::ids::FlowId;
 
     use super::*;
-    use crate::flow::FlowEnd;
     use crate::tunnel::frame::{FlowNumber, ResumeKey};
 
     fn record(device: &str) -> FlowRecord {
@@ -261,7 +334,7 @@ mod tests {
             key: ResumeKey::random(),
             replay_kib: 0,
         };
-        FlowRecord::new(&info, &open, Some("1.3"))
+        FlowRecord::new(&info, &open, LocalPeer::ListeningDevice(None), Some("1.3"))
     }
 
     fn listed(device: &str) -> Vec<FlowState> {

@@ -195,6 +195,7 @@ impl Flow<'_> {
         *self.tunnel = *tunnel;
         self.tunnel.begin_flow(number);
         (self.number, self.moved, self.unanswered) = (number, true, None);
+        self.outbound.accepted();
         self.inbound.joined();
         // An error of such a new tunnel is found when it is used, too.
         self.catch_up(needs_answer)

@@ -59,6 +59,11 @@ impl SendHalf {
         self.is_held
     }
 
+    /// Edge: the core has accepted the flow.
+    pub(super) fn accepted(&mut self) {
+        self.tap.accepted();
+    }
+
     pub(super) fn aborted(&mut self) {
         if !self.ended {
             self.tap.aborted();

@@ -20,6 +20,7 @@ use crate::config::Bounds;
 use crate::flow::access_log::{OpenFlowGauge, flow_ended};
 use crate::flow::registry::{FlowRecord, log_flow};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
+use crate::reporting::LocalPeer;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::{self, LocalConnection, LocalOptions, ReadMode, tls};
 use crate::telemetry;
@@ -71,6 +72,8 @@ pub(crate) struct Recording<'a> {
     pub(crate) core: Option<&'a GatewayId>,
     /// Whose the local connection is.
     pub(crate) side: LocalSide,
+    /// Who is at its other end.
+    pub(crate) peer: LocalPeer,
 }
 
 /// Serves a flow to its end, over the connection that was made for it.
@@ -108,7 +111,8 @@ pub(crate) async fn serve_opened(
     });
     let report = match answered {
         Ok(mut local) => {
-            let record = FlowRecord::new(&recording.info, &open, local.tls_version());
+            let peer = recording.peer.clone();
+            let record = FlowRecord::new(&recording.info, &open, peer, local.tls_version());
             let parts = FlowParts {
                 local: &mut local,
                 tunnel: &mut tunnel,
@@ -249,6 +253,14 @@ pub(crate) enum ConnectError {
     Abandoned(FlowEnd),
 }
 
+/// A server or a device was not reached.
+#[derive(Debug)]
+pub(crate) struct ConnectFailure {
+    pub(crate) reason: RejectReason,
+    /// Its address and the error, for people.
+    pub(crate) detail: String,
+}
+
 /// Where and how to connect for a flow.
 pub(crate) struct ConnectTarget<'a> {
     /// Whichever of this host's addresses answers first.
@@ -284,6 +296,7 @@ impl<'a> ConnectTarget<'a> {
 
 /// Connects, for as long as the tunnel's peer waits and the device may be served. What that peer's
 /// local connection sent before it reset is delivered all the same, as it would be directly.
+/// `report` gets a failure to connect.
 ///
 /// # Errors
 /// Why there is no connection.
@@ -291,11 +304,17 @@ pub(crate) async fn connect_for_peer(
     target: ConnectTarget<'_>,
     tunnel: &mut Tunnel,
     guard: &FlowGuard,
+    report: impl FnOnce(ConnectFailure),
 ) -> Result<LocalConnection, ConnectError> {
+    let rejected = |failure: ConnectFailure| {
+        let reason = failure.reason;
+        report(failure);
+        ConnectError::Rejected(reason)
+    };
     tokio::select! {
         biased;
         denied = guard.stopped() => Err(ConnectError::Abandoned(FlowEnd::Revoked(denied))),
-        connected = connect(target) => connected.map_err(ConnectError::Rejected),
+        connected = connect(target) => connected.map_err(rejected),
         error = tunnel_reset(tunnel) => Err(ConnectError::Abandoned(FlowEnd::TunnelLost(error))),
     }
 }
@@ -328,26 +347,31 @@ async fn tunnel_reset(tunnel: &mut Tunnel) -> TunnelError {
 ///
 /// # Errors
 /// The service was not reached in time.
-pub(crate) async fn connect(target: ConnectTarget<'_>) -> Result<LocalConnection, RejectReason> {
+pub(crate) async fn connect(target: ConnectTarget<'_>) -> Result<LocalConnection, ConnectFailure> {
     let connected = async {
         let local = connect_any(&target).await.map_err(not_reached)?;
         let mut local = local.with(target.options);
         let written = local.stream().write_all(&target.header).await;
         written.map_err(not_reached)?;
         if let Some(service) = &target.tls {
-            secure(&mut local, service, target.address).await?;
+            let secured = secure(&mut local, service, target.address).await;
+            secured.map_err(|error| (RejectReason::UpstreamTls, error))?;
         }
-        Ok::<_, RejectReason>(local)
+        Ok(local)
     };
     let connected = tokio::time::timeout(target.limit, connected).await;
-    connected.unwrap_or(Err(RejectReason::UpstreamUnreachable))
+    let connected = connected.unwrap_or_else(|_| Err(not_reached(io::ErrorKind::TimedOut.into())));
+    connected.map_err(|(reason, error)| ConnectFailure {
+        reason,
+        detail: format!("{}: {error}", target.address),
+    })
 }
 
-fn not_reached(error: io::Error) -> RejectReason {
+fn not_reached(error: io::Error) -> (RejectReason, io::Error) {
     if error.kind() == io::ErrorKind::ConnectionRefused {
-        RejectReason::UpstreamRefused
+        (RejectReason::UpstreamRefused, error)
     } else {
-        RejectReason::UpstreamUnreachable
+        (RejectReason::UpstreamUnreachable, error)
     }
 }
 
@@ -355,7 +379,7 @@ async fn secure(
     local: &mut LocalConnection,
     service: &Arc<ServiceTlsConnector>,
     at: &HostPort,
-) -> Result<(), RejectReason> {
+) -> io::Result<()> {
     match tls::service::connect(local.tcp(), service).await {
         Ok(tls) => {
             telemetry::service_tls(tls.version());
@@ -364,7 +388,7 @@ async fn secure(
         }
         Err(error) => {
             tracing::warn!(server = %at, %error, "TLS of the server not usable");
-            Err(RejectReason::UpstreamTls)
+            Err(error)
         }
     }
 }
@@ -405,5 +429,8 @@ fn within(
     if let Some(Line { left_out }) = REFUSED.next(server.clone()) {
         tracing::warn!(%server, left_out, "server not connected to: {refusal}");
     }
-    Err(io::ErrorKind::PermissionDenied.into())
+    Err(io::Error::new(
+        io::ErrorKind::PermissionDenied,
+        refusal.to_string(),
+    ))
 }

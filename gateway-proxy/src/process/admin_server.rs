@@ -20,6 +20,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::cluster_routes::{Outcome, RouteEvent};
+use super::control_plane::SharedStatus;
 use super::draining::CHECK_INTERVAL;
 use crate::admin::{self, AdminResponse, MemoryState, Request, SOCKET, SocketPath, Status};
 use crate::admission::{DeviceTable, OrderId};
@@ -67,6 +68,7 @@ pub(super) struct AdminState {
     pub(super) device_table: DeviceTable,
     pub(super) cores: HealthChecker,
     pub(super) routes: watch::Receiver<Arc<Outcome>>,
+    pub(super) reporting: SharedStatus,
     pub(super) since: Instant,
     pub(super) drain: Drain,
     pub(super) orders: mpsc::Sender<AdminCommand>,
@@ -200,6 +202,7 @@ impl AdminState {
             devices: now.devices,
             faults: now.faults,
             cluster_routes: self.routes.borrow().state(),
+            reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }
     }
 

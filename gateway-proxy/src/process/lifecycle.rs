@@ -97,6 +97,7 @@ impl GatewayProcess {
             device_table: gateway.device_table(),
             cores: gateway.cores(),
             routes: routes.outcome(),
+            reporting: gateway.reporting_status(),
             since: sys::clock::monotonic(),
             drain: drain.clone(),
             orders: sender.clone(),

@@ -77,6 +77,7 @@ impl GatewayProcess {
         opened.check_tls()?;
         self.gateway.certify(&opened).await;
         self.switch_to(plan.config(), bound, opened).await?;
+        self.gateway.apply_collector(&next.meant).await;
         self.file.store(Arc::new(next));
         self.routes.commit(plan);
         self.routes.save_and_report(&self.state_dir());

@@ -104,6 +104,11 @@ impl LocalConnection {
         message.filter(|_| self.tls.as_ref().is_none_or(|tls| !tls.has_unsent()))
     }
 
+    /// Its TLS, if it speaks any.
+    pub(crate) fn tls(&self) -> Option<&TlsStream> {
+        self.tls.as_deref()
+    }
+
     /// Which TLS it is in.
     pub fn tls_version(&self) -> Option<&'static str> {
         self.tls.as_ref().map(|tls| tls.version())

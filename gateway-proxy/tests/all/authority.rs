@@ -70,10 +70,21 @@ impl Authority {
 
     /// Writes an identity folder: key, certificate, authority, and a node that is never there.
     pub(crate) fn write_identity(&self, dir: &Path, role: &str, id: &str) {
+        self.write_identity_until(dir, role, id, Duration::from_secs(3600));
+    }
+
+    /// The same, valid for a while.
+    pub(crate) fn write_identity_until(
+        &self,
+        dir: &Path,
+        role: &str,
+        id: &str,
+        lifetime: Duration,
+    ) {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
         let mut params = params(role, id);
         params.not_before = (now() - Duration::from_secs(60)).into();
-        params.not_after = (now() + Duration::from_secs(3600)).into();
+        params.not_after = (now() + lifetime).into();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
         std::fs::create_dir_all(dir).unwrap();
         let write = |name: &str, text: &str| std::fs::write(dir.join(name), text).unwrap();

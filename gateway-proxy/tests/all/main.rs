@@ -34,6 +34,7 @@ mod process;
 mod refusals;
 mod relay;
 mod reload;
+mod reports;
 mod restore;
 mod resume;
 mod reuse;

@@ -3,6 +3,7 @@
 
 mod announce;
 mod apply_config;
+mod reports;
 
 use std::io;
 use std::path::Path;
@@ -28,6 +29,8 @@ use tokio::sync::{mpsc, watch};
 
 pub(super) use self::apply_config::PreparedConfig;
 use self::apply_config::open_routes;
+use self::reports::Reports;
+pub(super) use self::reports::SharedStatus;
 use super::cluster_routes::{Outcome, RouteEvent, follow_loop, report_loop, retry_loop};
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
@@ -40,7 +43,7 @@ use crate::limits::CERTIFICATE_CHECK_INTERVAL;
 use crate::process::health::Health;
 use crate::process::{BlockingKms, KmsDataKeys};
 use crate::socket::tls::session::TUNNEL_PROTOCOLS;
-use crate::telemetry;
+use crate::{reporting, telemetry};
 
 /// What the data threads do, and share.
 #[derive(Clone)]
@@ -79,6 +82,7 @@ pub(super) struct ControlPlane {
     /// The store that they are uploaded to.
     upload: Option<UploadSettings>,
     tasks: Vec<AbortOnDrop<()>>,
+    reports: Reports,
 }
 
 #[derive(Clone)]
@@ -91,10 +95,13 @@ struct Announcement {
 pub(super) async fn prepare(config: &Config) -> Result<ControlPlane, Error> {
     let client = open_client(config)?;
     let identity = client.identity();
-    match &config.role {
-        RoleConfig::Edge(_) => Ok(prepare_edge(config, &identity, client)),
-        RoleConfig::Core(core) => prepare_core(config, core, identity, client),
-    }
+    // First: certificates on disk and the gaps of the archive's recovery are reported, too.
+    let reports = Reports::new(config, &client);
+    let gateway = match &config.role {
+        RoleConfig::Edge(_) => prepare_edge(config, &identity, client),
+        RoleConfig::Core(core) => prepare_core(config, core, identity, client)?,
+    };
+    Ok(ControlPlane { reports, ..gateway })
 }
 
 /// Opens the gateway's own identity.
@@ -127,6 +134,7 @@ impl ControlPlane {
             sign_with: None,
             upload: None,
             tasks: Vec::new(),
+            reports: Reports::default(),
         }
     }
 
@@ -314,7 +322,7 @@ impl ControlPlane {
     }
 
     /// Ends all tasks, the archive last: it still leases data keys while it writes.
-    pub(super) async fn close(self) {
+    pub(super) async fn close(mut self) {
         let (jobs, archive) = (self.jobs, self.archive);
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
@@ -327,6 +335,7 @@ impl ControlPlane {
                 tracing::error!(%error, "the archive was not closed completely");
             }
         }
+        self.reports.stop().await;
         drop(self.tasks);
     }
 
@@ -398,7 +407,7 @@ fn start_archive(core: &CoreConfig, client: &Client) -> Result<Archived, Error> 
         return Ok((None, None));
     };
     let keys = Arc::new(KmsDataKeys::start(client.clone()));
-    let started = ArchiveWriter::start(settings, keys.clone());
+    let started = ArchiveWriter::start_with(settings, keys.clone(), reporting::archive_gap);
     let started = started.map_err(|error| {
         let reason = match &error {
             writer::StartError::Locked(_) => Reason::Locked,

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use archive::tap::FlowInfo;
+use collector_api::refusal::MESSAGE_REFUSED;
 use protocols::filter::{
     FilterDecision, FilterStep, FilterViolation, ParseStop, ProtocolRequest, RequestParser,
     ViolationReason,
@@ -30,6 +31,7 @@ use protocols::rules::Rules;
 use crate::buffers::Buffer;
 use crate::limits::UNDECIDED_BYTES_MAX;
 use crate::memory::MemoryReservation;
+use crate::reporting::{self, Refusal};
 use crate::telemetry;
 
 /// Holds one device's stream to the rules of its route.
@@ -197,6 +199,10 @@ impl FilteredReader {
 
     fn refuse(&mut self, refused: FilterViolation) {
         telemetry::unit_refused(&self.flow, &refused);
+        reporting::refused(|| Refusal {
+            detail: refused.to_string(),
+            ..Refusal::of(&self.flow.device, &self.flow.service, MESSAGE_REFUSED)
+        });
         self.refused = Some(refused);
         self.tidy();
     }

@@ -25,7 +25,7 @@ use super::stream::TlsStream;
 use crate::config::TlsProfile;
 use crate::limits::{HANDSHAKE_TIMEOUT, HELLO_BYTES_MAX, PLAINTEXT_DETECTION_TIMEOUT};
 use crate::socket::tls::session::TlsSession;
-use crate::telemetry;
+use crate::{reporting, telemetry};
 
 /// A segment's certificates, ready to be shown.
 pub type DeviceTlsAcceptor = Reloading<Arc<TlsProfile>>;
@@ -107,9 +107,11 @@ async fn listen(
             if offer == OfferedVersion::Tls12 && !can_end(&config, &hello) {
                 return weak(OfferedVersion::Tls12Weak);
             }
+            let presented = reporting::is_enabled().then(|| presented(&config, &hello));
             drop(hello);
             let session = TlsSession::core(config).map_err(io::Error::other)?;
-            let stream = TlsStream::shake_hands(tcp, session).await?;
+            let mut stream = TlsStream::shake_hands(tcp, session).await?;
+            stream.presented = presented.flatten();
             Ok(DetectedTls::Tls(Box::new(stream)))
         }
         FirstRecord::Other if settings.also_plain => Ok(DetectedTls::Plain),
@@ -133,6 +135,14 @@ fn can_end(config: &ServerConfig, mut hello: &[u8]) -> bool {
         // The handshake says what is wrong.
         Ok(None) | Err(_) => true,
     }
+}
+
+/// The certificate that this hello gets: a session does not say which it has sent.
+fn presented(config: &ServerConfig, mut hello: &[u8]) -> Option<Arc<CertifiedKey>> {
+    let mut acceptor = Acceptor::default();
+    while let Ok(1..) = acceptor.read_tls(&mut hello) {}
+    let accepted = acceptor.accept().ok()??;
+    config.cert_resolver.resolve(accepted.client_hello())
 }
 
 /// Whether there is a certificate and a key exchange for this client.

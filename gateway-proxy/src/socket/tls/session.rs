@@ -175,6 +175,11 @@ impl TlsSession {
         Ok(peer_facts(common.peer_certificates())?)
     }
 
+    /// The certificate that the peer has presented, in DER.
+    pub(super) fn peer_certificate(&self) -> Option<&[u8]> {
+        Some(self.common().peer_certificates()?.first()?)
+    }
+
     /// Whether the peer of a tunnel knows the frames that `ward/1.1` has and `ward/1` has not.
     pub fn knows_urgent(&self) -> bool {
         self.common().alpn_protocol() == Some(TUNNEL_PROTOCOLS[0])

@@ -9,10 +9,12 @@
 
 use std::future::poll_fn;
 use std::io;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use rustix::net::Shutdown;
 use rustls::ProtocolVersion;
+use rustls::sign::CertifiedKey;
 use tokio::net::TcpStream;
 
 use crate::buffers::{self, Buffer};
@@ -37,6 +39,8 @@ pub struct TlsStream {
     ended: bool,
     /// Bytes went to the peer after it had ended its stream: it was to take them.
     answered: bool,
+    /// What this edge has presented to a device; known only where it is reported.
+    pub(super) presented: Option<Arc<CertifiedKey>>,
 }
 
 impl TlsStream {
@@ -55,6 +59,7 @@ impl TlsStream {
             peer_ended: false,
             ended: false,
             answered: false,
+            presented: None,
         };
         // The connecting end speaks first: given nothing, its session writes the hello.
         stream.open(&mut [])?;
@@ -83,6 +88,16 @@ impl TlsStream {
             true => "1.3",
             false => "1.2",
         }
+    }
+
+    /// The certificate that the peer has presented, in DER.
+    pub(crate) fn peer_certificate(&self) -> Option<&[u8]> {
+        self.session.peer_certificate()
+    }
+
+    /// The one that this edge has presented.
+    pub(crate) fn own_certificate(&self) -> Option<&[u8]> {
+        Some(self.presented.as_ref()?.cert.first()?)
     }
 
     /// Bytes that are held, opened or sealed.

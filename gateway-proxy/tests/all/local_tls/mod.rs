@@ -6,6 +6,7 @@ mod endings;
 pub(crate) mod peers;
 mod pki;
 mod reload;
+mod reports;
 mod resume;
 mod rules;
 mod servers;

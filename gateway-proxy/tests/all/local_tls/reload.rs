@@ -23,7 +23,7 @@ pub(super) fn end_tls(house: &House, own: &CertificateFiles) {
 }
 
 /// Has the core begin TLS with a server that this authority knows.
-fn begin_tls(house: &House, ca: &Path) {
+pub(super) fn begin_tls(house: &House, ca: &Path) {
     let ca = ca.display();
     let tls = format!("[service.tls]\nca = \"{ca}\"\nserver_name = \"pacs.hospital\"\n");
     house.serve_at(house.server.local_addr().unwrap(), &tls);

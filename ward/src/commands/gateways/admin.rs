@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use gateway_proxy::admin::{self, AdminResponse, Fault, MemoryState, Request, RoutesState, Status};
+use gateway_proxy::admin::{
+    self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
+};
 use gateway_proxy::config::{ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
@@ -158,6 +160,7 @@ impl Output for StatusView {
             text += &fault_line(fault, *devices);
         }
         text += &routes_lines(&self.now.cluster_routes);
+        text.extend(self.now.reporting.as_ref().map(reporting_lines));
         for core in cores {
             text += &core_line(core, cores);
         }
@@ -169,6 +172,34 @@ impl Output for StatusView {
         }
         text
     }
+}
+
+/// How the reports to the collector are doing.
+fn reporting_lines(status: &ReportingStatus) -> String {
+    let answer = match status.answered_s {
+        Some(seconds) => format!("last answer {seconds} s ago"),
+        None => "no answer yet".to_owned(),
+    };
+    let mut text = format!(
+        "collector at {}: {answer}, backlog {} events, event log {:.1} of {} MiB\n",
+        status.collector,
+        status.backlog,
+        status.log_bytes as f64 / f64::from(1 << 20),
+        status.log_max_bytes >> 20
+    );
+    if let Some(error) = &status.error {
+        text += &format!(
+            "  the last report failed: {}\n",
+            error.replace(char::is_control, " ")
+        );
+    }
+    if let Some(error) = &status.log_error {
+        text += &format!("  the event log cannot be written, events wait in memory: {error}\n");
+    }
+    if status.lost > 0 {
+        text += &format!("  {} events were lost since the start\n", status.lost);
+    }
+    text
 }
 
 /// What the gateway has of the cluster's routes; nothing where it has nothing to do with them.

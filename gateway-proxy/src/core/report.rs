@@ -1,0 +1,103 @@
+//! Reports what a core refuses, and the certificates of its servers.
+
+use std::net::SocketAddr;
+
+use archive::tap::FlowInfo;
+use collector_api::refusal;
+use common::error::with_causes;
+use common::ids::DeviceId;
+
+use super::services::Services;
+use crate::admission::refusal::RejectReason;
+use crate::config::ReverseListener;
+use crate::flow::serve::ConnectFailure;
+use crate::reporting::{self, CertificateUse, Refusal};
+use crate::socket::LocalConnection;
+use crate::socket::listener::IncomingConnection;
+use crate::tunnel::TunnelError;
+use crate::tunnel::frame::Open;
+use crate::tunnel::handshake::HandshakeError;
+
+/// A handshake has failed in TLS. Connections that only end, such as health checks, do not count.
+pub(super) fn tunnel_refused(source: SocketAddr, error: &HandshakeError) {
+    if let HandshakeError::Failed(error @ TunnelError::Tls(_)) = error {
+        reporting::refused(|| Refusal {
+            reason: refusal::TUNNEL_TLS,
+            source: Some(source.ip()),
+            detail: with_causes(error),
+            ..Refusal::default()
+        });
+    }
+}
+
+/// A flow of a device was not admitted.
+pub(super) fn not_admitted(services: &Services, device: &DeviceId, open: &Open, why: RejectReason) {
+    reporting::refused(|| {
+        let mut refusal = refusal_of(device, open, why.reported());
+        let Some(service) = services.get(&open.service) else {
+            return refusal;
+        };
+        if why == RejectReason::SourceDenied {
+            return refusal.permitting(service.sources_of(device));
+        }
+        // Otherwise it is a policy.
+        if why == RejectReason::Denied && services.find(device, open).err() == Some(why) {
+            refusal.detail = match service.devices.contains(device) {
+                true => format!(
+                    "the service speaks {}, not {}",
+                    service.protocol, open.protocol
+                ),
+                false => "the service does not list the device".to_owned(),
+            };
+        }
+        refusal
+    });
+}
+
+/// The server of a flow was not reached; also where what the device has sent is then held.
+pub(super) fn not_connected(device: &DeviceId, open: &Open, failure: ConnectFailure) {
+    reporting::refused(|| Refusal {
+        detail: failure.detail,
+        ..refusal_of(device, open, failure.reason.reported())
+    });
+}
+
+/// The server of a flow was reached.
+pub(super) fn connected(info: &FlowInfo, server: &LocalConnection) {
+    if let Some(der) = server.tls().and_then(|tls| tls.peer_certificate()) {
+        let used = CertificateUse {
+            device: info.device.clone(),
+            usage: "server",
+            service: Some(info.service.clone()),
+        };
+        reporting::certificate(used, der);
+    }
+}
+
+/// A connection to a device has come from an address that its listener does not permit.
+pub(super) fn server_not_permitted(listener: &ReverseListener, accepted: &IncomingConnection) {
+    reporting::refused(|| {
+        let reason = refusal::SERVER_SOURCE_NOT_PERMITTED;
+        let refusal = Refusal {
+            source: Some(accepted.source.ip()),
+            listen: Some(listener.listen),
+            ..Refusal::of(&listener.device, &listener.service, reason)
+        };
+        refusal.permitting(&listener.from)
+    });
+}
+
+/// A server's connection to a device was refused.
+pub(super) fn server_refused(device: &DeviceId, open: &Open, reason: RejectReason) {
+    reporting::refused(|| Refusal {
+        listen: open.destination,
+        ..refusal_of(device, open, reason.reported_in_reverse())
+    });
+}
+
+fn refusal_of(device: &DeviceId, open: &Open, reason: &'static str) -> Refusal {
+    Refusal {
+        source: open.source.map(|source| source.ip()),
+        ..Refusal::of(device, &open.service, reason)
+    }
+}

@@ -1,0 +1,211 @@
+//! What is known of one conversation: its local connection, names, kinds of message and traffic.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::time::Instant;
+
+use collector_api::fact;
+use collector_api::v1::{self, record::Event};
+use common::address::HostPort;
+use protocols::names::{Name, NameKind};
+
+use super::events::{Events, bounded_text, fact};
+use super::latest::Latest;
+use super::limits::{MESSAGE_KINDS_MAX, UNUSED_TIME};
+use super::observation::{ConversationKey, LocalPeer};
+
+/// See the module.
+pub(super) struct Conversation {
+    pub(super) key: ConversationKey,
+    link: Latest<Link>,
+    device_names: Latest<Names>,
+    server_names: Latest<Names>,
+    kinds: BTreeSet<String>,
+    /// Kinds or names of the server wait for a record.
+    has_news: bool,
+    /// What no record has counted yet.
+    pub(super) traffic: Traffic,
+    /// When a flow was last opened or carried bytes.
+    pub(super) active_at: Instant,
+}
+
+/// The connection between this gateway and the device or the server.
+#[derive(Hash, PartialEq)]
+struct Link {
+    ip: Option<IpAddr>,
+    server: Option<HostPort>,
+    tls: &'static str,
+    is_plaintext: bool,
+}
+
+type Names = Vec<(NameKind, String)>;
+
+/// Flows, and bytes from and to the device.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct Traffic {
+    pub(super) flows: u64,
+    pub(super) bytes: [u64; 2],
+}
+
+impl Conversation {
+    pub(super) fn new(key: ConversationKey, now: Instant) -> Self {
+        Self {
+            key,
+            link: Latest::default(),
+            device_names: Latest::default(),
+            server_names: Latest::default(),
+            kinds: BTreeSet::new(),
+            has_news: false,
+            traffic: Traffic::default(),
+            active_at: now,
+        }
+    }
+
+    /// A flow that was opened at `since` has reached its server, over this local connection.
+    pub(super) fn set_link(
+        &mut self,
+        peer: &LocalPeer,
+        tls: &'static str,
+        (is_plaintext, since): (bool, Instant),
+        events: &mut Events,
+    ) {
+        let server = match peer {
+            LocalPeer::Server(service) => Some(service.upstream.clone()),
+            LocalPeer::Device(_)
+            | LocalPeer::ListeningDevice(_)
+            | LocalPeer::ConnectingServer(_) => None,
+        };
+        let link = Link {
+            ip: peer.ip(),
+            server,
+            tls,
+            is_plaintext,
+        };
+        self.active_at = self.active_at.max(since);
+        if self.link.set(link, events.now).is_some() {
+            self.log(events);
+        }
+    }
+
+    /// The device has given itself these names.
+    pub(super) fn set_device_names(&mut self, names: &[Name<'_>], events: &mut Events) {
+        if let Some(names) = set_names(&mut self.device_names, names, events.now) {
+            let facts = facts(names);
+            let event = Event::Facts(v1::FactsSeen { facts });
+            events.push(Some(&self.key.device), events.now, event);
+        }
+    }
+
+    /// The server has given itself these names. Returns whether that is news.
+    pub(super) fn set_server_names(&mut self, names: &[Name<'_>], now: Instant) -> bool {
+        let is_new = set_names(&mut self.server_names, names, now).is_some();
+        self.has_news |= is_new;
+        is_new
+    }
+
+    /// A message of this kind has passed. Returns whether that is news.
+    pub(super) fn add_kind(&mut self, kind: &str) -> bool {
+        let is_new = self.kinds.len() < MESSAGE_KINDS_MAX && !self.kinds.contains(kind);
+        if is_new {
+            self.kinds.insert(kind.to_owned());
+        }
+        self.has_news |= is_new;
+        is_new
+    }
+
+    /// Logs the news, if a flow has reached the server: they wait for the first one that does.
+    pub(super) fn log_news(&mut self, events: &mut Events) {
+        if self.has_news {
+            self.log(events);
+        }
+    }
+
+    /// A flow was active; `has_names` if the device has named itself in that flow.
+    pub(super) fn add_traffic(&mut self, more: Traffic, at: Instant, has_names: bool) {
+        self.traffic.flows += more.flows;
+        self.traffic.bytes[0] += more.bytes[0];
+        self.traffic.bytes[1] += more.bytes[1];
+        self.active_at = self.active_at.max(at);
+        self.link.touch(at);
+        if has_names {
+            self.device_names.touch(at);
+        }
+    }
+
+    /// Logs what is due, or everything (`is_forced`). Returns whether it is still in use.
+    pub(super) fn scan(&mut self, is_forced: bool, events: &mut Events) -> bool {
+        let now = events.now;
+        if let Some((names, at)) = self.device_names.due(now, is_forced) {
+            let facts = facts(names);
+            let event = Event::Facts(v1::FactsSeen { facts });
+            events.push(Some(&self.key.device), at, event);
+        }
+        let is_link_due = self.link.due(now, is_forced).is_some();
+        if self.server_names.due(now, is_forced).is_some() || is_link_due {
+            self.log(events);
+        }
+        now < self.active_at + UNUSED_TIME || !self.device_names.is_unused(now)
+    }
+
+    /// The record has the time of the last traffic: news may come from a flow that was refused.
+    fn log(&mut self, events: &mut Events) {
+        let Some(link) = self.link.get() else {
+            return;
+        };
+        let server = link.server.as_ref().map(ToString::to_string);
+        let address = server.or(link.ip.map(|ip| ip.to_string()));
+        let seen = v1::ConversationSeen {
+            conversation: Some(self.key.to_wire()),
+            address: bounded_text(&address.unwrap_or_default()),
+            tls: link.tls.to_owned(),
+            plaintext_fallback: link.is_plaintext,
+            message_kinds: self.kinds.iter().cloned().collect(),
+            server_facts: self.server_names.get().map(facts).unwrap_or_default(),
+        };
+        events.push(
+            Some(&self.key.device),
+            self.active_at,
+            Event::Conversation(seen),
+        );
+        self.has_news = false;
+    }
+}
+
+/// Allocates nothing for names that are as before, which nearly all are.
+fn set_names<'a>(
+    latest: &'a mut Latest<Names>,
+    names: &[Name<'_>],
+    now: Instant,
+) -> Option<&'a Names> {
+    let is_same = |known: &Names| {
+        let mut pairs = known.iter().zip(names);
+        known.len() == names.len() && pairs.all(|(known, new)| known.0 == new.0 && known.1 == new.1)
+    };
+    if latest.get().is_some_and(is_same) {
+        latest.touch(now);
+        return None;
+    }
+    let names = names.iter().map(|(kind, name)| (*kind, name.to_string()));
+    latest.set(names.collect(), now)
+}
+
+fn facts(names: &Names) -> Vec<v1::Fact> {
+    let name_of = |kind| match kind {
+        NameKind::Hl7Application => fact::HL7_APPLICATION,
+        NameKind::Hl7Eui64 => fact::HL7_EUI64,
+        NameKind::Hl7Facility => fact::HL7_FACILITY,
+        NameKind::Hl7Version => fact::HL7_VERSION,
+        NameKind::Hl7SoftwareVendor => fact::HL7_SOFTWARE_VENDOR,
+        NameKind::Hl7SoftwareVersion => fact::HL7_SOFTWARE_VERSION,
+        NameKind::Hl7SoftwareProduct => fact::HL7_SOFTWARE_PRODUCT,
+        NameKind::DicomAeTitle => fact::DICOM_AE_TITLE,
+        NameKind::DicomCalledAeTitle => fact::DICOM_CALLED_AE_TITLE,
+        NameKind::DicomImplementationUid => fact::DICOM_IMPLEMENTATION_UID,
+        NameKind::DicomImplementationVersion => fact::DICOM_IMPLEMENTATION_VERSION,
+        NameKind::AstmSender => fact::ASTM_SENDER,
+        NameKind::AstmSenderDetail => fact::ASTM_SENDER_DETAIL,
+        NameKind::MqttVersion => fact::MQTT_VERSION,
+    };
+    let facts = names.iter().map(|(kind, name)| fact(name_of(*kind), name));
+    facts.collect()
+}

@@ -1,0 +1,274 @@
+//! Follows the flows of the process: reads their samples, and adds their counters to their
+//! conversations.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use archive::tap::Direction;
+use collector_api::v1::{self, record::Event};
+use protocols::names::{Finding, NameReader};
+use protocols::protocol::Protocol;
+
+use super::conversation::{Conversation, Traffic};
+use super::devices::Devices;
+use super::events::Events;
+use super::limits::{CONVERSATIONS_MAX, COUNTERS_PER_RECORD_MAX, HELD_BYTES_MAX};
+use super::observation::{ConversationKey, FlowCounters, LocalPeer, ObservedFlow};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Flows {
+    conversations: HashMap<ConversationKey, Shared>,
+    /// By number. Bounded by the limit of flows, and by those that ended since the last sweep.
+    live: HashMap<u64, LiveFlow>,
+    /// The flows whose link is not known yet.
+    unlinked: Vec<u64>,
+    /// The conversations with news since the last tick.
+    changed: Vec<Shared>,
+    /// Of all readers.
+    held_bytes: usize,
+}
+
+type Shared = Rc<RefCell<Conversation>>;
+
+struct LiveFlow {
+    conversation: Shared,
+    peer: LocalPeer,
+    /// Unknown for TLS that passes unchanged, until the server's hello.
+    tls: Option<&'static str>,
+    is_plaintext: bool,
+    since: Instant,
+    counters: Arc<FlowCounters>,
+    /// What its conversation has of it.
+    counted: Traffic,
+    has_names: bool,
+    /// Towards the service and towards the device, from their first samples on.
+    readers: [Reader; 2],
+}
+
+#[derive(Default)]
+enum Reader {
+    #[default]
+    Unused,
+    Reading(NameReader),
+    Stopped,
+}
+
+impl Flows {
+    /// A flow was opened.
+    pub(super) fn open(&mut self, flow: ObservedFlow, events: &mut Events) {
+        let number = flow.counters.number;
+        if flow.bytes_before.is_some() && self.live.contains_key(&number) {
+            return;
+        }
+        let tls = match (flow.conversation.protocol, flow.tls) {
+            (_, Some("1.3")) => Some("TLS 1.3"),
+            (_, Some(_)) => Some("TLS 1.2"),
+            (protocol, None) => (protocol != Protocol::Tls).then_some("none"),
+        };
+        let is_full = self.conversations.len() >= CONVERSATIONS_MAX;
+        let conversation = match self.conversations.entry(flow.conversation) {
+            Entry::Occupied(known) => Rc::clone(known.get()),
+            Entry::Vacant(_) if is_full => {
+                events.dropped += 1;
+                return;
+            }
+            Entry::Vacant(new) => {
+                let conversation = Conversation::new(new.key().clone(), flow.since);
+                Rc::clone(new.insert(Rc::new(RefCell::new(conversation))))
+            }
+        };
+        let counted = flow.bytes_before.map(|bytes| Traffic { flows: 1, bytes });
+        let live = LiveFlow {
+            conversation,
+            peer: flow.peer,
+            tls,
+            is_plaintext: flow.is_plaintext,
+            since: flow.since,
+            counters: flow.counters,
+            counted: counted.unwrap_or_default(),
+            has_names: false,
+            readers: Default::default(),
+        };
+        self.unlinked.extend(tls.map(|_| number));
+        // A flow is opened again only while none of its bytes was forwarded.
+        if let Some(former) = self.live.insert(number, live) {
+            self.held_bytes -= former.held_bytes();
+            let live = self.live.entry(number);
+            live.and_modify(|live| live.counted = former.counted);
+        }
+    }
+
+    /// Reads the next bytes of a flow.
+    pub(super) fn read(
+        &mut self,
+        number: u64,
+        direction: Direction,
+        bytes: &[u8],
+        events: &mut Events,
+    ) {
+        let Some(flow) = self.live.get_mut(&number) else {
+            return;
+        };
+        self.held_bytes -= flow.held_bytes();
+        let had_tls = flow.tls.is_some();
+        if flow.read(direction, bytes, events) {
+            self.changed.push(Rc::clone(&flow.conversation));
+        }
+        if !had_tls && flow.tls.is_some() {
+            self.unlinked.push(number);
+        }
+        if self.held_bytes + flow.held_bytes() > HELD_BYTES_MAX {
+            flow.readers = [Reader::Stopped, Reader::Stopped];
+            events.dropped += 1;
+        }
+        self.held_bytes += flow.held_bytes();
+    }
+
+    /// Logs what is new of the flows that have reached their servers.
+    pub(super) fn log_news(&mut self, events: &mut Events) {
+        let is_unlinked = |number: &u64| self.live.get(number).is_some_and(|it| !it.link(events));
+        self.unlinked.retain(is_unlinked);
+        for conversation in self.changed.drain(..) {
+            conversation.borrow_mut().log_news(events);
+        }
+    }
+
+    /// Adds what the flows have carried since `last_sweep` to their conversations and, at an edge, to `active`,
+    /// and forgets those that have ended.
+    pub(super) fn sweep(
+        &mut self,
+        last_sweep: Instant,
+        active: &mut HashMap<ConversationKey, Instant>,
+        events: &mut Events,
+    ) {
+        let now = events.now;
+        self.live.retain(|_, flow| {
+            // First: what is read below is final then.
+            let has_ended = Arc::get_mut(&mut flow.counters).is_some();
+            let is_first = flow.counted.flows == 0;
+            // The earliest moment that it can have been: a later one could follow a refusal.
+            let at = flow.since.max(last_sweep).min(now);
+            let is_active = flow.count(at);
+            if is_first && has_ended {
+                flow.link(events);
+            }
+            if is_active && flow.peer.is_device() {
+                let conversation = flow.conversation.borrow();
+                match active.get_mut(&conversation.key) {
+                    Some(known) => *known = conversation.active_at,
+                    None => drop(active.insert(conversation.key.clone(), conversation.active_at)),
+                }
+            }
+            if has_ended {
+                self.held_bytes -= flow.held_bytes();
+            }
+            !has_ended
+        });
+    }
+
+    /// Logs the traffic that no record has counted, as that of the hour that begins at `hour_ms`.
+    pub(super) fn log_counters(&mut self, hour_ms: u64, events: &mut Events) {
+        let counters = self.conversations.values().filter_map(|conversation| {
+            let mut conversation = conversation.borrow_mut();
+            let traffic = std::mem::take(&mut conversation.traffic);
+            (traffic != Traffic::default()).then(|| v1::ConversationCounter {
+                conversation: Some(conversation.key.to_wire()),
+                flows: traffic.flows,
+                bytes_sent: traffic.bytes[0],
+                bytes_received: traffic.bytes[1],
+                last_ms: events.wall_ms(conversation.active_at),
+            })
+        });
+        let counters: Vec<_> = counters.collect();
+        for part in counters.chunks(COUNTERS_PER_RECORD_MAX) {
+            let counters = v1::Counters {
+                hour_ms,
+                conversations: part.to_vec(),
+            };
+            events.push(None, events.now, Event::Counters(counters));
+        }
+    }
+
+    /// Logs what is due, or everything (`is_forced`), and forgets unused conversations.
+    pub(super) fn scan(&mut self, is_forced: bool, devices: &mut Devices, events: &mut Events) {
+        self.conversations.retain(|key, shared| {
+            let mut conversation = shared.borrow_mut();
+            devices.touch(&key.device, conversation.active_at);
+            conversation.scan(is_forced, events) || Rc::strong_count(shared) > 1
+        });
+    }
+}
+
+impl LiveFlow {
+    /// Returns whether its conversation has news.
+    fn read(&mut self, direction: Direction, bytes: &[u8], events: &mut Events) -> bool {
+        let mut conversation = self.conversation.borrow_mut();
+        let is_device = direction == Direction::ToService;
+        let slot = &mut self.readers[usize::from(!is_device)];
+        if let Reader::Unused = slot {
+            *slot = Reader::Reading(NameReader::new(conversation.key.protocol));
+        }
+        let Reader::Reading(reader) = slot else {
+            return false;
+        };
+        let mut has_news = false;
+        let mut found = |finding: Finding<'_>| match finding {
+            Finding::Names(names) if is_device => {
+                self.has_names = true;
+                conversation.set_device_names(names, events);
+            }
+            Finding::Names(names) => has_news |= conversation.set_server_names(names, events.now),
+            Finding::MessageKind(kind) => has_news |= conversation.add_kind(kind),
+            Finding::TlsVersion(version) => self.tls = Some(version),
+        };
+        // A bug in a parser costs the names of one flow.
+        if catch_unwind(AssertUnwindSafe(|| reader.read(bytes, &mut found))).is_err() {
+            *slot = Reader::Stopped;
+        }
+        has_news
+    }
+
+    /// Gives its conversation the link, if the flow has reached its server.
+    fn link(&self, events: &mut Events) -> bool {
+        let is_accepted = self.counters.is_accepted.load(Ordering::Relaxed);
+        if let Some(tls) = self.tls.filter(|_| is_accepted) {
+            let mut conversation = self.conversation.borrow_mut();
+            conversation.set_link(&self.peer, tls, (self.is_plaintext, self.since), events);
+        }
+        is_accepted
+    }
+
+    /// Adds its new traffic to its conversation. Returns whether there was any.
+    fn count(&mut self, at: Instant) -> bool {
+        let total = Traffic {
+            flows: 1,
+            bytes: self.counters.bytes(),
+        };
+        if total == self.counted || !self.counters.is_accepted.load(Ordering::Relaxed) {
+            return false;
+        }
+        let more = Traffic {
+            flows: total.flows - self.counted.flows,
+            bytes: [0, 1].map(|side| total.bytes[side].saturating_sub(self.counted.bytes[side])),
+        };
+        self.counted = total;
+        let mut conversation = self.conversation.borrow_mut();
+        conversation.add_traffic(more, at, self.has_names);
+        true
+    }
+
+    fn held_bytes(&self) -> usize {
+        let held = self.readers.iter().map(|reader| match reader {
+            Reader::Reading(reader) => reader.held_bytes(),
+            Reader::Unused | Reader::Stopped => 0,
+        });
+        held.sum()
+    }
+}

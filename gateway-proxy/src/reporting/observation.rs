@@ -1,0 +1,178 @@
+//! What the rest of the gateway hands to the observer.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Instant;
+
+use archive::tap::Direction;
+use collector_api::v1;
+use common::ids::{DeviceId, ServiceName};
+use common::networks::AllowedSources;
+use protocols::protocol::Protocol;
+
+use crate::config::Service;
+
+/// One entry of the queue. No `Debug`: a sample has bytes of messages.
+pub(super) enum Observation {
+    /// A flow was opened, or is tried again on another path.
+    Flow(Box<ObservedFlow>),
+    /// The next of the first bytes of a direction.
+    Sample(Arc<FlowCounters>, Direction, Vec<u8>),
+    /// Something that is counted: when, and how much.
+    Incident(Box<Incident>, Instant, u64),
+    /// A certificate is used.
+    Certificate(Box<CertificateUse>, Vec<u8>),
+}
+
+/// The counters of one flow, which its taps increment. Whoever holds the last reference knows that
+/// the flow has ended, and that no sample of it waits in the queue.
+#[derive(Debug, Default)]
+pub(crate) struct FlowCounters {
+    /// Counts the flows of the process.
+    pub(crate) number: u64,
+    /// Whether it has reached its server. One that has not is a refusal, and no conversation.
+    pub(crate) is_accepted: AtomicBool,
+    /// Bytes forwarded to the service.
+    pub(crate) to_service: AtomicU64,
+    /// Bytes forwarded to the device.
+    pub(crate) to_device: AtomicU64,
+}
+
+impl FlowCounters {
+    /// The counter of a direction.
+    pub(crate) fn of(&self, direction: Direction) -> &AtomicU64 {
+        match direction {
+            Direction::ToService => &self.to_service,
+            Direction::ToDevice => &self.to_device,
+        }
+    }
+
+    /// Bytes from the device, and to it.
+    pub(crate) fn bytes(&self) -> [u64; 2] {
+        [&self.to_service, &self.to_device].map(|bytes| bytes.load(Ordering::Relaxed))
+    }
+}
+
+/// A flow, as this gateway sees it.
+pub(crate) struct ObservedFlow {
+    pub(crate) conversation: ConversationKey,
+    pub(crate) peer: LocalPeer,
+    /// `1.2` or `1.3`, where this gateway speaks TLS with the peer.
+    pub(crate) tls: Option<&'static str>,
+    /// Whether it goes past the tunnel, by an order.
+    pub(crate) is_plaintext: bool,
+    pub(crate) since: Instant,
+    pub(crate) counters: Arc<FlowCounters>,
+    /// The bytes of a flow that is older than the reporter, which are not reported.
+    pub(crate) bytes_before: Option<[u64; 2]>,
+}
+
+/// A device, its service, the protocol and who connects.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct ConversationKey {
+    pub(crate) device: DeviceId,
+    pub(crate) service: ServiceName,
+    pub(crate) protocol: Protocol,
+    /// The server connects to the device.
+    pub(crate) is_reverse: bool,
+}
+
+impl ConversationKey {
+    pub(super) fn to_wire(&self) -> v1::ConversationId {
+        v1::ConversationId {
+            device_id: self.device.to_string(),
+            service: self.service.to_string(),
+            protocol: self.protocol.to_string(),
+            reverse: self.is_reverse,
+        }
+    }
+}
+
+/// Who is at the other end of a flow's local connection.
+#[derive(Clone, Debug)]
+pub(crate) enum LocalPeer {
+    /// At an edge: the device has connected.
+    Device(IpAddr),
+    /// At an edge: the gateway has connected to the device.
+    ListeningDevice(Option<IpAddr>),
+    /// At a core: the gateway has connected to this service's server.
+    Server(Arc<Service>),
+    /// At a core: a server has connected.
+    ConnectingServer(Option<IpAddr>),
+}
+
+impl LocalPeer {
+    /// Whether the server has connected to the device.
+    pub(crate) fn is_reverse(&self) -> bool {
+        matches!(self, Self::ListeningDevice(_) | Self::ConnectingServer(_))
+    }
+
+    /// Whether this gateway is the flow's edge.
+    pub(crate) fn is_device(&self) -> bool {
+        matches!(self, Self::Device(_) | Self::ListeningDevice(_))
+    }
+
+    pub(super) fn ip(&self) -> Option<IpAddr> {
+        match self {
+            Self::Device(ip) => Some(*ip),
+            Self::ListeningDevice(ip) | Self::ConnectingServer(ip) => *ip,
+            Self::Server(_) => None,
+        }
+    }
+}
+
+/// Something that is reported with how often it has happened.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Incident {
+    Refused(Refusal),
+    /// With a reason of [`collector_api::refusal`].
+    Cut(DeviceId, &'static str),
+    /// With its cause; counted in bytes.
+    ArchiveGap(Option<DeviceId>, &'static str),
+    /// Events without numbers, with the reason.
+    Lost(&'static str),
+}
+
+/// A connection or a message that was refused.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Refusal {
+    /// One of [`collector_api::refusal`].
+    pub(crate) reason: &'static str,
+    pub(crate) device: Option<DeviceId>,
+    pub(crate) service: Option<ServiceName>,
+    pub(crate) source: Option<IpAddr>,
+    pub(crate) listen: Option<SocketAddr>,
+    /// Where the source is the reason.
+    pub(crate) permitted: Vec<ipnet::IpNet>,
+    /// For people; never a part of a message.
+    pub(crate) detail: String,
+}
+
+impl Refusal {
+    /// Of a flow of this device.
+    pub(crate) fn of(device: &DeviceId, service: &ServiceName, reason: &'static str) -> Self {
+        Self {
+            reason,
+            device: Some(device.clone()),
+            service: Some(service.clone()),
+            ..Self::default()
+        }
+    }
+
+    /// Adds networks that would have been permitted.
+    pub(crate) fn permitting(mut self, sources: &AllowedSources) -> Self {
+        self.permitted.extend(sources.iter());
+        self
+    }
+}
+
+/// What a certificate is used for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct CertificateUse {
+    pub(crate) device: DeviceId,
+    /// `tunnel`, `device`, `listener` or `server`.
+    pub(crate) usage: &'static str,
+    /// Each service of a device may have a certificate of its own.
+    pub(crate) service: Option<ServiceName>,
+}

@@ -1,0 +1,194 @@
+//! The observer's thread: turns observations into events, and logs them.
+
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use collector_api::v1::{self, record::Event};
+
+use super::devices::Devices;
+use super::events::Events;
+use super::flows::Flows;
+use super::limits::{
+    DRAIN_OBSERVATIONS_MAX, HOUR, SCAN_INTERVAL, SWEEP_INTERVAL, TALLY_INTERVAL_MAX, TICK_INTERVAL,
+    UNUSED_TIME,
+};
+use super::neighbours::Neighbours;
+use super::observation::{Incident, Observation};
+use super::queue::QueueReceiver;
+use super::shared::Shared;
+use super::tallies::Tallies;
+
+/// What the observer is started with.
+pub(super) struct ObserverOptions {
+    /// While the collector answers.
+    pub(super) counters_interval: Duration,
+    /// An edge logs counters; a core's would be the same bytes again.
+    pub(super) is_edge: bool,
+    /// It starts with the process, not by a reload.
+    pub(super) is_process_start: bool,
+}
+
+struct Observer<'a> {
+    shared: &'a Shared,
+    options: ObserverOptions,
+    flows: Flows,
+    devices: Devices,
+    tallies: Tallies,
+    neighbours: Neighbours,
+    ticked_at: Instant,
+    swept_at: Instant,
+    scanned_at: Instant,
+    counted_at: Instant,
+    /// Between counters now: it doubles while the collector does not answer.
+    counters_interval: Duration,
+    /// The hour of the traffic that is not logged yet.
+    hour_ms: u64,
+    /// Everything is repeated after a loss, but not before this: the repetition may be lost, too.
+    repeat_at: Instant,
+}
+
+/// Runs until the reporter is stopped.
+pub(super) fn run(shared: &Shared, queue: &QueueReceiver, options: ObserverOptions) {
+    queue.attach();
+    let mut events = Events::new();
+    let after_crash = shared.spool().open();
+    if options.is_process_start {
+        let started = v1::GatewayStarted {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            after_crash,
+        };
+        events.push(None, events.now, Event::Started(started));
+    }
+    let mut observer = Observer::new(shared, options, &events);
+    loop {
+        let is_last = shared.is_stopping.load(Ordering::Acquire);
+        events.read_clocks();
+        let observations = std::iter::from_fn(|| queue.next());
+        let limit = if is_last {
+            usize::MAX
+        } else {
+            DRAIN_OBSERVATIONS_MAX
+        };
+        let taken = observations
+            .take(limit)
+            .map(|it| observer.take(it, &mut events));
+        let is_empty = taken.count() < limit;
+        events.read_clocks();
+        let next_tick = observer.ticked_at + TICK_INTERVAL;
+        if is_last || events.now >= next_tick {
+            events.dropped += queue.take_dropped();
+            observer.tick(is_last, &mut events);
+        } else if is_empty {
+            std::thread::park_timeout(next_tick - events.now);
+        }
+        if is_last {
+            return shared.spool().close();
+        }
+    }
+}
+
+impl<'a> Observer<'a> {
+    fn new(shared: &'a Shared, options: ObserverOptions, events: &Events) -> Self {
+        let now = events.now;
+        Self {
+            shared,
+            counters_interval: options.counters_interval,
+            options,
+            flows: Flows::default(),
+            devices: Devices::default(),
+            tallies: Tallies::default(),
+            neighbours: Neighbours::default(),
+            ticked_at: now.checked_sub(TICK_INTERVAL).unwrap_or(now),
+            swept_at: now,
+            scanned_at: now,
+            counted_at: now,
+            hour_ms: hour_of(events.now_ms),
+            repeat_at: now,
+        }
+    }
+
+    fn take(&mut self, observation: Observation, events: &mut Events) {
+        match observation {
+            Observation::Flow(flow) => {
+                if let Some(ip) = flow.peer.ip().filter(|_| flow.peer.is_device()) {
+                    let address = (&flow.conversation.device, ip);
+                    self.devices
+                        .set_address(address, &mut self.neighbours, events);
+                }
+                self.flows.open(*flow, events);
+            }
+            Observation::Sample(flow, direction, bytes) => {
+                self.flows.read(flow.number, direction, &bytes, events);
+            }
+            Observation::Incident(incident, at, amount) => {
+                events.dropped += u64::from(!self.tallies.add(*incident, at, amount));
+            }
+            Observation::Certificate(used, der) => {
+                self.devices.set_certificate(*used, &der, events)
+            }
+        }
+    }
+
+    /// Does what is due, and logs the events.
+    fn tick(&mut self, is_last: bool, events: &mut Events) {
+        let now = events.now;
+        self.ticked_at = now;
+        self.flows.log_news(events);
+        self.count(is_last, events);
+        let interval_max = TALLY_INTERVAL_MAX.max(self.counters_interval);
+        let is_forced = now >= self.repeat_at && self.shared.spool().take_has_lost();
+        if is_forced {
+            self.repeat_at = now + HOUR;
+        }
+        if is_forced || now >= self.scanned_at + SCAN_INTERVAL {
+            self.scanned_at = now;
+            let begin = events.records.len();
+            self.flows.scan(is_forced, &mut self.devices, events);
+            self.devices.scan(is_forced, events);
+            // Of two values, the collector takes the later record's for the current one.
+            events.records[begin..].sort_by_key(|record| record.time_ms);
+            self.tallies.scan(interval_max, now);
+            self.shared.active().retain(|_, at| now < *at + UNUSED_TIME);
+        }
+        if let dropped @ 1.. = std::mem::take(&mut events.dropped) {
+            self.tallies.add(Incident::Lost("queue-full"), now, dropped);
+        }
+        self.tallies
+            .log((interval_max, is_last), &mut self.neighbours, events);
+        let records = std::mem::take(&mut events.records);
+        let has_news = !records.is_empty();
+        self.shared.spool().append(records, is_last);
+        if has_news {
+            self.shared.appended.notify_one();
+        }
+    }
+
+    /// Reads the counters of flows, and logs them when it is time.
+    fn count(&mut self, is_last: bool, events: &mut Events) {
+        let (now, is_failing) = (events.now, self.shared.state.is_failing());
+        if !is_failing {
+            self.counters_interval = self.options.counters_interval;
+        }
+        let hour_ms = std::mem::replace(&mut self.hour_ms, hour_of(events.now_ms));
+        let is_late = now >= self.counted_at + self.counters_interval;
+        let is_due = is_last || is_late || hour_ms != self.hour_ms;
+        if is_due || now >= self.swept_at + SWEEP_INTERVAL {
+            let last_sweep = std::mem::replace(&mut self.swept_at, now);
+            self.flows
+                .sweep(last_sweep, &mut self.shared.active(), events);
+        }
+        if is_due && self.options.is_edge {
+            self.flows.log_counters(hour_ms, events);
+        }
+        if is_due {
+            self.counted_at = now;
+        }
+        if is_late && is_failing {
+            self.counters_interval = (2 * self.counters_interval).min(HOUR);
+        }
+    }
+}
+
+fn hour_of(time_ms: u64) -> u64 {
+    time_ms - time_ms % HOUR.as_millis() as u64
+}

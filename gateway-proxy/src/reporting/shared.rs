@@ -1,0 +1,49 @@
+//! What the observer's and the sender's threads share.
+
+use std::collections::HashMap;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+use super::observation::ConversationKey;
+use super::spool::Spool;
+use super::state::ReportingState;
+
+/// See the module.
+pub(super) struct Shared {
+    /// Locked during disk I/O, and so by these two threads alone.
+    spool: Mutex<Spool>,
+    /// When each conversation was active that no answered report has named since.
+    active: Mutex<HashMap<ConversationKey, Instant>>,
+    pub(super) state: Arc<ReportingState>,
+    /// Wakes the sender.
+    pub(super) appended: Notify,
+    /// The observer is to log what it has, and to end.
+    pub(super) is_stopping: AtomicBool,
+    /// The sender is to send what is logged, and to end.
+    pub(super) closed: CancellationToken,
+}
+
+impl Shared {
+    pub(super) fn new(spool: Spool, state: Arc<ReportingState>) -> Self {
+        Self {
+            spool: Mutex::new(spool),
+            active: Mutex::default(),
+            state,
+            appended: Notify::new(),
+            is_stopping: AtomicBool::new(false),
+            closed: CancellationToken::new(),
+        }
+    }
+
+    pub(super) fn spool(&self) -> MutexGuard<'_, Spool> {
+        self.spool.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn active(&self) -> MutexGuard<'_, HashMap<ConversationKey, Instant>> {
+        self.active.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,256 @@
+//! Counts refusals, cut flows, gaps and losses of the same kind. The first of a kind is logged at
+//! once, later ones together and at growing intervals. A scan fills a table of its own, so that it
+//! can neither fill the log nor hide the refusals of devices.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use collector_api::refusal::{SERVER_SOURCE_NOT_PERMITTED, SOURCE_NOT_PERMITTED};
+use collector_api::v1::{self, record::Event};
+use common::ids::DeviceId;
+
+use super::events::{Events, bounded_text};
+use super::limits::{
+    PERMITTED_NETWORKS_MAX, TALLIES_MAX, TALLIES_PER_DEVICE_MAX, TALLY_INTERVAL,
+    UNKNOWN_SOURCES_MAX,
+};
+use super::neighbours::Neighbours;
+use super::observation::{Incident, Refusal};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Tallies {
+    all: HashMap<Incident, Tally>,
+    /// How many different refusals each device has; under `None`, those of unknown sources.
+    refusals: HashMap<Option<DeviceId>, usize>,
+    /// When the first tally is due.
+    due_at: Option<Instant>,
+}
+
+struct Tally {
+    /// What is not logged yet, and since when.
+    unlogged: Option<(u64, Instant)>,
+    last_at: Instant,
+    /// No record is made before.
+    next_at: Instant,
+    interval: Duration,
+}
+
+impl Tallies {
+    /// Counts an incident. Returns whether the table has taken it.
+    pub(super) fn add(&mut self, mut incident: Incident, at: Instant, amount: u64) -> bool {
+        if !self.all.contains_key(&incident)
+            && let Incident::Refused(refusal) = &mut incident
+        {
+            let (group, limit) = group(refusal);
+            if self.refusals.get(&group) >= Some(&limit) {
+                *refusal = Refusal {
+                    reason: refusal.reason,
+                    device: refusal.device.take(),
+                    listen: refusal.listen,
+                    permitted: std::mem::take(&mut refusal.permitted),
+                    ..Refusal::default()
+                };
+            }
+        }
+        if !self.all.contains_key(&incident) {
+            if self.all.len() >= TALLIES_MAX && !matches!(incident, Incident::Lost(_)) {
+                return false;
+            }
+            if let Incident::Refused(refusal) = &incident {
+                *self.refusals.entry(group(refusal).0).or_default() += 1;
+            }
+        }
+        let tally = self.all.entry(incident).or_insert(Tally {
+            unlogged: None,
+            last_at: at,
+            next_at: at,
+            interval: TALLY_INTERVAL,
+        });
+        let (sum, _) = tally.unlogged.get_or_insert((0, at));
+        *sum = sum.saturating_add(amount);
+        tally.last_at = tally.last_at.max(at);
+        self.due_at = Some(
+            self.due_at
+                .map_or(tally.next_at, |it| it.min(tally.next_at)),
+        );
+        true
+    }
+
+    /// Logs the tallies that are due, or all of them (`is_last`).
+    pub(super) fn log(
+        &mut self,
+        (interval_max, is_last): (Duration, bool),
+        neighbours: &mut Neighbours,
+        events: &mut Events,
+    ) {
+        let now = events.now;
+        if !is_last && self.due_at.is_none_or(|due_at| now < due_at) {
+            return;
+        }
+        let begin = events.records.len();
+        for (incident, tally) in &mut self.all {
+            let is_due = is_last || now >= tally.next_at;
+            if let Some((amount, first_at)) = tally.unlogged.take_if(|_| is_due) {
+                let first_ms = events.wall_ms(first_at);
+                let (device, event) = describe(incident, amount, first_ms, (neighbours, now));
+                events.push(device, tally.last_at, event);
+                tally.next_at = now + tally.interval.min(interval_max);
+                tally.interval = (2 * tally.interval).min(interval_max);
+            }
+        }
+        events.records[begin..].sort_by_key(|record| record.time_ms);
+        let waiting = self.all.values().filter(|tally| tally.unlogged.is_some());
+        self.due_at = waiting.map(|tally| tally.next_at).min();
+    }
+
+    /// Forgets what has not happened for twice the longest interval.
+    pub(super) fn scan(&mut self, interval_max: Duration, now: Instant) {
+        let is_recent = |tally: &Tally| now < tally.last_at + 2 * interval_max;
+        self.all
+            .retain(|_, tally| tally.unlogged.is_some() || is_recent(tally));
+        self.refusals.clear();
+        for incident in self.all.keys() {
+            if let Incident::Refused(refusal) = incident {
+                *self.refusals.entry(group(refusal).0).or_default() += 1;
+            }
+        }
+    }
+}
+
+/// Whose table a refusal is in, and its size. Anybody can cause one of an unknown source.
+fn group(refusal: &Refusal) -> (Option<DeviceId>, usize) {
+    let is_unknown = [SOURCE_NOT_PERMITTED, SERVER_SOURCE_NOT_PERMITTED].contains(&refusal.reason);
+    match &refusal.device {
+        Some(device) if !is_unknown => (Some(device.clone()), TALLIES_PER_DEVICE_MAX),
+        Some(_) | None => (None, UNKNOWN_SOURCES_MAX),
+    }
+}
+
+fn describe<'a>(
+    incident: &'a Incident,
+    count: u64,
+    first_ms: u64,
+    (neighbours, now): (&mut Neighbours, Instant),
+) -> (Option<&'a DeviceId>, Event) {
+    match incident {
+        Incident::Refused(refusal) => {
+            let mac = refusal
+                .source
+                .and_then(|ip| neighbours.current_mac(ip, now));
+            let permitted = refusal.permitted.iter().take(PERMITTED_NETWORKS_MAX);
+            let refused = v1::Refused {
+                reason: refusal.reason.to_owned(),
+                count,
+                first_ms,
+                source: text(refusal.source),
+                listen: text(refusal.listen),
+                service: text(refusal.service.as_ref()),
+                permitted: permitted.map(network).collect(),
+                detail: bounded_text(&refusal.detail),
+                source_mac: text(mac),
+            };
+            (refusal.device.as_ref(), Event::Refused(refused))
+        }
+        Incident::Cut(device, reason) => {
+            let reason = (*reason).to_owned();
+            (
+                Some(device),
+                Event::FlowsCut(v1::FlowsCut { reason, count }),
+            )
+        }
+        Incident::ArchiveGap(device, reason) => {
+            let (reason, bytes) = ((*reason).to_owned(), count);
+            (
+                device.as_ref(),
+                Event::ArchiveGap(v1::ArchiveGap { reason, bytes }),
+            )
+        }
+        Incident::Lost(reason) => {
+            let lost = v1::EventsLost {
+                count,
+                reason: (*reason).to_owned(),
+                ..v1::EventsLost::default()
+            };
+            (None, Event::EventsLost(lost))
+        }
+    }
+}
+
+fn text(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
+}
+
+/// As routes write it: one address has no prefix.
+fn network(network: &ipnet::IpNet) -> String {
+    match network.prefix_len() == network.max_prefix_len() {
+        true => network.addr().to_string(),
+        false => network.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{IpAddr, Ipv6Addr};
+
+    use super::super::limits::TALLY_INTERVAL_MAX;
+    use super::*;
+
+    fn refusal(reason: &'static str, source: u128) -> Incident {
+        Incident::Refused(Refusal {
+            source: Some(IpAddr::from(Ipv6Addr::from(source))),
+            ..Refusal::of(&"ct-2".parse().unwrap(), &"pacs".parse().unwrap(), reason)
+        })
+    }
+
+    fn log(tallies: &mut Tallies, now: Instant, is_last: bool) -> Vec<v1::Refused> {
+        let mut events = Events {
+            now,
+            ..Events::new()
+        };
+        let neighbours = &mut Neighbours::default();
+        tallies.log((TALLY_INTERVAL_MAX, is_last), neighbours, &mut events);
+        let refused = |record: v1::Record| {
+            let Some(Event::Refused(refused)) = record.event else {
+                panic!("{record:?}");
+            };
+            refused
+        };
+        events.records.into_iter().map(refused).collect()
+    }
+
+    #[test]
+    fn a_device_that_is_refused_each_second_for_an_hour_has_few_records_with_all_counts() {
+        let (mut tallies, start) = (Tallies::default(), sys::clock::monotonic());
+        let mut records = Vec::new();
+        for second in 0..3_600 {
+            let now = start + Duration::from_secs(second);
+            tallies.add(refusal("DENIED", 1), now, 1);
+            records.extend(log(&mut tallies, now, second == 3_599));
+            assert!(!records.is_empty(), "the first is logged at once");
+        }
+        assert_eq!(records.iter().map(|it| it.count).sum::<u64>(), 3_600);
+        assert!(records.len() < 25, "{}", records.len());
+    }
+
+    #[test]
+    fn a_scan_is_counted_in_a_bounded_table_and_hides_no_device() {
+        let (mut tallies, now) = (Tallies::default(), sys::clock::monotonic());
+        for source in 0..20_000 {
+            tallies.add(refusal(SOURCE_NOT_PERMITTED, source), now, 1);
+        }
+        tallies.add(refusal("DENIED", 7), now, 1);
+        let records = log(&mut tallies, now, false);
+        assert_eq!(records.len(), UNKNOWN_SOURCES_MAX + 2);
+        assert_eq!(records.iter().map(|it| it.count).sum::<u64>(), 20_001);
+        assert!(
+            records
+                .iter()
+                .any(|it| it.reason == "DENIED" && it.source == "::7")
+        );
+        let later = now + 2 * TALLY_INTERVAL_MAX;
+        tallies.scan(TALLY_INTERVAL_MAX, later);
+        tallies.add(refusal(SOURCE_NOT_PERMITTED, 0xffff_ffff), later, 1);
+        assert!(!log(&mut tallies, later, false)[0].source.is_empty());
+    }
+}

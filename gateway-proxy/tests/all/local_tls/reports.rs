@@ -1,0 +1,65 @@
+//! What is reported of the TLS of devices and servers.
+
+use std::io::Write;
+use std::net::TcpStream;
+
+use collector_api::refusal;
+use gateway_proxy::socket::tls::files::certificates;
+use ring::digest::{SHA256, digest};
+
+use super::pki::{Hospital, VERSIONS};
+use super::reload::{begin_tls, end_tls};
+use super::{is_refused, pass};
+use crate::house::House;
+use crate::pair::accept;
+
+#[test]
+fn versions_certificates_and_failed_handshakes_are_reported() {
+    let (house, hospital) = (House::new(), Hospital::new());
+    let [edge_files, device_files, server_files] =
+        ["edge.hospital", "ct.hospital", "pacs.hospital"].map(|name| hospital.issue(name));
+    end_tls(&house, &edge_files);
+    let client_ca = format!(
+        "client_ca = \"{}\"\ncertificates =",
+        hospital.ca().display()
+    );
+    house.edit("edge", "certificates =", &client_ca);
+    begin_tls(&house, &hospital.ca());
+    let (edge, core) = (house.report("edge"), house.report("core"));
+    let _both = house.start_both();
+    let connect = |own| {
+        let tcp = TcpStream::connect(house.route).unwrap();
+        hospital.device(tcp, "edge.hospital", &VERSIONS[..1], own)
+    };
+    let mut device = connect(Some(&device_files));
+    device.flush().unwrap();
+    let mut server = hospital.server(accept(&house.server), &server_files, &VERSIONS, false);
+    server.flush().unwrap();
+    pass(&mut device, &mut server, b"question");
+    assert_eq!(edge.conversation(|_| true).tls, "TLS 1.2");
+    assert_eq!(core.conversation(|_| true).tls, "TLS 1.3");
+    for (collector, usage, files, subject) in [
+        (&edge, "listener", &edge_files, "CN=edge.hospital"),
+        (&edge, "device", &device_files, "CN=ct.hospital"),
+        (&core, "server", &server_files, "CN=pacs.hospital"),
+    ] {
+        let seen = collector.until(usage, |it| {
+            it.certificates().find(|it| it.usage == usage).cloned()
+        });
+        let sha256 = hex::encode(digest(&SHA256, &certificates(&files.chain).unwrap()[0]));
+        assert_eq!([&*seen.subject, &seen.sha256], [subject, &sha256]);
+        assert!(seen.not_after_ms > sys::clock::wall_ms());
+    }
+    assert!(is_refused(&mut connect(None)));
+    let (device, refused) = edge.refusal(|it| it.reason == refusal::DEVICE_TLS);
+    assert!(
+        device == "mon-1" && refused.detail.contains("certificate"),
+        "{refused:?}"
+    );
+    let mut device = connect(Some(&device_files));
+    device.flush().unwrap();
+    let mut wrong = hospital.server(accept(&house.server), &edge_files, &VERSIONS, false);
+    drop(wrong.flush());
+    let (_, refused) = core.refusal(|it| it.reason == refusal::UPSTREAM_TLS);
+    assert!(refused.detail.contains("pacs.hospital"), "{refused:?}");
+}
