@@ -82,7 +82,10 @@ impl Routed {
 
     /// Whether a gateway carries this connection; one that it refused, if it has carried one since.
     fn carries(&self, address: IpAddr, peer: &Peer) -> bool {
-        let last_ms = self.flows.get(&(address, peer.address));
+        let on_every_address = [IpAddr::from([0; 4]), IpAddr::from([0; 16])];
+        let mut listeners = [peer.address.ip()].into_iter().chain(on_every_address);
+        let last_ms =
+            listeners.find_map(|ip| self.flows.get(&(address, (ip, peer.address.port()).into())));
         last_ms.is_some_and(|last_ms| !peer.refused || *last_ms >= peer.first_seen_ms)
     }
 }

@@ -156,7 +156,12 @@ impl ForwardToCore {
             }
         }
         let (peer, tls) = (connection.source.ip(), connection.local.tls_version());
-        let record = FlowRecord::new(&info, &open, LocalPeer::Device(peer), tls);
+        let record = FlowRecord::new(
+            &info,
+            &open,
+            LocalPeer::Device(peer, self.route.listen),
+            tls,
+        );
         let ended = self.offer(&mut connection, &record, &mut open, guard).await;
         let ended = match ended {
             Ok(ended) => ended,

@@ -34,6 +34,7 @@ pub(super) struct Conversation {
 struct Link {
     ip: Option<IpAddr>,
     server: Option<HostPort>,
+    listen: Option<std::net::SocketAddr>,
     tls: &'static str,
     is_plaintext: bool,
 }
@@ -69,15 +70,15 @@ impl Conversation {
         (is_plaintext, since): (bool, Instant),
         events: &mut Events,
     ) {
-        let server = match peer {
-            LocalPeer::Server(service) => Some(service.upstream.clone()),
-            LocalPeer::Device(_)
-            | LocalPeer::ListeningDevice(_)
-            | LocalPeer::ConnectingServer(_) => None,
+        let (server, listen) = match peer {
+            LocalPeer::Server(service) => (Some(service.upstream.clone()), None),
+            LocalPeer::Device(_, listen) => (None, Some(*listen)),
+            LocalPeer::ListeningDevice(_) | LocalPeer::ConnectingServer(_) => (None, None),
         };
         let link = Link {
             ip: peer.ip(),
             server,
+            listen,
             tls,
             is_plaintext,
         };
@@ -157,6 +158,7 @@ impl Conversation {
         let seen = v1::ConversationSeen {
             conversation: Some(self.key.to_wire()),
             address: bounded_text(&address.unwrap_or_default()),
+            listen: link.listen.map(|it| it.to_string()).unwrap_or_default(),
             tls: link.tls.to_owned(),
             plaintext_fallback: link.is_plaintext,
             message_kinds: self.kinds.iter().cloned().collect(),

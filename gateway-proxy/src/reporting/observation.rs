@@ -92,8 +92,8 @@ impl ConversationKey {
 /// Who is at the other end of a flow's local connection.
 #[derive(Clone, Debug)]
 pub(crate) enum LocalPeer {
-    /// At an edge: the device has connected.
-    Device(IpAddr),
+    /// At an edge: the device has connected from this address to this listener.
+    Device(IpAddr, std::net::SocketAddr),
     /// At an edge: the gateway has connected to the device.
     ListeningDevice(Option<IpAddr>),
     /// At a core: the gateway has connected to this service's server.
@@ -110,12 +110,12 @@ impl LocalPeer {
 
     /// Whether this gateway is the flow's edge.
     pub(crate) fn is_device(&self) -> bool {
-        matches!(self, Self::Device(_) | Self::ListeningDevice(_))
+        matches!(self, Self::Device(..) | Self::ListeningDevice(_))
     }
 
     pub(super) fn ip(&self) -> Option<IpAddr> {
         match self {
-            Self::Device(ip) => Some(*ip),
+            Self::Device(ip, _) => Some(*ip),
             Self::ListeningDevice(ip) | Self::ConnectingServer(ip) => *ip,
             Self::Server(_) => None,
         }
