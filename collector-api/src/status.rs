@@ -30,6 +30,10 @@ pub(crate) fn to_error(status: &Status, address: &str) -> Error {
     if let Some(reason) = reason.and_then(|it| it.to_str().ok()?.parse().ok()) {
         return Error::new(reason, status.message());
     }
+    if status.code() == Code::Unimplemented {
+        let message = format!("the collector at {address} runs an older version; upgrade it");
+        return Error::new(Reason::VersionNewer, message);
+    }
     let mut cause = status.source();
     while let Some(inner) = cause.and_then(|it| it.source()) {
         cause = Some(inner);

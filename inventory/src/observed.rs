@@ -64,6 +64,8 @@ impl Observed {
         };
         let (hosts, notices) = match hosts {
             Ok(list) => (list.hosts, Vec::new()),
+            // A collector without discovery has no hosts.
+            Err(error) if error.reason() == Reason::VersionNewer => (Vec::new(), Vec::new()),
             Err(error) => (Vec::new(), vec![format!("without unknown hosts: {error}")]),
         };
         Self {
