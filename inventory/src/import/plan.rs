@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Serialize;
 
 use super::mapping::Target;
-use super::record::{KEYS, Record, comparable};
+use super::record::{KEYS, Record, comparable, key_text};
 use crate::field::{Field, Fields};
 use crate::phrases::counted;
-use crate::row::{Row, is_same};
+use crate::row::Row;
 use crate::snapshot::Snapshot;
 
 /// What an import would do.
@@ -278,7 +278,7 @@ impl<'a> Devices<'a> {
 
 /// The keys that are not empty, as they are compared.
 fn keys(fields: &Fields) -> impl Iterator<Item = (Field, String)> {
-    let key = |field| (field, comparable(field, fields.get(field)).to_lowercase());
+    let key = |field| (field, key_text(field, fields.get(field)));
     KEYS.map(key).into_iter().filter(|key| !key.1.is_empty())
 }
 
@@ -294,7 +294,9 @@ fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
 fn contradicts(device: &Row, record: &Record) -> bool {
     [Field::AssetNumber, Field::Serial].iter().any(|field| {
         let (declared, listed) = (device.declared.get(*field), record.fields.get(*field));
-        !declared.is_empty() && !listed.is_empty() && !is_same(*field, declared, listed)
+        !declared.is_empty()
+            && !listed.is_empty()
+            && key_text(*field, declared) != key_text(*field, listed)
     })
 }
 
@@ -302,7 +304,13 @@ fn contradicts(device: &Row, record: &Record) -> bool {
 fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
     let differs = |field: &Field| {
         let (before, after) = (declared.get(*field), listed.get(*field));
-        !after.is_empty() && before != after && comparable(*field, before) != after
+        if after.is_empty() || before == after {
+            return false;
+        }
+        match KEYS.contains(field) && !before.is_empty() {
+            true => key_text(*field, before) != key_text(*field, after),
+            false => comparable(*field, before) != after,
+        }
     };
     let change = |field| Change {
         field,

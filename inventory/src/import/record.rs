@@ -101,6 +101,19 @@ pub(super) fn comparable(field: Field, value: &str) -> String {
     standard(field, one_line(value))
 }
 
+/// A key as it is compared: in any case, and a number also as a spreadsheet writes it, without
+/// leading zeros and in groups of three digits.
+pub(super) fn key_text(field: Field, value: &str) -> String {
+    let text = comparable(field, value).to_lowercase();
+    let groups: Vec<_> = text.split(['.', ',', ' ']).collect();
+    let is_digits = |group: &&str| !group.is_empty() && group.bytes().all(|it| it.is_ascii_digit());
+    let is_number = groups.iter().all(is_digits) && groups[1..].iter().all(|it| it.len() == 3);
+    match is_number {
+        true => groups.concat().trim_start_matches('0').to_owned(),
+        false => text,
+    }
+}
+
 fn one_line(cell: &str) -> String {
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -119,12 +132,13 @@ fn standard(field: Field, value: String) -> String {
 
 /// Whether a cell is what people type for a value that they do not have.
 fn is_placeholder(target: Target, cell: &str) -> bool {
-    const ANYWHERE: [&str; 7] = [
+    const ANYWHERE: [&str; 8] = [
         "n/a",
         "n.a.",
         "k.a.",
         "k. a.",
         "null",
+        "nan",
         "unknown",
         "unbekannt",
     ];

@@ -30,6 +30,8 @@ pub struct Report {
     pub previous: String,
     /// The SHA-256 of that report's JSON in hex, or empty.
     pub previous_sha256: String,
+    /// The id of the last event that the collector had when it was made.
+    pub last_event_id: u64,
     /// The file that the devices were also compared with, or empty.
     pub against: String,
     /// How many devices are in service.
@@ -106,10 +108,13 @@ impl Kind {
 }
 
 impl Report {
-    /// The start of the period of a report that follows `previous`.
+    /// Since when the report that follows `previous` needs events. That includes the period of
+    /// `previous`: a gateway that was cut off delivers its events late.
     #[must_use]
-    pub fn start_ms(previous: Option<&SignedReport>, now_ms: u64) -> u64 {
-        previous.map_or(now_ms.saturating_sub(FIRST_REPORT_MS), |it| it.report.to_ms)
+    pub fn history_since_ms(previous: Option<&SignedReport>, now_ms: u64) -> u64 {
+        previous.map_or(now_ms.saturating_sub(FIRST_REPORT_MS), |it| {
+            it.report.from_ms
+        })
     }
 
     /// Finds the differences. `against` is the name of a file, and its comparison with `snapshot`.
@@ -121,9 +126,11 @@ impl Report {
         against: Option<(&str, &Plan)>,
     ) -> Self {
         let time = crate::export::time(snapshot.now_ms);
+        let first_ms = snapshot.now_ms.saturating_sub(FIRST_REPORT_MS);
         let mut report = Self {
             name: time.replace('T', "-").replace([':', 'Z'], ""),
-            from_ms: Self::start_ms(previous, snapshot.now_ms),
+            from_ms: previous.map_or(first_ms, |it| it.report.to_ms),
+            last_event_id: history.events.iter().map(|it| it.id).max().unwrap_or(0),
             to_ms: snapshot.now_ms,
             previous: previous.map_or(String::new(), |it| it.report.name.clone()),
             previous_sha256: previous.map_or(String::new(), |it| it.sha256.clone()),
@@ -131,7 +138,11 @@ impl Report {
             devices: snapshot.rows.iter().filter(|it| it.is_in_service()).count(),
             ..Self::default()
         };
-        findings::find(&mut report, snapshot, history, against.map(|it| it.1));
+        let reported_id = previous.map_or(0, |it| it.report.last_event_id);
+        let mut history = history.clone();
+        let is_unreported = |it: &v1::Event| it.time_ms >= report.from_ms || it.id > reported_id;
+        history.events.retain(is_unreported);
+        findings::find(&mut report, snapshot, &history, against.map(|it| it.1));
         report
     }
 

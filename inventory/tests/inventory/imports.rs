@@ -149,3 +149,13 @@ fn a_device_that_an_interrupted_import_has_enrolled_is_completed() {
     let plan = plan(&site, &["asset_number;vendor", "A1;Acme"]);
     assert_eq!(results(&plan), ["Differs a1"]);
 }
+
+#[test]
+fn a_number_that_a_spreadsheet_has_reformatted_matches_and_stays_as_it_was() {
+    let mut site = Site::new();
+    site.enroll("mon-1", &[(AssetNumber, "10041"), (Serial, "0088213")]);
+    for row in ["10.041;88213", "10 041;", "NaN;88213"] {
+        let plan = plan(&site, &["asset_number;serial", row]);
+        assert_eq!(results(&plan), ["Match mon-1"], "{row}");
+    }
+}

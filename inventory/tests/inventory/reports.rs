@@ -15,6 +15,7 @@ use crate::site::{NOW_MS, Site, conversation};
 fn signed(identity: &Identity) -> SignedReport {
     let report = Report {
         name: "before".into(),
+        last_event_id: 7,
         to_ms: NOW_MS - 30 * DAY_MS,
         ..Report::default()
     };
@@ -141,4 +142,26 @@ fn only_the_unchanged_report_of_an_operator_of_this_cluster_verifies() {
     }
     let app = authority.identity(Role::App, "portal");
     assert!(SignedReport::sign(Report::default(), &app).is_err());
+}
+
+#[test]
+fn a_change_that_arrives_after_the_report_of_its_period_is_in_the_next_one() {
+    let previous = signed(&Authority::new("ward.local").identity(Role::Operator, "alice"));
+    let mut site = Site::new();
+    let mut history = History::default();
+    for (id, device) in [(7, "reported"), (8, "late")] {
+        site.enroll(device, &[]);
+        site.see(device, "N");
+        history.events.push(v1::Event {
+            id,
+            time_ms: NOW_MS - 35 * DAY_MS,
+            ..change(event::VERSION_CHANGED, device, "1", "2")
+        });
+    }
+    let report = Report::new(&site.snapshot(), &history, Some(&previous), None);
+    let changed = section(&report, Kind::ChangedVersion);
+    assert_eq!(
+        (changed.concat(), report.last_event_id),
+        ("late: 1 → 2 on 2026-12-11".into(), 8)
+    );
 }

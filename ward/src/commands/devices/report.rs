@@ -100,7 +100,7 @@ async fn make(
     let previous = stored.values().rev().find_map(|it| it.as_ref().ok());
     let history = match &declared.collector {
         Some(endpoint) if snapshot.is_observed => {
-            let since_ms = Report::start_ms(previous, snapshot.now_ms);
+            let since_ms = Report::history_since_ms(previous, snapshot.now_ms);
             let collector = collector_client(client, endpoint)?;
             History::load(&collector, since_ms, observed.status.created_ms).await?
         }
