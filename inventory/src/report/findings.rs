@@ -7,7 +7,7 @@ use collector_api::{event, v1};
 use super::{Finding, History, Kind, Report};
 use crate::field::Field;
 use crate::import::{Outcome, Plan, PlannedRow};
-use crate::limits::FIRST_REPORT_MS;
+use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
 use crate::phrases::{self, counted};
 use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
@@ -35,6 +35,9 @@ pub(super) fn find(
     let unlisted: HashSet<_> = plan.iter().flat_map(|plan| &plan.not_in_file).collect();
     let period = Period {
         from_ms: report.from_ms,
+        recent_ms: report
+            .from_ms
+            .min(report.to_ms.saturating_sub(REPORT_RECENT_MS)),
         is_first: report.previous.is_empty(),
     };
     let mut findings = Vec::new();
@@ -66,6 +69,8 @@ pub(super) fn find(
 
 struct Period {
     from_ms: u64,
+    /// What was seen since then is there, however short the period is.
+    recent_ms: u64,
     /// Whether there is no report to compare with.
     is_first: bool,
 }
@@ -73,7 +78,7 @@ struct Period {
 impl Period {
     fn of_row(&self, row: &Row) -> Vec<(Kind, String)> {
         if !row.is_enrolled() {
-            let is_current = row.last_seen_ms >= self.from_ms;
+            let is_current = row.last_seen_ms >= self.recent_ms;
             let talks = if row.talks_to.is_empty() {
                 ""
             } else {
@@ -95,7 +100,7 @@ impl Period {
             0 => "never seen".to_owned(),
             last_ms => format!("last seen {}", date(last_ms)),
         };
-        let is_unseen = row.last_seen_ms < self.from_ms;
+        let is_unseen = row.last_seen_ms < self.recent_ms;
         match row.state {
             State::NeverSeen if row.last_seen_ms > 0 => Some(format!("{seen}, only past Ward")),
             State::NeverSeen => Some(seen),
@@ -127,7 +132,7 @@ impl Period {
     /// The peers that a device has gained or lost while it was there.
     fn peers(&self, row: &Row) -> impl Iterator<Item = String> {
         let was_there = row.is_in_service() && (1..self.from_ms).contains(&row.first_seen_ms);
-        let before_ms = self.from_ms.saturating_sub(FIRST_REPORT_MS)..self.from_ms;
+        let before_ms = self.recent_ms.saturating_sub(FIRST_REPORT_MS)..self.recent_ms;
         let peers = row.peers.iter().filter(move |_| was_there);
         peers.filter_map(move |peer| {
             let path = if peer.conversation.is_none() {
@@ -143,7 +148,7 @@ impl Period {
                 ));
             }
             let has_ended =
-                before_ms.contains(&peer.last_seen_ms) && row.last_seen_ms >= self.from_ms;
+                before_ms.contains(&peer.last_seen_ms) && row.last_seen_ms >= self.recent_ms;
             has_ended.then(|| format!("has not talked to {name} since {}", date(peer.last_seen_ms)))
         })
     }
