@@ -97,6 +97,7 @@ impl Join<'_> {
             listen: route.listen.to_string(),
             from: route.from.clone(),
             server: service.map_or(String::new(), |(it, _)| it.upstream.clone()),
+            changed_ms: status.changed_ms,
             pending,
             errors: both().flat_map(|it| it.errors.clone()).collect(),
         }

@@ -183,6 +183,8 @@ pub struct RowRoute {
     pub from: Vec<String>,
     /// The service's server.
     pub server: String,
+    /// When it was last changed.
+    pub changed_ms: u64,
     /// The gateways that have not applied the route or its service yet.
     pub pending: Vec<String>,
     /// Why gateways cannot apply them, each with its id.

@@ -117,7 +117,7 @@ impl Snapshot {
         let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
         if !self.is_observed {
             let routes = match row.routes.is_empty() {
-                true => "it has no route in the cluster",
+                true => "the cluster shows no route of it",
                 false => "its routes are in force",
             };
             return Diagnosis::new(

@@ -9,13 +9,16 @@ use common::route::FROM_ANY;
 use super::reasons::{REASONS, UNKNOWN};
 use super::{Cause, Diagnosis};
 use crate::field::Field;
-use crate::limits::SAME_REFUSAL_MS;
+use crate::limits::{DAY_MS, SAME_REFUSAL_MS};
 use crate::phrases;
 use crate::row::{Row, RowRoute, is_same};
 
 /// The diagnosis of a device whose own connections are refused.
 pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
-    let event = row.refusal.as_ref()?;
+    let event = row
+        .refusal
+        .as_ref()
+        .or_else(|| refused_message(row, events, now_ms))?;
     let event = at_core(row, event, events).unwrap_or(event);
     let refused = event.refused.as_ref()?;
     let route = route_of(row, refused);
@@ -25,6 +28,24 @@ pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagno
     };
     let lead = lead(row, event, events, now_ms)?;
     Some(diagnosis(refused, format!("{lead}: {why}."), advice))
+}
+
+/// The latest refusal of a message that still applies. Traffic after it shows nothing: the
+/// connection of a refused message reaches the server too, and other messages may be allowed.
+fn refused_message<'a>(row: &Row, events: &'a [v1::Event], now_ms: u64) -> Option<&'a v1::Event> {
+    let applies = |event: &&v1::Event| {
+        event.refused.as_ref().is_some_and(|refused| {
+            let is_recent = event.time_ms > rules_since_ms(row, refused, now_ms);
+            event.device_id == row.id && refused.reason == refusal::MESSAGE_REFUSED && is_recent
+        })
+    };
+    events.iter().filter(applies).max_by_key(|event| event.id)
+}
+
+/// Since when refused messages count: the last change of the route, and at most for a day.
+fn rules_since_ms(row: &Row, refused: &v1::Refused, now_ms: u64) -> u64 {
+    let changed_ms = route_of(row, refused).map_or(0, |route| route.changed_ms);
+    changed_ms.max(now_ms.saturating_sub(DAY_MS))
 }
 
 /// The diagnosis of a device that has not talked since one of its listeners, which it shares with
@@ -85,7 +106,10 @@ fn lead(row: &Row, event: &v1::Event, events: &[v1::Event], now_ms: u64) -> Opti
     let refused = event.refused.as_ref()?;
     let peers = row.peers.iter().filter(|it| it.conversation.is_some());
     let peers = peers.filter(|peer| refused.service.is_empty() || peer.name == refused.service);
-    let through_ms = peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0);
+    let through_ms = match refused.reason == refusal::MESSAGE_REFUSED {
+        true => rules_since_ms(row, refused, now_ms),
+        false => peers.map(|peer| peer.last_seen_ms).max().unwrap_or(0),
+    };
     let others = events.iter().filter(|it| {
         let is_alike = it.gateway == event.gateway && it.device_id == event.device_id;
         is_alike && it.id != event.id && it.time_ms > through_ms

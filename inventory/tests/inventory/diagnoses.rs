@@ -84,6 +84,20 @@ fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
 }
 
 #[test]
+fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
+    let events = [1, 2].map(|id| refusal(id, "ct-2", reasons::MESSAGE_REFUSED));
+    let mut site = site();
+    site.observed.devices[0].conversations[0].last_seen_ms = NOW_MS;
+    let why = diagnose(&site, &events).why;
+    assert!(
+        why.starts_with("refused 2 times") && why.contains("message"),
+        "{why}"
+    );
+    site.declared.routes[0].1.changed_ms = NOW_MS;
+    assert_eq!(diagnose(&site, &events).cause, Cause::None);
+}
+
+#[test]
 fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
     let events = [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)];
     let mut site = site();

@@ -15,12 +15,12 @@ use crate::routes::{column, connect, json_of, run, with_lab};
 use crate::servers::mllp;
 use crate::typing::{assert_prints, assert_refused};
 
-const PATIENT: &str = "QUIXOTICA^XAVERIA";
+const CANARY: &str = "QUIXOTICA^XAVERIA";
 
 fn message(application: &str, version: &str) -> Vec<u8> {
     mllp(&format!(
         "MSH|^~\\&|{application}|ICU|||20261124||ORU^R01|1|P|2.5\rSFT|Acme|{version}|{application}\
-         \rPID|||1||{PATIENT}\r"
+         \rPID|||1||{CANARY}\r"
     ))
 }
 
@@ -104,18 +104,7 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
         file.display()
     ));
 
-    let mut all = ["ct-1", "mr-1", "us-1", "mon-1"]
-        .map(|id| fingerprint(&stack, id))
-        .to_vec();
-    assert_eq!(fingerprint(&stack, "ct-2"), all[0]);
-    let of_dcmtk = all[0].clone();
-    all.sort();
-    all.dedup();
-    assert_eq!(all.len(), 4, "{all:?}");
-    assert_eq!(column(&stack, "class list", "fingerprint")[0], of_dcmtk);
-    let unnamed = ["OFFIS_DCMTK", "PYNETDICOM", "Acme N_SERIES", "dicom edge"];
-    assert_prints(run(&stack, "device list --new 7d"), &unnamed);
-
+    let of_dcmtk = assert_four_fingerprints(&stack);
     let set = run(
         &stack,
         "class set ct-1 --name Scanner --criticality life-support",
@@ -127,10 +116,27 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     assert_eq!(named(), ["ct-1", "ct-2", "ct-3"]);
     assert_eq!(json_of(&stack, "device describe ct-3")["model"], "");
     let impact = json_of(&stack, "device contain ct-3 mr-1 --level isolate --dry-run");
-    let is_asked = ["ct-3", "mr-1"].map(|id| &impact[id]["needs_confirmation"]);
-    assert_eq!(json!(is_asked), json!([true, false]));
+    let needs_confirmation = ["ct-3", "mr-1"].map(|id| &impact[id]["needs_confirmation"]);
+    assert_eq!(json!(needs_confirmation), json!([true, false]));
     json_of(&stack, &format!("class delete {of_dcmtk}"));
     assert_eq!(named(), [""; 0]);
+}
+
+/// Returns that of DCMTK.
+#[cfg(feature = "demo")]
+fn assert_four_fingerprints(stack: &Stack) -> String {
+    let mut all = ["ct-1", "mr-1", "us-1", "mon-1"]
+        .map(|id| fingerprint(stack, id))
+        .to_vec();
+    assert_eq!(fingerprint(stack, "ct-2"), all[0]);
+    let of_dcmtk = all[0].clone();
+    all.sort();
+    all.dedup();
+    assert_eq!(all.len(), 4, "{all:?}");
+    assert_eq!(column(stack, "class list", "fingerprint")[0], of_dcmtk);
+    let unnamed = ["OFFIS_DCMTK", "PYNETDICOM", "Acme N_SERIES", "dicom edge"];
+    assert_prints(run(stack, "device list --new 7d"), &unnamed);
+    of_dcmtk
 }
 
 /// Sends a message that the gateway must refuse.
@@ -168,6 +174,10 @@ fn a_device_that_does_not_get_through_is_diagnosed_until_it_does() {
     json_of(&stack, "route edit ct-2 --from 127.0.0.1 --wait=60");
     send_messages(listen, &[message("CT", "1")]);
     diagnosis(&stack, "ct-2", "gets through");
+    json_of(&stack, "route edit ct-2 --allow hl7=ADT^* --wait=60");
+    be_refused(listen);
+    diagnosis(&stack, "ct-2", "does not allow (hl7: ORU^R01)");
+    json_of(&stack, "route edit ct-2 --unset allow_hl7 --wait=60");
     let closed = free_address();
     json_of(
         &stack,
@@ -243,12 +253,16 @@ fn changes_are_reported_and_signed_and_no_output_names_a_patient() {
         "--list",
     );
 
+    assert_no_output_has_the_canary(&stack);
+}
+
+fn assert_no_output_has_the_canary(stack: &Stack) {
     // The control: the name has passed the gateways.
     wait_for("the message in the archive", || {
-        let objects = listed(&stack);
+        let objects = listed(stack);
         let mut ids = objects.iter().filter_map(|it| it["object_id"].as_str());
-        let content = |id| run(&stack, &format!("archive get {id}")).stdout;
-        ids.any(|id| String::from_utf8_lossy(&content(id)).contains(PATIENT))
+        let content = |id| run(stack, &format!("archive get {id}")).stdout;
+        ids.any(|id| String::from_utf8_lossy(&content(id)).contains(CANARY))
             .then_some(())
     });
     for line in [
@@ -262,9 +276,9 @@ fn changes_are_reported_and_signed_and_no_output_names_a_patient() {
         "device report --html",
         "class list",
     ] {
-        let text = assert_prints(run(&stack, line), &["SERIES"]);
+        let text = assert_prints(run(stack, line), &["SERIES"]);
         assert!(
-            !PATIENT.split('^').any(|name| text.contains(name)),
+            !CANARY.split('^').any(|name| text.contains(name)),
             "{line}: {text}"
         );
         assert!(!line.ends_with("html") || !text.contains("<b>"), "{text}");

@@ -12,7 +12,7 @@ use super::view::ReportView;
 use super::{contain, plaintext};
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
-use crate::text::{Table, grouped, size};
+use crate::text::{Table, counted, size};
 use crate::time::{formatted, local};
 
 /// Prints all that is known of a device.
@@ -126,11 +126,14 @@ fn conversations(detail: &Detail) -> String {
     let cells = |peer: &Peer| {
         let through = peer.conversation.clone().unwrap_or_default();
         let is_reverse = through.id.is_some_and(|id| id.reverse);
-        let volume = format!(
-            "{} in {}",
-            size(through.bytes_24h),
-            grouped(through.flows_24h)
-        );
+        // Counters arrive later than the conversation.
+        let volume = (through.bytes_24h > 0).then(|| {
+            format!(
+                "{} in {}",
+                size(through.bytes_24h),
+                counted(through.flows_24h, "flow")
+            )
+        });
         let path = [through.edge, through.core, through.server];
         let path: Vec<_> = path.into_iter().filter(|it| !it.is_empty()).collect();
         [
@@ -143,9 +146,7 @@ fn conversations(detail: &Detail) -> String {
             phrases::first_of(&through.message_kinds, 4),
             path.join(" → "),
             phrases::age(peer.last_seen_ms, detail.now_ms),
-            peer.conversation
-                .as_ref()
-                .map_or(String::new(), |_| volume + " flows"),
+            volume.unwrap_or_default(),
             peer.protection.label().to_owned(),
         ]
     };
