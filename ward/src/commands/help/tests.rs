@@ -73,7 +73,7 @@ fn a_wrong_guess_is_answered_with_the_right_command() {
         ),
         ("ward device add mon-1", "`ward route add`"),
         ("ward device connect mon-1", "`ward route add`"),
-        ("ward device info mon-1", "`ward device describe`"),
+        ("ward device info mon-1", "`ward device show`"),
         ("ward device edit mon-1", "`ward device update`"),
         ("ward device update mon-1 --gateway e", "`ward device move"),
         ("ward route delete mon-1", "`ward route remove"),
