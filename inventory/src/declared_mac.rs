@@ -7,7 +7,7 @@ use kms_client::model::{Device, DeviceState};
 
 use crate::field::normal_mac;
 
-/// Names the device of each host that has none yet, if exactly one is declared with its MAC address.
+/// Names the device of each host that has none, if exactly one is declared with its MAC address.
 pub fn match_declared_macs(hosts: &mut [Host], devices: &[Device]) {
     if hosts.is_empty() {
         return;
