@@ -36,6 +36,11 @@ pub(crate) fn of(device: &Device) -> (String, Vec<Fact>) {
     (hex::encode(&hash.finish().as_ref()[..BYTES]), facts)
 }
 
+/// Whether facts of this name are part of fingerprints.
+pub(crate) fn includes(name: &str) -> bool {
+    NAMES.contains(&name)
+}
+
 /// Toolkits append their version to the UID: `….3.6.7` with the version name `OFFIS_DCMTK_367`.
 /// Removes two or more last components that are the digits at the end of the version name.
 fn without_version<'a>(uid: &'a str, version: &str) -> &'a str {

@@ -42,7 +42,7 @@ pub(crate) const REVIEW_TIMEOUT: Duration = Duration::from_secs(4);
 pub(crate) const DECISIONS_MAX: usize = 16_384;
 /// The least time between two readings of all devices.
 pub(crate) const DIRECTORY_PAUSE_MIN: Duration = Duration::from_millis(200);
-pub(crate) const DIRECTORY_RETRY_MAX: Duration = Duration::from_secs(30);
+pub(crate) const DIRECTORY_RETRY_MAX: Duration = Duration::from_secs(10);
 /// Devices are watched; routes are read again at this age.
 pub(crate) const ROUTES_TTL: Duration = Duration::from_secs(600);
 /// While a device is silent or absent.
@@ -70,7 +70,8 @@ pub(crate) const DUPLICATES_SHOWN_MAX: usize = 8;
 
 // What is stored of one gateway.
 
-pub(crate) const LOGS_MAX: usize = 4;
+/// A gateway has one for each of its processes that run at the same time, at most 16.
+pub(crate) const LOGS_MAX: usize = 24;
 /// A repeated record is recognised if it is one of this many latest of its log.
 pub(crate) const RECORD_HASHES_MAX: u64 = 100_000;
 pub(crate) const HASHES_PER_SEQUENCE_MAX: u64 = 8;
@@ -88,6 +89,8 @@ pub(crate) const OUTAGE_MS: u64 = 10 * MINUTE_MS;
 pub(crate) const MOVE_OVERLAP_MS: u64 = MINUTE_MS;
 /// The former edge logs its last counters within this time after a move.
 pub(crate) const MOVE_COUNTERS_MS: u64 = 2 * HOUR_MS;
+/// Gateways repeat each day what a device still states.
+pub(crate) const FACT_IN_USE_MS: u64 = 2 * DAY_MS;
 /// Between two events about the same lasting condition.
 pub(crate) const REPEATED_EVENT_MS: u64 = HOUR_MS;
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(2);

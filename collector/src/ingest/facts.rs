@@ -5,7 +5,10 @@ use collector_api::{event, fact};
 use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
-use crate::limits::{CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_NAMES_MAX, FACT_VALUES_MAX};
+use crate::fingerprint;
+use crate::limits::{
+    CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_IN_USE_MS, FACT_NAMES_MAX, FACT_VALUES_MAX,
+};
 use crate::model::Device;
 
 impl Ingest<'_> {
@@ -83,18 +86,26 @@ impl Ingest<'_> {
             first_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.first_seen_ms.min(time_ms)),
             last_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.last_seen_ms.max(time_ms)),
         };
-        // The order of one gateway's log counts for more than its clock.
-        let is_latest = current.as_ref().is_none_or(|it| {
-            it.value == stated.value || it.source == stated.source || it.last_seen_ms <= time_ms
-        });
-        match &current {
-            None => self.claim(device_id, &stated),
-            Some(current) if is_latest && is_change(current, &stated, known.as_ref()) => {
+        let is_latest = match &current {
+            Some(current) if current.value == stated.value => true,
+            // The order of one gateway's log counts for more than its clock.
+            Some(current) if current.source != stated.source && current.last_seen_ms > time_ms => {
+                false
+            }
+            // A device with two names stays in one class.
+            Some(current) if is_alternating(current, known.as_ref(), time_ms) => {
+                !fingerprint::includes(&stated.name)
+            }
+            Some(current) => {
                 self.claim(device_id, &stated);
                 self.report_change(device_id, current, &stated);
+                true
             }
-            Some(_) => {}
-        }
+            None => {
+                self.claim(device_id, &stated);
+                true
+            }
+        };
         values.insert(usize::from(!is_latest), stated);
         values.truncate(FACT_VALUES_MAX);
         facts.splice(start..start, values);
@@ -115,10 +126,12 @@ impl Ingest<'_> {
     }
 }
 
-/// A device that uses two values side by side has not changed: `known`, the earlier entry of the
-/// stated value, was then seen after the current value first was.
-fn is_change(current: &ObservedFact, stated: &ObservedFact, known: Option<&ObservedFact>) -> bool {
-    current.value != stated.value && known.is_none_or(|it| it.last_seen_ms < current.first_seen_ms)
+/// Whether a device uses two values side by side, which is no change: it has stated both recently,
+/// and the other one again after the current one had appeared.
+fn is_alternating(current: &ObservedFact, other: Option<&ObservedFact>, time_ms: u64) -> bool {
+    let is_recent = |fact: &ObservedFact| time_ms < fact.last_seen_ms + FACT_IN_USE_MS;
+    is_recent(current)
+        && other.is_some_and(|it| is_recent(it) && it.last_seen_ms > current.first_seen_ms)
 }
 
 fn add_certificate(stored: &mut Vec<ObservedCertificate>, new: ObservedCertificate) {
