@@ -13,6 +13,7 @@ pub mod fail_modes;
 pub mod failover;
 pub mod histories;
 pub mod hl7;
+pub mod hospital;
 pub mod http;
 pub mod keys;
 pub mod kills;

@@ -6,6 +6,7 @@
 mod cluster;
 mod contain;
 mod fail_modes;
+mod hospital;
 mod recovery;
 mod routes;
 mod stack;
@@ -170,6 +171,8 @@ enum Scenario {
         #[arg(default_value_t = 5)]
         rounds: usize,
     },
+    /// A generated hospital reports its history to the collector: times, memory and disk.
+    Hospital(hospital::Arguments),
     #[command(flatten)]
     Routes(routes::Routes),
     #[command(flatten)]
@@ -238,6 +241,7 @@ fn main() {
             cluster::failover(&ward, dir.path(), failover::Size { rounds, keys });
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
+        Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }

@@ -1,0 +1,83 @@
+//! What is printed of a generated hospital.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, value_parser};
+use cluster_tests::scenario::hospital::measure::{self, Figures};
+use cluster_tests::scenario::hospital::{Case, Hospital, Size};
+use cluster_tests::stack::Plan;
+
+#[derive(Args)]
+pub(super) struct Arguments {
+    /// Devices.
+    #[arg(default_value_t = 10_000, value_parser = value_parser!(u16).range(10..=10_000))]
+    devices: u16,
+    /// Days of history.
+    #[arg(long, default_value_t = 365, value_parser = value_parser!(u64).range(2..=365))]
+    days: u64,
+    /// Fill the `ward up` that runs on this folder, instead of starting one.
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
+    /// Go on reporting until SIGINT or SIGTERM, for a look at the tool and the console.
+    #[arg(long)]
+    stay: bool,
+}
+
+pub(super) fn run(ward: &Path, dir: &Path, arguments: Arguments) {
+    let own = dir.join("data");
+    let stack = (arguments.data_dir.is_none()).then(|| Plan::new(ward, &own).nodes(1).start());
+    let data_dir = arguments.data_dir.unwrap_or(own);
+    let size = Size {
+        devices: arguments.devices.into(),
+        days: arguments.days,
+    };
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    runtime.block_on(Box::pin(async {
+        let hospital = Hospital::generate(&data_dir, size).await;
+        let figures = measure::run(&hospital, &data_dir).await;
+        print(&hospital, size, &figures.expect("the collector answers"));
+        if arguments.stay {
+            let stop = sys::shutdown::requested(false);
+            println!(
+                "reporting until Ctrl-C: export WARD_HOME={}",
+                data_dir.display()
+            );
+            stop.await.expect("signals can be handled");
+        }
+    }));
+    if let Some(stack) = stack {
+        stack.stop();
+    }
+}
+
+fn print(hospital: &Hospital, size: Size, figures: &Figures) {
+    let mb = |bytes: u64| bytes as f64 / 1e6;
+    println!(
+        "{} devices, {} conversations, {} days: reported in {:.1?}",
+        figures.devices, figures.conversations, size.days, hospital.history_took
+    );
+    println!(
+        "table of {:.1} MB: the first {:.1?}, then {:.1?}",
+        mb(figures.table_bytes as u64),
+        figures.first_table,
+        figures.table
+    );
+    println!(
+        "one device with {} points of counters: {:.1?}",
+        figures.points, figures.one_device
+    );
+    println!(
+        "resident {:.0} MB, at most {:.0} MB; disk {:.1} MB",
+        mb(figures.resident_bytes),
+        mb(figures.resident_bytes_max),
+        mb(figures.disk_bytes)
+    );
+    for case in [Case::New, Case::Silent, Case::Refused, Case::Plaintext] {
+        let ids = hospital.with_case(case);
+        println!(
+            "{case:?}: {} ({})",
+            ids.len(),
+            ids[..ids.len().min(3)].join(", ")
+        );
+    }
+}
