@@ -1,1 +1,36 @@
 //! What people declared of devices, beside what was observed.
+//!
+//! [`Declared`] is read from the cluster and [`Observed`] from the collector; [`Snapshot::join`]
+//! makes one [`Row`] of each device and unknown host. The commands and the web console show the
+//! same rows, and use the same sentences.
+
+mod attention;
+mod declared;
+mod detail;
+mod diagnose;
+mod documents;
+pub mod edit;
+pub mod export;
+mod field;
+mod impact;
+pub mod import;
+mod join;
+pub mod limits;
+mod observed;
+pub mod phrases;
+mod query;
+pub mod report;
+mod row;
+mod snapshot;
+
+pub use attention::{Attention, AttentionKind};
+pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};
+pub use detail::Detail;
+pub use diagnose::{Cause, Diagnosis};
+pub use documents::{Class, DeviceDocument};
+pub use field::{Field, Fields, MOST_CRITICAL};
+pub use impact::Impact;
+pub use observed::{Observed, collector_client};
+pub use query::{Query, Sort};
+pub use row::{Compared, Peer, Protection, Revisions, Row, RowRoute, Source, State};
+pub use snapshot::{GatewayRow, Snapshot};
