@@ -12,7 +12,7 @@ use rustix::process::Signal;
 use crate::site::{HOUR_MS, Site, conversation, facts, folder, log_traffic, seen, until};
 
 #[tokio::test]
-async fn a_gateway_reports_only_about_what_it_serves_or_served() {
+async fn an_edge_reports_only_about_what_it_serves_or_served() {
     let dir = folder();
     let site = Site::start(&dir).await;
     let (mut edge, mut other) = (site.gateway("edge-1").await, site.gateway("edge-2").await);
@@ -54,7 +54,17 @@ async fn a_gateway_reports_only_about_what_it_serves_or_served() {
         ("edge-2", "AFTER")
     );
     assert_eq!(site.bytes_sent("mon-1").await, 7);
+}
 
+#[tokio::test]
+async fn a_core_reports_only_its_side_of_its_services() {
+    let dir = folder();
+    let site = Site::start(&dir).await;
+    site.gateway("edge-1").await;
+    site.enroll("edge-1", &["mon-1"]).await;
+    let (then_ms, name) = (site.now_ms - HOUR_MS, |name| {
+        facts(&[(fact::HL7_APPLICATION, name)])
+    });
     let (mut core, mut foreign) = (site.gateway("core-1").await, site.gateway("core-2").await);
     let lab = Service {
         name: "lab".to_owned(),
@@ -69,6 +79,8 @@ async fn a_gateway_reports_only_about_what_it_serves_or_served() {
         ..RouteChanges::default()
     };
     site.operator.change_routes(&changes).await.unwrap();
+    // A start reads the routes at once.
+    site.crash().await;
     core.log(then_ms, "mon-1", seen("mon-1", "lab", "10.8.0.1:2575"));
     core.log(site.now_ms, "mon-1", name("FORGED"));
     log_traffic(&mut core, &["mon-1"], then_ms, 100);
@@ -84,7 +96,7 @@ async fn a_gateway_reports_only_about_what_it_serves_or_served() {
             site.reporter("core-1").await.ignored,
             site.bytes_sent("mon-1").await
         ),
-        (2, 7)
+        (2, 0)
     );
 }
 

@@ -66,6 +66,19 @@ async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {
     );
 
     edge.log(day_ms(3), "ct-2", old("CT2"));
+    edge.send_all().await;
+    let changes = site.events(event::VERSION_CHANGED).await;
+    let changes: Vec<_> = changes.iter().map(|it| &it.after).collect();
+    assert_eq!(changes, ["OFFIS_DCMTK_368", "OFFIS_DCMTK_367"]);
+}
+
+#[tokio::test]
+async fn two_names_side_by_side_are_no_daily_change() {
+    let dir = folder();
+    let site = Site::start(&dir).await;
+    let mut edge = site.gateway("edge-1").await;
+    site.enroll("edge-1", &["ct-1"]).await;
+    let day_ms = |day: u64| site.now_ms - (30 - day) * DAY_MS;
     for day in 3..9 {
         for (minute, name) in [(0, "ORDERS"), (1, "RESULTS")] {
             edge.log(
@@ -76,9 +89,10 @@ async fn siblings_share_a_fingerprint_that_an_update_does_not_change() {
         }
     }
     edge.send_all().await;
-    let changes = site.events(event::VERSION_CHANGED).await;
-    let changes: Vec<_> = changes.iter().map(|it| &it.after).collect();
-    assert_eq!(changes, ["OFFIS_DCMTK_368", "OFFIS_DCMTK_367"]);
+    assert_eq!(
+        site.device("ct-1").await.fingerprint_facts[0].value,
+        "ORDERS"
+    );
     let changes = site.devices_with(event::FACT_CHANGED).await;
     assert_eq!(
         changes.iter().filter(|id| *id == "ct-1").count(),

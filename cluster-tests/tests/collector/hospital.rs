@@ -58,14 +58,17 @@ async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
             .iter()
             .all(|it| it.ignored + it.lost == 0)
     );
+    assert_no_inventory_is_stored(&site);
+}
 
+fn assert_no_inventory_is_stored(site: &Site) {
     let files = [
         "collector/collector.db",
         "collector/collector.db-wal",
         "log/collector.log",
     ];
     let stored = files
-        .map(|file| std::fs::read(site.path(file)).unwrap())
+        .map(|file| std::fs::read(site.path(file)).expect("it exists"))
         .concat();
     let stored = String::from_utf8_lossy(&stored);
     assert!(

@@ -7,3 +7,4 @@ mod numbering;
 mod silent;
 mod site;
 mod space;
+mod sqlite;

@@ -67,15 +67,12 @@ async fn repeats_count_once_and_restored_logs_and_gaps_are_named() {
 }
 
 #[tokio::test]
-async fn wrong_clocks_are_corrected_and_old_detail_expires() {
+async fn wrong_clocks_are_corrected() {
     let dir = folder();
     let site = Site::start(&dir).await;
     let mut edge = site.gateway("edge-1").await;
-    site.enroll(
-        "edge-1",
-        &["reset", "ahead", "set-since", "before-reset", "ancient"],
-    )
-    .await;
+    site.enroll("edge-1", &["reset", "ahead", "set-since", "before-reset"])
+        .await;
     let (now_ms, then_ms) = (site.now_ms, site.now_ms - 5 * HOUR_MS);
     let in_1970_ms = (9 * HOUR_MS).cast_signed() - now_ms.cast_signed();
     for (id, offset_ms) in [
@@ -111,13 +108,22 @@ async fn wrong_clocks_are_corrected_and_old_detail_expires() {
     assert_eq!(site.device("before-reset").await.last_seen_ms, then_ms);
     let wrong = site.events(event::CLOCK_WRONG).await;
     assert_eq!(wrong.iter().filter(|it| it.gateway == "edge-1").count(), 1);
+}
 
+#[tokio::test]
+async fn hours_expire_after_a_month_and_the_rest_after_a_year() {
+    let dir = folder();
+    let site = Site::start(&dir).await;
+    let mut edge = site.gateway("edge-1").await;
+    site.enroll("edge-1", &["mon-1", "ancient"]).await;
+    let now_ms = site.now_ms;
     edge.log(
         now_ms - 400 * DAY_MS,
         "ancient",
         seen("ancient", "lab", "10.0.0.1"),
     );
-    log_traffic(&mut edge, &["reset"], now_ms - 40 * DAY_MS, 1);
+    log_traffic(&mut edge, &["mon-1"], now_ms - 40 * DAY_MS, 1);
+    log_traffic(&mut edge, &["mon-1"], now_ms, 7);
     edge.send_all().await;
     assert!(site.describe("ancient").await.device.is_some());
     site.crash().await;
@@ -135,6 +141,6 @@ async fn wrong_clocks_are_corrected_and_old_detail_expires() {
             .await
             .contains(&"ancient".to_owned())
     );
-    assert_eq!(site.traffic("reset", false).await.len(), 1);
-    assert_eq!(site.bytes_sent("reset").await, 8);
+    assert_eq!(site.traffic("mon-1", false).await.len(), 1);
+    assert_eq!(site.bytes_sent("mon-1").await, 8);
 }

@@ -84,6 +84,18 @@ impl Site {
         self.status().await;
     }
 
+    /// Stops the stack, does something to its folder, and starts it again.
+    pub(crate) async fn restart(self, meanwhile: impl FnOnce(&Plan)) -> Self {
+        let plan = self.stack.stop();
+        meanwhile(&plan);
+        let site = Self {
+            stack: plan.start(),
+            ..self
+        };
+        site.status().await;
+        site
+    }
+
     pub(crate) async fn status(&self) -> v1::GetCollectorStatusResponse {
         let request = v1::GetCollectorStatusRequest {};
         until("the collector", async || {

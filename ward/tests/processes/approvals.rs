@@ -149,7 +149,7 @@ when {
 
 #[test]
 fn a_grant_ends_by_itself() {
-    let stack = Stack::up(&["--nodes", "1"]);
+    let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     let portal = application(&stack, "portal");
     stack.json(&["key", "create", "lab"]);
     let describe = ["key", "describe", "lab"];

@@ -9,7 +9,8 @@ use std::process::Stdio;
 
 use rustix::process::{Signal, kill_process};
 
-use crate::harness::{Stack, free_address, refused, succeeded, wait_for};
+use crate::builds;
+use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 
 #[test]
 fn up_starts_a_collector_and_does_without_a_broken_one() {
@@ -133,6 +134,31 @@ fn a_collector_of_its_own_is_ready_once_it_is_registered() {
         !home.join("collector.db-wal").exists(),
         "the store is one file"
     );
+}
+
+#[test]
+fn a_folder_of_the_release_gets_a_collector_unless_an_application_has_its_id() {
+    let Some(released) = builds::released() else {
+        return;
+    };
+    let mut stack = Stack::new(&["--nodes", "1"]);
+    stack.run_by(released);
+    stack.start();
+    let own = stack.dir().join("own");
+    enroll(&stack, &own, "collector");
+    stack.stop();
+    stack.run_by(Path::new(WARD));
+    stack.start();
+    assert!(stack.messages().contains("another application has the id"));
+    stack.json(&["--data-dir", own.to_str().unwrap(), "cluster", "status"]);
+    stack.json(&["identity", "revoke", "app:collector", "--yes"]);
+    stack.stop();
+    stack.start();
+    wait_for("both gateways to report", || {
+        let output = stack.ward(&["collector", "status", "--output", "json"]);
+        let status: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
+        (status["reporters"].as_array()?.len() == 2).then_some(())
+    });
 }
 
 fn enroll(stack: &Stack, home: &Path, id: &str) {

@@ -93,7 +93,7 @@ fn ctrl_c_stops_edge_core_and_nodes_in_that_order() {
 fn no_child_survives_the_supervisor() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     let made = stack.json(&["key", "create", "lab"]);
-    let children = pids(&stack, &["edge", "core", "node-1"]);
+    let children = pids(&stack, &["edge", "core", "collector", "node-1"]);
     stack.signal(Signal::KILL);
     stack.ended();
     wait_for("the children to end", || {

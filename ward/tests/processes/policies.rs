@@ -62,7 +62,7 @@ fn an_application_may_do_what_a_policy_permits() {
     let hl7 = Server::hl7();
     let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", hl7.address);
-    let stack = Stack::up(&["--nodes", "1", "--route", &route]);
+    let stack = Stack::up(&["--nodes", "1", "--collector", "off", "--route", &route]);
     stack.json(&["key", "create", "lab"]);
     send_messages(monitor, &[message(1)]);
     let objects = wait_for("both objects", || {
@@ -122,7 +122,7 @@ fn an_application_may_do_what_a_policy_permits() {
 
 #[test]
 fn a_policy_that_cannot_be_meant_is_refused_with_its_line() {
-    let stack = Stack::up(&["--nodes", "1"]);
+    let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     let unknown = "\n\n@id(\"x\")\npermit (principal is Ward::Nurse, action, resource);\n";
     let syntax = "@id(\"x\")\npermit (principal, action, resource;\n";
     let too_wide = "@id(\"x\")\nforbid (principal, action, resource);\n";
@@ -169,7 +169,7 @@ fn file(stack: &Stack, name: &str, text: &str) -> String {
 
 #[test]
 fn decisions_are_explained_with_and_without_a_draft() {
-    let stack = Stack::up(&["--nodes", "1"]);
+    let stack = Stack::up(&["--nodes", "1", "--collector", "off"]);
     stack.json(&["key", "create", "lab"]);
     let denied = stack.json(&WHY);
     assert_eq!(denied["allowed"], false);
