@@ -130,6 +130,8 @@ fn edge_events(device: &Device, now_ms: u64) -> Vec<Scheduled> {
         })
     };
     let conversation = |service: &Service, plaintext_fallback| {
+        let mut routes = (0..2).filter_map(|position| device.route(position));
+        let route = routes.find(|route| route.service == service.name);
         Event::Conversation(ConversationSeen {
             conversation: device.conversation(service),
             address: device.address(),
@@ -141,6 +143,7 @@ fn edge_events(device: &Device, now_ms: u64) -> Vec<Scheduled> {
                 .map(ToString::to_string)
                 .collect(),
             server_facts: Vec::new(),
+            listen: route.map(|it| it.listen.to_string()).unwrap_or_default(),
         })
     };
     let mut events: Vec<_> = device
