@@ -57,7 +57,8 @@ fn a_full_disk_stops_writes_and_no_device() {
     let server = Server::hl7();
     let monitor = free_address();
     let route = format!("mon-1:hl7@{monitor}={}", server.address);
-    let mut stack = Stack::new(&["--route", &route]);
+    // A collector would release its reserve, and the disk would no longer be full.
+    let mut stack = Stack::new(&["--route", &route, "--collector", "off"]);
     let Some(disk) = SmallDisk::mount(stack.dir()) else {
         return;
     };

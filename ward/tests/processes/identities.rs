@@ -35,9 +35,12 @@ fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() 
     json_of(&stack, &format!("{set_roles} clinical-engineer auditor"));
     assert_prints(as_alice("device enroll mon-1"), &["mon-1"]);
     let output = run(&stack, "identity list --role auditor");
-    assert_prints(output, &["clinical-engineer, auditor", "1 of 5 identities"]);
+    assert_prints(output, &["clinical-engineer, auditor", "1 of 6 identities"]);
     let names = |options: &str| column(&stack, &format!("identity list {options}"), "identity");
-    assert_eq!(names("--role app --ends-within 10y"), ["app:portal"]);
+    assert_eq!(
+        names("--role app --ends-within 10y"),
+        ["app:collector", "app:portal"]
+    );
     assert_eq!(names("--ends-within 1m"), [""; 0]);
 
     let output = run(&stack, "identity revoke app:protal");
