@@ -126,7 +126,7 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
     let report = scenario::canaries::run(Path::new(WARD), dir.path());
     let controls = &report.controls;
     assert!(report.planted.0 > 100, "{report:?}");
-    assert_eq!(controls.logs, 5);
+    assert_eq!(controls.logs, 6);
     assert_eq!(
         controls.without_trace, [""; 0],
         "each log is traced from its beginning to its end"
@@ -144,16 +144,16 @@ fn canaries_come_out_of_nothing_that_is_logged_or_answered() {
         (69, 69),
         "every call was answered"
     );
-    // Four of each node, two of the core, the edge's page; three texts each.
-    assert_eq!(controls.listeners, 15);
-    assert_eq!(controls.plain, 45);
+    // Four of each node, two of the core, the pages of edge and collector; three texts each.
+    assert_eq!(controls.listeners, 16);
+    assert_eq!(controls.plain, 48);
     assert_eq!(controls.unanswered, [""; 0], "every listener answered");
     assert_eq!(controls.received, (5, 5), "the servers got the payloads");
     assert_eq!(controls.archived, 5, "the archive gives them back");
     assert_eq!(controls.decrypted, (true, true));
     assert!(controls.inventory, "the inventory is shown to who asks");
-    // Nodes, gateways, devices, the operator and the reader have keys.
-    let homes = [("audit-key.der", 3), ("key.pem", 12), ("root", 1)];
+    // Nodes, gateways, devices, the collector, the operator and the reader have keys.
+    let homes = [("audit-key.der", 3), ("key.pem", 13), ("root", 1)];
     let homes = homes.map(|(name, count)| (name, (count, count)));
     assert_eq!(controls.secret_files, homes.into(), "secrets are found");
     for kind in ["logs", "verbs", "answers", "audit", "metrics", "files"] {

@@ -78,9 +78,9 @@ fn pages(field: &Setup) -> Vec<(String, SocketAddr)> {
 /// Collects what running processes return: pages, status, audit records.
 pub(super) fn running(field: &mut Setup, key: &str) {
     let pages = pages(field);
-    assert_eq!(pages.len(), 5, "each process has its pages");
+    assert_eq!(pages.len(), 6, "each process has its pages");
     for (name, address) in pages {
-        // A gateway has no verdict of health.
+        // Only a node has a verdict of health.
         let health = name.starts_with("node").then_some("health");
         for path in ["metrics", "live", "ready"].into_iter().chain(health) {
             let request = format!("GET /{path} HTTP/1.1\r\nhost: h\r\nconnection: close\r\n\r\n");
