@@ -1,1 +1,23 @@
-//! The web console.
+//! The web console: serves the inventory to browsers, under the identity that runs it.
+//!
+//! A request goes from `server` (connections, `Host` and `Origin`) through `api` (session, audit
+//! record, handler) to `cache`, which holds the inventory. Changes are calls to the cluster. The
+//! page is in `assets/`.
+
+mod api;
+mod cache;
+mod console;
+mod exchange;
+mod limits;
+mod oidc;
+mod overview;
+mod pem;
+mod privileges;
+mod secret;
+mod server;
+mod session;
+mod site;
+mod state;
+
+pub use console::{Access, Console, NetworkOptions};
+pub use oidc::{OidcOptions, RequiredClaim};

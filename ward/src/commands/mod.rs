@@ -8,6 +8,7 @@ mod backups;
 pub(crate) mod checks;
 mod cluster;
 mod confirm;
+mod console;
 mod crypto;
 mod devices;
 mod endpoints;
@@ -63,6 +64,7 @@ pub(crate) use quotas::QuotaVerb;
 pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
 use self::backups::BackupVerb;
+use self::console::ConsoleArguments;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
@@ -143,6 +145,8 @@ pub(crate) enum Verb {
     /// List, update, move, retire and contain devices.
     #[command(subcommand)]
     Device(DeviceVerb),
+    /// See every device in a browser: what it is, whom it talks to, what needs attention.
+    Console(Box<ConsoleArguments>),
     /// Permit and forbid what operators, gateways and applications may do.
     #[command(subcommand)]
     Policy(PolicyVerb),
@@ -239,6 +243,7 @@ impl Cli {
             | Verb::Identity(_)
             | Verb::Service(_)
             | Verb::Route(_)
+            | Verb::Console(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
             | Verb::Mac(_)
@@ -318,6 +323,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
+        Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
         Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),

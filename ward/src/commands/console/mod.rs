@@ -1,0 +1,178 @@
+//! `ward console`: serves the web console under this identity until it is stopped.
+
+mod browser;
+mod enter_key;
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use serde::Serialize;
+use web_console::{Access, Console, NetworkOptions, OidcOptions, RequiredClaim};
+
+use self::browser::LaunchFile;
+use crate::arguments::GlobalOptions;
+use crate::error::Failure;
+use crate::output::{self, Output, print_note};
+use crate::{client, duration, runtime};
+
+/// Where to serve, and whom.
+#[derive(Args, Debug)]
+pub(crate) struct ConsoleArguments {
+    /// The port on 127.0.0.1 [default: a free one].
+    #[arg(long, conflicts_with = "listen")]
+    port: Option<u16>,
+    /// Only print the address.
+    #[arg(long)]
+    no_browser: bool,
+    /// The program that opens the page.
+    #[arg(long, value_name = "PROGRAM", default_value = "xdg-open")]
+    browser: PathBuf,
+    /// When a session ends. On 127.0.0.1 under an identity that may only read, this counts from
+    /// when the page was last open.
+    #[arg(long, value_name = "DURATION", default_value = "12h", value_parser = duration::span)]
+    session_lifetime: Duration,
+    /// What to log: a level, or directives such as `info,web_console=debug`.
+    #[arg(long, value_name = "FILTER", env = "WARD_LOG", default_value = LOG_FILTER)]
+    log: String,
+    #[command(flatten)]
+    network: NetworkArguments,
+}
+
+#[derive(Args, Debug)]
+#[command(next_help_heading = "For colleagues without the tool (read only)")]
+struct NetworkArguments {
+    /// Serve HTTPS on this address, with the hospital's login. The identity may only be a viewer or
+    /// an auditor.
+    #[arg(long, value_name = "IP:PORT", requires_all = NETWORK_OPTIONS)]
+    listen: Option<SocketAddr>,
+    /// The address that people type. Register URL/callback at the provider.
+    #[arg(long, value_name = "URL", requires = "listen")]
+    url: Option<String>,
+    /// The certificate for that address and its chain, in PEM; read again every minute.
+    #[arg(long, value_name = "FILE", requires = "listen")]
+    tls_cert: Option<PathBuf>,
+    /// Its private key, in PEM.
+    #[arg(long, value_name = "FILE", requires = "listen")]
+    tls_key: Option<PathBuf>,
+    /// The issuer of the OpenID Connect provider.
+    #[arg(long, value_name = "URL", requires = "listen")]
+    oidc_issuer: Option<String>,
+    /// The console's client id at the provider.
+    #[arg(long, value_name = "ID", requires = "listen")]
+    oidc_client_id: Option<String>,
+    /// A file with the client secret.
+    #[arg(long, value_name = "FILE", requires = "listen")]
+    oidc_client_secret_file: Option<PathBuf>,
+    /// The provider's CA, in PEM [default: the system's].
+    #[arg(long, value_name = "FILE", requires = "listen")]
+    oidc_ca: Option<PathBuf>,
+    /// Admit only people with this claim, such as groups=biomed; if repeated, with any of them.
+    #[arg(long, value_name = "CLAIM=VALUE", requires = "listen")]
+    oidc_require: Vec<RequiredClaim>,
+    /// Request this scope too, such as groups; may be repeated.
+    #[arg(long, value_name = "SCOPE", requires = "listen")]
+    oidc_scope: Vec<String>,
+}
+
+impl NetworkArguments {
+    /// `None` without `--listen`; with it, clap has required the others.
+    fn options(self) -> Option<NetworkOptions> {
+        Some(NetworkOptions {
+            listen: self.listen?,
+            url: self.url?,
+            certificate: self.tls_cert?,
+            key: self.tls_key?,
+            oidc: OidcOptions {
+                issuer: self.oidc_issuer?,
+                client_id: self.oidc_client_id?,
+                client_secret_file: self.oidc_client_secret_file?,
+                ca: self.oidc_ca,
+                scopes: self.oidc_scope,
+                required: self.oidc_require,
+            },
+        })
+    }
+}
+
+/// Runs until a signal stops it.
+pub(crate) fn run(
+    global: &GlobalOptions,
+    arguments: ConsoleArguments,
+    warnings: &[String],
+) -> Result<(), Failure> {
+    let _log = sys::log::start(&arguments.log, warnings);
+    // Says so at once if `ward up` does not run.
+    client::call_kms(global, async {
+        Ok(client::client(global)?.own_privileges().await.map(drop)?)
+    })?;
+    runtime::block_on_threads(Box::pin(async {
+        let stopped = sys::shutdown::requested(false);
+        tokio::select! {
+            failure = serve(global, arguments) => failure.map(drop),
+            result = stopped => result.map_err(|error| Failure::io("cannot handle signals", &error)),
+        }
+    }))
+}
+
+async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<Infallible, Failure> {
+    let access = match arguments.network.options() {
+        Some(options) => Access::Network(Box::new(options)),
+        None => Access::Loopback(arguments.port.unwrap_or(0)),
+    };
+    let is_loopback = matches!(access, Access::Loopback(_));
+    let client = client::client(global)?;
+    let console = Box::pin(Console::bind(client, access, arguments.session_lifetime)).await?;
+    if !is_loopback {
+        print_url(global, &console)?;
+        return Err(Box::pin(console.serve()).await.into());
+    }
+    let browser = (!arguments.no_browser).then_some(&arguments.browser);
+    let addresses = async {
+        let mut presses = enter_key::presses();
+        loop {
+            let url = print_url(global, &console)?;
+            let _file = browser.and_then(|program| LaunchFile::open(program, &url));
+            print_note("The address works once. Enter prints a new one; Ctrl-C stops the console.");
+            if presses.recv().await.is_none() {
+                return std::future::pending().await;
+            }
+        }
+    };
+    tokio::select! {
+        error = Box::pin(console.serve()) => Err(error.into()),
+        failure = addresses => failure,
+    }
+}
+
+fn print_url(global: &GlobalOptions, console: &Console) -> Result<String, Failure> {
+    let address = Address {
+        url: console.new_url()?,
+    };
+    output::print(global.format(), &address)?;
+    Ok(address.url)
+}
+
+#[derive(Serialize)]
+struct Address {
+    url: String,
+}
+
+impl Output for Address {
+    fn text(&self) -> String {
+        format!("{}\n", self.url)
+    }
+}
+
+const LOG_FILTER: &str = "warn,web_console=info";
+
+const NETWORK_OPTIONS: [&str; 6] = [
+    "url",
+    "tls_cert",
+    "tls_key",
+    "oidc_issuer",
+    "oidc_client_id",
+    "oidc_client_secret_file",
+];

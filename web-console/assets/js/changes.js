@@ -1,0 +1,169 @@
+// The dialogs that contain, release and edit a device, and that name its model.
+
+import { ChangeDialog } from "./dialog.js";
+import { h, update } from "./dom.js";
+import { count } from "./format.js";
+import { FIELDS, entries, icon } from "./labels.js";
+
+/** @typedef {(message: string) => Promise<void>} Done */
+
+/** The levels of `ward device contain`. */
+const LEVELS = {
+  isolate: ["Isolate", "All its connections end, until it is released."],
+  restrict: ["Restrict", "Only connections to the servers that you choose go on."],
+  observe: ["Observe", "Nothing stops; gateways report each connection."],
+  revoke: ["Revoke", "Cut off for good. This cannot be undone; its archive stays."],
+};
+
+/** @type {Partial<Record<Field, string[]>>} */
+const SUGGESTIONS = {
+  criticality: ["life-support", "diagnostic", "administrative"],
+  data_sensitivity: ["patient-data", "none"],
+};
+
+/**
+ * @param {Row} row
+ * @param {Done} done
+ */
+export function contain(row, done) {
+  const { id } = row;
+  const through = row.peers.filter((peer) => peer.conversation).map((peer) => peer.name);
+  const names = [...new Set([...through, ...row.routes.map((route) => route.service)])].sort();
+  const levels = entries(LEVELS).map(([value, [label, effect]]) => choice(
+    { type: "radio", name: "level", value, checked: value === "isolate" },
+    h("b", {}, label), h("span", {}, effect),
+  ));
+  const boxes = names.map((value) => choice({ type: "checkbox", name: "service", value }, value));
+  const services = h("fieldset", {}, h("legend", {}, "It may still reach"), boxes);
+  const impact = h("div", { role: "status" });
+  const known = choice({ type: "checkbox", required: true }, "I know what stops, and whom to call");
+  const typed = textField("confirmation", `To revoke, type ${id} again`, "", { required: true });
+  const order = () => {
+    const values = new FormData(dialog.submit.form ?? undefined);
+    const [level, incident, confirmation] = ["level", "case", "confirmation"]
+      .map((name) => String(values.get(name) ?? ""));
+    const chosen = level === "restrict" ? values.getAll("service") : [];
+    return { level, services: chosen, case: incident, confirmation };
+  };
+  const dialog = new ChangeDialog({
+    id, title: `Contain ${id}`, verb: "Isolate", change: () => ({ contain: order() }),
+    done: () => done(`The order for ${id} is recorded.`),
+  });
+  async function showImpact() {
+    const { level } = order();
+    const label = entries(LEVELS).find(([value]) => value === level)?.[1][0];
+    dialog.submit.textContent = `${label} ${id}`;
+    services.hidden = level !== "restrict";
+    setShown(typed, level === "revoke");
+    const effect = (await dialog.preview({ contain: order() }))?.impact;
+    if (!effect) return;
+    setShown(known, effect.needs_confirmation && level !== "revoke");
+    const lines = effect.sentences.map((text) => h("span", { class: "advice" }, text));
+    const className = `note ${effect.needs_confirmation ? "bad" : "warn"}`;
+    update(impact, h("p", { class: className }, icon("alert"), h("span", {}, lines)));
+  }
+  const levelSet = h("fieldset", { class: "levels" }, h("legend", {}, "How far"), levels);
+  const incident = textField("case", "Case or ticket (optional)", row.containment?.case_id ?? "");
+  dialog.fields.append(levelSet, services, incident, impact, known, typed);
+  dialog.submit.className = "primary danger";
+  for (const set of [levelSet, services]) set.addEventListener("change", showImpact);
+  setShown(known, false);
+  levelSet.querySelector("input")?.focus();
+  return showImpact();
+}
+
+/**
+ * @param {Row} row
+ * @param {Done} done
+ */
+export function release({ id, containment }, done) {
+  const change = () => ({ release: {} });
+  const dialog = new ChangeDialog({
+    id, title: `Release ${id}`, verb: `Release ${id}`, change, done: () => done(`${id} is released.`),
+  });
+  const by = containment?.by.split("/").at(-1);
+  const incident = containment?.case_id ? `, case ${containment.case_id}` : "";
+  const text = `This ends the order "${containment?.level}" of ${by}${incident}.`;
+  dialog.fields.append(h("p", {}, `${text} The device can then use all its routes again.`));
+  return dialog.preview(change());
+}
+
+/**
+ * @param {string} id
+ * @param {Done} done
+ */
+export async function edit(id, done) {
+  const change = () => {
+    const inputs = [...dialog.fields.querySelectorAll("input")];
+    const changed = inputs.filter((input) => input.value !== input.defaultValue);
+    const fields = Object.fromEntries(changed.map((input) => [input.name, input.value.trim()]));
+    return { edit: { fields, revisions } };
+  };
+  let revisions = { device: 0, document: 0, class: 0 };
+  const dialog = new ChangeDialog({
+    id, title: `Edit ${id}`, verb: "Save", change, done: () => done(`${id} is saved.`),
+  });
+  const row = (await dialog.preview(change()))?.row;
+  if (!row) return;
+  ({ revisions } = row);
+  dialog.fields.classList.add("two");
+  dialog.fields.append(...entries(FIELDS).map(([it, label]) => textField(it, label, row.declared[it])));
+  dialog.fields.querySelector("input")?.focus();
+}
+
+/**
+ * @param {DeviceData} data
+ * @param {Done} done
+ */
+export function nameModel({ row, siblings }, done) {
+  const change = () => ({
+    name: {
+      fingerprint: row.observed?.fingerprint,
+      class: Object.fromEntries(new FormData(dialog.submit.form ?? undefined)),
+      revision: row.revisions.class,
+    },
+  });
+  const dialog = new ChangeDialog({
+    id: row.id, title: "Name this model", verb: "Save", change, done: () => done("It is named."),
+  });
+  const scope = `${count(siblings, "device")} with the same fingerprint, and for those that come later`;
+  dialog.fields.append(
+    h("p", {}, `The name is for ${scope}. What is declared of a single device comes first.`),
+    textField("name", "Name", row.class?.name ?? "", { required: true }),
+    textField("vendor", FIELDS.vendor, row.class?.vendor ?? ""),
+    textField("criticality", FIELDS.criticality, row.class?.criticality ?? ""),
+  );
+  dialog.fields.querySelector("input")?.focus();
+}
+
+/**
+ * @param {import("./dom.js").Attributes} attributes
+ * @param {import("./dom.js").Child[]} label
+ */
+function choice(attributes, ...label) {
+  return h("label", { class: "choice" }, h("input", attributes), ...label);
+}
+
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {string} value
+ * @param {import("./dom.js").Attributes} more
+ */
+function textField(name, label, value, more = {}) {
+  const values = entries(SUGGESTIONS).find(([field]) => field === name)?.[1];
+  const list = values && `${name}-values`;
+  const input = h("input", { name, value, list, autocomplete: "off", ...more });
+  const options = values && h("datalist", { id: list }, values.map((it) => h("option", { value: it })));
+  return h("label", { class: "text" }, h("span", {}, label), input, options);
+}
+
+/**
+ * A hidden input is disabled too, so that it is not required.
+ * @param {HTMLElement} label
+ * @param {boolean} isShown
+ */
+function setShown(label, isShown) {
+  label.hidden = !isShown;
+  label.querySelector("input")?.toggleAttribute("disabled", !isShown);
+}

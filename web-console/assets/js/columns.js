@@ -1,0 +1,84 @@
+// The columns of the table of devices, and which of them are shown.
+
+import { h } from "./dom.js";
+import { bytes } from "./format.js";
+import {
+  FIELDS, PROTECTIONS, age, criticality, deviceLink, icon, marked, stateBadge,
+} from "./labels.js";
+import { load, store } from "./storage.js";
+
+/**
+ * @typedef {object} Column
+ * @property {string} title
+ * @property {(row: Row, nowMs: number) => import("./dom.js").Child} cell
+ * @property {boolean} [sorts] Whether the console sorts by its name.
+ */
+
+/** @type {Record<string, Column>} */
+export const COLUMNS = {
+  id: { title: "Device", sorts: true, cell: (row) => deviceLink(row.id) },
+  state: { title: "State", sorts: true, cell: stateBadge },
+  what: { title: "What it is", sorts: true, cell: what },
+  place: { title: "Location", sorts: true, cell: (row) => row.place },
+  criticality: { title: "Criticality", sorts: true, cell: criticality },
+  seen_by: { title: "Seen by", sorts: true, cell: (row) => row.seen_by },
+  gateway: { title: "Gateway", sorts: true, cell: (row) => row.gateway },
+  first_seen: { title: "First seen", sorts: true, cell: (row, now) => age(row.first_seen_ms, now) },
+  last_seen: { title: "Last seen", sorts: true, cell: (row, now) => age(row.last_seen_ms, now) },
+  talks_to: { title: "Talks to", sorts: true, cell: (row) => row.talks_to },
+  volume: { title: "24 hours", cell: volume },
+  protection: { title: "Protected", sorts: true, cell: (row) => marked(PROTECTIONS[row.protection]) },
+  address: { title: "IP address", cell: (row) => row.address },
+  contact: { title: FIELDS.contact, sorts: true, cell: (row) => row.contact },
+  owner: declared("owner"),
+  serial: declared("serial"),
+  asset_number: declared("asset_number"),
+  software_version: { ...declared("software_version"), title: "Version, declared" },
+  observed_version: { title: "Version, observed", cell: (row) => row.observed?.software_version },
+  mac: { ...declared("mac"), title: "MAC, declared" },
+  observed_mac: { title: "MAC, observed", cell: (row) => row.observed?.mac || row.hosts[0]?.mac },
+};
+
+const DEFAULT = "id state what place criticality seen_by last_seen talks_to protection";
+
+/** The columns that this browser shows, in order. The first is always the device. */
+export function chosenColumns() {
+  const names = (load("columns") || DEFAULT).split(" ");
+  return Object.entries(COLUMNS).filter(([name]) => name === "id" || names.includes(name));
+}
+
+/**
+ * @param {string} name
+ * @param {boolean} isShown
+ */
+export function chooseColumn(name, isShown) {
+  const others = chosenColumns().map(([it]) => it).filter((it) => it !== name);
+  store("columns", [...others, ...(isShown ? [name] : [])].join(" "));
+}
+
+/**
+ * @param {Field} field
+ * @returns {Column}
+ */
+function declared(field) {
+  const differs = h("span", { title: "Differs from what was observed" }, icon("alert", "warn"));
+  return {
+    title: FIELDS[field],
+    cell: (row) => [row.declared[field], row.differences.includes(field) && differs.cloneNode(true)],
+  };
+}
+
+/**
+ * A name that the device gives itself is marked: nobody has confirmed it.
+ * @param {Row} row
+ */
+export function what(row) {
+  if (row.what_source !== "observed") return row.what;
+  return h("i", { title: "Observed; nobody has confirmed it" }, row.what);
+}
+
+/** @param {Row} row */
+function volume(row) {
+  const sum = row.peers.reduce((all, peer) => all + (peer.conversation?.bytes_24h ?? 0), 0);
+  return sum ? bytes(sum) : "";
+}

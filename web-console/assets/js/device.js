@@ -1,0 +1,277 @@
+// One device: who it is, whether it gets through, its conversations and its history.
+
+import { get } from "./api.js";
+import { contain, edit, nameModel, release } from "./changes.js";
+import { what } from "./columns.js";
+import { h, onAction, update } from "./dom.js";
+import { DAY_MS, count, date, dateTime, sentence } from "./format.js";
+import {
+  FIELDS, PROTECTIONS, STATES, ago, badge, card, criticality, deviceLink, entries, icon, marked,
+  simpleTable,
+} from "./labels.js";
+import { DAY, YEAR, plot } from "./plot.js";
+
+/** Longer lists of events show so many, and the rest on request. */
+const EVENTS_SHOWN = 5;
+
+/** @type {Record<string, string>} */
+const FACTS = {
+  address: "IP address",
+  mac: "MAC address",
+  "hl7.application": "HL7 application (MSH-3)",
+  "hl7.eui64": "Hardware number (EUI-64)",
+  "hl7.facility": "HL7 facility (MSH-4)",
+  "hl7.version": "HL7 version",
+  "hl7.software_vendor": "Software vendor",
+  "hl7.software_version": "Software version",
+  "hl7.software_product": "Software product",
+  "dicom.ae_title": "AE title",
+  "dicom.called_ae_title": "Called AE title",
+  "dicom.implementation_uid": "DICOM implementation",
+  "dicom.implementation_version": "DICOM version name",
+  "astm.sender": "ASTM sender",
+  "astm.sender_detail": "ASTM sender, details",
+  "mqtt.version": "MQTT version",
+};
+
+/** @type {Record<string, string>} */
+const USAGES = {
+  tunnel: "Tunnel (renews itself)",
+  device: "Of the device",
+  listener: "Shown to the device",
+  server: "Of its server",
+};
+
+/**
+ * @param {string} id
+ * @param {() => Promise<void>} refresh
+ * @returns {Page<DeviceData>}
+ */
+export function devicePage(id, refresh) {
+  const content = h("div", { class: "device" });
+  const announcement = h("p", { class: "unseen", role: "status" });
+  const element = h("div", {}, content, announcement);
+  /** @type {DeviceData | undefined} */
+  let shown;
+  const done = async (/** @type {string} */ message) => {
+    await refresh();
+    announcement.textContent = message;
+  };
+  onAction(element, {
+    contain: () => shown && contain(shown.row, done),
+    release: () => shown && release(shown.row, done),
+    edit: () => edit(id, done),
+    name: () => shown && nameModel(shown, done),
+  });
+  return {
+    title: id,
+    element,
+    load: () => get("device", { id }),
+    show(data) {
+      shown = data;
+      const isEnrolled = data.row.state !== "unknown";
+      const hasHistory = isEnrolled && data.is_observed;
+      update(
+        content,
+        heading(data),
+        diagnosis(data),
+        h("div", { class: "stack" }, identity(data), hasHistory && facts(data)),
+        h("div", { class: "stack" }, conversations(data), hasHistory && events(data),
+          hasHistory && certificates(data)),
+      );
+    },
+  };
+}
+
+/** @param {DeviceData} data */
+function heading({ row, buttons, now_ms: nowMs }) {
+  const isInService = !["unknown", "revoked", "retired"].includes(row.state);
+  const level = row.containment?.level ?? "none";
+  const button = (/** @type {string} */ action, /** @type {string} */ label, className = "") =>
+    h("button", { "data-action": action, "data-key": action, class: className }, label);
+  const parts = [
+    what(row),
+    row.place,
+    criticality(row),
+    `first seen ${ago(row.first_seen_ms, nowMs)}`,
+    `last seen ${ago(row.last_seen_ms, nowMs)}`,
+  ].slice(0, row.last_seen_ms ? 5 : 3);
+  return h(
+    "header",
+    { class: "heading" },
+    h("div", {},
+      h("div", { class: "title" }, h("h1", {}, row.id), badge(STATES[row.state]),
+        row.is_new && row.state !== "new" && badge(STATES.new),
+        level === "observe" && badge(["Under observation", "info", "warn"])),
+      h("p", { class: "parts" }, parts.filter(Boolean).map((part) => h("span", {}, part)))),
+    h("div", { class: "buttons" },
+      isInService && buttons.edit && row.observed?.fingerprint && button("name", "Name model…"),
+      isInService && buttons.edit && button("edit", "Edit…"),
+      isInService && buttons.release && level !== "none" && button("release", "Release…"),
+      isInService && buttons.contain && button("contain", "Contain…", "danger")),
+  );
+}
+
+/** @param {DeviceData} data */
+function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
+  const isFine = cause === "none";
+  const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
+  const twins = row.observed?.same_hardware_as ?? [];
+  const waiting = pending?.map((it) => it.gateway).join(", ");
+  const note = (/** @type {import("./dom.js").Child[]} */ ...text) =>
+    h("p", { class: "note warn" }, icon("alert"), h("span", {}, ...text));
+  return h(
+    "section",
+    { class: "diagnosis", "aria-label": "Diagnosis" },
+    h("p", { class: `note ${tone}` }, icon(isFine ? "check" : "alert"),
+      h("span", {}, h("b", {}, sentence(why)), !isFine && h("span", { class: "advice" }, advice))),
+    waiting && note(`The order is recorded, and ${waiting} has not carried it out yet. `,
+      "The device may still get through there."),
+    pending === null && note("The order is recorded; how far it is carried out is not known."),
+    twins.length > 0 && note("It states the same hardware number as ",
+      twins.slice(0, 10).map((id) => [deviceLink(id), " "])),
+  );
+}
+
+/** @param {DeviceData} data */
+function identity({ row, comparison }) {
+  const lines = entries(FIELDS).flatMap(([field, label]) => {
+    const compared = comparison.find((it) => it.field === field);
+    const isOfClass = field === "criticality" && row.criticality_source === "class";
+    const declared = isOfClass ? `${row.criticality} (of its model)` : row.declared[field];
+    if (!declared && !compared && field !== "contact") return [];
+    const differs = compared?.differs && badge(["differs", "alert", "warn"]);
+    return [[h("span", { class: "label" }, label), declared || "–", [compared?.observed, differs]]];
+  });
+  const host = row.hosts[0];
+  const observed = [
+    ["IP address", row.address],
+    ["Host name", host?.hostname],
+    ["Open ports", host?.open_ports.join(", ")],
+    ["Seen by", row.seen_by],
+  ].flatMap(([label, it]) => (it ? [[h("span", { class: "label" }, label), "", it]] : []));
+  const model = row.class && [h("span", { class: "label" }, "Model's name"), row.class.name, ""];
+  const all = [...(model ? [model] : []), ...lines, ...observed];
+  const absences = row.absences.map(({ period_ms: { start, end }, reason }) =>
+    h("p", { class: "foot" }, `Planned absence: ${dateTime(start)} to ${dateTime(end)}. ${reason}`));
+  const table = simpleTable("Declared and observed", ["Field", "Declared", "Observed"], all);
+  return card("Who it is", "identity", table, absences);
+}
+
+/** @param {DeviceData} data */
+function facts({ facts: all }) {
+  const rows = all.map((fact) => [
+    h("span", { class: "label" }, FACTS[fact.name] ?? fact.name),
+    fact.value,
+    h("small", {}, `${date(fact.first_seen_ms)} to ${date(fact.last_seen_ms)}, by ${fact.source}`),
+  ]);
+  const table = simpleTable("Facts", ["Fact", "Value", "Seen"], rows);
+  return card("What it says about itself", "facts", rows.length ? table : none("Nothing so far."));
+}
+
+/** @param {DeviceData} data */
+function conversations(data) {
+  const { peers, routes } = data.row;
+  const byName = peers.toSorted((a, b) =>
+    Number(!a.conversation) - Number(!b.conversation) || a.name.localeCompare(b.name));
+  const rows = routes.map((it) => [it.service, it.from.join(", "), `${it.listen} at ${it.edge}`,
+    it.server]);
+  return card(
+    "Conversations",
+    "conversations",
+    peers.length === 0 && none("It has not talked to anybody."),
+    byName.map((peer) => conversation(peer, data)),
+    rows.length > 0 && simpleTable("Routes", ["Route to", "From", "Connects to", "Server"], rows),
+  );
+}
+
+/**
+ * @param {Peer} peer
+ * @param {DeviceData} data
+ */
+function conversation(peer, { row, history, now_ms: nowMs }) {
+  const it = peer.conversation;
+  const points = (/** @type {Series[]} */ all) => all.find(({ conversation: id }) =>
+    id.service === peer.name && id.protocol === peer.protocol && id.reverse === it?.id.reverse)
+    ?.points ?? [];
+  const about = [
+    peer.protocol.toUpperCase(),
+    it?.message_kinds.join(", "),
+    it?.id.reverse && "the server connects",
+    peer.refused && "refused",
+    `last ${ago(peer.last_seen_ms, nowMs)}`,
+  ];
+  return h(
+    "article",
+    { "data-key": `${peer.name} ${peer.protocol} ${it?.id.reverse}` },
+    h("header", {}, h("h3", {}, peer.name), h("span", {}, about.filter(Boolean).join(" · ")),
+      marked(PROTECTIONS[peer.protection])),
+    it && path(row.id, peer, it),
+    it && history && h("div", { class: "plots" },
+      plot(DAY, points(history.hours), nowMs), plot(YEAR, points(history.days), nowMs)),
+  );
+}
+
+/**
+ * Each hop from the device to its server, with how it is protected.
+ * @param {string} id
+ * @param {Peer} peer
+ * @param {NonNullable<Peer["conversation"]>} it
+ */
+function path(id, peer, it) {
+  const stop = (/** @type {string} */ name) => h("b", {}, name);
+  const hop = (/** @type {string} */ security, /** @type {string} */ label) =>
+    h("span", { class: `hop ${security}` }, label);
+  const last = (/** @type {string} */ tls) => {
+    if (tls.startsWith("TLS") || peer.protocol === "tls") return hop("encrypted", tls.replace(/^(none)?$/, "TLS"));
+    return hop("last_metre", tls ? "not encrypted" : "not known");
+  };
+  const middle = peer.protection === "plaintext"
+    ? [hop("unprotected", "plain text, past the tunnel")]
+    : [hop("encrypted", "encrypted tunnel"), stop(it.core || "core"), last(it.server_tls)];
+  return h("p", { class: "path" }, stop(id), last(it.device_tls), stop(it.edge), middle,
+    stop(it.server || peer.name));
+}
+
+/** @param {DeviceData} data */
+function events({ events: all, history }) {
+  const others = all.filter((it) => it.kind !== "refused" && it.kind !== "archive_gap");
+  return [
+    eventCard("Refusals", all.filter((it) => it.kind === "refused")),
+    eventCard("Gaps in the archive", history?.gaps),
+    eventCard("Other events", others),
+  ];
+}
+
+/**
+ * @param {string} title
+ * @param {WardEvent[] | undefined} all
+ */
+function eventCard(title, all) {
+  if (!all?.length) return card(title, "events brief", none(all ? "None." : "Not known."));
+  const list = (/** @type {WardEvent[]} */ some) => h("ul", {}, some.map((it) =>
+    h("li", { "data-key": it.id }, h("time", {}, dateTime(it.time_ms)), h("span", {}, it.message),
+      h("small", {}, it.gateway))));
+  const older = all.slice(EVENTS_SHOWN);
+  const more = h("details", {}, h("summary", {}, count(older.length, "older event")), list(older));
+  return card(title, "events", list(all.slice(0, EVENTS_SHOWN)), older.length > 0 && more);
+}
+
+/** @param {DeviceData} data */
+function certificates({ certificates: all, now_ms: nowMs }) {
+  if (all.length === 0) return card("Certificates", "brief", none("None."));
+  const rows = all.map(({ certificate: it }) => {
+    const left = it.usage === "tunnel" ? Infinity : it.not_after_ms - nowMs;
+    const warning = left < 30 * DAY_MS && badge([left < 0 ? "ended" : "soon", "alert", "warn"]);
+    const end = h("span", { class: "nowrap" }, dateTime(it.not_after_ms));
+    const hash = h("code", { title: it.sha256 }, it.sha256.slice(0, 12));
+    return [USAGES[it.usage] ?? it.usage, it.subject, [end, warning], hash];
+  });
+  const table = simpleTable("Certificates", ["Use", "Subject", "Valid until", "SHA-256"], rows);
+  return card("Certificates", "certificates", table);
+}
+
+/** @param {string} text */
+function none(text) {
+  return h("p", { class: "foot" }, text);
+}

@@ -1,0 +1,201 @@
+// The table of devices. The console searches, filters, sorts and pages; the address has the choice.
+
+import { ApiError, download, get } from "./api.js";
+import { COLUMNS, chooseColumn, chosenColumns } from "./columns.js";
+import { h, onAction, update } from "./dom.js";
+import { date, number, sentence } from "./format.js";
+import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
+
+const PAGE_ROWS = 50;
+const PRINTED_ROWS = 2000;
+
+/** Each filter by its parameter. */
+const FILTERS = {
+  state: "State",
+  area: "Location",
+  criticality: "Criticality",
+  gateway: "Gateway",
+  peer: "Server",
+  protocol: "Protocol",
+  protection: "Protected",
+  attention: "Attention",
+};
+
+/** The labels of the filters whose values are fixed. */
+/** @type {Record<string, Record<string, import("./labels.js").Label>>} */
+const FIXED = { state: STATES, protection: PROTECTIONS, attention: ATTENTION };
+
+/** The value of the option that does not filter; the empty text selects devices without a value. */
+const ANY = "\n";
+
+/**
+ * @param {URLSearchParams} parameters
+ * @param {() => Promise<void>} refresh
+ * @returns {Page<TableData>}
+ */
+export function devicesPage(parameters, refresh) {
+  const search = h("input", {
+    id: "search", type: "search", "aria-label": "Search devices", autocomplete: "off",
+    placeholder: "Search: name, model, location, address, serial number, AE title…",
+    value: parameters.get("search"), maxlength: 200,
+  });
+  const [filters, results] = [h("div", { class: "filters" }), h("div", { class: "card results" })];
+  const summary = h("p", { class: "summary", role: "status" });
+  const problem = h("p", { class: "problem", role: "alert" });
+  const csv = h("button", { "data-action": "csv" }, "Export CSV");
+  const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Devices"), summary, search,
+    columnChooser(refresh), csv);
+  const element = h("div", { class: "devices" }, toolbar, filters, problem, results);
+  let limit = PAGE_ROWS;
+
+  /** @param {Record<string, string | null>} changes */
+  function change(changes) {
+    for (const [name, value] of Object.entries({ offset: null, ...changes })) {
+      if (value === null) parameters.delete(name);
+      else parameters.set(name, value);
+    }
+    history.replaceState(null, "", `#/devices?${parameters}`);
+    return refresh();
+  }
+
+  search.addEventListener("input", () => change({ search: search.value || null }));
+  filters.addEventListener("change", ({ target }) => {
+    if (!(target instanceof HTMLSelectElement)) return;
+    change({ [target.name]: target.value === ANY ? null : target.value });
+  });
+  onAction(element, {
+    sort(sort) {
+      const isAscending = sortOf(parameters) === sort && !parameters.has("reverse");
+      change({ sort, reverse: isAscending ? "1" : null });
+    },
+    page: (offset) => change({ offset }),
+    clear() {
+      for (const select of filters.querySelectorAll("select")) select.value = ANY;
+      search.value = "";
+      search.focus();
+      change(Object.fromEntries(["search", ...Object.keys(FILTERS)].map((name) => [name, null])));
+    },
+    csv() {
+      problem.textContent = "";
+      download("devices.csv", selection(parameters, 0), `ward-devices-${date(Date.now())}.csv`)
+        .catch((error) => (problem.textContent = sentence(ApiError.from(error).message)));
+    },
+  });
+  return {
+    title: "Devices",
+    element,
+    load: () => get("devices", selection(parameters, limit)),
+    setPrinting: (isPrinting) => void (limit = isPrinting ? PRINTED_ROWS : PAGE_ROWS),
+    show(data) {
+      const isAll = data.matching === data.total;
+      update(summary, `${isAll ? "" : `${number(data.matching)} of `}${number(data.total)}`);
+      update(filters, filterControls(parameters, data.filter_values));
+      update(results, table(parameters, data), pager(data));
+    },
+  };
+}
+
+/** @param {URLSearchParams} parameters */
+function sortOf(parameters) {
+  return parameters.get("sort") ?? "state";
+}
+
+/**
+ * @param {URLSearchParams} parameters
+ * @param {number} limit
+ */
+function selection(parameters, limit) {
+  const { area, state, offset, search = "", ...others } = Object.fromEntries(parameters);
+  const query = {
+    ...others,
+    search,
+    states: state ? [state] : [],
+    sort: sortOf(parameters),
+    reverse: parameters.has("reverse"),
+  };
+  const first = limit === PAGE_ROWS ? Math.max(0, Math.floor(Number(offset)) || 0) : 0;
+  return new URLSearchParams({ selection: JSON.stringify({ query, area, offset: first, limit }) });
+}
+
+/**
+ * @param {URLSearchParams} parameters
+ * @param {Record<string, string[]>} values
+ */
+function filterControls(parameters, values) {
+  const selects = entries(FILTERS).map(([name, title]) => {
+    const chosen = parameters.get(name);
+    const fixed = Object.keys(FIXED[name] ?? {}).filter((it) => !/^(gateway|collector)$/.test(it));
+    const all = new Set([...(values[name] ?? fixed), ...(chosen === null ? [] : [chosen])]);
+    const options = [...all].map((value) => {
+      const label = FIXED[name]?.[value]?.[0] ?? (value || "None");
+      return h("option", { value, selected: value === chosen, "data-key": value }, label);
+    });
+    const select = h("select", { name }, h("option", { value: ANY }, "All"), options);
+    return h("label", { class: chosen === null ? "" : "chosen" }, h("span", {}, title), select);
+  });
+  const isFiltered = ["search", ...Object.keys(FILTERS)].some((name) => parameters.has(name));
+  return [...selects, isFiltered && h("button", { class: "quiet", "data-action": "clear" }, "Clear")];
+}
+
+/** @param {() => unknown} refresh */
+function columnChooser(refresh) {
+  const chosen = chosenColumns().map(([name]) => name);
+  const boxes = Object.entries(COLUMNS).slice(1).map(([name, { title }]) => {
+    const box = h("input", { type: "checkbox", checked: chosen.includes(name) });
+    box.addEventListener("change", () => {
+      chooseColumn(name, box.checked);
+      refresh();
+    });
+    return h("label", {}, box, title);
+  });
+  const attributes = { id: "columns", popover: "auto", role: "group", "aria-label": "Columns" };
+  return [h("button", { popovertarget: "columns" }, "Columns"), h("div", attributes, boxes)];
+}
+
+/**
+ * @param {URLSearchParams} parameters
+ * @param {TableData} data
+ */
+function table(parameters, { rows, total, status }) {
+  if (rows.length === 0) {
+    return h("p", { class: "empty" }, total ? "No device matches." : "There are no devices yet.");
+  }
+  const columns = chosenColumns();
+  const headings = columns.map(([name, { title, sorts }]) => {
+    const order = parameters.has("reverse") ? "descending" : "ascending";
+    const button = h("button", { "data-action": "sort", "data-value": name }, title);
+    const sorted = sortOf(parameters) === name && order;
+    return h("th", { scope: "col", "aria-sort": sorted, "data-key": name }, sorts ? button : title);
+  });
+  const bodies = rows.map((row) => {
+    const cells = columns.map(([name, { cell }]) => {
+      const content = cell(row, status.now_ms);
+      const title = typeof content === "string" && content.length > 20 && content;
+      const isId = name === "id";
+      return h(isId ? "th" : "td", { class: name, scope: isId && "row", title }, content);
+    });
+    const why = row.state !== "never_seen" && reason(row, status.now_ms);
+    const note = h("td", { class: "why", colspan: Math.max(1, columns.length - 1) }, why);
+    const second = why && h("tr", {}, columns.length > 1 && h("td"), note);
+    return h("tbody", { "data-key": row.id }, h("tr", {}, cells), second);
+  });
+  const head = h("thead", {}, h("tr", {}, headings));
+  return h("div", { class: "scroll" }, h("table", { "aria-label": "Devices" }, head, bodies));
+}
+
+/** @param {TableData} data */
+function pager({ offset, rows, matching }) {
+  if (rows.length === matching) return null;
+  const button = (/** @type {string} */ label, /** @type {number} */ to) => {
+    const isDisabled = String(to <= -PAGE_ROWS || to >= matching);
+    const attributes = { "data-action": "page", "data-value": to, "aria-disabled": isDisabled };
+    return h("button", attributes, label);
+  };
+  return h(
+    "nav",
+    { class: "pager", "aria-label": "Rows" },
+    h("span", {}, `${number(offset + 1)} to ${number(offset + rows.length)} of ${number(matching)}`),
+    button("Previous", offset - PAGE_ROWS),
+    button("Next", offset + PAGE_ROWS),
+  );
+}

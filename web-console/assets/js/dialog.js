@@ -1,0 +1,111 @@
+// The dialog in which a change is confirmed. Live updates do not touch it.
+
+import { ApiError, post } from "./api.js";
+import { byId, h, update } from "./dom.js";
+import { sentence } from "./format.js";
+import { icon } from "./labels.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+
+export class ChangeDialog {
+  fields = h("div", { class: "fields" });
+  submit = h("button", { class: "primary" });
+  #id;
+  #message = h("div", { role: "alert" });
+  #dialog = h("dialog", { "aria-labelledby": "dialog-title" });
+  #isBusy = false;
+  #previews = 0;
+
+  /**
+   * Opens it.
+   * @param {object} options
+   * @param {string} options.id The device.
+   * @param {string} options.title
+   * @param {string} options.verb On the button.
+   * @param {() => object} options.change What to send.
+   * @param {() => Promise<void>} options.done
+   */
+  constructor({ id, title, verb, change, done }) {
+    this.#id = id;
+    this.submit.textContent = verb;
+    const cancel = h("button", { type: "button" }, "Cancel");
+    const form = h("form", {}, h("h2", { id: "dialog-title" }, title), this.fields, this.#message,
+      h("div", { class: "buttons" }, cancel, this.submit));
+    cancel.addEventListener("click", () => this.#isBusy || this.#dialog.close());
+    form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      if (!this.#isBusy) this.#send(change(), done);
+    });
+    // Its answer would not be seen.
+    this.#dialog.addEventListener("cancel", (event) => this.#isBusy && event.preventDefault());
+    this.#dialog.addEventListener("close", () => this.#dialog.remove());
+    this.#dialog.append(form);
+    document.body.append(this.#dialog);
+    this.#dialog.showModal();
+  }
+
+  /**
+   * Asks what a change would do. The button is disabled until the answer to the last call is there.
+   * @param {object} change
+   * @returns {Promise<Preview | null>} Nothing after an error, which is shown, or a later call.
+   */
+  async preview(change) {
+    const call = (this.#previews += 1);
+    this.submit.disabled = true;
+    try {
+      /** @type {Preview} */
+      const preview = await post("prepare", { id: this.#id, change });
+      if (call !== this.#previews) return null;
+      this.submit.disabled = preview.is_denied;
+      if (preview.is_denied) this.#say("bad", "A policy does not let this identity do that.");
+      else if (preview.needs_approval) this.#say("info", NEEDS_APPROVAL);
+      else update(this.#message);
+      return preview;
+    } catch (error) {
+      if (call === this.#previews) this.#say("bad", sentence(ApiError.from(error).message));
+      return null;
+    }
+  }
+
+  /**
+   * @param {object} change
+   * @param {() => Promise<void>} done
+   */
+  async #send(change, done) {
+    this.#isBusy = true;
+    this.submit.setAttribute("aria-disabled", "true");
+    try {
+      await post("change", { id: this.#id, change });
+      await done();
+      this.#dialog.close();
+      // The button that opened the dialog may be gone.
+      if (document.activeElement === document.body) byId("main").focus();
+    } catch (error) {
+      this.#refused(ApiError.from(error));
+    }
+    this.#isBusy = false;
+    this.submit.removeAttribute("aria-disabled");
+  }
+
+  /** @param {ApiError} error */
+  #refused({ reason, message }) {
+    if (reason === "APPROVAL_REQUIRED") {
+      this.#say("info", h("b", {}, "Waiting for a second operator. "), sentence(message));
+    } else if (reason === "UNAVAILABLE" || reason === "DEADLINE") {
+      this.#say("bad", sentence(message), " The change may have been made; look at the device.");
+    } else {
+      this.#say("bad", sentence(message));
+    }
+  }
+
+  /**
+   * @param {Tone} tone
+   * @param {Child[]} text
+   */
+  #say(tone, ...text) {
+    const shape = icon(tone === "bad" ? "alert" : "info");
+    update(this.#message, h("p", { class: `note ${tone}` }, shape, h("span", {}, ...text)));
+  }
+}
+
+const NEEDS_APPROVAL = "This needs a second operator. Request it now; repeat it once it is approved.";

@@ -1,0 +1,95 @@
+// Starts the page, and chooses what to show by the part of the address after "#".
+
+import { ApiError, NO_SESSION, post } from "./api.js";
+import { devicePage } from "./device.js";
+import { devicesPage } from "./devices.js";
+import { byId, h, update } from "./dom.js";
+import { Live } from "./live.js";
+import { overviewPage } from "./overview.js";
+import { entrance, establish } from "./session.js";
+import { load, store } from "./storage.js";
+
+/** Whose session this is; empty without one. */
+let name = "";
+
+const live = new Live(showEntrance, (status) => {
+  update(byId("identity"), name, status.is_read_only && h("small", {}, "read only"));
+});
+
+async function start() {
+  try {
+    ({ name } = await establish());
+  } catch (error) {
+    showEntrance(ApiError.from(error));
+    return;
+  }
+  byId("pages").hidden = byId("log-out").hidden = false;
+  await route();
+}
+
+async function route() {
+  const [, path, query] = /^#?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
+  const parameters = new URLSearchParams(query);
+  const refresh = () => live.refresh();
+  for (const link of byId("pages").querySelectorAll("a")) {
+    const isCurrent = link.hash === `#${path?.replace(/^\/device$/, "/devices") || "/"}`;
+    link.setAttribute("aria-current", isCurrent ? "page" : "false");
+  }
+  document.querySelector("dialog")?.remove();
+  if (path === "/devices") await live.open(devicesPage(parameters, refresh));
+  else if (path === "/device") await live.open(devicePage(parameters.get("id") ?? "", refresh));
+  else await live.open(overviewPage());
+}
+
+/**
+ * Removes all data from the page.
+ * @param {ApiError} error
+ */
+function showEntrance(error) {
+  live.stop();
+  name = "";
+  document.title = "Ward";
+  document.querySelector("dialog")?.remove();
+  byId("pages").hidden = byId("log-out").hidden = true;
+  update(byId("identity"));
+  byId("page").replaceChildren(entrance(error));
+}
+
+async function logOut() {
+  await post("logout").catch(() => {});
+  store("key", "");
+  showEntrance(new ApiError(NO_SESSION, "you have logged out"));
+}
+
+function applyTheme() {
+  const theme = load("theme") || (prefersDark.matches ? "dark" : "light");
+  document.documentElement.dataset.theme = theme;
+  byId("theme").textContent = theme === "dark" ? "Light" : "Dark";
+}
+
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+prefersDark.addEventListener("change", applyTheme);
+byId("theme").addEventListener("click", () => {
+  store("theme", document.documentElement.dataset.theme === "dark" ? "light" : "dark");
+  applyTheme();
+});
+byId("print").addEventListener("click", () => live.print());
+byId("log-out").addEventListener("click", logOut);
+byId("skip").addEventListener("click", (event) => {
+  event.preventDefault();
+  byId("main").focus();
+});
+document.addEventListener("keydown", (event) => {
+  if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
+  const search = document.getElementById("search");
+  search?.focus();
+  if (search) event.preventDefault();
+});
+window.addEventListener("hashchange", () => {
+  window.scrollTo(0, 0);
+  byId("main").focus({ preventScroll: true });
+  return name && !location.hash.startsWith("#token=") ? route() : start();
+});
+
+applyTheme();
+start();

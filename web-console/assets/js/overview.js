@@ -1,0 +1,188 @@
+// The overview: totals, what needs attention, and who talks to whom.
+
+import { get } from "./api.js";
+import { h, svg, update } from "./dom.js";
+import { count, date, number, sentence } from "./format.js";
+import { drawGraph, highlightOnHover } from "./graph.js";
+import {
+  ATTENTION, FIELDS, STATES, ago, card, criticality, deviceLink, devicesUrl, icon, marked,
+} from "./labels.js";
+
+/** The totals that are shown, in this order, with what each means. */
+const TOTALS = /** @type {const} */ ([
+  ["refused", "cannot connect"],
+  ["silent", "stopped sending"],
+  ["new", "in the last 7 days"],
+  ["contained", "cut off by an order"],
+  ["unknown", "seen on the network"],
+]);
+
+/** With more areas than this, the drawing lacks some, and all are listed below it. */
+const DRAWN_AREAS_MAX = 12;
+
+/** @returns {Page<OverviewData>} */
+export function overviewPage() {
+  const element = h("div", { class: "overview" });
+  highlightOnHover(element);
+  return {
+    title: "Overview",
+    element,
+    load: () => get("overview"),
+    show(data) {
+      update(
+        element,
+        h("h1", { class: "unseen" }, "Overview"),
+        totals(data),
+        attention(data),
+        h(
+          "div",
+          { class: "stack" },
+          card("Who talks to whom", "graph", drawGraph(data.graph)),
+          data.areas.length > DRAWN_AREAS_MAX && areas(data.areas),
+        ),
+      );
+    },
+  };
+}
+
+/** @param {OverviewData} data */
+function totals({ totals: counts, protections, status }) {
+  const all = h(
+    "a",
+    { class: "total", href: "#/devices" },
+    h("strong", {}, number(counts.devices)),
+    h("span", {}, h("b", {}, "Devices"), h("small", {}, "in service")),
+  );
+  const states = TOTALS.map(([state, meaning]) => {
+    const [label, shape, tone] = STATES[state];
+    const isKnown = status.is_observed || state === "contained";
+    return h(
+      "a",
+      { class: `total ${counts[state] ? tone : "zero"}`, href: devicesUrl({ state }) },
+      h("strong", {}, isKnown ? number(counts[state]) : "?"),
+      h("span", {}, h("b", {}, icon(shape), label), h("small", {}, meaning)),
+    );
+  });
+  return h("section", { class: "totals", "aria-label": "Totals" }, all, states, share(protections));
+}
+
+/** @param {OverviewData["protections"]} counts */
+function share(counts) {
+  const safe = (counts.all_the_way ?? 0) + (counts.all_but_last_metre ?? 0);
+  const all = safe + (counts.plaintext ?? 0) + (counts.past_ward ?? 0) + (counts.not_enrolled ?? 0);
+  const percent = all ? Math.floor((100 * safe) / all) : 0;
+  const bar = svg(
+    "svg",
+    { class: "share", viewBox: "0 0 100 4", preserveAspectRatio: "none", "aria-hidden": "true" },
+    svg("rect", { width: percent, height: 4 }),
+  );
+  const label = h("b", {}, icon("lock"), "Protected");
+  return h(
+    "a",
+    { class: "total wide", href: devicesUrl({ sort: "protection" }) },
+    h("strong", {}, all ? `${percent}\u202f%` : "–"),
+    h("span", {}, label, h("small", {}, `${number(safe)} of ${number(all)} that send`), bar),
+  );
+}
+
+/** @param {OverviewData} data */
+function attention({ attention: items, status, totals: counts }) {
+  if (items.length === 0) return card("Needs attention", "attention", calm(status, counts));
+  // What is new comes directly after what is urgent; the rest can wait.
+  const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
+  const sorted = items.toSorted((a, b) => rank(a) - rank(b));
+  const lines = items.reduce((sum, item) => sum + (rank(item) < 2 ? item.rows.length : 0), 0);
+  const groups = sorted.map((item) => {
+    const shown = rank(item) < 2 || lines < 6 ? item.rows : item.rows.slice(0, 1);
+    return attentionGroup(item, shown, status.now_ms);
+  });
+  return card("Needs attention", "attention", groups);
+}
+
+/**
+ * @param {Status} status
+ * @param {Counts} counts
+ */
+function calm(status, counts) {
+  if (counts.devices === 0) {
+    const command = h("code", {}, "ward route add");
+    return h("p", { class: "empty" }, "There are no devices yet. ", command, " connects one.");
+  }
+  if (!status.is_observed) return h("p", { class: "empty" }, "Not known without the collector.");
+  return h("p", { class: "empty" }, marked(["Nothing needs attention.", "check", "good"]));
+}
+
+/**
+ * @param {Attention} item
+ * @param {DiagnosedRow[]} rows
+ * @param {number} nowMs
+ */
+function attentionGroup(item, rows, nowMs) {
+  const [, shape, tone] = ATTENTION[item.kind] ?? STATES.unknown;
+  const href = devicesUrl({ attention: item.kind, sort: item.kind === "new" ? "first_seen" : "state" });
+  const more = item.count > rows.length && h("a", { href }, `Show all ${number(item.count)}`);
+  const message = item.message.replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
+  const line = (/** @type {DiagnosedRow} */ row) => {
+    const known = [row.what, row.place].filter(Boolean).join(" · ");
+    const isCritical = row.criticality === "life-support";
+    return h(
+      "li",
+      { "data-key": row.id },
+      h("div", { class: "who" }, deviceLink(row.id), h("span", { title: known }, known),
+        isCritical && criticality(row)),
+      h("p", {}, explanation(item.kind, row, nowMs)),
+    );
+  };
+  return h(
+    "div",
+    { class: `group ${tone}`, "data-key": item.count ? item.kind : item.message },
+    h("header", {}, h("h3", {}, icon(shape), message), more),
+    rows.length > 0 && h("ul", {}, rows.map(line)),
+  );
+}
+
+/**
+ * @param {string} kind
+ * @param {DiagnosedRow} row
+ * @param {number} nowMs
+ */
+function explanation(kind, row, nowMs) {
+  const pastWard = row.peers.filter((peer) => peer.protection === "past_ward");
+  switch (kind) {
+    case "new":
+      return `First seen ${ago(row.first_seen_ms, nowMs)}; talks to ${row.talks_to || "nobody"}.`;
+    case "unknown":
+      return `Last seen ${ago(row.last_seen_ms, nowMs)}${row.talks_to && `; ${row.talks_to}`}.`;
+    case "plaintext":
+      return "Its traffic goes past the tunnel unencrypted, by an order.";
+    case "past_ward":
+      return `Also talks to ${pastWard.slice(0, 3).map((peer) => peer.name).join(", ")}.`;
+    case "same_hardware":
+      return `States the same number as ${row.observed?.same_hardware_as.slice(0, 3).join(", ")}.`;
+    case "archive_gap":
+      return `The last gap was ${ago(row.observed?.last_archive_gap_ms ?? 0, nowMs)}.`;
+    case "certificate":
+      return `A certificate is valid until ${date(row.observed?.certificate_ends_ms ?? 0)}.`;
+    case "differs":
+      return `Differs in: ${row.differences.map((field) => FIELDS[field]).join(", ")}.`;
+    case "unnamed":
+      return "Name its model once, and all devices like it have that name.";
+    default:
+      return sentence(row.diagnosis.why);
+  }
+}
+
+/** @param {OverviewData["areas"]} all */
+function areas(all) {
+  const tiles = all.map(([area, counts]) => {
+    const states = TOTALS.filter(([state]) => counts[state] > 0).map(([state]) => {
+      const [label, shape, tone] = STATES[state];
+      return marked([`${number(counts[state])} ${label.toLowerCase()}`, shape, tone]);
+    });
+    const name = h("b", {}, area || "No location");
+    const link = h("a", { href: devicesUrl({ area }) }, name, h("small", {},
+      count(counts.devices, "device")), states);
+    return h("li", { "data-key": area }, link);
+  });
+  return card("All locations", "areas", h("ul", {}, tiles));
+}

@@ -1,0 +1,174 @@
+// The console's responses, as far as the page reads them. Times are milliseconds since 1970, and 0
+// for never. Not served: only the type check reads this file.
+
+type State =
+  | "refused" | "silent" | "contained" | "unknown" | "never_seen" | "new" | "absent" | "active"
+  | "enrolled" | "revoked" | "retired";
+type Protection =
+  | "not_enrolled" | "plaintext" | "past_ward" | "all_but_last_metre" | "all_the_way" | "not_known";
+type Field =
+  | "vendor" | "model" | "serial" | "software_version" | "mac" | "location" | "owner"
+  | "criticality" | "data_sensitivity" | "contact" | "asset_number";
+type Source = "none" | "declared" | "class" | "observed";
+type Security = "encrypted" | "last_metre" | "unprotected" | "refused";
+type Tone = "bad" | "warn" | "info" | "good" | "plain";
+
+interface Status {
+  now_ms: number;
+  is_observed: boolean;
+  is_read_only: boolean;
+  notices: string[];
+  stale: [number, string | null] | null;
+  cluster_outage: [number, string] | null;
+}
+
+/** One of the three pages. `Data` is what the console answers for it. */
+interface Page<Data extends { status: Status } = any> {
+  title: string;
+  element: HTMLElement;
+  load(): Promise<Data>;
+  show(data: Data): void;
+  /** Shows more than fits a screen, if the page has more. */
+  setPrinting?(isPrinting: boolean): void;
+}
+
+interface Row {
+  id: string;
+  what: string;
+  what_source: Source;
+  state: State;
+  is_new: boolean;
+  place: string;
+  criticality: string;
+  criticality_source: Source;
+  contact: string;
+  gateway: string;
+  address: string;
+  seen_by: string;
+  first_seen_ms: number;
+  last_seen_ms: number;
+  peers: Peer[];
+  talks_to: string;
+  protection: Protection;
+  declared: Record<Field, string>;
+  class: { name: string; vendor: string; criticality: string } | null;
+  observed: {
+    fingerprint: string;
+    mac: string;
+    software_version: string;
+    same_hardware_as: string[];
+    last_archive_gap_ms: number;
+    certificate_ends_ms: number;
+  } | null;
+  differences: Field[];
+  hosts: { mac: string; hostname: string; open_ports: string[]; sources: string[] }[];
+  routes: { service: string; edge: string; listen: string; from: string[]; server: string }[];
+  absences: { period_ms: { start: number; end: number }; reason: string }[];
+  containment: { level: string; services: string[]; case_id: string; by: string } | null;
+  enrolled_ms: number;
+  revisions: { device: number; document: number; class: number };
+}
+
+interface Diagnosis { cause: string; why: string; advice: string }
+interface DiagnosedRow extends Row { diagnosis: Diagnosis }
+
+interface Peer {
+  name: string;
+  protocol: string;
+  first_seen_ms: number;
+  last_seen_ms: number;
+  protection: Protection;
+  refused: boolean;
+  conversation: {
+    id: ConversationId;
+    edge: string;
+    core: string;
+    server: string;
+    device_tls: string;
+    server_tls: string;
+    message_kinds: string[];
+    flows_24h: number;
+    bytes_24h: number;
+  } | null;
+}
+
+interface ConversationId { service: string; protocol: string; reverse: boolean }
+type Counts = Record<"devices" | "refused" | "silent" | "contained" | "new" | "unknown", number>;
+
+interface Attention {
+  kind: string;
+  urgent: boolean;
+  message: string;
+  count: number;
+  rows: DiagnosedRow[];
+}
+
+interface GraphNode {
+  kind: "device" | "area" | "unknown" | "bypassing" | "edge" | "core" | "service" | "outside";
+  name: string | null;
+  members: number;
+  detail: string;
+  area: string;
+  counts: Counts;
+  has_fault: boolean;
+}
+
+interface GraphLink {
+  from: number;
+  to: number;
+  security: Security;
+  conversations: number;
+  bytes_24h: number;
+}
+
+interface Graph { nodes: GraphNode[]; links: GraphLink[] }
+
+interface OverviewData {
+  status: Status;
+  totals: Counts;
+  protections: Partial<Record<Protection, number>>;
+  attention: Attention[];
+  areas: [string, Counts][];
+  graph: Graph;
+}
+
+interface TableData {
+  status: Status;
+  total: number;
+  matching: number;
+  offset: number;
+  rows: DiagnosedRow[];
+  filter_values: Record<string, string[]>;
+}
+
+interface WardEvent { id: number; time_ms: number; kind: string; gateway: string; message: string }
+interface Point { start_ms: number; flows: number; bytes_sent: number; bytes_received: number }
+interface Series { conversation: ConversationId; points: Point[] }
+
+interface DeviceData {
+  status: Status;
+  now_ms: number;
+  is_observed: boolean;
+  row: Row;
+  comparison: { field: Field; declared: string; observed: string; differs: boolean }[];
+  facts: {
+    name: string; value: string; source: string; first_seen_ms: number; last_seen_ms: number;
+  }[];
+  certificates: {
+    certificate: { usage: string; subject: string; sha256: string; not_after_ms: number };
+    source: string;
+  }[];
+  events: WardEvent[];
+  diagnosis: Diagnosis;
+  history: { hours: Series[]; days: Series[]; gaps: WardEvent[] } | null;
+  pending: { gateway: string; remaining_ms: number }[] | null;
+  buttons: { contain: boolean; release: boolean; edit: boolean };
+  siblings: number;
+}
+
+interface Preview {
+  row: Row;
+  impact: { needs_confirmation: boolean; sentences: string[] } | null;
+  needs_approval: boolean;
+  is_denied: boolean;
+}

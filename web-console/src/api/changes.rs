@@ -1,0 +1,137 @@
+//! Contain, release and edit: each is a call to the cluster under the console's identity.
+
+use common::decision::DecisionOutcome;
+use common::error::Error;
+use common::reason::Reason;
+use inventory::edit::{self, Changes};
+use inventory::{Class, Declared, Impact, Revisions, Row, Snapshot};
+use kms_client::Client;
+use kms_client::model::{ContainLevel, ContainOrder};
+use serde::{Deserialize, Serialize};
+
+use crate::exchange::{self, Request, Response};
+use crate::state::State;
+
+#[derive(Deserialize)]
+struct ChangeRequest {
+    id: String,
+    change: Change,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Change {
+    Contain {
+        level: String,
+        services: Vec<String>,
+        case: String,
+        /// The id again, for a revocation.
+        confirmation: String,
+    },
+    Release {},
+    Edit {
+        fields: Changes,
+        revisions: Revisions,
+    },
+    /// Names all devices with a fingerprint.
+    Name {
+        fingerprint: String,
+        class: Class,
+        revision: u64,
+    },
+}
+
+/// What a person is shown before confirming.
+#[derive(Serialize)]
+struct Preview<'a> {
+    row: &'a Row,
+    impact: Option<Impact>,
+    needs_approval: bool,
+    is_denied: bool,
+}
+
+/// Changes nothing. Reads the device from the cluster, so that whom to call is not out of date.
+pub(super) async fn prepare(state: &State, request: &Request) -> Result<Response, Error> {
+    let ChangeRequest { id, change } = request.json()?;
+    let (order, current) = (change.order()?, state.cache.get()?);
+    let decision = async { state.privileges.decision(change.action()?, &id).await };
+    let declared = Box::pin(Declared::load_device(&state.client, &id));
+    let (declared, decision) = tokio::join!(declared, decision);
+    let snapshot = Snapshot::join(&declared?, &current.observed);
+    let missing = || Error::new(Reason::DeviceNotFound, "no device has this id");
+    let row = snapshot.row(&id).ok_or_else(missing)?;
+    let denials = [DecisionOutcome::NotPermitted, DecisionOutcome::Forbidden];
+    exchange::json(&Preview {
+        row,
+        impact: order.map(|order| Impact::of(row, &order)),
+        needs_approval: decision == Some(DecisionOutcome::ApprovalRequired),
+        is_denied: decision.is_some_and(|it| denials.contains(&it)),
+    })
+}
+
+pub(super) async fn apply(state: &State, request: &Request) -> Result<Response, Error> {
+    let ChangeRequest { id, change } = request.json()?;
+    let applied = Box::pin(change.apply(&state.client, &id)).await;
+    // The next page shows the change. A refused edit may have changed some fields.
+    if applied.is_err() || state.cache.read_declared().await.is_err() {
+        state.cache.invalidate();
+    }
+    exchange::json(&applied?)
+}
+
+impl Change {
+    async fn apply(&self, client: &Client, id: &str) -> Result<(), Error> {
+        match self {
+            Self::Contain { confirmation, .. } => match self.order()? {
+                Some(order) if order.level != ContainLevel::Revoke || confirmation == id => {
+                    client.contain_device(id, &order).await.map(drop)
+                }
+                Some(_) | None => {
+                    let message = "nothing was revoked: the ids do not match";
+                    Err(Error::new(Reason::InvalidArgument, message))
+                }
+            },
+            Self::Release {} => client.release_device(id).await.map(drop),
+            Self::Edit { fields, revisions } => {
+                let updated = edit::update_device(client, id, fields, Some(*revisions));
+                updated.await.map(drop)
+            }
+            Self::Name {
+                fingerprint,
+                class,
+                revision,
+            } => {
+                let named = edit::set_class(client, fingerprint, class, *revision);
+                named.await.map(drop)
+            }
+        }
+    }
+
+    fn order(&self) -> Result<Option<ContainOrder>, Error> {
+        let Self::Contain {
+            level,
+            services,
+            case,
+            ..
+        } = self
+        else {
+            return Ok(None);
+        };
+        Ok(Some(ContainOrder {
+            level: level.parse()?,
+            services: services.clone(),
+            case_id: Some(case.clone()),
+        }))
+    }
+
+    /// The action of the policies, if its resource is the device.
+    fn action(&self) -> Option<&'static str> {
+        match self {
+            Self::Contain { level, .. } if level == "revoke" => Some("RevokeDevice"),
+            Self::Contain { .. } => Some("ContainDevice"),
+            Self::Release {} => Some("ReleaseDevice"),
+            Self::Edit { .. } => Some("UpdateDevice"),
+            Self::Name { .. } => None,
+        }
+    }
+}

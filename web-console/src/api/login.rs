@@ -1,0 +1,86 @@
+//! Starts and ends sessions: by the printed token on loopback, by the provider on the network.
+
+use common::error::Error;
+use common::reason::Reason;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::exchange::{self, Request, Response};
+use crate::secret::SecretHash;
+use crate::session::{Credentials, Session};
+use crate::site::Cookie;
+use crate::state::State;
+
+#[derive(Deserialize)]
+struct TokenRequest {
+    token: String,
+}
+
+pub(super) fn exchange_token(state: &State, request: &Request) -> Result<Response, Error> {
+    let TokenRequest { token } = request.json()?;
+    if state.oidc.is_some() || !state.sessions.redeem_token(&token) {
+        let message = "this address is wrong, was used already, or is older than 10 minutes";
+        return Err(Error::new(Reason::TokenInvalid, message));
+    }
+    started(state, &state.sessions.start(None)?.1)
+}
+
+/// Returns the address at which to log in; on loopback there is none.
+pub(super) fn begin(state: &State, request: &Request) -> Result<Response, Error> {
+    let Some(oidc) = &state.oidc else {
+        return exchange::json(&json!({"url": null}));
+    };
+    let (url, cookie) = oidc.begin(request.address)?;
+    let response = exchange::json(&json!({"url": url.as_str()}))?;
+    let cookie = state.site.set_cookie(Cookie::Login, cookie.expose());
+    Ok(exchange::with_cookie(response, &cookie))
+}
+
+pub(super) async fn complete(state: &State, request: &Request) -> Result<Response, Error> {
+    let oidc = state.oidc.as_ref().ok_or_else(|| no_session(state))?;
+    let cookies = state.site.cookies(Cookie::Login, &request.head.headers);
+    let cookies: Vec<_> = cookies.map(SecretHash::of).collect();
+    let person = Box::pin(oidc.complete(&request.json()?, &cookies)).await;
+    let person = person.inspect_err(|error| {
+        // Not the requests that anybody can make without the provider.
+        if error.reason() != Reason::TokenInvalid {
+            tracing::warn!(reason = %error.reason(), "login refused: {error}");
+        }
+    })?;
+    state.privileges.check().await?;
+    Box::pin(state.client.record_view(&person.subject, None)).await?;
+    tracing::info!(subject = ?person.subject, "logged in");
+    let (session, credentials) = state.sessions.start(Some(person))?;
+    session.set_recorded(None);
+    let cookie = state.site.set_cookie(Cookie::Login, "");
+    let response = started(state, &credentials)?;
+    Ok(exchange::with_cookie(response, &cookie))
+}
+
+/// Called when the page is loaded. People do that to see what has changed.
+pub(super) fn describe(state: &State, session: &Session) -> Result<Response, Error> {
+    state.cache.invalidate();
+    let name = session.person.as_ref().map(|person| person.name.clone());
+    exchange::json(&json!({"name": name.unwrap_or_else(|| state.privileges.name())}))
+}
+
+pub(super) fn end(state: &State, session: &Session) -> Result<Response, Error> {
+    state.sessions.end(session);
+    let cookie = state.site.set_cookie(Cookie::Session, "");
+    Ok(exchange::with_cookie(exchange::json(&())?, &cookie))
+}
+
+pub(super) fn no_session(state: &State) -> Error {
+    let message = match state.oidc {
+        Some(_) => "you are not logged in",
+        None => "this browser has no session, or it has ended",
+    };
+    Error::new(Reason::TokenInvalid, message)
+}
+
+fn started(state: &State, credentials: &Credentials) -> Result<Response, Error> {
+    let response = exchange::json(&json!({"key": credentials.key.expose()}))?;
+    let cookie = credentials.cookie.expose();
+    let cookie = state.site.set_cookie(Cookie::Session, cookie);
+    Ok(exchange::with_cookie(response, &cookie))
+}

@@ -1,0 +1,49 @@
+//! The requests of the page. Each needs a session, except those that start one.
+
+mod changes;
+mod login;
+mod views;
+
+use common::error::Error;
+use common::reason::Reason;
+
+use crate::exchange::{Request, Response};
+use crate::site::Cookie;
+use crate::state::State;
+
+pub(crate) async fn respond(state: &State, request: &Request) -> Result<Response, Error> {
+    let route = (request.head.method.as_str(), request.head.uri.path());
+    match route {
+        ("POST", "/api/token") => return login::exchange_token(state, request),
+        ("POST", "/api/login") => return login::begin(state, request),
+        ("POST", "/api/callback") => return Box::pin(login::complete(state, request)).await,
+        _ => {}
+    }
+    let headers = &request.head.headers;
+    let key = headers.get(KEY_HEADER).and_then(|it| it.to_str().ok());
+    let cookies = state.site.cookies(Cookie::Session, headers);
+    let session = key.and_then(|key| state.sessions.find(key, cookies));
+    let session = session.ok_or_else(|| login::no_session(state))?;
+    if state.oidc.is_none() && state.privileges.is_read_only() {
+        // A screen on a wall stays on.
+        state.sessions.extend(&session);
+    }
+    match route {
+        ("GET", "/api/session") => login::describe(state, &session),
+        ("POST", "/api/logout") => login::end(state, &session),
+        ("GET", "/api/overview") => views::overview(state, &session).await,
+        ("GET", "/api/devices") => views::table(state, &session, request).await,
+        ("GET", "/api/devices.csv") => views::csv(state, &session, request).await,
+        ("GET", "/api/device") => Box::pin(views::device(state, &session, request)).await,
+        ("POST", _) if state.oidc.is_some() => {
+            let message = "this console only reads; make changes with the tool";
+            Err(Error::new(Reason::Denied, message))
+        }
+        ("POST", "/api/prepare") => Box::pin(changes::prepare(state, request)).await,
+        ("POST", "/api/change") => Box::pin(changes::apply(state, request)).await,
+        _ => Err(Error::new(Reason::InvalidArgument, "no such request")),
+    }
+}
+
+/// Has the session's key.
+const KEY_HEADER: &str = "x-ward-key";

@@ -1,0 +1,228 @@
+//! The inventory as it was last read. Requests are answered from it and wait for no other process.
+//!
+//! Its halves are read independently, and only while a page is open: the collector's every few
+//! seconds, the cluster's when `schedule` says so. A half that cannot be read stays as it was.
+
+mod progress;
+mod schedule;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use collector_api::CollectorClient;
+use common::error::Error;
+use common::reason::Reason;
+use inventory::{Declared, Observed, Snapshot};
+use kms_client::Client;
+use kms_client::model::WatchEventKind;
+use sys::clock::{boottime, wall_ms};
+use tokio::sync::{Mutex, Notify, watch};
+use tokio::time::{sleep, timeout};
+
+use self::progress::Progress;
+use self::schedule::Schedule;
+use crate::limits::{
+    OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX, OBSERVED_PAUSE_MIN, UNUSED_AFTER,
+};
+use crate::overview::Overview;
+
+pub(crate) struct Cache {
+    client: Client,
+    current: watch::Sender<Current>,
+    /// Held from taking `current` until it is replaced.
+    joining: Mutex<()>,
+    /// Held while the cluster is read, so that an older answer never replaces a newer one.
+    reading: Mutex<()>,
+    /// When a page last made a request.
+    used_at: watch::Sender<Duration>,
+    /// The cluster's half may be out of date.
+    changed: Notify,
+    pub(crate) progress: Progress,
+}
+
+/// Both halves and what is made of them. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct Current {
+    pub(crate) declared: Arc<Declared>,
+    pub(crate) observed: Arc<Observed>,
+    pub(crate) snapshot: Arc<Snapshot>,
+    pub(crate) overview: Arc<Overview>,
+    pub(crate) collector: Option<CollectorClient>,
+    /// When the collector last answered, by `boottime`.
+    observed_at: Duration,
+    /// Why its last read failed.
+    collector_failure: Option<String>,
+    /// Why the identity may no longer list devices.
+    denial: Option<String>,
+}
+
+impl Cache {
+    pub(crate) async fn load(client: Client) -> Result<Self, Error> {
+        let cache = Self {
+            client,
+            current: watch::Sender::default(),
+            joining: Mutex::default(),
+            reading: Mutex::default(),
+            used_at: watch::Sender::new(boottime()),
+            changed: Notify::new(),
+            progress: Progress::default(),
+        };
+        cache.read_declared().await?;
+        cache.read_observed().await;
+        Ok(cache)
+    }
+
+    /// The inventory for a page.
+    pub(crate) fn get(&self) -> Result<Current, Error> {
+        self.used_at.send_replace(boottime());
+        let current = self.current.borrow().clone();
+        match &current.denial {
+            Some(message) => Err(Error::new(Reason::Denied, message)),
+            None => Ok(current),
+        }
+    }
+
+    /// Has the cluster's half read soon.
+    pub(crate) fn invalidate(&self) {
+        self.changed.notify_one();
+    }
+
+    /// Reads the cluster's half now.
+    pub(crate) async fn read_declared(&self) -> Result<(), Error> {
+        let _reading = self.reading.lock().await;
+        match Box::pin(Declared::load(&self.client)).await {
+            Ok(declared) => {
+                let change = |it: &mut Current| it.set_declared(&self.client, declared);
+                self.update(change).await;
+                Ok(())
+            }
+            Err(error) if error.reason() == Reason::Denied => {
+                self.update(|it| it.denial = Some(error.to_string())).await;
+                Err(error)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(crate) async fn refresh_loop(&self) -> Infallible {
+        tokio::select! {
+            never = Box::pin(self.watch_loop()) => never,
+            never = Box::pin(self.declared_loop()) => never,
+            never = Box::pin(self.observed_loop()) => never,
+        }
+    }
+
+    async fn watch_loop(&self) -> Infallible {
+        let mut watch = self.client.watch();
+        loop {
+            match watch.next().await.kind {
+                WatchEventKind::DeviceChanged(_) | WatchEventKind::Resync => self.invalidate(),
+                WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
+            }
+        }
+    }
+
+    async fn declared_loop(&self) -> Infallible {
+        let mut schedule = Schedule::new(boottime());
+        let mut is_settled = false;
+        loop {
+            let notified = timeout(schedule.age_max(is_settled), self.changed.notified()).await;
+            self.until_used().await;
+            if notified.is_ok() {
+                sleep(schedule.pause_after_change(boottime())).await;
+            }
+            // The read includes what has changed during the pause.
+            drop(timeout(Duration::ZERO, self.changed.notified()).await);
+            let is_read = self.read_declared().await.is_ok();
+            is_settled = is_read && schedule::is_settled(&self.current.borrow().declared);
+            schedule.set_read(boottime());
+        }
+    }
+
+    async fn observed_loop(&self) -> Infallible {
+        let mut pause = OBSERVED_PAUSE_MIN;
+        loop {
+            sleep(pause).await;
+            self.until_used().await;
+            let (start, before) = (boottime(), Arc::clone(&self.current.borrow().snapshot));
+            self.read_observed().await;
+            if schedule::suggests_change(&before, &self.current.borrow().snapshot) {
+                self.invalidate();
+            }
+            pause = boottime().saturating_sub(start) * OBSERVED_PAUSE_FACTOR;
+            pause = pause.clamp(OBSERVED_PAUSE_MIN, OBSERVED_PAUSE_MAX);
+        }
+    }
+
+    async fn read_observed(&self) {
+        let Some(collector) = self.current.borrow().collector.clone() else {
+            return;
+        };
+        let observed = Box::pin(Observed::load(&collector)).await;
+        self.update(|it| it.set_observed(observed)).await;
+    }
+
+    async fn until_used(&self) {
+        let is_recent = |at: &Duration| boottime() < *at + UNUSED_AFTER;
+        drop(self.used_at.subscribe().wait_for(is_recent).await);
+    }
+
+    async fn update(&self, change: impl FnOnce(&mut Current)) {
+        let _joining = self.joining.lock().await;
+        let mut next = self.current.borrow().clone();
+        change(&mut next);
+        let join = move || {
+            next.snapshot = Arc::new(Snapshot::join(&next.declared, &next.observed));
+            next.overview = Arc::new(Overview::of(&next.snapshot));
+            next
+        };
+        if let Ok(next) = tokio::task::spawn_blocking(join).await {
+            self.current.send_replace(next);
+        }
+    }
+}
+
+impl Current {
+    /// If the observations are out of date: from when they are, and why.
+    pub(crate) fn staleness(&self) -> Option<(u64, Option<&str>)> {
+        self.observed.now_ms?;
+        let age = boottime().saturating_sub(self.observed_at);
+        let failure = self.collector_failure.as_deref();
+        let since_ms = wall_ms().saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX));
+        (failure.is_some() || age > OBSERVED_AGE_MAX).then_some((since_ms, failure))
+    }
+
+    /// The collector, unless it is known not to answer.
+    pub(crate) fn answering_collector(&self) -> Option<&CollectorClient> {
+        let collector = self.collector.as_ref();
+        collector.filter(|_| self.collector_failure.is_none())
+    }
+
+    fn set_declared(&mut self, client: &Client, declared: Declared) {
+        if declared.collector != self.declared.collector {
+            let endpoint = declared.collector.as_ref();
+            let collector = endpoint.map(|it| inventory::collector_client(client, it));
+            let failure = collector.as_ref().and_then(|it| it.as_ref().err());
+            self.observed = Arc::new(failure.map(Observed::failed).unwrap_or_default());
+            self.collector = collector.and_then(Result::ok);
+            self.collector_failure = None;
+        }
+        self.declared = Arc::new(declared);
+        self.denial = None;
+    }
+
+    fn set_observed(&mut self, observed: Observed) {
+        let has_answered = observed.now_ms.is_some();
+        self.collector_failure = (!has_answered).then(|| {
+            let notice = observed.notices.join("; ");
+            // The notice begins with what a command shows instead.
+            let cause = notice.split_once(": ").map(|(_, cause)| cause.to_owned());
+            cause.unwrap_or(notice)
+        });
+        if has_answered || self.observed.now_ms.is_none() {
+            self.observed = Arc::new(observed);
+            self.observed_at = boottime();
+        }
+    }
+}

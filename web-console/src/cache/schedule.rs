@@ -1,0 +1,92 @@
+//! When the cluster's devices are read: soon after a change and otherwise rarely, since each read
+//! writes audit records.
+
+use std::time::Duration;
+
+use inventory::{Declared, Gateway, GatewayRow, Snapshot};
+use kms_client::model::EntryStatus;
+
+use crate::limits::{
+    DECLARED_AGE_MAX, DECLARED_AGE_MIN, DECLARED_PAUSE_MAX, DECLARED_PAUSE_MIN,
+    DECLARED_QUIET_AFTER,
+};
+
+pub(super) struct Schedule {
+    read_at: Duration,
+    pause: Duration,
+    unsettled_age_max: Duration,
+}
+
+impl Schedule {
+    pub(super) fn new(now: Duration) -> Self {
+        Self {
+            read_at: now,
+            pause: Duration::ZERO,
+            unsettled_age_max: DECLARED_AGE_MIN,
+        }
+    }
+
+    /// How long to wait for a change before reading without one.
+    pub(super) fn age_max(&mut self, is_settled: bool) -> Duration {
+        if is_settled {
+            self.unsettled_age_max = DECLARED_AGE_MIN;
+            return DECLARED_AGE_MAX;
+        }
+        let age_max = self.unsettled_age_max;
+        self.unsettled_age_max = (age_max * 2).min(DECLARED_AGE_MAX);
+        age_max
+    }
+
+    /// How long to wait between a change and the read.
+    pub(super) fn pause_after_change(&mut self, now: Duration) -> Duration {
+        self.unsettled_age_max = DECLARED_AGE_MIN;
+        self.pause = match now < self.read_at + DECLARED_QUIET_AFTER {
+            true => (self.pause * 2).clamp(DECLARED_PAUSE_MIN, DECLARED_PAUSE_MAX),
+            false => DECLARED_PAUSE_MIN,
+        };
+        self.pause
+    }
+
+    pub(super) fn set_read(&mut self, now: Duration) {
+        self.read_at = now;
+    }
+}
+
+/// Whether nothing is missing, or expected to change without an event of the watch.
+pub(super) fn is_settled(declared: &Declared) -> bool {
+    let is_healthy = |it: &Gateway| it.without_lease_ms.is_none() && it.faults.is_empty();
+    let routes = declared.routes.iter().map(|(_, status)| status);
+    let mut entries = routes.chain(declared.services.iter().map(|(_, status)| status));
+    declared.notices.is_empty()
+        && declared.gateways.iter().all(is_healthy)
+        && entries.all(EntryStatus::is_in_force)
+}
+
+/// Whether the collector knows of something that the cluster's half may lack.
+pub(super) fn suggests_change(before: &Snapshot, after: &Snapshot) -> bool {
+    let [was, is] = [before, after].map(|it| it.gateways.iter().map(GatewayRow::is_reporting));
+    after.unlisted > before.unlisted || !was.eq(is)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The reads in an hour in which `wait` says how long each waits.
+    fn reads(wait: impl Fn(&mut Schedule, Duration) -> Duration) -> usize {
+        let (mut schedule, mut now, mut reads) = (Schedule::new(Duration::ZERO), Duration::ZERO, 0);
+        while now < Duration::from_secs(3600) {
+            now += wait(&mut schedule, now);
+            schedule.set_read(now);
+            reads += 1;
+        }
+        reads
+    }
+
+    #[test]
+    fn neither_a_lasting_problem_nor_constant_changes_flood_the_audit_log() {
+        assert_eq!(reads(|it, _| it.age_max(true)), 12);
+        assert!(reads(|it, _| it.age_max(false)) < 20);
+        assert!(reads(Schedule::pause_after_change) < 240);
+    }
+}

@@ -1,0 +1,189 @@
+//! Verifies an ID token (OpenID Connect Core 1.0, section 3.1.3.7), signed with RS256 or ES256.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::signature::{
+    ECDSA_P256_SHA256_FIXED, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents, UnparsedPublicKey,
+};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::limits::CLOCK_SKEW_MAX;
+use crate::secret::SecretHash;
+
+/// The provider's public keys (RFC 7517). Keys of other types are ignored.
+#[derive(Deserialize)]
+pub(super) struct KeySet {
+    keys: Vec<Value>,
+}
+
+/// What the token must say.
+pub(super) struct Expected<'a> {
+    pub(super) issuer: &'a str,
+    pub(super) client_id: &'a str,
+    pub(super) nonce: SecretHash,
+    pub(super) now_ms: u64,
+}
+
+/// Returns the token's claims, or what is wrong with it.
+pub(super) fn verify(
+    token: &str,
+    keys: &KeySet,
+    expected: &Expected<'_>,
+) -> Result<Value, &'static str> {
+    const MALFORMED: &str = "is not a signed JSON web token";
+    let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
+    let (header, claims) = signed.split_once('.').ok_or(MALFORMED)?;
+    let json = |part| serde_json::from_slice::<Value>(&decode(part)?).ok();
+    let (header, claims) = json(header).zip(json(claims)).ok_or(MALFORMED)?;
+    let signature = decode(signature).ok_or(MALFORMED)?;
+    let verify_with = match header["alg"].as_str() {
+        Some("RS256") => verify_rs256,
+        Some("ES256") => verify_es256,
+        _ => return Err("is signed with neither RS256 nor ES256"),
+    };
+    if !header["crit"].is_null() {
+        return Err("has a critical header that is not supported");
+    }
+    let fits = |key: &&Value| {
+        (header["kid"].is_null() || key["kid"] == header["kid"])
+            && (key["alg"].is_null() || key["alg"] == header["alg"])
+            && (key["use"].is_null() || key["use"] == "sig")
+    };
+    let mut candidates = keys.keys.iter().filter(fits);
+    if !candidates.any(|key| verify_with(key, signed.as_bytes(), &signature).is_some()) {
+        return Err("is not signed by a key of the provider");
+    }
+    check_claims(&claims, expected)?;
+    Ok(claims)
+}
+
+fn check_claims(claims: &Value, expected: &Expected<'_>) -> Result<(), &'static str> {
+    let require = |holds: bool, otherwise| holds.then_some(()).ok_or(otherwise);
+    require(claims["iss"] == expected.issuer, "is of another issuer")?;
+    let single = std::slice::from_ref(&claims["aud"]);
+    let audiences = claims["aud"].as_array().map_or(single, Vec::as_slice);
+    let is_authorized = match &claims["azp"] {
+        party if party.is_null() => audiences.len() == 1,
+        party => party == expected.client_id,
+    };
+    let is_audience = audiences.iter().any(|it| it == expected.client_id);
+    require(is_audience && is_authorized, "is for another client")?;
+    let nonce = claims["nonce"].as_str().map(SecretHash::of);
+    require(nonce == Some(expected.nonce), "is of another login")?;
+    let (now, skew) = (expected.now_ms as f64 / 1e3, CLOCK_SKEW_MAX.as_secs_f64());
+    let time = |name: &str| claims[name].as_f64();
+    require(
+        time("exp").is_some_and(|end| now < end + skew),
+        "has expired; compare the clocks of this host and the provider",
+    )?;
+    require(
+        time("iat").is_some_and(|iat| iat.max(time("nbf").unwrap_or(iat)) <= now + skew),
+        "is not valid yet; compare the clocks of this host and the provider",
+    )?;
+    let subject = claims["sub"].as_str().unwrap_or_default();
+    require((1..=255).contains(&subject.len()), "has no valid subject")
+}
+
+fn verify_rs256(key: &Value, message: &[u8], signature: &[u8]) -> Option<()> {
+    // Some providers write a leading zero, which ring refuses.
+    let number = |name: &str| {
+        let bytes = decode(key[name].as_str()?)?.into_iter();
+        Some(bytes.skip_while(|byte| *byte == 0).collect::<Vec<_>>())
+    };
+    let (n, e) = (number("n")?, number("e")?);
+    let public = (key["kty"] == "RSA").then_some(RsaPublicKeyComponents { n, e })?;
+    let verified = public.verify(&RSA_PKCS1_2048_8192_SHA256, message, signature);
+    verified.ok()
+}
+
+fn verify_es256(key: &Value, message: &[u8], signature: &[u8]) -> Option<()> {
+    let coordinate = |name: &str| decode(key[name].as_str()?);
+    let point = [vec![4], coordinate("x")?, coordinate("y")?].concat();
+    let public = UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point);
+    (key["kty"] == "EC" && key["crv"] == "P-256").then_some(())?;
+    public.verify(message, signature).ok()
+}
+
+fn decode(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use ring::rand::SystemRandom;
+    use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as P256, EcdsaKeyPair, KeyPair};
+    use serde_json::json;
+
+    use super::*;
+
+    fn generate() -> EcdsaKeyPair {
+        let pkcs8 = EcdsaKeyPair::generate_pkcs8(&P256, &SystemRandom::new()).unwrap();
+        EcdsaKeyPair::from_pkcs8(&P256, pkcs8.as_ref(), &SystemRandom::new()).unwrap()
+    }
+
+    /// Verifies a valid token after `changes` to its header or claims.
+    fn check(changes: &Value, is_foreign: bool) -> Result<Value, &'static str> {
+        let (own, foreign) = (generate(), generate());
+        let mut fields = json!({
+            "alg": "ES256", "kid": "1", "iss": "https://login.test", "aud": "ward", "nonce": "n",
+            "sub": "u-1", "iat": 1000, "exp": 2000,
+        });
+        for (name, value) in changes.as_object().unwrap() {
+            fields[name] = value.clone();
+        }
+        let encode = |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes);
+        let signed = format!("{0}.{0}", encode(fields.to_string().as_bytes()));
+        let signer = if is_foreign { &foreign } else { &own };
+        let signature = signer.sign(&SystemRandom::new(), signed.as_bytes());
+        let token = format!("{signed}.{}", encode(signature.unwrap().as_ref()));
+        let (x, y) = own.public_key().as_ref()[1..].split_at(32);
+        let key = json!({"kty": "EC", "crv": "P-256", "kid": "1", "x": encode(x), "y": encode(y)});
+        let keys = vec![json!({"kty": "OKP", "kid": "1"}), key];
+        let expected = Expected {
+            issuer: "https://login.test",
+            client_id: "ward",
+            nonce: SecretHash::of("n"),
+            now_ms: 1_500_000,
+        };
+        verify(&token, &KeySet { keys }, &expected)
+    }
+
+    #[test]
+    fn a_valid_token_gives_its_claims() {
+        for changes in [
+            json!({}),
+            json!({"kid": null, "aud": ["ward"]}),
+            json!({"aud": ["ward", "other"], "azp": "ward"}),
+            json!({"exp": 1400, "iat": 1600}),
+        ] {
+            assert_eq!(check(&changes, false).unwrap()["sub"], "u-1", "{changes}");
+        }
+    }
+
+    #[test]
+    fn each_wrong_field_is_refused() {
+        assert!(check(&json!({}), true).unwrap_err().contains("not signed"));
+        for (changes, problem) in [
+            (json!({"alg": "none"}), "neither"),
+            (json!({"alg": "HS256"}), "neither"),
+            (json!({"alg": "RS256"}), "not signed"),
+            (json!({"kid": "2"}), "not signed"),
+            (json!({"crit": ["b64"]}), "critical"),
+            (json!({"iss": "https://login.test/"}), "issuer"),
+            (json!({"aud": "other"}), "client"),
+            (json!({"aud": ["ward", "other"]}), "client"),
+            (json!({"azp": "other"}), "client"),
+            (json!({"nonce": "m"}), "login"),
+            (json!({"nonce": null}), "login"),
+            (json!({"exp": 1300}), "expired"),
+            (json!({"exp": null}), "expired"),
+            (json!({"iat": 1700}), "not valid yet"),
+            (json!({"nbf": 1700}), "not valid yet"),
+            (json!({"sub": ""}), "subject"),
+        ] {
+            let found = check(&changes, false).unwrap_err();
+            assert!(found.contains(problem), "{changes}: {found}");
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Login by OpenID Connect: the authorization code flow with PKCE, state and nonce.
+
+mod claim;
+mod id_token;
+mod pending;
+mod provider;
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+pub use claim::RequiredClaim;
+use common::error::Error;
+use common::reason::Reason;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::sync::Semaphore;
+use url::Url;
+use zeroize::Zeroizing;
+
+use self::id_token::Expected;
+use self::pending::{PendingLogin, PendingLogins};
+use self::provider::{ClientCredentials, Provider, Tokens};
+use crate::limits::PROVIDER_CALLS_MAX;
+use crate::secret::{Secret, SecretHash};
+use crate::session::Person;
+
+/// The hospital's OpenID provider, and whom the console admits.
+#[derive(Clone, Debug)]
+pub struct OidcOptions {
+    /// Its issuer URL.
+    pub issuer: String,
+    /// The console's client id there.
+    pub client_id: String,
+    /// A file with the client secret.
+    pub client_secret_file: PathBuf,
+    /// A PEM file with the provider's CA; without it, the system's CAs are trusted.
+    pub ca: Option<PathBuf>,
+    /// Requested in addition to `openid` and `profile`.
+    pub scopes: Vec<String>,
+    /// A person needs one of these; without any, everybody who can log in is admitted.
+    pub required: Vec<RequiredClaim>,
+}
+
+/// The console as a relying party.
+pub(crate) struct Oidc {
+    provider: Provider,
+    client: ClientCredentials,
+    /// With all parameters that are the same for each login.
+    authorization_url: Url,
+    redirect_uri: String,
+    required: Vec<RequiredClaim>,
+    pending: PendingLogins,
+    calls: Semaphore,
+}
+
+/// The parameters with which the provider sends a browser back.
+#[derive(Deserialize)]
+pub(crate) struct Callback {
+    code: String,
+    state: String,
+    /// RFC 9207.
+    iss: Option<String>,
+}
+
+impl Oidc {
+    pub(crate) async fn discover(
+        options: OidcOptions,
+        redirect_uri: String,
+    ) -> Result<Self, Error> {
+        let secret = read_secret(&options.client_secret_file)?;
+        let provider = Provider::discover(&options.issuer, options.ca.as_deref()).await?;
+        let url = Url::parse(&provider.metadata.authorization_endpoint).ok();
+        let mut url = url.filter(|url| url.scheme() == "https").ok_or_else(|| {
+            let message = "the provider's authorization endpoint is not an https:// address";
+            Error::new(Reason::InvalidArgument, message)
+        })?;
+        let scope = format!("openid profile {}", options.scopes.join(" "));
+        url.query_pairs_mut()
+            .append_pair("response_type", "code")
+            .append_pair("client_id", &options.client_id)
+            .append_pair("redirect_uri", &redirect_uri)
+            .append_pair("scope", scope.trim_end())
+            .append_pair("code_challenge_method", "S256");
+        Ok(Self {
+            provider,
+            client: ClientCredentials {
+                id: options.client_id,
+                secret,
+            },
+            authorization_url: url,
+            redirect_uri,
+            required: options.required,
+            pending: PendingLogins::default(),
+            calls: Semaphore::new(PROVIDER_CALLS_MAX),
+        })
+    }
+
+    /// Returns where the browser at `address` logs in, and the cookie that it needs afterwards.
+    pub(crate) fn begin(&self, address: IpAddr) -> Result<(Url, Secret), Error> {
+        let (state, nonce) = (Secret::generate()?, Secret::generate()?);
+        let (verifier, cookie) = (Secret::generate()?, Secret::generate()?);
+        let mut url = self.authorization_url.clone();
+        url.query_pairs_mut()
+            .append_pair("state", state.expose())
+            .append_pair("nonce", nonce.expose())
+            .append_pair("code_challenge", &verifier.hash().encoded());
+        self.pending.add(PendingLogin {
+            address,
+            state: state.hash(),
+            cookie: cookie.hash(),
+            nonce: nonce.hash(),
+            verifier,
+        });
+        Ok((url, cookie))
+    }
+
+    /// Completes the login of the browser that has one of `cookies`.
+    pub(crate) async fn complete(
+        &self,
+        callback: &Callback,
+        cookies: &[SecretHash],
+    ) -> Result<Person, Error> {
+        let issuer = &self.provider.metadata.issuer;
+        let login = self.pending.take(SecretHash::of(&callback.state), cookies);
+        let login = login.filter(|_| callback.iss.as_ref().is_none_or(|iss| iss == issuer));
+        let login = login.ok_or_else(|| {
+            let message = "this login took too long, or began in another browser; log in again";
+            Error::new(Reason::TokenInvalid, message)
+        })?;
+        let _permit = self.calls.acquire().await;
+        let parameters = [
+            ("grant_type", "authorization_code"),
+            ("code", &callback.code),
+            ("redirect_uri", &self.redirect_uri),
+            ("code_verifier", login.verifier.expose()),
+        ];
+        let tokens = self.provider.tokens(&self.client, &parameters).await?;
+        let keys = self.provider.keys().await?;
+        let expected = Expected {
+            issuer,
+            client_id: &self.client.id,
+            nonce: login.nonce,
+            now_ms: sys::clock::wall_ms(),
+        };
+        let claims = id_token::verify(&tokens.id_token, &keys, &expected).map_err(|problem| {
+            let message = format!("the provider's ID token {problem}");
+            Error::new(Reason::Unauthenticated, message)
+        })?;
+        self.admit(&claims, &tokens).await
+    }
+
+    async fn admit(&self, claims: &Value, tokens: &Tokens) -> Result<Person, Error> {
+        let has_required = |claims| self.required.iter().any(|it| it.is_in(claims));
+        let mut user_info = Value::Null;
+        if !self.required.is_empty() && !has_required(claims) {
+            user_info = self.provider.user_info(tokens).await?;
+            if user_info["sub"] != claims["sub"] || !has_required(&user_info) {
+                let required: Vec<_> = self.required.iter().map(ToString::to_string).collect();
+                let required = required.join(" or ");
+                let message = format!("this console admits only accounts with {required}");
+                return Err(Error::new(Reason::Denied, message));
+            }
+        }
+        let claim = |name: &str| claims[name].as_str().or(user_info[name].as_str());
+        let names = ["name", "preferred_username", "sub"];
+        let name = names.into_iter().find_map(claim).unwrap_or_default();
+        Ok(Person {
+            subject: claim("sub").unwrap_or_default().to_owned(),
+            name: format!("{name:.100}"),
+        })
+    }
+}
+
+fn read_secret(path: &Path) -> Result<Zeroizing<String>, Error> {
+    let failed = |why: &dyn std::fmt::Display| {
+        let message = format!("cannot read the client secret in {}: {why}", path.display());
+        Error::new(Reason::InvalidArgument, message)
+    };
+    let text = Zeroizing::new(sys::text::read(path).map_err(|error| failed(&error))?);
+    match text.trim() {
+        "" => Err(failed(&"the file is empty")),
+        secret => Ok(Zeroizing::new(secret.to_owned())),
+    }
+}

@@ -1,0 +1,161 @@
+//! The requests to the OpenID provider: discovery, token, keys, user info.
+
+use std::path::Path;
+
+use common::error::{Error, with_causes};
+use common::reason::Reason;
+use http::header::{ACCEPT, CONTENT_TYPE};
+use reqwest::RequestBuilder;
+use rustls::{ClientConfig, RootCertStore};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use url::form_urlencoded::{Serializer, byte_serialize};
+use zeroize::Zeroizing;
+
+use super::id_token::KeySet;
+use crate::limits::{PROVIDER_BYTES_MAX, PROVIDER_CALL_MAX};
+use crate::pem;
+
+/// A provider whose endpoints are known.
+pub(super) struct Provider {
+    http: reqwest::Client,
+    pub(super) metadata: Metadata,
+}
+
+/// OpenID Connect Discovery 1.0, section 3.
+#[derive(Deserialize)]
+pub(super) struct Metadata {
+    pub(super) issuer: String,
+    pub(super) authorization_endpoint: String,
+    token_endpoint: String,
+    jwks_uri: String,
+    userinfo_endpoint: Option<String>,
+    #[serde(default)]
+    token_endpoint_auth_methods_supported: Vec<String>,
+}
+
+/// The console as the provider's client.
+pub(super) struct ClientCredentials {
+    pub(super) id: String,
+    pub(super) secret: Zeroizing<String>,
+}
+
+/// What an authorization code is exchanged for.
+#[derive(Deserialize)]
+pub(super) struct Tokens {
+    pub(super) id_token: String,
+    #[serde(default)]
+    access_token: String,
+}
+
+impl Provider {
+    pub(super) async fn discover(issuer: &str, ca: Option<&Path>) -> Result<Self, Error> {
+        if !issuer.starts_with("https://") {
+            let message = "--oidc-issuer must begin with https://";
+            return Err(Error::new(Reason::InvalidArgument, message));
+        }
+        let http = http_client(ca)?;
+        let base = issuer.trim_end_matches('/');
+        let request = http.get(format!("{base}/.well-known/openid-configuration"));
+        let metadata: Metadata = fetch(request, "its configuration").await?;
+        // The slash at the end is the one difference that people cannot see.
+        if metadata.issuer.trim_end_matches('/') != base {
+            let named = &metadata.issuer;
+            let message = format!("the provider calls itself {named:?}; correct --oidc-issuer");
+            return Err(Error::new(Reason::InvalidArgument, message));
+        }
+        Ok(Self { http, metadata })
+    }
+
+    /// Exchanges an authorization code, which is among the `parameters`.
+    pub(super) async fn tokens(
+        &self,
+        client: &ClientCredentials,
+        parameters: &[(&str, &str)],
+    ) -> Result<Tokens, Error> {
+        let methods = &self.metadata.token_endpoint_auth_methods_supported;
+        let has = |method| methods.iter().any(|it| it == method);
+        let mut request = self.http.post(&self.metadata.token_endpoint);
+        let mut parameters = parameters.to_vec();
+        if has("client_secret_post") && !has("client_secret_basic") {
+            parameters.extend([
+                ("client_id", &*client.id),
+                ("client_secret", &client.secret),
+            ]);
+        } else {
+            // RFC 6749, section 2.3.1.
+            let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
+            request = request.basic_auth(encode(&client.id), Some(encode(&client.secret)));
+        }
+        let form = Serializer::new(String::new())
+            .extend_pairs(parameters)
+            .finish();
+        let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+        fetch(request.body(form), "a token").await
+    }
+
+    /// The keys as they are now. Fetched for each login, so that a new key is accepted, and a
+    /// withdrawn one refused, at once.
+    pub(super) async fn keys(&self) -> Result<KeySet, Error> {
+        fetch(self.http.get(&self.metadata.jwks_uri), "its keys").await
+    }
+
+    /// The claims that the provider leaves out of ID tokens; null where it has no such endpoint.
+    pub(super) async fn user_info(&self, tokens: &Tokens) -> Result<Value, Error> {
+        let Some(endpoint) = &self.metadata.userinfo_endpoint else {
+            return Ok(Value::Null);
+        };
+        let request = self.http.get(endpoint).bearer_auth(&tokens.access_token);
+        fetch(request, "the person's claims").await
+    }
+}
+
+fn http_client(ca: Option<&Path>) -> Result<reqwest::Client, Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(match ca {
+        Some(path) => pem::certificates(path)?,
+        None => rustls_native_certs::load_native_certs().certs,
+    });
+    let failed = || Error::new(Reason::Internal, "cannot make a client for the provider");
+    let tls = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| failed().with_source(error))?
+        .with_root_certificates(roots)
+        .with_no_client_auth();
+    reqwest::Client::builder()
+        .tls_backend_preconfigured(tls)
+        .https_only(true)
+        .redirect(reqwest::redirect::Policy::none())
+        .timeout(PROVIDER_CALL_MAX)
+        // Logins are rare, and a firewall drops idle connections silently.
+        .pool_max_idle_per_host(0)
+        .build()
+        .map_err(|error| failed().with_source(error))
+}
+
+async fn fetch<T: DeserializeOwned>(request: RequestBuilder, what: &str) -> Result<T, Error> {
+    let failed = |why: String| {
+        let message = format!("the login provider did not return {what}: {why}");
+        Error::new(Reason::Unavailable, message)
+    };
+    let unreachable = |error: reqwest::Error| match with_causes(&error) {
+        why if why.contains("UnknownIssuer") => failed(format!("{why}; name its CA by --oidc-ca")),
+        why => failed(why),
+    };
+    let response = request.header(ACCEPT, "application/json").send().await;
+    let (mut response, mut body) = (response.map_err(unreachable)?, Zeroizing::new(Vec::new()));
+    while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
+        if body.len() + chunk.len() > PROVIDER_BYTES_MAX {
+            return Err(failed("the response is too large".to_owned()));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    if !response.status().is_success() {
+        let body: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let code = body["error"].as_str().unwrap_or("no error code");
+        return Err(failed(format!("HTTP {}, {code:.64}", response.status())));
+    }
+    // Without the parser's error, which may quote a token.
+    serde_json::from_slice(&body).map_err(|_| failed("the response is not as specified".to_owned()))
+}

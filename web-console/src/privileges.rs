@@ -1,0 +1,142 @@
+//! What the console's identity may do. This chooses the buttons; the cluster decides each change.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use common::decision::DecisionOutcome;
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use kms_client::Client;
+use kms_client::model::{AccessQuery, Resource};
+use serde::Serialize;
+
+use crate::limits::PRIVILEGES_INTERVAL;
+
+/// The policies that let the identity change or decrypt something, as last read.
+pub(crate) struct Privileges {
+    client: Client,
+    must_be_read_only: bool,
+    policies: Mutex<Vec<String>>,
+    /// Since when the cluster has not answered, and the error.
+    outage: Mutex<Option<(u64, String)>>,
+}
+
+/// The buttons of a device's page.
+#[derive(Clone, Copy, Default, Serialize)]
+pub(crate) struct Buttons {
+    contain: bool,
+    release: bool,
+    edit: bool,
+}
+
+impl Privileges {
+    pub(crate) fn new(client: Client, must_be_read_only: bool) -> Self {
+        Self {
+            client,
+            must_be_read_only,
+            policies: Mutex::default(),
+            outage: Mutex::default(),
+        }
+    }
+
+    /// Reads them. Fails if the identity must be read-only and is not.
+    pub(crate) async fn check(&self) -> Result<(), Error> {
+        let policies = Box::pin(self.client.own_privileges()).await?;
+        lock(&self.policies).clone_from(&policies);
+        if !self.must_be_read_only || policies.is_empty() {
+            return Ok(());
+        }
+        let message = format!(
+            "--listen needs an identity that may only read, and {} may change or decrypt (by {}); \
+             enrol one with `ward token create --role operator --id console --as viewer`",
+            self.name(),
+            inventory::words::first_of(&policies, 3)
+        );
+        Err(Error::new(Reason::Denied, message))
+    }
+
+    /// Checks them again and again. Returns when the identity is revoked, or is no longer read-only
+    /// and must be.
+    pub(crate) async fn until_refused(&self) -> Error {
+        loop {
+            tokio::time::sleep(PRIVILEGES_INTERVAL).await;
+            match self.check().await {
+                Ok(()) => *lock(&self.outage) = None,
+                Err(error) if error.reason() == Reason::Denied => return error,
+                Err(error) => {
+                    let mut outage = lock(&self.outage);
+                    outage.get_or_insert_with(|| (sys::clock::wall_ms(), error.to_string()));
+                }
+            }
+        }
+    }
+
+    /// Since when the cluster has not answered, and why.
+    pub(crate) fn outage(&self) -> Option<(u64, String)> {
+        lock(&self.outage).clone()
+    }
+
+    /// The id of the identity.
+    pub(crate) fn name(&self) -> String {
+        self.client.id().id().to_owned()
+    }
+
+    pub(crate) fn is_read_only(&self) -> bool {
+        lock(&self.policies).is_empty()
+    }
+
+    /// By the built-in policies of the roles. A policy of the hospital may permit anything.
+    pub(crate) fn buttons(&self) -> Buttons {
+        if self.must_be_read_only || self.client.id().role() != Role::Operator {
+            return Buttons::default();
+        }
+        let has_own_policy = lock(&self.policies)
+            .iter()
+            .any(|it| !it.starts_with("ward:"));
+        let contain = has_own_policy || self.has_any(&CONTAINING);
+        Buttons {
+            contain,
+            release: contain,
+            edit: has_own_policy || self.has_any(&EDITING),
+        }
+    }
+
+    /// How the cluster would decide an action on a device; `None` if the identity may not ask.
+    pub(crate) async fn decision(&self, action: &str, device_id: &str) -> Option<DecisionOutcome> {
+        if !self.has_any(&READING_POLICIES) {
+            return None;
+        }
+        let query = AccessQuery {
+            role: Role::Operator,
+            id: self.name(),
+            action: action.to_owned(),
+            resource: Resource::Device(device_id.to_owned()),
+            context: Vec::new(),
+            count: 1,
+            invited: None,
+            approved: false,
+            at_ms: None,
+        };
+        let decision = Box::pin(self.client.explain_decision(&query, None)).await;
+        decision.ok().map(|decision| decision.ruling)
+    }
+
+    fn has_any(&self, policies: &[&str]) -> bool {
+        let own = lock(&self.policies);
+        own.iter().any(|it| policies.contains(&it.as_str()))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+const CONTAINING: [&str; 2] = ["ward:operator-contains", "ward:security-responds"];
+
+const EDITING: [&str; 2] = [
+    "ward:operator-maintains-devices",
+    "ward:clinical-engineer-connects-devices",
+];
+
+/// Of the roles that may also read policies.
+const READING_POLICIES: [&str; 2] = ["ward:operator-puts-policies", "ward:security-responds"];

@@ -1,0 +1,45 @@
+//! The files of the page, compiled into the program.
+
+use crate::exchange::{self, Response};
+
+pub(super) fn find(path: &str) -> Option<Response> {
+    // The provider sends the browser back to `/callback`, where the page completes the login.
+    if path == "/" || path == "/callback" {
+        return Some(exchange::content("text/html; charset=utf-8", INDEX));
+    }
+    let (_, text) = FILES.iter().find(|(name, _)| *name == path)?;
+    let content_type = match path.rsplit('.').next() {
+        Some("js") => "text/javascript; charset=utf-8",
+        Some("css") => "text/css; charset=utf-8",
+        _ => "image/svg+xml",
+    };
+    Some(exchange::content(content_type, *text))
+}
+
+const INDEX: &str = include_str!("../../assets/index.html");
+
+const FILES: &[(&str, &str)] = &[
+    ("/icon.svg", include_str!("../../assets/icon.svg")),
+    ("/css/base.css", include_str!("../../assets/css/base.css")),
+    ("/css/pages.css", include_str!("../../assets/css/pages.css")),
+    ("/css/print.css", include_str!("../../assets/css/print.css")),
+    ("/js/api.js", include_str!("../../assets/js/api.js")),
+    ("/js/changes.js", include_str!("../../assets/js/changes.js")),
+    ("/js/columns.js", include_str!("../../assets/js/columns.js")),
+    ("/js/device.js", include_str!("../../assets/js/device.js")),
+    ("/js/devices.js", include_str!("../../assets/js/devices.js")),
+    ("/js/dialog.js", include_str!("../../assets/js/dialog.js")),
+    ("/js/dom.js", include_str!("../../assets/js/dom.js")),
+    ("/js/format.js", include_str!("../../assets/js/format.js")),
+    ("/js/graph.js", include_str!("../../assets/js/graph.js")),
+    ("/js/labels.js", include_str!("../../assets/js/labels.js")),
+    ("/js/live.js", include_str!("../../assets/js/live.js")),
+    ("/js/main.js", include_str!("../../assets/js/main.js")),
+    (
+        "/js/overview.js",
+        include_str!("../../assets/js/overview.js"),
+    ),
+    ("/js/plot.js", include_str!("../../assets/js/plot.js")),
+    ("/js/session.js", include_str!("../../assets/js/session.js")),
+    ("/js/storage.js", include_str!("../../assets/js/storage.js")),
+];

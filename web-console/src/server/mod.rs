@@ -1,0 +1,97 @@
+//! Accepts the connections of browsers, and serves HTTP/1.1 on them.
+
+mod assets;
+mod dispatch;
+mod tls;
+
+use std::convert::Infallible;
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
+
+use common::address::network_prefix;
+use common::limiter::KeyedLimiter;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+pub(crate) use tls::Tls;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+
+use crate::limits::{
+    ACCEPT_PAUSE, CONNECTION_AGE_MAX, CONNECTION_DRAIN_MAX, CONNECTIONS_MAX,
+    CONNECTIONS_PER_ADDRESS_MAX, HANDSHAKE_MAX, HEAD_BYTES_MAX, REQUEST_READ_MAX,
+};
+use crate::state::State;
+
+/// Serves until it is dropped, which ends all connections.
+pub(crate) async fn serve(
+    state: &Arc<State>,
+    listener: &TcpListener,
+    tls: Option<&Tls>,
+) -> Infallible {
+    match tls {
+        Some(certificate) => tokio::select! {
+            never = accept_loop(state, listener, tls) => never,
+            never = certificate.reload_loop() => never,
+        },
+        None => accept_loop(state, listener, None).await,
+    }
+}
+
+async fn accept_loop(state: &Arc<State>, listener: &TcpListener, tls: Option<&Tls>) -> Infallible {
+    let limiter = KeyedLimiter::new(CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX);
+    let mut connections = JoinSet::new();
+    loop {
+        let Ok((stream, peer)) = listener.accept().await else {
+            sleep(ACCEPT_PAUSE).await;
+            continue;
+        };
+        while connections.try_join_next().is_some() {}
+        let address = network_prefix(peer.ip());
+        let Ok(permit) = limiter.try_acquire(address) else {
+            continue;
+        };
+        let served = serve_tcp(Arc::clone(state), stream, address, tls.map(Tls::acceptor));
+        let served = Box::pin(served);
+        connections.spawn(async move {
+            served.await;
+            drop(permit);
+        });
+    }
+}
+
+async fn serve_tcp(state: Arc<State>, tcp: TcpStream, address: IpAddr, tls: Option<TlsAcceptor>) {
+    drop(tcp.set_nodelay(true));
+    let Some(tls) = tls else {
+        return serve_http(state, Box::new(tcp), address).await;
+    };
+    if let Ok(Ok(stream)) = timeout(HANDSHAKE_MAX, tls.accept(tcp)).await {
+        serve_http(state, Box::new(stream), address).await;
+    }
+}
+
+/// A connection with or without TLS.
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+async fn serve_http(state: Arc<State>, stream: Box<dyn Stream>, address: IpAddr) {
+    let service = service_fn(move |request| {
+        let response = Box::pin(dispatch::respond(Arc::clone(&state), request, address));
+        async move { Ok::<_, Infallible>(response.await) }
+    });
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(REQUEST_READ_MAX)
+        .max_buf_size(HEAD_BYTES_MAX)
+        .serve_connection(TokioIo::new(stream), service);
+    let mut connection = pin!(connection);
+    if timeout(CONNECTION_AGE_MAX, &mut connection).await.is_err() {
+        connection.as_mut().graceful_shutdown();
+        drop(timeout(CONNECTION_DRAIN_MAX, connection).await);
+    }
+}
