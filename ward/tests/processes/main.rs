@@ -17,6 +17,7 @@ mod audit;
 mod backup;
 mod builds;
 mod clocks;
+mod console;
 mod contain;
 mod crypt;
 #[cfg(feature = "demo")]

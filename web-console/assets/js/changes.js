@@ -15,7 +15,7 @@ const LEVELS = {
   revoke: ["Revoke", "Cut off for good. This cannot be undone; its archive stays."],
 };
 
-/** @type {Partial<Record<Field, string[]>>} */
+/** @type {Record<string, string[]>} */
 const SUGGESTIONS = {
   criticality: ["life-support", "diagnostic", "administrative"],
   data_sensitivity: ["patient-data", "none"],
@@ -29,33 +29,40 @@ export function contain(row, done) {
   const { id } = row;
   const through = row.peers.filter((peer) => peer.conversation).map((peer) => peer.name);
   const names = [...new Set([...through, ...row.routes.map((route) => route.service)])].sort();
-  const levels = entries(LEVELS).map(([value, [label, effect]]) => choice(
-    { type: "radio", name: "level", value, checked: value === "isolate" },
-    h("b", {}, label), h("span", {}, effect),
-  ));
+  const levels = entries(LEVELS).map(([value, [label, effect]]) =>
+    choice(
+      { type: "radio", name: "level", value, checked: value === "isolate" },
+      h("b", {}, label),
+      h("span", {}, effect),
+    ),
+  );
   const boxes = names.map((value) => choice({ type: "checkbox", name: "service", value }, value));
   const services = h("fieldset", {}, h("legend", {}, "It may still reach"), boxes);
   const impact = h("div", { role: "status" });
   const known = choice({ type: "checkbox", required: true }, "I know what stops, and whom to call");
   const typed = textField("confirmation", `To revoke, type ${id} again`, "", { required: true });
-  const order = () => {
-    const values = new FormData(dialog.submit.form ?? undefined);
-    const [level, incident, confirmation] = ["level", "case", "confirmation"]
-      .map((name) => String(values.get(name) ?? ""));
+  const order = (/** @type {FormData} */ values) => {
+    const [level, incident, confirmation] = ["level", "case", "confirmation"].map((name) =>
+      String(values.get(name) ?? ""),
+    );
     const chosen = level === "restrict" ? values.getAll("service") : [];
     return { level, services: chosen, case: incident, confirmation };
   };
   const dialog = new ChangeDialog({
-    id, title: `Contain ${id}`, verb: "Isolate", change: () => ({ contain: order() }),
+    id,
+    title: `Contain ${id}`,
+    verb: "Isolate",
+    change: (values) => ({ contain: order(values) }),
     done: () => done(`The order for ${id} is recorded.`),
   });
   async function showImpact() {
-    const { level } = order();
+    const chosen = order(dialog.values());
+    const { level } = chosen;
     const label = entries(LEVELS).find(([value]) => value === level)?.[1][0];
     dialog.submit.textContent = `${label} ${id}`;
     services.hidden = level !== "restrict";
     setShown(typed, level === "revoke");
-    const effect = (await dialog.preview({ contain: order() }))?.impact;
+    const effect = (await dialog.preview({ contain: chosen }))?.impact;
     if (!effect) return;
     setShown(known, effect.needs_confirmation && level !== "revoke");
     const lines = effect.sentences.map((text) => h("span", { class: "advice" }, text));
@@ -79,7 +86,11 @@ export function contain(row, done) {
 export function release({ id, containment }, done) {
   const change = () => ({ release: {} });
   const dialog = new ChangeDialog({
-    id, title: `Release ${id}`, verb: `Release ${id}`, change, done: () => done(`${id} is released.`),
+    id,
+    title: `Release ${id}`,
+    verb: `Release ${id}`,
+    change,
+    done: () => done(`${id} is released.`),
   });
   const by = containment?.by.split("/").at(-1);
   const incident = containment?.case_id ? `, case ${containment.case_id}` : "";
@@ -93,21 +104,26 @@ export function release({ id, containment }, done) {
  * @param {Done} done
  */
 export async function edit(id, done) {
-  const change = () => {
-    const inputs = [...dialog.fields.querySelectorAll("input")];
-    const changed = inputs.filter((input) => input.value !== input.defaultValue);
-    const fields = Object.fromEntries(changed.map((input) => [input.name, input.value.trim()]));
-    return { edit: { fields, revisions } };
+  /** @type {Row | undefined} */
+  let row = undefined;
+  const change = (/** @type {FormData} */ values) => {
+    const typed = entries(FIELDS).map(([it]) => /** @type {const} */ ([it, values.get(it)]));
+    const changed = typed.filter(([it, value]) => row && value !== row.declared[it]);
+    const revisions = row?.revisions ?? { device: 0, document: 0, class: 0 };
+    return { edit: { fields: Object.fromEntries(changed), revisions } };
   };
-  let revisions = { device: 0, document: 0, class: 0 };
   const dialog = new ChangeDialog({
-    id, title: `Edit ${id}`, verb: "Save", change, done: () => done(`${id} is saved.`),
+    id,
+    title: `Edit ${id}`,
+    verb: "Save",
+    change,
+    done: () => done(`${id} is saved.`),
   });
-  const row = (await dialog.preview(change()))?.row;
+  row = (await dialog.preview(change(dialog.values())))?.row;
   if (!row) return;
-  ({ revisions } = row);
+  const { declared } = row;
   dialog.fields.classList.add("two");
-  dialog.fields.append(...entries(FIELDS).map(([it, label]) => textField(it, label, row.declared[it])));
+  dialog.fields.append(...entries(FIELDS).map(([it, label]) => textField(it, label, declared[it])));
   dialog.fields.querySelector("input")?.focus();
 }
 
@@ -116,15 +132,19 @@ export async function edit(id, done) {
  * @param {Done} done
  */
 export function nameModel({ row, siblings }, done) {
-  const change = () => ({
+  const change = (/** @type {FormData} */ values) => ({
     name: {
       fingerprint: row.observed?.fingerprint,
-      class: Object.fromEntries(new FormData(dialog.submit.form ?? undefined)),
+      class: Object.fromEntries(values),
       revision: row.revisions.class,
     },
   });
   const dialog = new ChangeDialog({
-    id: row.id, title: "Name this model", verb: "Save", change, done: () => done("It is named."),
+    id: row.id,
+    title: "Name this model",
+    verb: "Save",
+    change,
+    done: () => done("It is named."),
   });
   const scope = `${count(siblings, "device")} with the same fingerprint, and for those that come later`;
   dialog.fields.append(
@@ -151,10 +171,16 @@ function choice(attributes, ...label) {
  * @param {import("./dom.js").Attributes} more
  */
 function textField(name, label, value, more = {}) {
-  const values = entries(SUGGESTIONS).find(([field]) => field === name)?.[1];
+  const values = SUGGESTIONS[name];
   const list = values && `${name}-values`;
   const input = h("input", { name, value, list, autocomplete: "off", ...more });
-  const options = values && h("datalist", { id: list }, values.map((it) => h("option", { value: it })));
+  const options =
+    values &&
+    h(
+      "datalist",
+      { id: list },
+      values.map((it) => h("option", { value: it })),
+    );
   return h("label", { class: "text" }, h("span", {}, label), input, options);
 }
 

@@ -3,7 +3,14 @@
 import { h } from "./dom.js";
 import { bytes } from "./format.js";
 import {
-  FIELDS, PROTECTIONS, age, criticality, deviceLink, icon, marked, stateBadge,
+  FIELDS,
+  PROTECTIONS,
+  age,
+  criticality,
+  deviceLink,
+  icon,
+  marked,
+  stateBadge,
 } from "./labels.js";
 import { load, store } from "./storage.js";
 
@@ -27,7 +34,11 @@ export const COLUMNS = {
   last_seen: { title: "Last seen", sorts: true, cell: (row, now) => age(row.last_seen_ms, now) },
   talks_to: { title: "Talks to", sorts: true, cell: (row) => row.talks_to },
   volume: { title: "24 hours", cell: volume },
-  protection: { title: "Protected", sorts: true, cell: (row) => marked(PROTECTIONS[row.protection]) },
+  protection: {
+    title: "Protected",
+    sorts: true,
+    cell: (row) => marked(PROTECTIONS[row.protection]),
+  },
   address: { title: "IP address", cell: (row) => row.address },
   contact: { title: FIELDS.contact, sorts: true, cell: (row) => row.contact },
   owner: declared("owner"),
@@ -52,7 +63,9 @@ export function chosenColumns() {
  * @param {boolean} isShown
  */
 export function chooseColumn(name, isShown) {
-  const others = chosenColumns().map(([it]) => it).filter((it) => it !== name);
+  const others = chosenColumns()
+    .map(([it]) => it)
+    .filter((it) => it !== name);
   store("columns", [...others, ...(isShown ? [name] : [])].join(" "));
 }
 
@@ -64,7 +77,10 @@ function declared(field) {
   const differs = h("span", { title: "Differs from what was observed" }, icon("alert", "warn"));
   return {
     title: FIELDS[field],
-    cell: (row) => [row.declared[field], row.differences.includes(field) && differs.cloneNode(true)],
+    cell: (row) => [
+      row.declared[field],
+      row.differences.includes(field) && differs.cloneNode(true),
+    ],
   };
 }
 

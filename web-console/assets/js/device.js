@@ -6,7 +6,17 @@ import { what } from "./columns.js";
 import { h, onAction, update } from "./dom.js";
 import { DAY_MS, count, date, dateTime, sentence } from "./format.js";
 import {
-  FIELDS, PROTECTIONS, STATES, ago, badge, card, criticality, deviceLink, entries, icon, marked,
+  FIELDS,
+  PROTECTIONS,
+  STATES,
+  ago,
+  badge,
+  card,
+  criticality,
+  deviceLink,
+  entries,
+  icon,
+  marked,
   simpleTable,
 } from "./labels.js";
 import { DAY, YEAR, plot } from "./plot.js";
@@ -76,8 +86,13 @@ export function devicePage(id, refresh) {
         heading(data),
         diagnosis(data),
         h("div", { class: "stack" }, identity(data), hasHistory && facts(data)),
-        h("div", { class: "stack" }, conversations(data), hasHistory && events(data),
-          hasHistory && certificates(data)),
+        h(
+          "div",
+          { class: "stack" },
+          conversations(data),
+          hasHistory && events(data),
+          hasHistory && certificates(data),
+        ),
       );
     },
   };
@@ -99,16 +114,31 @@ function heading({ row, buttons, now_ms: nowMs }) {
   return h(
     "header",
     { class: "heading" },
-    h("div", {},
-      h("div", { class: "title" }, h("h1", {}, row.id), badge(STATES[row.state]),
+    h(
+      "div",
+      {},
+      h(
+        "div",
+        { class: "title" },
+        h("h1", {}, row.id),
+        badge(STATES[row.state]),
         row.is_new && row.state !== "new" && badge(STATES.new),
-        level === "observe" && badge(["Under observation", "info", "warn"])),
-      h("p", { class: "parts" }, parts.filter(Boolean).map((part) => h("span", {}, part)))),
-    h("div", { class: "buttons" },
+        level === "observe" && badge(["Under observation", "info", "warn"]),
+      ),
+      h(
+        "p",
+        { class: "parts" },
+        parts.filter(Boolean).map((part) => h("span", {}, part)),
+      ),
+    ),
+    h(
+      "div",
+      { class: "buttons" },
       isInService && buttons.edit && row.observed?.fingerprint && button("name", "Name model…"),
       isInService && buttons.edit && button("edit", "Edit…"),
       isInService && buttons.release && level !== "none" && button("release", "Release…"),
-      isInService && buttons.contain && button("contain", "Contain…", "danger")),
+      isInService && buttons.contain && button("contain", "Contain…", "danger"),
+    ),
   );
 }
 
@@ -123,13 +153,23 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
   return h(
     "section",
     { class: "diagnosis", "aria-label": "Diagnosis" },
-    h("p", { class: `note ${tone}` }, icon(isFine ? "check" : "alert"),
-      h("span", {}, h("b", {}, sentence(why)), !isFine && h("span", { class: "advice" }, advice))),
-    waiting && note(`The order is recorded, and ${waiting} has not carried it out yet. `,
-      "The device may still get through there."),
+    h(
+      "p",
+      { class: `note ${tone}` },
+      icon(isFine ? "check" : "alert"),
+      h("span", {}, h("b", {}, sentence(why)), !isFine && h("span", { class: "advice" }, advice)),
+    ),
+    waiting &&
+      note(
+        `The order is recorded, and ${waiting} has not carried it out yet. `,
+        "The device may still get through there.",
+      ),
     pending === null && note("The order is recorded; how far it is carried out is not known."),
-    twins.length > 0 && note("It states the same hardware number as ",
-      twins.slice(0, 10).map((id) => [deviceLink(id), " "])),
+    twins.length > 0 &&
+      note(
+        "It states the same hardware number as ",
+        twins.slice(0, 10).map((id) => [deviceLink(id), " "]),
+      ),
   );
 }
 
@@ -153,7 +193,8 @@ function identity({ row, comparison }) {
   const model = row.class && [h("span", { class: "label" }, "Model's name"), row.class.name, ""];
   const all = [...(model ? [model] : []), ...lines, ...observed];
   const absences = row.absences.map(({ period_ms: { start, end }, reason }) =>
-    h("p", { class: "foot" }, `Planned absence: ${dateTime(start)} to ${dateTime(end)}. ${reason}`));
+    h("p", { class: "foot" }, `Planned absence: ${dateTime(start)} to ${dateTime(end)}. ${reason}`),
+  );
   const table = simpleTable("Declared and observed", ["Field", "Declared", "Observed"], all);
   return card("Who it is", "identity", table, absences);
 }
@@ -172,10 +213,15 @@ function facts({ facts: all }) {
 /** @param {DeviceData} data */
 function conversations(data) {
   const { peers, routes } = data.row;
-  const byName = peers.toSorted((a, b) =>
-    Number(!a.conversation) - Number(!b.conversation) || a.name.localeCompare(b.name));
-  const rows = routes.map((it) => [it.service, it.from.join(", "), `${it.listen} at ${it.edge}`,
-    it.server]);
+  const byName = peers.toSorted(
+    (a, b) => Number(!a.conversation) - Number(!b.conversation) || a.name.localeCompare(b.name),
+  );
+  const rows = routes.map((it) => [
+    it.service,
+    it.from.join(", "),
+    `${it.listen} at ${it.edge}`,
+    it.server,
+  ]);
   return card(
     "Conversations",
     "conversations",
@@ -191,9 +237,11 @@ function conversations(data) {
  */
 function conversation(peer, { row, history, now_ms: nowMs }) {
   const it = peer.conversation;
-  const points = (/** @type {Series[]} */ all) => all.find(({ conversation: id }) =>
-    id.service === peer.name && id.protocol === peer.protocol && id.reverse === it?.id.reverse)
-    ?.points ?? [];
+  const points = (/** @type {Series[]} */ all) =>
+    all.find(
+      ({ conversation: id }) =>
+        id.service === peer.name && id.protocol === peer.protocol && id.reverse === it?.id.reverse,
+    )?.points ?? [];
   const about = [
     peer.protocol.toUpperCase(),
     it?.message_kinds.join(", "),
@@ -204,11 +252,22 @@ function conversation(peer, { row, history, now_ms: nowMs }) {
   return h(
     "article",
     { "data-key": `${peer.name} ${peer.protocol} ${it?.id.reverse}` },
-    h("header", {}, h("h3", {}, peer.name), h("span", {}, about.filter(Boolean).join(" · ")),
-      marked(PROTECTIONS[peer.protection])),
+    h(
+      "header",
+      {},
+      h("h3", {}, peer.name),
+      h("span", {}, about.filter(Boolean).join(" · ")),
+      marked(PROTECTIONS[peer.protection]),
+    ),
     it && path(row.id, peer, it),
-    it && history && h("div", { class: "plots" },
-      plot(DAY, points(history.hours), nowMs), plot(YEAR, points(history.days), nowMs)),
+    it &&
+      history &&
+      h(
+        "div",
+        { class: "plots" },
+        plot(DAY, points(history.hours), nowMs),
+        plot(YEAR, points(history.days), nowMs),
+      ),
   );
 }
 
@@ -223,21 +282,33 @@ function path(id, peer, it) {
   const hop = (/** @type {string} */ security, /** @type {string} */ label) =>
     h("span", { class: `hop ${security}` }, label);
   const last = (/** @type {string} */ tls) => {
-    if (tls.startsWith("TLS") || peer.protocol === "tls") return hop("encrypted", tls.replace(/^(none)?$/, "TLS"));
+    if (tls.startsWith("TLS") || peer.protocol === "tls")
+      return hop("encrypted", tls.replace(/^(none)?$/, "TLS"));
     return hop("last_metre", tls ? "not encrypted" : "not known");
   };
-  const middle = peer.protection === "plaintext"
-    ? [hop("unprotected", "plain text, past the tunnel")]
-    : [hop("encrypted", "encrypted tunnel"), stop(it.core || "core"), last(it.server_tls)];
-  return h("p", { class: "path" }, stop(id), last(it.device_tls), stop(it.edge), middle,
-    stop(it.server || peer.name));
+  const middle =
+    peer.protection === "plaintext"
+      ? [hop("unprotected", "plain text, past the tunnel")]
+      : [hop("encrypted", "encrypted tunnel"), stop(it.core || "core"), last(it.server_tls)];
+  return h(
+    "p",
+    { class: "path" },
+    stop(id),
+    last(it.device_tls),
+    stop(it.edge),
+    middle,
+    stop(it.server || peer.name),
+  );
 }
 
 /** @param {DeviceData} data */
 function events({ events: all, history }) {
   const others = all.filter((it) => it.kind !== "refused" && it.kind !== "archive_gap");
   return [
-    eventCard("Refusals", all.filter((it) => it.kind === "refused")),
+    eventCard(
+      "Refusals",
+      all.filter((it) => it.kind === "refused"),
+    ),
     eventCard("Gaps in the archive", history?.gaps),
     eventCard("Other events", others),
   ];
@@ -249,9 +320,20 @@ function events({ events: all, history }) {
  */
 function eventCard(title, all) {
   if (!all?.length) return card(title, "events brief", none(all ? "None." : "Not known."));
-  const list = (/** @type {WardEvent[]} */ some) => h("ul", {}, some.map((it) =>
-    h("li", { "data-key": it.id }, h("time", {}, dateTime(it.time_ms)), h("span", {}, it.message),
-      h("small", {}, it.gateway))));
+  const list = (/** @type {WardEvent[]} */ some) =>
+    h(
+      "ul",
+      {},
+      some.map((it) =>
+        h(
+          "li",
+          { "data-key": it.id },
+          h("time", {}, dateTime(it.time_ms)),
+          h("span", {}, it.message),
+          h("small", {}, it.gateway),
+        ),
+      ),
+    );
   const older = all.slice(EVENTS_SHOWN);
   const more = h("details", {}, h("summary", {}, count(older.length, "older event")), list(older));
   return card(title, "events", list(all.slice(0, EVENTS_SHOWN)), older.length > 0 && more);

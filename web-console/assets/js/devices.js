@@ -35,16 +35,27 @@ const ANY = "\n";
  */
 export function devicesPage(parameters, refresh) {
   const search = h("input", {
-    id: "search", type: "search", "aria-label": "Search devices", autocomplete: "off",
+    id: "search",
+    type: "search",
+    "aria-label": "Search devices",
+    autocomplete: "off",
     placeholder: "Search: name, model, location, address, serial number, AE title…",
-    value: parameters.get("search"), maxlength: 200,
+    value: parameters.get("search"),
+    maxlength: 200,
   });
   const [filters, results] = [h("div", { class: "filters" }), h("div", { class: "card results" })];
   const summary = h("p", { class: "summary", role: "status" });
   const problem = h("p", { class: "problem", role: "alert" });
   const csv = h("button", { "data-action": "csv" }, "Export CSV");
-  const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Devices"), summary, search,
-    columnChooser(refresh), csv);
+  const toolbar = h(
+    "div",
+    { class: "toolbar" },
+    h("h1", {}, "Devices"),
+    summary,
+    search,
+    columnChooser(refresh),
+    csv,
+  );
   const element = h("div", { class: "devices" }, toolbar, filters, problem, results);
   let limit = PAGE_ROWS;
 
@@ -77,8 +88,11 @@ export function devicesPage(parameters, refresh) {
     },
     csv() {
       problem.textContent = "";
-      download("devices.csv", selection(parameters, 0), `ward-devices-${date(Date.now())}.csv`)
-        .catch((error) => (problem.textContent = sentence(ApiError.from(error).message)));
+      download(
+        "devices.csv",
+        selection(parameters, 0),
+        `ward-devices-${date(Date.now())}.csv`,
+      ).catch((error) => (problem.textContent = sentence(ApiError.from(error).message)));
     },
   });
   return {
@@ -134,20 +148,25 @@ function filterControls(parameters, values) {
     return h("label", { class: chosen === null ? "" : "chosen" }, h("span", {}, title), select);
   });
   const isFiltered = ["search", ...Object.keys(FILTERS)].some((name) => parameters.has(name));
-  return [...selects, isFiltered && h("button", { class: "quiet", "data-action": "clear" }, "Clear")];
+  return [
+    ...selects,
+    isFiltered && h("button", { class: "quiet", "data-action": "clear" }, "Clear"),
+  ];
 }
 
 /** @param {() => unknown} refresh */
 function columnChooser(refresh) {
   const chosen = chosenColumns().map(([name]) => name);
-  const boxes = Object.entries(COLUMNS).slice(1).map(([name, { title }]) => {
-    const box = h("input", { type: "checkbox", checked: chosen.includes(name) });
-    box.addEventListener("change", () => {
-      chooseColumn(name, box.checked);
-      refresh();
+  const boxes = Object.entries(COLUMNS)
+    .slice(1)
+    .map(([name, { title }]) => {
+      const box = h("input", { type: "checkbox", checked: chosen.includes(name) });
+      box.addEventListener("change", () => {
+        chooseColumn(name, box.checked);
+        refresh();
+      });
+      return h("label", {}, box, title);
     });
-    return h("label", {}, box, title);
-  });
   const attributes = { id: "columns", popover: "auto", role: "group", "aria-label": "Columns" };
   return [h("button", { popovertarget: "columns" }, "Columns"), h("div", attributes, boxes)];
 }
@@ -194,7 +213,11 @@ function pager({ offset, rows, matching }) {
   return h(
     "nav",
     { class: "pager", "aria-label": "Rows" },
-    h("span", {}, `${number(offset + 1)} to ${number(offset + rows.length)} of ${number(matching)}`),
+    h(
+      "span",
+      {},
+      `${number(offset + 1)} to ${number(offset + rows.length)} of ${number(matching)}`,
+    ),
     button("Previous", offset - PAGE_ROWS),
     button("Next", offset + PAGE_ROWS),
   );

@@ -22,19 +22,25 @@ export class ChangeDialog {
    * @param {string} options.id The device.
    * @param {string} options.title
    * @param {string} options.verb On the button.
-   * @param {() => object} options.change What to send.
+   * @param {(values: FormData) => object} options.change What to send.
    * @param {() => Promise<void>} options.done
    */
   constructor({ id, title, verb, change, done }) {
     this.#id = id;
     this.submit.textContent = verb;
     const cancel = h("button", { type: "button" }, "Cancel");
-    const form = h("form", {}, h("h2", { id: "dialog-title" }, title), this.fields, this.#message,
-      h("div", { class: "buttons" }, cancel, this.submit));
+    const form = h(
+      "form",
+      {},
+      h("h2", { id: "dialog-title" }, title),
+      this.fields,
+      this.#message,
+      h("div", { class: "buttons" }, cancel, this.submit),
+    );
     cancel.addEventListener("click", () => this.#isBusy || this.#dialog.close());
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      if (!this.#isBusy) this.#send(change(), done);
+      if (!this.#isBusy) this.#send(change(this.values()), done);
     });
     // Its answer would not be seen.
     this.#dialog.addEventListener("cancel", (event) => this.#isBusy && event.preventDefault());
@@ -42,6 +48,11 @@ export class ChangeDialog {
     this.#dialog.append(form);
     document.body.append(this.#dialog);
     this.#dialog.showModal();
+  }
+
+  /** What is entered in its fields. */
+  values() {
+    return new FormData(this.submit.form ?? undefined);
   }
 
   /**
@@ -108,4 +119,5 @@ export class ChangeDialog {
   }
 }
 
-const NEEDS_APPROVAL = "This needs a second operator. Request it now; repeat it once it is approved.";
+const NEEDS_APPROVAL =
+  "This needs a second operator. Request it now; repeat it once it is approved.";

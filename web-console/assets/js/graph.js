@@ -20,7 +20,14 @@ const COLUMNS = [
 ];
 
 const COLUMN_OF = {
-  device: 0, area: 0, unknown: 0, bypassing: 0, edge: 1, core: 2, service: 3, outside: 3,
+  device: 0,
+  area: 0,
+  unknown: 0,
+  bypassing: 0,
+  edge: 1,
+  core: 2,
+  service: 3,
+  outside: 3,
 };
 
 /** These are drawn below the others, so that their lines pass below the gateways. */
@@ -53,9 +60,17 @@ export function drawGraph(graph) {
     svg("g", {}, nodes.map(drawNode)),
   );
   const rows = lines.map((it) => [
-    nameOf(it.a), nameOf(it.b), SECURITY[it.security], number(it.conversations), bytes(it.bytes_24h),
+    nameOf(it.a),
+    nameOf(it.b),
+    SECURITY[it.security],
+    number(it.conversations),
+    bytes(it.bytes_24h),
   ]);
-  const table = simpleTable("Connections", ["From", "To", "Protection", "Number", "24 hours"], rows);
+  const table = simpleTable(
+    "Connections",
+    ["From", "To", "Protection", "Number", "24 hours"],
+    rows,
+  );
   return [legend(), drawing, h("details", {}, h("summary", {}, "As a table"), table)];
 }
 
@@ -96,10 +111,12 @@ function layOut(graph) {
   for (const index of [1, 2, 0, 3]) spread(through[index] ?? [], height, lines, index % 3 === 0);
   let bottom = TOP + height;
   for (const column of columns) {
-    column.filter((node) => PAST_WARD.includes(node.kind)).forEach((node, index) => {
-      node.y = TOP + height + NODE_GAP + index * pitch;
-      bottom = Math.max(bottom, node.y + pitch);
-    });
+    column
+      .filter((node) => PAST_WARD.includes(node.kind))
+      .forEach((node, index) => {
+        node.y = TOP + height + NODE_GAP + index * pitch;
+        bottom = Math.max(bottom, node.y + pitch);
+      });
   }
   for (const node of nodes) attachLines(node, lines);
   nodes.sort((a, b) => a.x - b.x || a.y - b.y);
@@ -120,9 +137,12 @@ function spread(nodes, height, lines, isOuter) {
     return main ? (main.a === node ? main.b : main.a).y : height;
   };
   const label = (/** @type {Placed} */ node) => `${node.area} ${node.name}`;
-  const sorted = nodes.toSorted((a, b) =>
-    Number(a.name === null) - Number(b.name === null) || neighbour(a) - neighbour(b) ||
-    label(a).localeCompare(label(b), "en", { numeric: true }));
+  const sorted = nodes.toSorted(
+    (a, b) =>
+      Number(a.name === null) - Number(b.name === null) ||
+      neighbour(a) - neighbour(b) ||
+      label(a).localeCompare(label(b), "en", { numeric: true }),
+  );
   const pitch = height / nodes.length;
   sorted.forEach((node, index) => {
     node.height = Math.min(pitch - NODE_GAP, node.x === 0 ? 44 : 72);
@@ -136,7 +156,10 @@ function spread(nodes, height, lines, isOuter) {
  * @param {Line[]} lines
  */
 function attachLines(node, lines) {
-  for (const [own, other, end] of /** @type {const} */ ([["a", "b", "y1"], ["b", "a", "y2"]])) {
+  for (const [own, other, end] of /** @type {const} */ ([
+    ["a", "b", "y1"],
+    ["b", "a", "y2"],
+  ])) {
     const side = lines.filter((line) => line[own] === node).sort((a, b) => a[other].y - b[other].y);
     const total = side.reduce((sum, line) => sum + line.width + 1, 0);
     const scale = Math.min(1, (node.height - 6) / total);
@@ -173,7 +196,8 @@ function drawNode(node) {
   const { x, y, width, height } = node;
   const states = statesOf(node);
   const marks = states.map(([text, shape, tone]) =>
-    h("span", { class: `mark ${tone}` }, icon(shape), text));
+    h("span", { class: `mark ${tone}` }, icon(shape), text),
+  );
   const content = h(
     "a",
     { href: urlOf(node), title: `${nameOf(node)}: ${detailOf(node)}` },
@@ -208,7 +232,8 @@ function keyOf(node) {
 
 /** @param {GraphNode} node */
 function nameOf({ kind, name, members }) {
-  if (name === null) return `${number(members)} other ${kind === "area" ? "locations" : `${kind}s`}`;
+  if (name === null)
+    return `${number(members)} other ${kind === "area" ? "locations" : `${kind}s`}`;
   if (kind === "unknown") return "Not enrolled";
   if (kind === "bypassing") return "Enrolled, but past Ward";
   if (kind === "outside") return "Other addresses";
@@ -237,9 +262,16 @@ function urlOf({ kind, name }) {
 
 function hatching() {
   const attributes = {
-    id: "stripes", width: 5, height: 5, patternUnits: "userSpaceOnUse", patternTransform: "rotate(30)",
+    id: "stripes",
+    width: 5,
+    height: 5,
+    patternUnits: "userSpaceOnUse",
+    patternTransform: "rotate(30)",
   };
-  const [ground, stripe] = [{ width: 5, height: 5 }, { class: "stripe", width: 2, height: 5 }];
+  const [ground, stripe] = [
+    { width: 5, height: 5 },
+    { class: "stripe", width: 2, height: 5 },
+  ];
   return svg("pattern", attributes, svg("rect", ground), svg("rect", stripe));
 }
 

@@ -176,8 +176,18 @@ export function deviceLink(id) {
  * @param {import("./dom.js").Child[][]} rows
  */
 export function simpleTable(name, headings, rows) {
-  const head = h("tr", {}, headings.map((text) => h("th", { scope: "col" }, text)));
-  const body = rows.map((cells) => h("tr", {}, cells.map((cell) => h("td", {}, cell))));
+  const head = h(
+    "tr",
+    {},
+    headings.map((text) => h("th", { scope: "col" }, text)),
+  );
+  const body = rows.map((cells) =>
+    h(
+      "tr",
+      {},
+      cells.map((cell) => h("td", {}, cell)),
+    ),
+  );
   return h("table", { "aria-label": name }, h("thead", {}, head), h("tbody", {}, body));
 }
 

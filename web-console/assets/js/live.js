@@ -114,7 +114,9 @@ export class Live {
       page.element.hidden = true;
       this.#shownMs = 0;
     }
-    const asOf = this.#shownMs ? `Out of date: this page is as of ${dateTime(this.#shownMs)}. ` : "";
+    const asOf = this.#shownMs
+      ? `Out of date: this page is as of ${dateTime(this.#shownMs)}. `
+      : "";
     this.#warn([asOf + sentence(error.message)], false);
   }
 
@@ -123,8 +125,13 @@ export class Live {
    * @param {boolean} isLive
    */
   #warn(warnings, isLive) {
-    update(byId("stale"), warnings.map((it) => h("p", { class: "note warn" }, icon("alert"), it)));
-    const label = isLive ? marked(["Live", "check", "good"]) : marked(["Not live", "alert", "warn"]);
+    update(
+      byId("stale"),
+      warnings.map((it) => h("p", { class: "note warn" }, icon("alert"), it)),
+    );
+    const label = isLive
+      ? marked(["Live", "check", "good"])
+      : marked(["Not live", "alert", "warn"]);
     update(byId("freshness"), label, isLive && h("time", {}, dateTime(this.#shownMs)));
   }
 }

@@ -5,7 +5,16 @@ import { h, svg, update } from "./dom.js";
 import { count, date, number, sentence } from "./format.js";
 import { drawGraph, highlightOnHover } from "./graph.js";
 import {
-  ATTENTION, FIELDS, STATES, ago, card, criticality, deviceLink, devicesUrl, icon, marked,
+  ATTENTION,
+  FIELDS,
+  STATES,
+  ago,
+  card,
+  criticality,
+  deviceLink,
+  devicesUrl,
+  icon,
+  marked,
 } from "./labels.js";
 
 /** The totals that are shown, in this order, with what each means. */
@@ -119,7 +128,10 @@ function calm(status, counts) {
  */
 function attentionGroup(item, rows, nowMs) {
   const [, shape, tone] = ATTENTION[item.kind] ?? STATES.unknown;
-  const href = devicesUrl({ attention: item.kind, sort: item.kind === "new" ? "first_seen" : "state" });
+  const href = devicesUrl({
+    attention: item.kind,
+    sort: item.kind === "new" ? "first_seen" : "state",
+  });
   const more = item.count > rows.length && h("a", { href }, `Show all ${number(item.count)}`);
   const message = item.message.replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
   const line = (/** @type {DiagnosedRow} */ row) => {
@@ -128,8 +140,13 @@ function attentionGroup(item, rows, nowMs) {
     return h(
       "li",
       { "data-key": row.id },
-      h("div", { class: "who" }, deviceLink(row.id), h("span", { title: known }, known),
-        isCritical && criticality(row)),
+      h(
+        "div",
+        { class: "who" },
+        deviceLink(row.id),
+        h("span", { title: known }, known),
+        isCritical && criticality(row),
+      ),
       h("p", {}, explanation(item.kind, row, nowMs)),
     );
   };
@@ -156,7 +173,10 @@ function explanation(kind, row, nowMs) {
     case "plaintext":
       return "Its traffic goes past the tunnel unencrypted, by an order.";
     case "past_ward":
-      return `Also talks to ${pastWard.slice(0, 3).map((peer) => peer.name).join(", ")}.`;
+      return `Also talks to ${pastWard
+        .slice(0, 3)
+        .map((peer) => peer.name)
+        .join(", ")}.`;
     case "same_hardware":
       return `States the same number as ${row.observed?.same_hardware_as.slice(0, 3).join(", ")}.`;
     case "archive_gap":
@@ -180,8 +200,13 @@ function areas(all) {
       return marked([`${number(counts[state])} ${label.toLowerCase()}`, shape, tone]);
     });
     const name = h("b", {}, area || "No location");
-    const link = h("a", { href: devicesUrl({ area }) }, name, h("small", {},
-      count(counts.devices, "device")), states);
+    const link = h(
+      "a",
+      { href: devicesUrl({ area }) },
+      name,
+      h("small", {}, count(counts.devices, "device")),
+      states,
+    );
     return h("li", { "data-key": area }, link);
   });
   return card("All locations", "areas", h("ul", {}, tiles));

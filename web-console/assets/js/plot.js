@@ -63,7 +63,9 @@ export function plot(period, all, nowMs) {
     .filter((ms) => period.tick(ms) && x(ms) < WIDTH - 20)
     .map((ms) => svg("text", { x: x(ms), y: HEIGHT + 13 }, period.tick(ms)));
   const total = describe({
-    flows: sum("flows"), bytes_sent: sum("bytes_sent"), bytes_received: sum("bytes_received"),
+    flows: sum("flows"),
+    bytes_sent: sum("bytes_sent"),
+    bytes_received: sum("bytes_received"),
   });
   const summary = points.length ? total : "Nothing counted";
   const label = `${period.title}: ${summary}`;
@@ -73,8 +75,13 @@ export function plot(period, all, nowMs) {
     "figure",
     { class: "plot" },
     h("figcaption", {}, h("b", {}, period.title), peak),
-    svg("svg", { viewBox: `0 0 ${WIDTH + 8} ${HEIGHT + 16}`, role: "img", "aria-label": label },
-      axes, bars, ticks),
+    svg(
+      "svg",
+      { viewBox: `0 0 ${WIDTH + 8} ${HEIGHT + 16}`, role: "img", "aria-label": label },
+      axes,
+      bars,
+      ticks,
+    ),
     h("small", { "aria-hidden": "true" }, summary),
   );
 }

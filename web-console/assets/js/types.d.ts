@@ -2,13 +2,36 @@
 // for never. Not served: only the type check reads this file.
 
 type State =
-  | "refused" | "silent" | "contained" | "unknown" | "never_seen" | "new" | "absent" | "active"
-  | "enrolled" | "revoked" | "retired";
+  | "refused"
+  | "silent"
+  | "contained"
+  | "unknown"
+  | "never_seen"
+  | "new"
+  | "absent"
+  | "active"
+  | "enrolled"
+  | "revoked"
+  | "retired";
 type Protection =
-  | "not_enrolled" | "plaintext" | "past_ward" | "all_but_last_metre" | "all_the_way" | "not_known";
+  | "not_enrolled"
+  | "plaintext"
+  | "past_ward"
+  | "all_but_last_metre"
+  | "all_the_way"
+  | "not_known";
 type Field =
-  | "vendor" | "model" | "serial" | "software_version" | "mac" | "location" | "owner"
-  | "criticality" | "data_sensitivity" | "contact" | "asset_number";
+  | "vendor"
+  | "model"
+  | "serial"
+  | "software_version"
+  | "mac"
+  | "location"
+  | "owner"
+  | "criticality"
+  | "data_sensitivity"
+  | "contact"
+  | "asset_number";
 type Source = "none" | "declared" | "class" | "observed";
 type Security = "encrypted" | "last_metre" | "unprotected" | "refused";
 type Tone = "bad" | "warn" | "info" | "good" | "plain";
@@ -69,8 +92,14 @@ interface Row {
   revisions: { device: number; document: number; class: number };
 }
 
-interface Diagnosis { cause: string; why: string; advice: string }
-interface DiagnosedRow extends Row { diagnosis: Diagnosis }
+interface Diagnosis {
+  cause: string;
+  why: string;
+  advice: string;
+}
+interface DiagnosedRow extends Row {
+  diagnosis: Diagnosis;
+}
 
 interface Peer {
   name: string;
@@ -92,7 +121,11 @@ interface Peer {
   } | null;
 }
 
-interface ConversationId { service: string; protocol: string; reverse: boolean }
+interface ConversationId {
+  service: string;
+  protocol: string;
+  reverse: boolean;
+}
 type Counts = Record<"devices" | "refused" | "silent" | "contained" | "new" | "unknown", number>;
 
 interface Attention {
@@ -121,7 +154,10 @@ interface GraphLink {
   bytes_24h: number;
 }
 
-interface Graph { nodes: GraphNode[]; links: GraphLink[] }
+interface Graph {
+  nodes: GraphNode[];
+  links: GraphLink[];
+}
 
 interface OverviewData {
   status: Status;
@@ -141,9 +177,23 @@ interface TableData {
   filter_values: Record<string, string[]>;
 }
 
-interface WardEvent { id: number; time_ms: number; kind: string; gateway: string; message: string }
-interface Point { start_ms: number; flows: number; bytes_sent: number; bytes_received: number }
-interface Series { conversation: ConversationId; points: Point[] }
+interface WardEvent {
+  id: number;
+  time_ms: number;
+  kind: string;
+  gateway: string;
+  message: string;
+}
+interface Point {
+  start_ms: number;
+  flows: number;
+  bytes_sent: number;
+  bytes_received: number;
+}
+interface Series {
+  conversation: ConversationId;
+  points: Point[];
+}
 
 interface DeviceData {
   status: Status;
@@ -152,7 +202,11 @@ interface DeviceData {
   row: Row;
   comparison: { field: Field; declared: string; observed: string; differs: boolean }[];
   facts: {
-    name: string; value: string; source: string; first_seen_ms: number; last_seen_ms: number;
+    name: string;
+    value: string;
+    source: string;
+    first_seen_ms: number;
+    last_seen_ms: number;
   }[];
   certificates: {
     certificate: { usage: string; subject: string; sha256: string; not_after_ms: number };

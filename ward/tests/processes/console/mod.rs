@@ -1,0 +1,52 @@
+//! `ward console` in Chromium. Each test starts `ward up` and runs a script of this folder, which
+//! plays the devices, the people and the login provider.
+
+use std::process::Command;
+
+use crate::harness::{Stack, WARD, free_address, skip};
+
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/console");
+
+fn run(script: &str) {
+    let probe = "['playwright-core', 'axe-core', 'oidc-provider'].map(it => require.resolve(it))";
+    let tools: [&[&str]; 3] = [
+        &["node", "-e", probe],
+        &["chromium", "--version"],
+        &["openssl", "version"],
+    ];
+    let works = |tool: &&[&str]| {
+        let output = Command::new(tool[0]).args(&tool[1..]).output();
+        output.is_ok_and(|output| output.status.success())
+    };
+    if !tools.iter().all(works) {
+        skip("the console (chromium, openssl; npm: playwright-core axe-core oidc-provider; NODE_PATH)");
+        return;
+    }
+    let stack = Stack::up(&["--nodes", "1"]);
+    let addresses = [(); 4].map(|()| free_address().to_string());
+    let output = Command::new("node")
+        .arg(format!("{SCRIPTS}/{script}"))
+        .env("WARD", WARD)
+        .env("WARD_HOME", stack.dir())
+        .env("FREE_ADDRESSES", addresses.join(" "))
+        .output()
+        .unwrap();
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(output.status.success(), "{printed}");
+}
+
+#[test]
+fn a_person_finds_edits_and_contains_a_device_in_the_browser() {
+    run("pages.cjs");
+}
+
+#[test]
+fn only_the_browser_that_used_the_token_is_served_and_only_as_its_identity() {
+    run("sessions.cjs");
+}
+
+#[test]
+fn colleagues_log_in_at_the_provider_are_audited_and_can_only_read() {
+    run("login.cjs");
+}

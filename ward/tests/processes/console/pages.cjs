@@ -1,0 +1,238 @@
+// The three pages, with devices that send HL7 through the gateways.
+
+const assert = require("node:assert/strict");
+const { once } = require("node:events");
+const fs = require("node:fs");
+const net = require("node:net");
+const support = require("./support.cjs");
+
+const { auditRecords, checkAccessibility, freeAddress, pidOf, waitFor, ward, wardJson } = support;
+
+const PATIENT = "Quixbertine";
+const MARKUP = "<img src=x onerror=alert(1)><b id=planted>";
+
+const mllp = (segments) => `\x0b${segments.join("\r")}\r\x1c\r`;
+
+/** Connects as a device, sends a result, and waits for the acknowledgement. */
+async function send({ host, port }, application) {
+  const socket = net.connect(port, host).on("error", () => {});
+  const header = `MSH|^~\\&|${application}|ICU|LIS|LAB|20260101||ORU^R01|1|P|2.5`;
+  socket.write(mllp([header, `PID|1||4711||${PATIENT}^Ann`, "OBX|1|NM|HR||72"]));
+  await new Promise((resolve, reject) => socket.on("data", resolve).on("close", reject));
+  return socket;
+}
+
+async function connectDevices(shared) {
+  shared.received = "";
+  const server = net.createServer((socket) => {
+    socket
+      .on("error", () => {})
+      .on("data", (data) => {
+        shared.received += data;
+        if (data.includes("\x1c"))
+          socket.write(mllp(["MSH|^~\\&|LIS|LAB|||||ACK|1|P|2.5", "MSA|AA|1"]));
+      });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  await ward(
+    `service add lab --protocol hl7 --upstream 127.0.0.1:${server.address().port} --wait=60`,
+  );
+  shared.listeners = {};
+  for (const [id, from] of [
+    ["mon-1", "any"],
+    ["mon-2", "any"],
+    ["ct-2", "10.3.0.80/29"],
+  ]) {
+    const { address } = (shared.listeners[id] = freeAddress());
+    await ward(`route add ${id} --service lab --listen ${address} --from ${from} --wait=60`);
+  }
+  await ward("device update mon-1 --criticality life-support --location", "ICU-2, bed 4");
+  shared.monitor = await send(
+    shared.listeners["mon-1"],
+    "MINDRAY_N_SERIES^00A037009B077696^EUI-64",
+  );
+}
+
+async function openConsole(shared) {
+  shared.running = await support.startConsole("--no-browser");
+  const page = (shared.page = await support.newPage(shared.browser));
+  shared.responses = [];
+  page.on("response", (response) => {
+    assert.equal(new URL(response.url()).origin, shared.running.origin);
+    shared.responses.push(response.text().catch(() => ""));
+  });
+  await page.goto(shared.running.url);
+  await page.getByRole("heading", { name: "Needs attention" }).waitFor();
+}
+
+async function overviewShowsNewAndRefusedDevicesWithoutReload({ page, listeners }) {
+  await send(listeners["mon-2"], MARKUP);
+  await assert.rejects(send(listeners["ct-2"], "CT"));
+  const attention = page.getByRole("region", { name: "Needs attention" });
+  await attention.getByText(/comes from 127\.0\.0\.1.*permits 10\.3\.0\.80\/29/).waitFor();
+  await attention.getByText("New in the last 7 days: 2 devices").waitFor();
+  await attention.getByText(MARKUP).first().waitFor();
+  await page
+    .getByRole("region", { name: "Who talks to whom" })
+    .getByRole("link", { name: /^lab/ })
+    .waitFor();
+  await checkAccessibility(page);
+  await page.getByRole("button", { name: "Dark" }).click();
+  await checkAccessibility(page);
+}
+
+/** Waits until the page has loaded its data twice more. */
+async function twoPolls(page) {
+  await page.waitForResponse(/api\/device/);
+  await page.waitForResponse(/api\/device/);
+}
+
+async function tableSearchesSortsAndExports({ page }) {
+  const ids = page.getByRole("rowheader");
+  const shows = (expected) =>
+    waitFor(expected, async () => (await ids.allInnerTexts()).join(" ") === expected);
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await shows("ct-2 mon-1 mon-2");
+  await page.getByRole("cell", { name: MARKUP }).waitFor();
+  assert.equal(await page.locator("#planted, main img").count(), 0);
+  await checkAccessibility(page);
+  await page.getByRole("button", { name: "Device", exact: true }).dblclick();
+  await shows("mon-2 mon-1 ct-2");
+  await page.getByRole("combobox", { name: "Location" }).selectOption("ICU-2");
+  await shows("mon-1");
+  await page.getByRole("button", { name: "Clear" }).click();
+  await page.getByRole("button", { name: "Columns" }).click();
+  await page.getByRole("checkbox", { name: "IP address" }).check();
+  await page.getByRole("columnheader", { name: "IP address" }).waitFor();
+  await page.keyboard.press("Escape");
+  await page.getByRole("button", { name: "Columns" }).press("/");
+  await page.keyboard.type("mind");
+  await shows("mon-1");
+  await page.waitForResponse(/api\/devices/);
+  await page.keyboard.type("ray");
+  assert.equal(await page.getByRole("searchbox").inputValue(), "mindray");
+
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export CSV" }).click();
+  const lines = fs
+    .readFileSync(await (await download).path(), "utf8")
+    .trim()
+    .split("\n");
+  assert.deepEqual(
+    lines.map((line) => line.split(",")[0]),
+    ["device", "mon-1"],
+  );
+}
+
+async function editByKeyboardSurvivesLiveUpdates({ page }) {
+  await page.getByRole("link", { name: "mon-1" }).focus();
+  await page.waitForResponse(/api\/devices/);
+  await page.keyboard.press("Enter");
+  await page.getByRole("cell", { name: "00A037009B077696" }).waitFor();
+  await page.getByRole("img", { name: /^Last year/ }).waitFor();
+  await checkAccessibility(page);
+  await page.getByRole("button", { name: "Edit" }).press("Enter");
+  await page.getByLabel("Clinical contact").pressSequentially("=ICU desk, ");
+  await page.waitForResponse(/api\/device\?/);
+  await page.keyboard.type("4711\n");
+  await page.getByRole("cell", { name: "=ICU desk, 4711" }).waitFor();
+
+  await page.getByRole("button", { name: "Edit" }).click();
+  await page.getByLabel("Owner").fill("mine");
+  await ward("device update mon-1 --owner theirs");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("dialog").getByText("changed meanwhile").waitFor();
+  await page.keyboard.press("Escape");
+  await page.getByRole("cell", { name: "theirs" }).waitFor();
+
+  await page.getByRole("button", { name: "Name model" }).click();
+  await page.getByRole("textbox", { name: "Name", exact: true }).fill("BeneVision N1");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("cell", { name: "BeneVision N1" }).waitFor();
+}
+
+async function containByClickEndsTheConnection({ page, monitor, listeners }) {
+  const level = async () => (await wardJson("device describe mon-1")).containment.level;
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Contain" }).click();
+  await dialog.getByText("connections to lab (ORU^R01) stop").waitFor();
+  await dialog.getByText("Call =ICU desk, 4711").waitFor();
+  await checkAccessibility(page);
+  await dialog.getByRole("button", { name: "Isolate mon-1" }).click();
+  assert.equal(await level(), "none", "life support is not contained without the checkbox");
+
+  await dialog.getByRole("radio", { name: "Revoke" }).check();
+  await dialog.getByLabel("type mon-1 again").fill("mon-2");
+  await dialog.getByRole("button", { name: "Revoke mon-1" }).click();
+  await dialog.getByText("the ids do not match").waitFor();
+  assert(!monitor.destroyed);
+
+  await dialog.getByRole("radio", { name: "Isolate" }).check();
+  await dialog.getByLabel("Case").fill("INC 7");
+  await dialog.getByLabel("I know what stops").check();
+  await dialog.getByRole("button", { name: "Isolate mon-1" }).click();
+  await waitFor("the end of the HL7 connection", () => monitor.destroyed);
+  await page.getByText(/Contained since .* \(case INC_7\)/).waitFor();
+  assert.equal(await level(), "isolate");
+
+  await page.getByRole("button", { name: "Release" }).click();
+  await dialog.getByRole("button", { name: "Release mon-1" }).click();
+  await page.getByRole("button", { name: "Release…" }).waitFor({ state: "detached" });
+  const gets = () => send(listeners["mon-1"], "MINDRAY_N_SERIES").catch(() => false);
+  await waitFor("the device to get through", gets);
+}
+
+async function pollsAreNotAudited({ page }) {
+  const count = async () => (await auditRecords()).filter((it) => /Device/.test(it.action)).length;
+  await waitFor("polls without an audit record", async () => {
+    const before = await count();
+    await twoPolls(page);
+    return before > 0 && (await count()) === before;
+  });
+}
+
+async function pageSaysWhenItIsOutOfDateAndRecovers({ page, running }) {
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await page.getByRole("rowheader", { name: "ct-2" }).waitFor();
+  const collector = pidOf("collector");
+  process.kill(collector, "SIGSTOP");
+  try {
+    await page
+      .getByRole("alert")
+      .getByText(/Out of date: .*collector/)
+      .waitFor();
+    await page.getByRole("cell", { name: MARKUP }).waitFor();
+  } finally {
+    process.kill(collector, "SIGKILL");
+  }
+  process.kill(pidOf("node-1"), "SIGKILL");
+  await waitFor("the node", () => ward("device update mon-2 --location Lab-9").catch(() => false));
+  await page.getByRole("cell", { name: "Lab-9" }).waitFor();
+  await page.getByText("Live", { exact: true }).waitFor();
+  running.child.kill();
+  assert.deepEqual(await running.exit, [0, null]);
+  await page
+    .getByRole("alert")
+    .getByText(/Out of date: .*console does not answer/)
+    .waitFor();
+}
+
+async function noPatientIsNamed({ page, responses, received, running }) {
+  assert(received.includes(PATIENT), "the server has received the name");
+  const served = (await Promise.all(responses)).join("\n");
+  assert(served.includes("00A037009B077696"), "the responses were read");
+  assert(!`${served}${running.log}`.includes(PATIENT));
+  assert.deepEqual(page.problems, []);
+}
+
+support.run(
+  connectDevices,
+  openConsole,
+  overviewShowsNewAndRefusedDevicesWithoutReload,
+  tableSearchesSortsAndExports,
+  editByKeyboardSurvivesLiveUpdates,
+  containByClickEndsTheConnection,
+  pollsAreNotAudited,
+  pageSaysWhenItIsOutOfDateAndRecovers,
+  noPatientIsNamed,
+);

@@ -1,0 +1,196 @@
+// Who gets an answer on loopback, and which buttons each identity has.
+
+const assert = require("node:assert/strict");
+const { once } = require("node:events");
+const fs = require("node:fs");
+const http = require("node:http");
+const path = require("node:path");
+const support = require("./support.cjs");
+
+const { WARD_HOME, credentialsOf, newPage, operator, request, startConsole, waitFor, ward } =
+  support;
+
+const ISOLATE = {
+  id: "mon-1",
+  change: { contain: { level: "isolate", services: [], case: "", confirmation: "" } },
+};
+
+async function level() {
+  return (await support.wardJson("device describe mon-1")).containment.level;
+}
+
+/** Starts a console, and opens the page of mon-1. */
+async function open(browser, ...options) {
+  const [running, page] = [await startConsole("--no-browser", ...options), await newPage(browser)];
+  await page.goto(running.url);
+  await page
+    .getByRole("link", { name: /^mon-1/ })
+    .first()
+    .click();
+  await page.getByRole("heading", { name: "Who it is" }).waitFor();
+  return { running, page };
+}
+
+async function browserGetsAPrivateFileAndNotTheToken(shared) {
+  await ward("device enroll mon-1");
+  const program = path.join(WARD_HOME, "browser");
+  fs.writeFileSync(program, '#!/bin/sh\nprintf %s "$*" > "$0.new"; mv "$0.new" "$0.arguments"\n');
+  fs.chmodSync(program, 0o755);
+  const running = (shared.running = await startConsole("--browser", program));
+  assert.match(running.url, /^http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
+  await waitFor("the browser", () => fs.existsSync(`${program}.arguments`));
+  const file = (shared.file = fs.readFileSync(`${program}.arguments`, "utf8"));
+  assert.equal(fs.statSync(file).mode & 0o777, 0o600);
+
+  const other = (shared.other = await newPage(shared.browser));
+  await other.goto(`${running.origin}/#token=${"A".repeat(43)}`);
+  await other.getByText("This address is wrong").waitFor();
+  await support.checkAccessibility(other);
+
+  const page = (shared.page = await newPage(shared.browser));
+  await page.goto(`file://${file}`);
+  await page
+    .getByRole("link", { name: /^mon-1/ })
+    .first()
+    .waitFor();
+  assert.equal(page.url(), `${running.origin}/#/`);
+  const [cookie] = await page.context().cookies();
+  assert.deepEqual([cookie.httpOnly, cookie.sameSite], [true, "Strict"]);
+  shared.own = await credentialsOf(page);
+}
+
+async function aUsedTokenGetsNothingAndEnterPrintsANewOne({ running, other, file }) {
+  const answer = other.waitForResponse(/api\/token/);
+  await other.goto(running.url);
+  assert.equal((await answer).status(), 401);
+  assert.doesNotMatch(await other.innerText("body"), /mon-1/);
+  running.child.stdin.write("\n");
+  await other.goto(await running.nextUrl());
+  await other
+    .getByRole("link", { name: /^mon-1/ })
+    .first()
+    .waitFor();
+  assert(!fs.existsSync(file));
+  assert(!running.log.includes(running.url.split("=")[1]));
+}
+
+async function eachMissingProofIsRefused({ running, own, other }) {
+  const overview = `${running.origin}/api/overview`;
+  const allowed = await request(overview, own);
+  assert.match(allowed.text, /mon-1/);
+  assert.match(allowed.headers["content-security-policy"], /default-src 'none'/);
+  for (const [changes, status] of [
+    [{ cookie: undefined }, 401],
+    [{ "x-ward-key": undefined }, 401],
+    [{ cookie: (await credentialsOf(other)).cookie }, 401],
+    [{ origin: "http://127.0.0.1:1" }, 403],
+    [{ origin: "null" }, 403],
+    [{ "sec-fetch-site": "same-site" }, 403],
+    [{ host: `rebound.test:${new URL(overview).port}` }, 421],
+  ]) {
+    const read = await request(overview, { ...own, ...changes });
+    const write = await request(`${running.origin}/api/change`, { ...own, ...changes }, ISOLATE);
+    assert.deepEqual([read.status, write.status], [status, status], JSON.stringify(changes));
+    assert.doesNotMatch(read.text, /mon-1/);
+  }
+  const change = (headers, body) => request(`${running.origin}/api/change`, headers, body);
+  assert.equal((await change({ ...own, origin: undefined }, ISOLATE)).status, 403);
+  assert.equal((await change(own, { ...ISOLATE, padding: "x".repeat(66_000) })).status, 400);
+  assert.equal((await change(own, { id: 1 })).status, 400);
+  assert.equal(await level(), "none");
+}
+
+/** Another port of the host is the same site, so it gets the cookie. */
+async function aForeignPageInTheSameBrowserGetsNothing({ running, page }) {
+  let cookie;
+  const server = http.createServer((request, response) => {
+    cookie = request.headers.cookie;
+    response.setHeader("content-type", "text/html").end(`<iframe src="${running.origin}">`);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const foreign = await page.context().newPage();
+  await foreign.goto(`http://127.0.0.1:${server.address().port}/`);
+  assert.match(cookie, /ward-session/);
+  const replayed = { cookie, origin: running.origin };
+  assert.equal((await request(`${running.origin}/api/overview`, replayed)).status, 401);
+  const results = await foreign.evaluate(
+    async ([origin, body]) => {
+      const attempt = (path, options) =>
+        fetch(origin + path, { credentials: "include", ...options }).then(
+          (response) => response.text(),
+          () => "",
+        );
+      return [
+        await attempt("/api/overview"),
+        await attempt("/api/change", { method: "POST", mode: "no-cors", body }),
+      ];
+    },
+    [running.origin, JSON.stringify(ISOLATE)],
+  );
+  assert.deepEqual(results, ["", ""]);
+  assert(!foreign.frames()[1].url().startsWith(running.origin), "the console is not framed");
+  assert.equal(await level(), "none");
+  await foreign.close();
+}
+
+async function anOldSessionGetsNothing({ browser, running, page, own }) {
+  await page.getByRole("button", { name: "Log out" }).click();
+  await page.getByText("You have logged out").waitFor();
+  assert.equal((await request(`${running.origin}/api/change`, own, ISOLATE)).status, 401);
+
+  const brief = await startConsole("--no-browser", "--session-lifetime", "2s");
+  const other = await newPage(browser);
+  const exchanged = other.waitForResponse(/api\/token/);
+  await other.goto(brief.url);
+  assert.equal((await exchanged).status(), 200);
+  await other.getByText("no session, or it has ended").waitFor();
+  assert.doesNotMatch(await other.innerText("body"), /mon-1/);
+}
+
+async function eachRoleHasItsButtons(shared) {
+  for (const [role, expected] of [
+    ["viewer", []],
+    ["clinical-engineer", ["Edit…"]],
+    ["security", ["Contain…"]],
+  ]) {
+    shared[role] = await open(shared.browser, "--data-dir", await operator(role, role));
+    const buttons = shared[role].page.getByRole("main").getByRole("button");
+    assert.deepEqual(await buttons.allInnerTexts(), expected);
+  }
+}
+
+async function theClusterRefusesAViewerAndRevokingEndsItsConsole({ viewer: { running, page } }) {
+  const refused = await request(`${running.origin}/api/change`, await credentialsOf(page), ISOLATE);
+  assert.equal(JSON.parse(refused.text).reason, "DENIED");
+  await ward("identity revoke operator:viewer --yes");
+  assert.equal((await running.exit)[0], 1);
+}
+
+async function aChangeThatNeedsASecondOperatorWaitsForOne({ security: { page } }) {
+  const policy = path.join(WARD_HOME, "second.cedar");
+  const rule = 'forbid (principal, action == Ward::Action::"ReleaseDevice", resource)';
+  fs.writeFileSync(policy, `@id("second") ${rule} unless { context.approved };`);
+  await ward("policy put --data-dir", await operator("second", "administrator"), policy);
+  await page.getByRole("button", { name: "Contain" }).click();
+  await page.getByRole("button", { name: "Isolate mon-1" }).click();
+  await page.getByRole("button", { name: "Release…" }).click();
+  await page.getByText("This needs a second operator").waitFor();
+  await page.getByRole("button", { name: "Release mon-1" }).click();
+  const waiting = await page.getByText("ward approve").innerText();
+  assert.equal(await level(), "isolate");
+  await ward(`${/ward (approve \w+)/.exec(waiting)[1]} --yes`);
+  await page.getByRole("button", { name: "Release mon-1" }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal(await level(), "none");
+}
+
+support.run(
+  browserGetsAPrivateFileAndNotTheToken,
+  aUsedTokenGetsNothingAndEnterPrintsANewOne,
+  eachMissingProofIsRefused,
+  aForeignPageInTheSameBrowserGetsNothing,
+  anOldSessionGetsNothing,
+  eachRoleHasItsButtons,
+  theClusterRefusesAViewerAndRevokingEndsItsConsole,
+  aChangeThatNeedsASecondOperatorWaitsForOne,
+);
