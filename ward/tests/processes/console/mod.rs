@@ -19,7 +19,9 @@ fn run(script: &str) {
         output.is_ok_and(|output| output.status.success())
     };
     if !tools.iter().all(works) {
-        skip("the console (chromium, openssl; npm: playwright-core axe-core oidc-provider; NODE_PATH)");
+        skip(
+            "the console (chromium, openssl; npm: playwright-core axe-core oidc-provider; NODE_PATH)",
+        );
         return;
     }
     let stack = Stack::up(&["--nodes", "1"]);
