@@ -146,7 +146,7 @@ export function nameModel({ row, siblings }, done) {
     change,
     done: () => done("It is named."),
   });
-  const scope = `${count(siblings, "device")} with the same fingerprint, and for those that come later`;
+  const scope = `${count(siblings, "device")} with this fingerprint, and for later ones`;
   dialog.fields.append(
     h("p", {}, `The name is for ${scope}. What is declared of a single device comes first.`),
     textField("name", "Name", row.class?.name ?? "", { required: true }),

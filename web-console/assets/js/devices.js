@@ -34,15 +34,7 @@ const ANY = "\n";
  * @returns {Page<TableData>}
  */
 export function devicesPage(parameters, refresh) {
-  const search = h("input", {
-    id: "search",
-    type: "search",
-    "aria-label": "Search devices",
-    autocomplete: "off",
-    placeholder: "Search: name, model, location, address, serial number, AE title…",
-    value: parameters.get("search"),
-    maxlength: 200,
-  });
+  const search = searchField(parameters.get("search"));
   const [filters, results] = [h("div", { class: "filters" }), h("div", { class: "card results" })];
   const summary = h("p", { class: "summary", role: "status" });
   const problem = h("p", { class: "problem", role: "alert" });
@@ -107,6 +99,19 @@ export function devicesPage(parameters, refresh) {
       update(results, table(parameters, data), pager(data));
     },
   };
+}
+
+/** @param {string | null} value */
+function searchField(value) {
+  return h("input", {
+    id: "search",
+    type: "search",
+    "aria-label": "Search devices",
+    autocomplete: "off",
+    placeholder: "Search: name, model, location, address, serial number, AE title…",
+    value,
+    maxlength: 200,
+  });
 }
 
 /** @param {URLSearchParams} parameters */

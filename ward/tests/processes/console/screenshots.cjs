@@ -1,0 +1,99 @@
+// Takes screenshots of the three pages, and prints how long the first table and a search take.
+//
+//   WARD=PROGRAM WARD_HOME=DATA_DIR node screenshots.cjs FOLDER
+
+const fs = require("node:fs");
+const path = require("node:path");
+const support = require("./support.cjs");
+
+const folder = process.argv[2];
+
+async function open(shared) {
+  const start = performance.now();
+  shared.running = await support.startConsole("--no-browser");
+  console.log(`the console starts in ${Math.round(performance.now() - start)} ms`);
+  shared.page = await support.newPage(shared.browser);
+  await shared.page.goto(shared.running.url);
+  await shared.page.getByRole("heading", { name: "Needs attention" }).waitFor();
+}
+
+async function takeScreenshots({ page, running }) {
+  const take = async (name, hash, selector) => {
+    await page.goto(`${running.origin}/${hash}`);
+    await page.locator(selector).first().waitFor();
+    await page.screenshot({ path: path.join(folder, `console-${name}.png`) });
+    await page.screenshot({ path: path.join(folder, `${name}-whole.png`), fullPage: true });
+    await page.emulateMedia({ colorScheme: "dark" });
+    await page.getByRole("button", { name: "Light" }).waitFor();
+    await page.screenshot({ path: path.join(folder, `${name}-dark.png`) });
+    await page.emulateMedia({ colorScheme: "light" });
+    await page.pdf({ path: path.join(folder, `${name}.pdf`), preferCSSPageSize: true });
+    await support.checkAccessibility(page);
+  };
+  fs.mkdirSync(folder, { recursive: true });
+  await take("overview", "#/", ".attention");
+  await take("devices", "#/devices", ".results tbody");
+  const link = page.locator(".results .id").first();
+  await take("device", await link.getAttribute("href"), ".identity table");
+}
+
+function report(what, times) {
+  const sorted = times.map(Math.round).sort((a, b) => a - b);
+  console.log(`${what}: median ${sorted[sorted.length >> 1]} ms, at most ${sorted.at(-1)} ms`);
+}
+
+/** From loading the page, with nothing cached, until its rows are drawn. */
+async function measureFirstTable({ page, running }) {
+  await page.addInitScript(() => {
+    window.firstTable = new Promise((resolve) => {
+      const drawn = () => requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+      const observer = new MutationObserver(() => document.querySelector("tbody") && drawn());
+      observer.observe(document, { childList: true, subtree: true });
+    });
+  });
+  await page.goto(`${running.origin}/#/devices`);
+  const times = [];
+  while (times.length < 9) {
+    await page.reload();
+    times.push(await page.evaluate(() => window.firstTable));
+  }
+  report(`first table of ${await page.locator(".summary").innerText()} rows`, times);
+}
+
+/** From the key until the rows are drawn. */
+async function measureSearch({ page }) {
+  const measure = (text) =>
+    new Promise((resolve) => {
+      const [start, field] = [performance.now(), document.getElementById("search")];
+      const observer = new MutationObserver(() => {
+        observer.disconnect();
+        requestAnimationFrame(() => setTimeout(() => resolve(performance.now() - start)));
+      });
+      observer.observe(document.querySelector(".summary"), { characterData: true, subtree: true });
+      field.value = text;
+      field.dispatchEvent(new Event("input"));
+    });
+  const times = [];
+  // Each changes the number of rows, which is what is waited for.
+  for (const text of [
+    "ct-2",
+    "hl7",
+    "no such device",
+    "e",
+    "ct-2",
+    "dicom",
+    "zzz",
+    "active",
+    "zzz",
+  ]) {
+    times.push(await page.evaluate(measure, text));
+  }
+  report("search", times);
+}
+
+function reportMemory({ running }) {
+  const status = fs.readFileSync(`/proc/${running.child.pid}/status`, "utf8");
+  console.log(`the console's memory: at most ${/VmHWM:\s*(\d+)/.exec(status)[1] >> 10} MiB`);
+}
+
+support.run(open, takeScreenshots, measureFirstTable, measureSearch, reportMemory);
