@@ -196,7 +196,7 @@ function identity({ row, comparison }) {
     h("p", { class: "foot" }, `Planned absence: ${dateTime(start)} to ${dateTime(end)}. ${reason}`),
   );
   const table = simpleTable("Declared and observed", ["Field", "Declared", "Observed"], all);
-  return card("Who it is", "identity", table, absences);
+  return card("Who it is", "comparison", table, absences);
 }
 
 /** @param {DeviceData} data */

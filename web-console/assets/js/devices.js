@@ -198,7 +198,7 @@ function table(parameters, { rows, total, status }) {
       const isId = name === "id";
       return h(isId ? "th" : "td", { class: name, scope: isId && "row", title }, content);
     });
-    const why = row.state !== "never_seen" && reason(row, status.now_ms);
+    const why = reason(row);
     const note = h("td", { class: "why", colspan: Math.max(1, columns.length - 1) }, why);
     const second = why && h("tr", {}, columns.length > 1 && h("td"), note);
     return h("tbody", { "data-key": row.id }, h("tr", {}, cells), second);

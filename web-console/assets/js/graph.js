@@ -3,35 +3,7 @@
 import { h, svg } from "./dom.js";
 import { bytes, count, number } from "./format.js";
 import { STATES, deviceUrl, devicesUrl, entries, icon, simpleTable } from "./labels.js";
-
-const WIDTH = 880;
-const TOP = 24;
-const HEIGHT_MIN = 300;
-const NODE_HEIGHT = 32;
-const NODE_GAP = 5;
-const LINE_WIDTH_MIN = 2;
-const LINE_WIDTH_MAX = 20;
-
-const COLUMNS = [
-  { x: 0, width: 240, title: "Devices" },
-  { x: 352, width: 116, title: "Edge gateways" },
-  { x: 540, width: 116, title: "Core gateways" },
-  { x: 736, width: 144, title: "Servers" },
-];
-
-const COLUMN_OF = {
-  device: 0,
-  area: 0,
-  unknown: 0,
-  bypassing: 0,
-  edge: 1,
-  core: 2,
-  service: 3,
-  outside: 3,
-};
-
-/** These are drawn below the others, so that their lines pass below the gateways. */
-const PAST_WARD = ["unknown", "bypassing", "outside"];
+import { COLUMNS, WIDTH, layOut } from "./layout.js";
 
 /** @type {Record<Security, string>} */
 const SECURITY = {
@@ -41,14 +13,13 @@ const SECURITY = {
   refused: "Refused",
 };
 
-/** @typedef {{x: number, y: number, width: number, height: number}} Box */
-/** @typedef {GraphNode & Box} Placed */
-/** @typedef {GraphLink & {a: Placed, b: Placed, width: number, y1: number, y2: number}} Line */
+/** @typedef {import("./layout.js").Placed} Placed */
+/** @typedef {import("./layout.js").Line} Line */
 
 /** @param {Graph} graph */
 export function drawGraph(graph) {
   if (graph.nodes.length === 0) return [h("p", { class: "empty" }, "Nothing is connected yet.")];
-  const { nodes, lines, height } = layOut(graph);
+  const { nodes, buses, lines, unbundled, height } = layOut(graph);
   const titles = COLUMNS.map(({ x, title }) => svg("text", { class: "column", x, y: 12 }, title));
   const drawing = svg(
     "svg",
@@ -57,9 +28,10 @@ export function drawGraph(graph) {
     svg("defs", {}, hatching()),
     titles,
     svg("g", {}, lines.map(drawLine)),
+    buses.map(({ x, y, width, height }) => svg("rect", { class: "bus", x, y, width, height })),
     svg("g", {}, nodes.map(drawNode)),
   );
-  const rows = lines.map((it) => [
+  const rows = unbundled.map((it) => [
     nameOf(it.a),
     nameOf(it.b),
     SECURITY[it.security],
@@ -87,89 +59,6 @@ export function highlightOnHover(root) {
         line.classList.toggle("dim", Boolean(node) && !ends.includes(node || null));
       }
     });
-  }
-}
-
-/** @param {Graph} graph */
-function layOut(graph) {
-  /** @type {Placed[]} */
-  const nodes = graph.nodes.map((node) => {
-    const { x = 0, width = 0 } = COLUMNS[COLUMN_OF[node.kind]] ?? {};
-    return { ...node, x, width, y: 0, height: NODE_HEIGHT };
-  });
-  const most = Math.max(1, ...graph.links.map((link) => link.bytes_24h));
-  const lines = graph.links.flatMap((link) => {
-    const [a, b] = [nodes[link.from], nodes[link.to]];
-    const width = Math.max(LINE_WIDTH_MIN, LINE_WIDTH_MAX * Math.sqrt(link.bytes_24h / most));
-    return a && b ? [{ ...link, a, b, width, y1: 0, y2: 0 }] : [];
-  });
-  const columns = COLUMNS.map(({ x }) => nodes.filter((node) => node.x === x));
-  const through = columns.map((all) => all.filter((node) => !PAST_WARD.includes(node.kind)));
-  const pitch = NODE_HEIGHT + NODE_GAP;
-  const height = Math.max(HEIGHT_MIN, ...through.map((column) => column.length * pitch));
-  // Devices and servers are ordered by their gateways, so that few lines cross.
-  for (const index of [1, 2, 0, 3]) spread(through[index] ?? [], height, lines, index % 3 === 0);
-  let bottom = TOP + height;
-  for (const column of columns) {
-    column
-      .filter((node) => PAST_WARD.includes(node.kind))
-      .forEach((node, index) => {
-        node.y = TOP + height + NODE_GAP + index * pitch;
-        bottom = Math.max(bottom, node.y + pitch);
-      });
-  }
-  for (const node of nodes) attachLines(node, lines);
-  nodes.sort((a, b) => a.x - b.x || a.y - b.y);
-  return { nodes, lines: lines.sort((a, b) => b.width - a.width), height: bottom };
-}
-
-/**
- * Distributes a column's nodes over the height.
- * @param {Placed[]} nodes
- * @param {number} height
- * @param {Line[]} lines
- * @param {boolean} isOuter
- */
-function spread(nodes, height, lines, isOuter) {
-  const neighbour = (/** @type {Placed} */ node) => {
-    const own = isOuter ? lines.filter((line) => line.a === node || line.b === node) : [];
-    const main = own.toSorted((a, b) => b.conversations - a.conversations)[0];
-    return main ? (main.a === node ? main.b : main.a).y : height;
-  };
-  const label = (/** @type {Placed} */ node) => `${node.area} ${node.name}`;
-  const sorted = nodes.toSorted(
-    (a, b) =>
-      Number(a.name === null) - Number(b.name === null) ||
-      neighbour(a) - neighbour(b) ||
-      label(a).localeCompare(label(b), "en", { numeric: true }),
-  );
-  const pitch = height / nodes.length;
-  sorted.forEach((node, index) => {
-    node.height = Math.min(pitch - NODE_GAP, node.x === 0 ? 44 : 72);
-    node.y = TOP + index * pitch + (pitch - node.height) / 2;
-  });
-}
-
-/**
- * Stacks the ends of a node's lines along its sides; they overlap where they do not fit.
- * @param {Placed} node
- * @param {Line[]} lines
- */
-function attachLines(node, lines) {
-  for (const [own, other, end] of /** @type {const} */ ([
-    ["a", "b", "y1"],
-    ["b", "a", "y2"],
-  ])) {
-    const side = lines.filter((line) => line[own] === node).sort((a, b) => a[other].y - b[other].y);
-    const total = side.reduce((sum, line) => sum + line.width + 1, 0);
-    const scale = Math.min(1, (node.height - 6) / total);
-    let y = node.y + (node.height - total * scale) / 2;
-    for (const line of side) {
-      const middle = y + ((line.width + 1) * scale) / 2;
-      const [low, high] = [node.y + line.width / 2, node.y + node.height - line.width / 2];
-      line[end] = Math.min(Math.max(middle, low), high);
-      y += (line.width + 1) * scale;
-    }
   }
 }
 
@@ -234,6 +123,7 @@ function keyOf(node) {
 function nameOf({ kind, name, members }) {
   if (name === null)
     return `${number(members)} other ${kind === "area" ? "locations" : `${kind}s`}`;
+  if (kind === "bus") return "several";
   if (kind === "unknown") return "Not enrolled";
   if (kind === "bypassing") return "Enrolled, but past Ward";
   if (kind === "outside") return "Other addresses";
@@ -245,7 +135,7 @@ function detailOf({ kind, name, counts, detail, area }) {
   if (kind === "device") return [area, detail].filter(Boolean).join(" · ");
   if (kind === "unknown") return count(counts.unknown, "host");
   if (kind === "outside") return "not through Ward";
-  const protocol = kind === "service" && name !== null ? `${detail} · ` : "";
+  const protocol = kind === "service" && name !== null ? `${detail.toUpperCase()} · ` : "";
   return protocol + count(counts.devices, "device");
 }
 

@@ -123,18 +123,18 @@ export function stateBadge(row) {
 /** @param {Row} row */
 export function criticality(row) {
   const isLifeSupport = row.criticality === "life-support";
-  return isLifeSupport ? marked(["life-support", "heart", "bad"]) : row.criticality;
+  return isLifeSupport ? marked(["life-support", "heart", "plain"]) : row.criticality;
 }
 
 /**
  * Why a row has its state, if that needs saying.
  * @param {DiagnosedRow} row
- * @param {number} nowMs
  */
-export function reason(row, nowMs) {
-  if (row.state === "new") return `First seen ${ago(row.first_seen_ms, nowMs)}.`;
-  const isExplained = ["none", "not_observed", "not_enrolled"].includes(row.diagnosis.cause);
-  return isExplained ? "" : sentence(row.diagnosis.why);
+export function reason(row) {
+  const isObvious = ["none", "not_observed", "not_enrolled", "never_seen", "no_route"].includes(
+    row.diagnosis.cause,
+  );
+  return isObvious ? "" : sentence(row.diagnosis.why);
 }
 
 /**

@@ -29,6 +29,10 @@ const TOTALS = /** @type {const} */ ([
 /** With more areas than this, the drawing lacks some, and all are listed below it. */
 const DRAWN_AREAS_MAX = 12;
 
+/** With more rows than this, only those of the kinds below are explained. */
+const EXPLAINED_ROWS_MAX = 7;
+const ALWAYS_EXPLAINED = ["refused", "silent", "new"];
+
 /** @returns {Page<OverviewData>} */
 export function overviewPage() {
   const element = h("div", { class: "overview" });
@@ -100,10 +104,10 @@ function attention({ attention: items, status, totals: counts }) {
   // What is new comes directly after what is urgent; the rest can wait.
   const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
   const sorted = items.toSorted((a, b) => rank(a) - rank(b));
-  const lines = items.reduce((sum, item) => sum + (rank(item) < 2 ? item.rows.length : 0), 0);
+  const isCrowded = items.reduce((sum, item) => sum + item.rows.length, 0) > EXPLAINED_ROWS_MAX;
   const groups = sorted.map((item) => {
-    const shown = rank(item) < 2 || lines < 6 ? item.rows : item.rows.slice(0, 1);
-    return attentionGroup(item, shown, status.now_ms);
+    const isBrief = item.kind === "unnamed" || (isCrowded && !ALWAYS_EXPLAINED.includes(item.kind));
+    return attentionGroup(item, isBrief, status.now_ms);
   });
   return card("Needs attention", "attention", groups);
 }
@@ -123,11 +127,13 @@ function calm(status, counts) {
 
 /**
  * @param {Attention} item
- * @param {DiagnosedRow[]} rows
+ * @param {boolean} isBrief Whether its rows are only named.
  * @param {number} nowMs
  */
-function attentionGroup(item, rows, nowMs) {
-  const [, shape, tone] = ATTENTION[item.kind] ?? STATES.unknown;
+function attentionGroup(item, isBrief, nowMs) {
+  const { rows } = item;
+  const [, shape, usual] = ATTENTION[item.kind] ?? STATES.unknown;
+  const tone = item.kind === "gateway" && !item.urgent ? "warn" : usual;
   const href = devicesUrl({
     attention: item.kind,
     sort: item.kind === "new" ? "first_seen" : "state",
@@ -135,6 +141,7 @@ function attentionGroup(item, rows, nowMs) {
   const more = item.count > rows.length && h("a", { href }, `Show all ${number(item.count)}`);
   const message = item.message.replace(/\d{4,}(?= \w+$)/, (it) => number(Number(it)));
   const line = (/** @type {DiagnosedRow} */ row) => {
+    if (isBrief) return h("li", { "data-key": row.id }, deviceLink(row.id));
     const known = [row.what, row.place].filter(Boolean).join(" · ");
     const isCritical = row.criticality === "life-support";
     return h(
@@ -154,7 +161,7 @@ function attentionGroup(item, rows, nowMs) {
     "div",
     { class: `group ${tone}`, "data-key": item.count ? item.kind : item.message },
     h("header", {}, h("h3", {}, icon(shape), message), more),
-    rows.length > 0 && h("ul", {}, rows.map(line)),
+    rows.length > 0 && h("ul", { class: isBrief && "names" }, rows.map(line)),
   );
 }
 
@@ -164,19 +171,18 @@ function attentionGroup(item, rows, nowMs) {
  * @param {number} nowMs
  */
 function explanation(kind, row, nowMs) {
-  const pastWard = row.peers.filter((peer) => peer.protection === "past_ward");
+  const pastWard = row.peers.filter((peer) => peer.protection === "past_ward").slice(0, 3);
   switch (kind) {
     case "new":
-      return `First seen ${ago(row.first_seen_ms, nowMs)}; talks to ${row.talks_to || "nobody"}.`;
+      return `First seen ${ago(row.first_seen_ms, nowMs)}, at ${row.gateway || row.seen_by}.`;
+    case "silent":
+      return `Sent regularly until ${ago(row.last_seen_ms, nowMs)}, and nothing since.`;
     case "unknown":
       return `Last seen ${ago(row.last_seen_ms, nowMs)}${row.talks_to && `; ${row.talks_to}`}.`;
     case "plaintext":
       return "Its traffic goes past the tunnel unencrypted, by an order.";
     case "past_ward":
-      return `Also talks to ${pastWard
-        .slice(0, 3)
-        .map((peer) => peer.name)
-        .join(", ")}.`;
+      return `Also talks to ${pastWard.map((peer) => peer.name).join(", ")}.`;
     case "same_hardware":
       return `States the same number as ${row.observed?.same_hardware_as.slice(0, 3).join(", ")}.`;
     case "archive_gap":
@@ -185,8 +191,6 @@ function explanation(kind, row, nowMs) {
       return `A certificate is valid until ${date(row.observed?.certificate_ends_ms ?? 0)}.`;
     case "differs":
       return `Differs in: ${row.differences.map((field) => FIELDS[field]).join(", ")}.`;
-    case "unnamed":
-      return "Name its model once, and all devices like it have that name.";
     default:
       return sentence(row.diagnosis.why);
   }

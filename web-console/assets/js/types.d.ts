@@ -137,7 +137,16 @@ interface Attention {
 }
 
 interface GraphNode {
-  kind: "device" | "area" | "unknown" | "bypassing" | "edge" | "core" | "service" | "outside";
+  kind:
+    | "device"
+    | "area"
+    | "unknown"
+    | "bypassing"
+    | "edge"
+    | "core"
+    | "service"
+    | "outside"
+    | "bus";
   name: string | null;
   members: number;
   detail: string;

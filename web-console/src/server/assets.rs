@@ -33,6 +33,7 @@ const FILES: &[(&str, &str)] = &[
     ("/js/format.js", include_str!("../../assets/js/format.js")),
     ("/js/graph.js", include_str!("../../assets/js/graph.js")),
     ("/js/labels.js", include_str!("../../assets/js/labels.js")),
+    ("/js/layout.js", include_str!("../../assets/js/layout.js")),
     ("/js/live.js", include_str!("../../assets/js/live.js")),
     ("/js/main.js", include_str!("../../assets/js/main.js")),
     (

@@ -1,12 +1,14 @@
 // Takes screenshots of the three pages, and prints how long the first table and a search take.
 //
-//   WARD=PROGRAM WARD_HOME=DATA_DIR node screenshots.cjs FOLDER
+//   WARD=PROGRAM WARD_HOME=DATA_DIR node screenshots.cjs FOLDER [--for-documents]
+//
+// With --for-documents it takes one of each page, and measures nothing.
 
 const fs = require("node:fs");
 const path = require("node:path");
 const support = require("./support.cjs");
 
-const folder = process.argv[2];
+const [folder, isForDocuments] = process.argv.slice(2);
 
 async function open(shared) {
   const start = performance.now();
@@ -14,7 +16,19 @@ async function open(shared) {
   console.log(`the console starts in ${Math.round(performance.now() - start)} ms`);
   shared.page = await support.newPage(shared.browser);
   await shared.page.goto(shared.running.url);
-  await shared.page.getByRole("heading", { name: "Needs attention" }).waitFor();
+  await shared.page.getByRole("heading", { name: /^Silent/ }).waitFor();
+}
+
+/** Prints each item of attention that can be seen without scrolling. */
+async function printFirstScreen({ page }) {
+  const texts = await page
+    .locator(".group")
+    .evaluateAll((groups) =>
+      groups
+        .filter((it) => it.getBoundingClientRect().bottom <= innerHeight)
+        .map((it) => it.innerText),
+    );
+  for (const text of texts) console.log(`on the first screen: ${text.replace(/\s+/g, " ")}`);
 }
 
 async function takeScreenshots({ page, running }) {
@@ -22,19 +36,20 @@ async function takeScreenshots({ page, running }) {
     await page.goto(`${running.origin}/${hash}`);
     await page.locator(selector).first().waitFor();
     await page.screenshot({ path: path.join(folder, `console-${name}.png`) });
+    await support.checkAccessibility(page);
+    if (isForDocuments) return;
     await page.screenshot({ path: path.join(folder, `${name}-whole.png`), fullPage: true });
     await page.emulateMedia({ colorScheme: "dark" });
     await page.getByRole("button", { name: "Light" }).waitFor();
     await page.screenshot({ path: path.join(folder, `${name}-dark.png`) });
     await page.emulateMedia({ colorScheme: "light" });
     await page.pdf({ path: path.join(folder, `${name}.pdf`), preferCSSPageSize: true });
-    await support.checkAccessibility(page);
   };
   fs.mkdirSync(folder, { recursive: true });
   await take("overview", "#/", ".attention");
   await take("devices", "#/devices", ".results tbody");
   const link = page.locator(".results .id").first();
-  await take("device", await link.getAttribute("href"), ".identity table");
+  await take("device", await link.getAttribute("href"), ".comparison table");
 }
 
 function report(what, times) {
@@ -96,4 +111,5 @@ function reportMemory({ running }) {
   console.log(`the console's memory: at most ${/VmHWM:\s*(\d+)/.exec(status)[1] >> 10} MiB`);
 }
 
-support.run(open, takeScreenshots, measureFirstTable, measureSearch, reportMemory);
+const measurements = isForDocuments ? [] : [measureFirstTable, measureSearch, reportMemory];
+support.run(open, printFirstScreen, takeScreenshots, ...measurements);
