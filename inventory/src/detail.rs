@@ -43,7 +43,7 @@ struct Answers {
     described: v1::DescribeObservedDeviceResponse,
     events: Vec<v1::Event>,
     /// Recent refusals that name no device.
-    strangers: Vec<v1::Event>,
+    unattributed: Vec<v1::Event>,
 }
 
 impl Detail {
@@ -80,6 +80,9 @@ impl Detail {
     }
 
     fn new(declared: &Declared, mut answers: Answers, id: &str) -> Result<Self, Error> {
+        crate::declared_mac::match_declared_macs(&mut answers.observed.hosts, &declared.devices);
+        let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
+        answers.observed.hosts.retain(is_its);
         let snapshot = Snapshot::join(&declared.only(id), &answers.observed);
         let is_known = |row: &&Row| row.is_enrolled() || !row.hosts.iter().any(is_certain);
         let Some(row) = snapshot.row(id).filter(is_known).cloned() else {
@@ -93,7 +96,7 @@ impl Detail {
             .certificates
             .retain(|it| it.last_seen_ms >= since_ms);
         answers.events.retain(|it| it.time_ms >= since_ms);
-        let refusals = [&answers.events[..], &answers.strangers].concat();
+        let refusals = [&answers.events[..], &answers.unattributed].concat();
         Ok(Self {
             diagnosis: snapshot.diagnose(&row, &refusals),
             comparison: row.comparison(),
@@ -122,7 +125,7 @@ impl Answers {
             let device_id = id.to_owned();
             let request = v1::DescribeObservedDeviceRequest { device_id };
             let since_ms = sys::clock::wall_ms().saturating_sub(DAY_MS);
-            (answers.described, answers.events, answers.strangers) = futures::try_join!(
+            (answers.described, answers.events, answers.unattributed) = futures::try_join!(
                 within(
                     collector,
                     COLLECTOR_WAIT,
@@ -131,12 +134,10 @@ impl Answers {
                 events(collector, id, &[], 0),
                 events(collector, "", &[event::REFUSED], since_ms)
             )?;
-            answers.strangers.retain(|it| it.device_id.is_empty());
+            answers.unattributed.retain(|it| it.device_id.is_empty());
             Ok(answers.described.device.take().into_iter().collect())
         };
         answers.observed = Observed::read(collector, devices).await;
-        let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
-        answers.observed.hosts.retain(is_its);
         answers
     }
 }

@@ -6,6 +6,7 @@
 
 mod attention;
 mod declared;
+mod declared_mac;
 mod detail;
 mod diagnose;
 mod documents;
@@ -17,18 +18,19 @@ pub mod import;
 mod join;
 pub mod limits;
 mod observed;
+pub mod phrases;
 mod query;
 pub mod report;
 mod row;
 mod snapshot;
-pub mod words;
 
 pub use attention::{Attention, AttentionKind};
 pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};
+pub use declared_mac::match_declared_macs;
 pub use detail::Detail;
 pub use diagnose::{Cause, Diagnosis};
 pub use documents::{Class, DeviceDocument};
-pub use field::{Field, Fields, LIFE_SUPPORT};
+pub use field::{Field, Fields, MOST_CRITICAL};
 pub use impact::Impact;
 pub use observed::{Observed, collector_client};
 pub use query::{Query, Sort};

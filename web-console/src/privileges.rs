@@ -50,7 +50,7 @@ impl Privileges {
             "--listen needs an identity that may only read, and {} may change or decrypt (by {}); \
              enrol one with `ward token create --role operator --id console --as viewer`",
             self.name(),
-            inventory::words::first_of(&policies, 3)
+            inventory::phrases::first_of(&policies, 3)
         );
         Err(Error::new(Reason::Denied, message))
     }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, HashMap};
 use serde::Serialize;
 
 use super::mapping::Target;
-use super::record::{KEYS, Record, comparable};
+use super::record::{KEYS, Record, comparable, key_text};
 use crate::field::{Field, Fields};
-use crate::row::{Row, is_same};
+use crate::phrases::counted;
+use crate::row::Row;
 use crate::snapshot::Snapshot;
-use crate::words::counted;
 
 /// What an import would do.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -110,13 +110,13 @@ impl Plan {
         if let skipped @ 1.. = count(Outcome::Skipped) {
             text += &format!(", {} skipped", counted(skipped, "unknown host"));
         }
-        for (outcome, word) in [
+        for (outcome, label) in [
             (Outcome::Unreadable, "unreadable"),
             (Outcome::Failed, "failed"),
         ] {
             match self.with(outcome).next() {
                 Some(PlannedRow { line, problem, .. }) => {
-                    text += &format!(", {} {word} (line {line}: {problem})", count(outcome));
+                    text += &format!(", {} {label} (line {line}: {problem})", count(outcome));
                 }
                 None if outcome == Outcome::Unreadable => text += ", 0 unreadable",
                 None => {}
@@ -183,8 +183,8 @@ impl<'a> Devices<'a> {
             Target::Field(field) => row.changes(*field),
             Target::Device | Target::Ignored => device.is_none(),
         };
-        if let Some((_, doubt)) = record.doubts.iter().find(counts) {
-            return Err(doubt.clone());
+        if let Some((_, suspect)) = record.suspects.iter().find(counts) {
+            return Err(suspect.clone());
         }
         self.check_keys(record, row)?;
         let Some(device) = device else {
@@ -201,7 +201,7 @@ impl<'a> Devices<'a> {
             false => Err(format!(
                 "{0} is {1}: remove the row, or use its id again (ward device enroll {0} --anew)",
                 device.id,
-                device.state.words()
+                device.state.label()
             )),
         }
     }
@@ -278,14 +278,14 @@ impl<'a> Devices<'a> {
 
 /// The keys that are not empty, as they are compared.
 fn keys(fields: &Fields) -> impl Iterator<Item = (Field, String)> {
-    let key = |field| (field, comparable(field, fields.get(field)).to_lowercase());
+    let key = |field| (field, key_text(field, fields.get(field)));
     KEYS.map(key).into_iter().filter(|key| !key.1.is_empty())
 }
 
 fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
     let [one, other] = [one, other].map(|fields| {
-        let mut words = fields.get(Field::Vendor).split_whitespace();
-        super::names::normal(words.next().unwrap_or_default())
+        let mut phrases = fields.get(Field::Vendor).split_whitespace();
+        super::names::normal(phrases.next().unwrap_or_default())
     });
     one.starts_with(&other) || other.starts_with(&one)
 }
@@ -294,7 +294,9 @@ fn may_share_vendor(one: &Fields, other: &Fields) -> bool {
 fn contradicts(device: &Row, record: &Record) -> bool {
     [Field::AssetNumber, Field::Serial].iter().any(|field| {
         let (declared, listed) = (device.declared.get(*field), record.fields.get(*field));
-        !declared.is_empty() && !listed.is_empty() && !is_same(*field, declared, listed)
+        !declared.is_empty()
+            && !listed.is_empty()
+            && key_text(*field, declared) != key_text(*field, listed)
     })
 }
 
@@ -302,7 +304,13 @@ fn contradicts(device: &Row, record: &Record) -> bool {
 fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
     let differs = |field: &Field| {
         let (before, after) = (declared.get(*field), listed.get(*field));
-        !after.is_empty() && before != after && comparable(*field, before) != after
+        if after.is_empty() || before == after {
+            return false;
+        }
+        match KEYS.contains(field) && !before.is_empty() {
+            true => key_text(*field, before) != key_text(*field, after),
+            false => comparable(*field, before) != after,
+        }
     };
     let change = |field| Change {
         field,
@@ -318,9 +326,7 @@ fn not_as_observed(device: &Row, listed: &Fields) -> Vec<Change> {
         before: device.observed_value(field).to_owned(),
         after: listed.get(field).to_owned(),
     });
-    let differs = |it: &Change| {
-        !it.before.is_empty() && !it.after.is_empty() && !is_same(it.field, &it.before, &it.after)
-    };
+    let differs = |it: &Change| device.contradicts(it.field, &it.after);
     compared.into_iter().filter(differs).collect()
 }
 

@@ -7,10 +7,10 @@ use collector_api::{event, v1};
 use super::{Finding, History, Kind, Report};
 use crate::field::Field;
 use crate::import::{Outcome, Plan, PlannedRow};
-use crate::limits::FIRST_REPORT_MS;
+use crate::limits::{FIRST_REPORT_MS, REPORT_RECENT_MS};
+use crate::phrases::{self, counted};
 use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
-use crate::words::{self, counted};
 
 /// The events that say that others are missing.
 pub(super) const LOSSES: [&str; 3] = [
@@ -35,6 +35,9 @@ pub(super) fn find(
     let unlisted: HashSet<_> = plan.iter().flat_map(|plan| &plan.not_in_file).collect();
     let period = Period {
         from_ms: report.from_ms,
+        recent_ms: report
+            .from_ms
+            .min(report.to_ms.saturating_sub(REPORT_RECENT_MS)),
         is_first: report.previous.is_empty(),
     };
     let mut findings = Vec::new();
@@ -66,6 +69,8 @@ pub(super) fn find(
 
 struct Period {
     from_ms: u64,
+    /// What was seen since then is there, however short the period is.
+    recent_ms: u64,
     /// Whether there is no report to compare with.
     is_first: bool,
 }
@@ -73,7 +78,7 @@ struct Period {
 impl Period {
     fn of_row(&self, row: &Row) -> Vec<(Kind, String)> {
         if !row.is_enrolled() {
-            let is_current = row.last_seen_ms >= self.from_ms;
+            let is_current = row.last_seen_ms >= self.recent_ms;
             let talks = if row.talks_to.is_empty() {
                 ""
             } else {
@@ -95,16 +100,16 @@ impl Period {
             0 => "never seen".to_owned(),
             last_ms => format!("last seen {}", date(last_ms)),
         };
-        let is_gone = row.last_seen_ms < self.from_ms;
+        let is_unseen = row.last_seen_ms < self.recent_ms;
         match row.state {
             State::NeverSeen if row.last_seen_ms > 0 => Some(format!("{seen}, only past Ward")),
             State::NeverSeen => Some(seen),
             State::Silent => Some(format!("silent, {seen}")),
-            State::Refused if is_gone || row.silent_since_ms() > 0 => {
+            State::Refused if is_unseen || row.silent_since_ms() > 0 => {
                 Some(format!("refused, {seen}"))
             }
-            State::Contained if is_gone => Some(format!("contained, {seen}")),
-            State::Active | State::New => is_gone.then_some(seen),
+            State::Contained if is_unseen => Some(format!("contained, {seen}")),
+            State::Active | State::New => is_unseen.then_some(seen),
             State::Refused
             | State::Contained
             | State::Absent
@@ -116,26 +121,26 @@ impl Period {
     }
 
     fn added_or_removed(&self, row: &Row) -> Option<String> {
-        let (word, time_ms) = match row.is_in_service() {
+        let (label, time_ms) = match row.is_in_service() {
             true => ("first seen", row.first_seen_ms),
-            false => (row.state.words(), row.containment.as_ref()?.ordered_ms),
+            false => (row.state.label(), row.containment.as_ref()?.ordered_ms),
         };
         let counts = !self.is_first && time_ms >= self.from_ms;
-        counts.then(|| format!("{word} {}", date(time_ms)))
+        counts.then(|| format!("{label} {}", date(time_ms)))
     }
 
     /// The peers that a device has gained or lost while it was there.
     fn peers(&self, row: &Row) -> impl Iterator<Item = String> {
         let was_there = row.is_in_service() && (1..self.from_ms).contains(&row.first_seen_ms);
-        let before_ms = self.from_ms.saturating_sub(FIRST_REPORT_MS)..self.from_ms;
+        let before_ms = self.recent_ms.saturating_sub(FIRST_REPORT_MS)..self.recent_ms;
         let peers = row.peers.iter().filter(move |_| was_there);
         peers.filter_map(move |peer| {
-            let way = if peer.conversation.is_none() {
+            let path = if peer.conversation.is_none() {
                 ", past Ward"
             } else {
                 ""
             };
-            let name = format!("{} ({}{way})", peer.name, peer.protocol);
+            let name = format!("{} ({}{path})", peer.name, peer.protocol);
             if peer.first_seen_ms >= self.from_ms {
                 return Some(format!(
                     "talks to {name} since {}",
@@ -143,7 +148,7 @@ impl Period {
                 ));
             }
             let has_ended =
-                before_ms.contains(&peer.last_seen_ms) && row.last_seen_ms >= self.from_ms;
+                before_ms.contains(&peer.last_seen_ms) && row.last_seen_ms >= self.recent_ms;
             has_ended.then(|| format!("has not talked to {name} since {}", date(peer.last_seen_ms)))
         })
     }
@@ -193,7 +198,7 @@ fn only_listed(row: &PlannedRow) -> Finding {
         let found = row.changes.iter().find(|change| change.field == field);
         found.map_or("", |change| &change.after)
     };
-    let make = words::make(value(Field::Vendor), value(Field::Model));
+    let make = phrases::make(value(Field::Vendor), value(Field::Model));
     Finding {
         kind: Kind::Missing,
         id: row.device.clone(),
@@ -224,7 +229,7 @@ fn caveats(
     if snapshot.is_observed && !silent.is_empty() {
         caveats.push(format!(
             "gateways that do not report: {}",
-            words::first_of(&silent, 10)
+            phrases::first_of(&silent, 10)
         ));
     }
     let absent = snapshot.rows.iter().filter(|it| it.state == State::Absent);
@@ -239,7 +244,7 @@ fn caveats(
     if !lines.is_empty() {
         caveats.push(format!(
             "unreadable lines of the file: {}",
-            words::first_of(&lines, 10)
+            phrases::first_of(&lines, 10)
         ));
     }
     caveats

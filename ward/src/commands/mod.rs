@@ -8,10 +8,12 @@ mod backups;
 pub(crate) mod checks;
 mod classes;
 mod cluster;
+mod collector;
 mod confirm;
 mod console;
 mod crypto;
 mod devices;
+mod discovery;
 mod endpoints;
 pub(crate) mod gateway_socket;
 mod gateways;
@@ -66,7 +68,9 @@ pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, S
 
 use self::backups::BackupVerb;
 use self::classes::ClassVerb;
+use self::collector::CollectorVerb;
 use self::console::ConsoleArguments;
+use self::discovery::DiscoveryVerb;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
@@ -101,12 +105,17 @@ pub(crate) enum Verb {
     /// With --data-dir DIR, a new folder, the data of the demo stays there.
     #[cfg(feature = "demo")]
     Demo,
-    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, edge and core gateway.
+    /// Run the whole stack on this machine until Ctrl-C: KMS nodes, gateways, collector.
     Up(UpArguments),
     /// Run one KMS node, or remove one from the cluster.
     Node(ServeOrManage<NodeVerb>),
     /// Run one gateway, or manage one that runs.
     Gateway(ServeOrManage<GatewayVerb, ServeGatewayArguments>),
+    /// Run the collector, which stores what gateways observe; or show its status and events.
+    Collector(ServeOrManage<CollectorVerb>),
+    /// Find hosts whose traffic does not pass Ward.
+    #[command(subcommand)]
+    Discovery(DiscoveryVerb),
     /// Check that this host can run Ward; exits with 1 when a check fails.
     Doctor(DoctorArguments),
     /// Create a new cluster and its first node on this host, or restore one from a backup.
@@ -241,6 +250,8 @@ impl Cli {
             Verb::Demo => None,
             Verb::Node(_)
             | Verb::Gateway(_)
+            | Verb::Collector(_)
+            | Verb::Discovery(_)
             | Verb::Doctor(_)
             | Verb::Init(_)
             | Verb::Token(_)
@@ -306,6 +317,8 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             gateways::serve::run(&arguments, warnings)
         }
         Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Discovery(verb) => discovery::run(&global, verb),
+        Verb::Collector(command) => collector::run(&global, command, warnings),
         Verb::Doctor(arguments) => {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }
