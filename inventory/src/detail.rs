@@ -90,7 +90,7 @@ impl Detail {
             return Err(Error::new(Reason::DeviceNotFound, message));
         };
         // What is older belongs to a former device with this id.
-        let (since_ms, described) = (row.enrolled_ms, &mut answers.described);
+        let (since_ms, described) = (row.history_start_ms, &mut answers.described);
         described.facts.retain(|it| it.last_seen_ms >= since_ms);
         described
             .certificates

@@ -29,12 +29,13 @@ pub(crate) struct Parts<'a> {
 
 impl Join<'_> {
     pub(crate) fn device(&self, device: &Device, parts: &Parts<'_>) -> Row {
+        let since_ms = history_start_ms(device);
         let mut observed = parts.observed.and_then(|it| since_enrolment(it, device));
         let conversations = observed.as_mut().map(|it| it.conversations.drain(..));
         let mut peers: Vec<_> = conversations.into_iter().flatten().map(peer).collect();
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
         let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
-        let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= device.enrolled_ms);
+        let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= since_ms);
         let past_ward = past_ward.filter(|it| routes.iter().all(|path| path.listen != it.address));
         peers.extend(past_ward.map(|it| host_peer(it, Protection::PastWard)));
         let fingerprint = observed.as_ref().map_or("", |it| &it.fingerprint);
@@ -50,6 +51,7 @@ impl Join<'_> {
             absences: absences.cloned().collect(),
             containment: Some(device.containment.clone()),
             enrolled_ms: device.enrolled_ms,
+            history_start_ms: since_ms,
             revisions: Revisions {
                 device: device.revision,
                 document: document.map_or(0, |it| it.revision),
@@ -110,7 +112,7 @@ impl Join<'_> {
         let past = row.hosts.iter();
         let seen = through.chain(past.map(|it| (it.first_seen_ms, it.last_seen_ms, &it.address)));
         let first = seen.clone().map(|it| it.0).filter(|first| *first > 0).min();
-        row.first_seen_ms = first.map_or(0, |first| first.max(row.enrolled_ms));
+        row.first_seen_ms = first.map_or(0, |first| first.max(row.history_start_ms));
         row.last_seen_ms = seen.clone().map(|it| it.1).max().unwrap_or(0);
         let address = seen.map(|it| it.2).find(|address| !address.is_empty());
         row.address = address.cloned().unwrap_or_default();
@@ -151,9 +153,17 @@ impl Join<'_> {
     }
 }
 
+/// An id is used again only after a revocation, which is a containment order.
+fn history_start_ms(device: &Device) -> u64 {
+    match device.containment.epoch {
+        0 => 0,
+        _ => device.enrolled_ms,
+    }
+}
+
 /// What was observed of this device, without what was observed of a former one with its id.
 fn since_enrolment(observed: &v1::ObservedDevice, device: &Device) -> Option<v1::ObservedDevice> {
-    let since_ms = device.enrolled_ms;
+    let since_ms = history_start_ms(device);
     let last_refusal = observed.last_refusal.clone();
     let last_refusal = last_refusal.filter(|it| it.time_ms >= since_ms);
     if (1..since_ms).contains(&observed.last_seen_ms) {

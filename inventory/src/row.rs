@@ -67,6 +67,9 @@ pub struct Row {
     pub containment: Option<Containment>,
     /// When it was enrolled; 0 for an unknown host.
     pub enrolled_ms: u64,
+    /// What was observed before this time may be of a former device with its id; 0 if none was.
+    #[serde(skip)]
+    pub history_start_ms: u64,
     /// What an edit of this row must find.
     pub revisions: Revisions,
     /// All that a search finds, in lower case.

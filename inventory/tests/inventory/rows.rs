@@ -129,6 +129,8 @@ fn a_device_that_is_enrolled_anew_has_nothing_of_the_former_one() {
         .insert("mon-1".into(), stored(Absences { absences }));
     assert_eq!(site.row("mon-1").contact, "4711");
     site.declared.devices[0].enrolled_ms = NOW_MS - 1_000;
+    assert_ne!(site.row("mon-1").state, State::NeverSeen);
+    site.declared.devices[0].containment.epoch = 2;
     let row = site.row("mon-1");
     assert_eq!(row.state, State::NeverSeen);
     assert_eq!(
