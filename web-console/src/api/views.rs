@@ -215,7 +215,7 @@ impl History {
         let collector = collector.filter(|_| row.is_enrolled())?;
         let traffic = |daily, days: u64, step_ms: u64| {
             // What is older belongs to a former device with this id.
-            let since_ms = now_ms.saturating_sub(days * DAY_MS).max(row.enrolled_ms);
+            let since_ms = now_ms.saturating_sub(days * DAY_MS).max(row.history_start_ms);
             Box::pin(collector.get_traffic(v1::GetTrafficRequest {
                 device_id: row.id.clone(),
                 daily,
@@ -225,7 +225,7 @@ impl History {
         let gaps = Box::pin(collector.list_events(v1::ListEventsRequest {
             device_id: row.id.clone(),
             kinds: vec![event::ARCHIVE_GAP.to_owned()],
-            since_ms: row.enrolled_ms,
+            since_ms: row.history_start_ms,
             limit: GAPS_MAX,
             ..v1::ListEventsRequest::default()
         }));
