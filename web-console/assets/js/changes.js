@@ -62,6 +62,7 @@ export function contain(row, done) {
     dialog.submit.textContent = `${label} ${id}`;
     services.hidden = level !== "restrict";
     setShown(typed, level === "revoke");
+    update(impact);
     const effect = (await dialog.preview({ contain: chosen }))?.impact;
     if (!effect) return;
     setShown(known, effect.needs_confirmation && level !== "revoke");
@@ -108,7 +109,7 @@ export async function edit(id, done) {
   let row = undefined;
   const change = (/** @type {FormData} */ values) => {
     const typed = entries(FIELDS).map(([it]) => /** @type {const} */ ([it, values.get(it)]));
-    const changed = typed.filter(([it, value]) => row && value !== row.declared[it]);
+    const changed = typed.filter(([it, value]) => row && value !== withoutBreaks(row.declared[it]));
     const revisions = row?.revisions ?? { device: 0, document: 0, class: 0 };
     return { edit: { fields: Object.fromEntries(changed), revisions } };
   };
@@ -182,6 +183,14 @@ function textField(name, label, value, more = {}) {
       values.map((it) => h("option", { value: it })),
     );
   return h("label", { class: "text" }, h("span", {}, label), input, options);
+}
+
+/**
+ * A text as an input holds it.
+ * @param {string} text
+ */
+function withoutBreaks(text) {
+  return text.replace(/[\r\n]/g, "");
 }
 
 /**

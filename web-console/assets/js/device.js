@@ -28,9 +28,9 @@ const EVENTS_SHOWN = 5;
 const FACTS = {
   address: "IP address",
   mac: "MAC address",
-  "hl7.application": "HL7 application (MSH-3)",
+  "hl7.application": "HL7 application",
   "hl7.eui64": "Hardware number (EUI-64)",
-  "hl7.facility": "HL7 facility (MSH-4)",
+  "hl7.facility": "HL7 facility",
   "hl7.version": "HL7 version",
   "hl7.software_vendor": "Software vendor",
   "hl7.software_version": "Software version",
@@ -157,7 +157,12 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
       "p",
       { class: `note ${tone}` },
       icon(isFine ? "check" : "alert"),
-      h("span", {}, h("b", {}, sentence(why)), !isFine && h("span", { class: "advice" }, advice)),
+      h(
+        "span",
+        {},
+        h("b", {}, sentence(why)),
+        !isFine && h("span", { class: "advice" }, withCode(advice)),
+      ),
     ),
     waiting &&
       note(
@@ -204,9 +209,10 @@ function facts({ facts: all }) {
   const rows = all.map((fact) => [
     h("span", { class: "label" }, FACTS[fact.name] ?? fact.name),
     fact.value,
-    h("small", {}, `${date(fact.first_seen_ms)} to ${date(fact.last_seen_ms)}, by ${fact.source}`),
+    h("small", {}, date(fact.first_seen_ms)),
+    h("small", {}, date(fact.last_seen_ms), h("br"), `by ${fact.source}`),
   ]);
-  const table = simpleTable("Facts", ["Fact", "Value", "Seen"], rows);
+  const table = simpleTable("Facts", ["Fact", "Value", "First seen", "Last seen"], rows);
   return card("What it says about itself", "facts", rows.length ? table : none("Nothing so far."));
 }
 
@@ -351,6 +357,15 @@ function certificates({ certificates: all, now_ms: nowMs }) {
   });
   const table = simpleTable("Certificates", ["Use", "Subject", "Valid until", "SHA-256"], rows);
   return card("Certificates", "certificates", table);
+}
+
+/**
+ * Sets off the commands and settings in a sentence.
+ * @param {string} text
+ */
+function withCode(text) {
+  const parts = text.split(/(`[^`]+`|(?<=\()ward [^),]+)/);
+  return parts.map((part, index) => (index % 2 ? h("code", {}, part.replaceAll("`", "")) : part));
 }
 
 /** @param {string} text */

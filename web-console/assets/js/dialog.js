@@ -73,7 +73,10 @@ export class ChangeDialog {
       else update(this.#message);
       return preview;
     } catch (error) {
-      if (call === this.#previews) this.#say("bad", sentence(ApiError.from(error).message));
+      if (call !== this.#previews) return null;
+      this.#say("bad", sentence(ApiError.from(error).message));
+      // A failed read must not hold up an order.
+      this.submit.disabled = "edit" in change;
       return null;
     }
   }

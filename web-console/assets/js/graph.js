@@ -21,15 +21,18 @@ export function drawGraph(graph) {
   if (graph.nodes.length === 0) return [h("p", { class: "empty" }, "Nothing is connected yet.")];
   const { nodes, buses, lines, unbundled, height } = layOut(graph);
   const titles = COLUMNS.map(({ x, title }) => svg("text", { class: "column", x, y: 12 }, title));
+  // Drawn over the gateways, so that it is not taken for a line to or from one.
+  const isBypass = (/** @type {Line} */ line) => line.security === "unprotected";
   const drawing = svg(
     "svg",
     { class: "drawing", viewBox: `-1 0 ${WIDTH + 2} ${height}`, role: "group" },
     svg("title", {}, "Devices, gateways and servers. The table below has the same connections."),
     svg("defs", {}, hatching()),
     titles,
-    svg("g", {}, lines.map(drawLine)),
+    svg("g", {}, lines.filter((line) => !isBypass(line)).map(drawLine)),
     buses.map(({ x, y, width, height }) => svg("rect", { class: "bus", x, y, width, height })),
     svg("g", {}, nodes.map(drawNode)),
+    svg("g", {}, lines.filter(isBypass).map(drawLine)),
   );
   const rows = unbundled.map((it) => [
     nameOf(it.a),
@@ -93,7 +96,7 @@ function drawNode(node) {
     h("span", { class: "name" }, h("b", {}, nameOf(node)), h("small", {}, detailOf(node))),
     h("span", { class: "marks" }, marks),
   );
-  const className = `node ${node.kind} ${states[0]?.[2] ?? ""}`;
+  const className = `node ${node.kind} ${states[0]?.[2] ?? (node.counts.devices ? "" : "idle")}`;
   const attributes = { class: className, "data-key": keyOf(node), x, y, width, height };
   return svg("foreignObject", attributes, content);
 }

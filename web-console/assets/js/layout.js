@@ -2,7 +2,7 @@
 
 export const WIDTH = 880;
 const TOP = 24;
-const HEIGHT_MIN = 430;
+const HEIGHT_MIN = 470;
 const NODE_HEIGHT = 32;
 const NODE_GAP = 5;
 const LINE_WIDTH_MIN = 2;
@@ -66,8 +66,9 @@ export function layOut(graph) {
   }
   const lines = [0, 1, 2].reduce((rest, index) => bundle(rest, index, height), all);
   const most = Math.max(1, ...lines.map((line) => line.bytes_24h));
+  // Not in proportion: a scanner sends ten thousand times as much as a monitor.
   for (const line of lines) {
-    line.width = Math.max(LINE_WIDTH_MIN, LINE_WIDTH_MAX * Math.sqrt(line.bytes_24h / most));
+    line.width = Math.max(LINE_WIDTH_MIN, LINE_WIDTH_MAX * (line.bytes_24h / most) ** 0.3);
   }
   for (const node of nodes) attachLines(node, lines);
   for (const line of lines) {

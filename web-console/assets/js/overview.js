@@ -29,8 +29,8 @@ const TOTALS = /** @type {const} */ ([
 /** With more areas than this, the drawing lacks some, and all are listed below it. */
 const DRAWN_AREAS_MAX = 12;
 
-/** With more rows than this, only those of the kinds below are explained. */
-const EXPLAINED_ROWS_MAX = 7;
+/** Beyond so many rows, only those of the kinds below are explained, so that they fit a screen. */
+const EXPLAINED_ROWS_MAX = 6;
 const ALWAYS_EXPLAINED = ["refused", "silent", "new"];
 
 /** @returns {Page<OverviewData>} */
@@ -104,9 +104,12 @@ function attention({ attention: items, status, totals: counts }) {
   // What is new comes directly after what is urgent; the rest can wait.
   const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
   const sorted = items.toSorted((a, b) => rank(a) - rank(b));
-  const isCrowded = items.reduce((sum, item) => sum + item.rows.length, 0) > EXPLAINED_ROWS_MAX;
+  const always = items.filter((item) => ALWAYS_EXPLAINED.includes(item.kind));
+  let explained = always.flatMap((item) => item.rows).length;
   const groups = sorted.map((item) => {
-    const isBrief = item.kind === "unnamed" || (isCrowded && !ALWAYS_EXPLAINED.includes(item.kind));
+    if (!always.includes(item)) explained += item.rows.length;
+    const fits = explained <= EXPLAINED_ROWS_MAX && item.kind !== "unnamed";
+    const isBrief = !always.includes(item) && !fits;
     return attentionGroup(item, isBrief, status.now_ms);
   });
   return card("Needs attention", "attention", groups);
@@ -176,6 +179,7 @@ function explanation(kind, row, nowMs) {
     case "new":
       return `First seen ${ago(row.first_seen_ms, nowMs)}, at ${row.gateway || row.seen_by}.`;
     case "silent":
+      if (row.diagnosis.cause !== "silent") return sentence(row.diagnosis.why);
       return `Sent regularly until ${ago(row.last_seen_ms, nowMs)}, and nothing since.`;
     case "unknown":
       return `Last seen ${ago(row.last_seen_ms, nowMs)}${row.talks_to && `; ${row.talks_to}`}.`;

@@ -95,7 +95,7 @@ pub(super) async fn table(
     // The last page, if rows have gone since.
     let offset = (selection.offset).min(rows.len().saturating_sub(1) / limit * limit);
     let shown = rows.iter().skip(offset).take(limit);
-    let shown = shown.map(|row| DiagnosedRow::of(&current.snapshot, row));
+    let shown = shown.map(|row| DiagnosedRow::of(&current.snapshot, &current.refusals, row));
     let table = Table {
         total: current.snapshot.rows.len(),
         matching: rows.len(),
@@ -215,7 +215,9 @@ impl History {
         let collector = collector.filter(|_| row.is_enrolled())?;
         let traffic = |daily, days: u64, step_ms: u64| {
             // What is older belongs to a former device with this id.
-            let since_ms = now_ms.saturating_sub(days * DAY_MS).max(row.history_start_ms);
+            let since_ms = now_ms
+                .saturating_sub(days * DAY_MS)
+                .max(row.history_start_ms);
             Box::pin(collector.get_traffic(v1::GetTrafficRequest {
                 device_id: row.id.clone(),
                 daily,

@@ -10,10 +10,11 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use collector_api::CollectorClient;
+use collector_api::{CollectorClient, event, v1};
 use common::error::Error;
 use common::reason::Reason;
-use inventory::{Declared, Observed, Snapshot};
+use inventory::limits::{COLLECTOR_STATUS_WAIT, DAY_MS};
+use inventory::{Declared, NO_COLLECTOR, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
 use sys::clock::{boottime, wall_ms};
@@ -23,7 +24,8 @@ use tokio::time::{sleep, timeout};
 use self::progress::Progress;
 use self::schedule::Schedule;
 use crate::limits::{
-    OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX, OBSERVED_PAUSE_MIN, UNUSED_AFTER,
+    OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX, OBSERVED_PAUSE_MIN, REFUSALS_MAX,
+    UNUSED_AFTER,
 };
 use crate::overview::Overview;
 
@@ -46,6 +48,8 @@ pub(crate) struct Cache {
 pub(crate) struct Current {
     pub(crate) declared: Arc<Declared>,
     pub(crate) observed: Arc<Observed>,
+    /// Those of the last day, for diagnoses.
+    pub(crate) refusals: Arc<[v1::Event]>,
     pub(crate) snapshot: Arc<Snapshot>,
     pub(crate) overview: Arc<Overview>,
     pub(crate) collector: Option<CollectorClient>,
@@ -150,7 +154,10 @@ impl Cache {
             if schedule::suggests_change(&before, &self.current.borrow().snapshot) {
                 self.invalidate();
             }
-            pause = boottime().saturating_sub(start) * OBSERVED_PAUSE_FACTOR;
+            pause = match self.current.borrow().collector_failure {
+                Some(_) => OBSERVED_PAUSE_MIN,
+                None => boottime().saturating_sub(start) * OBSERVED_PAUSE_FACTOR,
+            };
             pause = pause.clamp(OBSERVED_PAUSE_MIN, OBSERVED_PAUSE_MAX);
         }
     }
@@ -159,8 +166,21 @@ impl Cache {
         let Some(collector) = self.current.borrow().collector.clone() else {
             return;
         };
-        let observed = Box::pin(Observed::load(&collector)).await;
-        self.update(|it| it.set_observed(observed)).await;
+        let refusals = Box::pin(collector.list_events(v1::ListEventsRequest {
+            kinds: vec![event::REFUSED.to_owned()],
+            since_ms: wall_ms().saturating_sub(DAY_MS),
+            limit: REFUSALS_MAX,
+            ..v1::ListEventsRequest::default()
+        }));
+        let refusals = timeout(COLLECTOR_STATUS_WAIT, refusals);
+        let (observed, refusals) = tokio::join!(Box::pin(Observed::load(&collector)), refusals);
+        let change = |it: &mut Current| {
+            it.set_observed(observed);
+            if let Ok(Ok(list)) = refusals {
+                it.refusals = list.events.into();
+            }
+        };
+        self.update(change).await;
     }
 
     async fn until_used(&self) {
@@ -174,7 +194,7 @@ impl Cache {
         change(&mut next);
         let join = move || {
             next.snapshot = Arc::new(Snapshot::join(&next.declared, &next.observed));
-            next.overview = Arc::new(Overview::of(&next.snapshot));
+            next.overview = Arc::new(Overview::of(&next.snapshot, &next.refusals));
             next
         };
         if let Ok(next) = tokio::task::spawn_blocking(join).await {
@@ -199,7 +219,11 @@ impl Current {
         collector.filter(|_| self.collector_failure.is_none())
     }
 
-    fn set_declared(&mut self, client: &Client, declared: Declared) {
+    fn set_declared(&mut self, client: &Client, mut declared: Declared) {
+        if declared.collector.is_none() && !declared.notices.iter().any(|it| it == NO_COLLECTOR) {
+            // Its address could not be read this time.
+            declared.collector.clone_from(&self.declared.collector);
+        }
         if declared.collector != self.declared.collector {
             let endpoint = declared.collector.as_ref();
             let collector = endpoint.map(|it| inventory::collector_client(client, it));

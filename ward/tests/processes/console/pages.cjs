@@ -81,14 +81,16 @@ async function overviewShowsNewAndRefusedDevicesWithoutReload({ page, listeners 
   await checkAccessibility(page);
 }
 
-/** Waits until the page has loaded its data twice more. */
-async function twoPolls(page) {
-  await page.waitForResponse(/api\/device/);
-  await page.waitForResponse(/api\/device/);
+/** Makes the page load its data now, as it does every few seconds. */
+async function poll(page) {
+  const response = page.waitForResponse(/api\/device/);
+  await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+  await (await response).finished();
 }
 
 async function tableSearchesSortsAndExports({ page }) {
-  const ids = page.getByRole("rowheader");
+  // The address that ct-2 came from is listed too, as a host that is not enrolled.
+  const ids = page.getByRole("rowheader").filter({ hasNotText: "?" });
   const shows = (expected) =>
     waitFor(expected, async () => (await ids.allInnerTexts()).join(" ") === expected);
   await page.getByRole("link", { name: "Devices", exact: true }).click();
@@ -108,7 +110,7 @@ async function tableSearchesSortsAndExports({ page }) {
   await page.getByRole("button", { name: "Columns" }).press("/");
   await page.keyboard.type("mind");
   await shows("mon-1");
-  await page.waitForResponse(/api\/devices/);
+  await poll(page);
   await page.keyboard.type("ray");
   assert.equal(await page.getByRole("searchbox").inputValue(), "mindray");
 
@@ -126,14 +128,14 @@ async function tableSearchesSortsAndExports({ page }) {
 
 async function editByKeyboardSurvivesLiveUpdates({ page }) {
   await page.getByRole("link", { name: "mon-1" }).focus();
-  await page.waitForResponse(/api\/devices/);
+  await poll(page);
   await page.keyboard.press("Enter");
   await page.getByRole("cell", { name: "00A037009B077696" }).waitFor();
   await page.getByRole("img", { name: /^Last year/ }).waitFor();
   await checkAccessibility(page);
   await page.getByRole("button", { name: "Edit" }).press("Enter");
   await page.getByLabel("Clinical contact").pressSequentially("=ICU desk, ");
-  await page.waitForResponse(/api\/device\?/);
+  await poll(page);
   await page.keyboard.type("4711\n");
   await page.getByRole("cell", { name: "=ICU desk, 4711" }).waitFor();
 
@@ -186,7 +188,8 @@ async function pollsAreNotAudited({ page }) {
   const count = async () => (await auditRecords()).filter((it) => /Device/.test(it.action)).length;
   await waitFor("polls without an audit record", async () => {
     const before = await count();
-    await twoPolls(page);
+    await poll(page);
+    await page.waitForResponse(/api\/device/);
     return before > 0 && (await count()) === before;
   });
 }
