@@ -196,7 +196,7 @@ function table(parameters, { rows, total, status }) {
       const content = cell(row, status.now_ms);
       const title = typeof content === "string" && content.length > 20 && content;
       const isId = name === "id";
-      return h(isId ? "th" : "td", { class: name, scope: isId && "row", title }, content);
+      return h(isId ? "th" : "td", { scope: isId && "row", title }, content);
     });
     const why = reason(row);
     const note = h("td", { class: "why", colspan: Math.max(1, columns.length - 1) }, why);

@@ -21,18 +21,15 @@ export function drawGraph(graph) {
   if (graph.nodes.length === 0) return [h("p", { class: "empty" }, "Nothing is connected yet.")];
   const { nodes, buses, lines, unbundled, height } = layOut(graph);
   const titles = COLUMNS.map(({ x, title }) => svg("text", { class: "column", x, y: 12 }, title));
-  // Drawn over the gateways, so that it is not taken for a line to or from one.
-  const isBypass = (/** @type {Line} */ line) => line.security === "unprotected";
   const drawing = svg(
     "svg",
     { class: "drawing", viewBox: `-1 0 ${WIDTH + 2} ${height}`, role: "group" },
     svg("title", {}, "Devices, gateways and servers. The table below has the same connections."),
     svg("defs", {}, hatching()),
     titles,
-    svg("g", {}, lines.filter((line) => !isBypass(line)).map(drawLine)),
+    svg("g", {}, lines.map(drawLine)),
     buses.map(({ x, y, width, height }) => svg("rect", { class: "bus", x, y, width, height })),
     svg("g", {}, nodes.map(drawNode)),
-    svg("g", {}, lines.filter(isBypass).map(drawLine)),
   );
   const rows = unbundled.map((it) => [
     nameOf(it.a),
@@ -126,6 +123,7 @@ function keyOf(node) {
 function nameOf({ kind, name, members }) {
   if (name === null)
     return `${number(members)} other ${kind === "area" ? "locations" : `${kind}s`}`;
+  if (kind === "no_tunnel") return "No tunnel";
   if (kind === "bus") return "several";
   if (kind === "unknown") return "Not enrolled";
   if (kind === "bypassing") return "Enrolled, but past Ward";
@@ -149,6 +147,7 @@ function urlOf({ kind, name }) {
   if (kind === "area") return devicesUrl({ area: name });
   if (kind === "service") return devicesUrl({ peer: name });
   if (kind === "unknown") return devicesUrl({ state: "unknown" });
+  if (kind === "no_tunnel") return devicesUrl({ protection: "plaintext" });
   if (kind === "bypassing") return devicesUrl({ protection: "past_ward" });
   return devicesUrl(kind === "outside" ? { sort: "protection" } : { gateway: name });
 }

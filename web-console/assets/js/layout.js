@@ -9,7 +9,7 @@ const LINE_WIDTH_MIN = 2;
 const LINE_WIDTH_MAX = 20;
 
 /** More lines than this between two columns meet at a bus, if they would cross. */
-const CROSSING_LINES_MAX = 26;
+const CROSSING_LINES_MAX = 18;
 const BUS_WIDTH = 6;
 
 export const COLUMNS = [
@@ -26,6 +26,7 @@ const COLUMN_OF = {
   bypassing: 0,
   edge: 1,
   core: 2,
+  no_tunnel: 2,
   service: 3,
   outside: 3,
   bus: -1,
@@ -89,8 +90,7 @@ export function layOut(graph) {
  */
 function bundle(lines, index, height) {
   const mesh = lines.filter(
-    ({ a, b, security }) =>
-      COLUMN_OF[a.kind] === index && COLUMN_OF[b.kind] === index + 1 && security !== "unprotected",
+    ({ a, b }) => COLUMN_OF[a.kind] === index && COLUMN_OF[b.kind] === index + 1,
   );
   const distinct = (/** @type {(line: Line) => unknown} */ key) => new Set(mesh.map(key)).size;
   const ends = distinct((line) => line.from) + distinct((line) => line.to);
@@ -130,6 +130,7 @@ function spread(nodes, height, lines, isOuter) {
   const sorted = nodes.toSorted(
     (a, b) =>
       Number(a.name === null) - Number(b.name === null) ||
+      Number(a.kind === "no_tunnel") - Number(b.kind === "no_tunnel") ||
       Number(a.counts.devices === 0) - Number(b.counts.devices === 0) ||
       neighbour(a) - neighbour(b) ||
       label(a).localeCompare(label(b), "en", { numeric: true }),

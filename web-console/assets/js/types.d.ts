@@ -144,6 +144,7 @@ interface GraphNode {
     | "bypassing"
     | "edge"
     | "core"
+    | "no_tunnel"
     | "service"
     | "outside"
     | "bus";

@@ -28,6 +28,8 @@ enum Kind {
     Bypassing,
     Edge,
     Core,
+    /// In place of a core, for traffic that goes past the tunnel.
+    NoTunnel,
     Service,
     /// All that is reached past Ward.
     Outside,
@@ -241,7 +243,9 @@ fn peer_hops<'a>(source: Key<'a>, peer: &'a Peer) -> Vec<Hop<'a>> {
     let service = (Kind::Service, &*peer.name);
     let first = hop(source, edge, last(&it.device_tls));
     if peer.protection == Protection::Plaintext {
-        return vec![first, hop(edge, service, Security::Unprotected)];
+        let middle = (Kind::NoTunnel, "");
+        let plain = |from, to| hop(from, to, Security::Unprotected);
+        return vec![first, plain(edge, middle), plain(middle, service)];
     }
     let tunnel = hop(edge, core, Security::Encrypted);
     vec![first, tunnel, hop(core, service, last(&it.server_tls))]

@@ -48,7 +48,7 @@ async function takeScreenshots({ page, running }) {
   fs.mkdirSync(folder, { recursive: true });
   await take("overview", "#/", ".attention");
   await take("devices", "#/devices", ".results tbody");
-  const link = page.locator(".results .id").first();
+  const link = page.locator(".results a").first();
   await take("device", await link.getAttribute("href"), ".comparison table");
 }
 
