@@ -72,6 +72,13 @@ bench-gateway rounds="3":
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }}
 
+# What reporting to a collector costs a gateway pair: CPU and latency with it and without, as ratios.
+bench-reporting rounds="15" seconds="2":
+    # Apart: together the tool would have the points at which tests end it.
+    cargo build --release -p cluster-tests --bins
+    cargo build --release -p ward
+    target/release/bench_gateway --reporting --rounds {{ rounds }} --seconds {{ seconds }}
+
 # Three KMS nodes beside a bare gRPC echo over mutual TLS and three nodes of etcd (Debian's
 # etcd-server; left out by name where it is not installed): rates, latencies, CPU, ratios.
 bench-kms *args:
@@ -88,7 +95,8 @@ alias show := scenario
 
 # A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
 # tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover,
-# routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start.
+# routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
+# fingerprints, collector-outage.
 scenario name *args:
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins

@@ -28,6 +28,8 @@ pub struct Plan {
     pub reverse_routes: Vec<String>,
     /// Whether objects are archived.
     pub archive: bool,
+    /// Whether a collector runs, and the gateways report to it.
+    pub collector: bool,
     /// The log filter, as `WARD_LOG`; the default where there is none.
     pub log: Option<String>,
     /// The longest time for a start.
@@ -44,6 +46,7 @@ impl Plan {
             routes: Vec::new(),
             reverse_routes: Vec::new(),
             archive: true,
+            collector: true,
             log: None,
             start_timeout: wait::DEADLINE,
         }
@@ -109,6 +112,9 @@ impl Plan {
         command.arg("up").arg("--data-dir").arg(&self.dir);
         command.args(["--nodes", &self.nodes.to_string()]);
         command.args(["--archive", if self.archive { "on" } else { "off" }]);
+        if !self.collector {
+            command.args(["--collector", "off"]);
+        }
         command.arg("--ready-file").arg(&ready);
         for route in &self.routes {
             command.args(["--route", route]);

@@ -19,7 +19,7 @@ use cluster_tests::bench::gateway::clients::{Dicom, Hl7};
 use cluster_tests::bench::gateway::counts::{self, Counts};
 use cluster_tests::bench::gateway::peers::{Pair, Peer};
 use cluster_tests::bench::gateway::table::{self, Figures};
-use cluster_tests::bench::gateway::{handshake, load};
+use cluster_tests::bench::gateway::{handshake, load, reporting};
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::peers::hl7::AckServer;
 use cluster_tests::peers::sink;
@@ -41,6 +41,9 @@ struct Args {
     /// the first round only.
     #[arg(long, default_value_t = 5_000)]
     storm: usize,
+    /// Compare Ward with and without reports to a collector instead.
+    #[arg(long, conflicts_with = "peers")]
+    reporting: bool,
 }
 
 /// What all pairs lead to.
@@ -74,6 +77,10 @@ fn main() -> io::Result<()> {
         .enable_all()
         .build()?;
     let home = tempfile::tempdir()?;
+    if args.reporting {
+        println!("{}", reporting::run(&runtime, &args.common, home.path())?);
+        return Ok(());
+    }
     let upstreams = Upstreams::start(&runtime, home.path())?;
     let chosen = if args.peers.is_empty() {
         Peer::ALL.to_vec()

@@ -12,6 +12,20 @@ pub fn cpu_time(pids: &[Pid]) -> Duration {
         .sum()
 }
 
+/// The CPU time of each thread that the processes have now, with its name. Exact, where
+/// [`cpu_time`] counts in ticks.
+pub fn thread_times(pids: &[Pid]) -> Vec<(String, Duration)> {
+    let threads = pids
+        .iter()
+        .flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
+    let time = |thread: fs::DirEntry| {
+        let read = |name| fs::read_to_string(thread.path().join(name)).ok();
+        let ns = read("schedstat")?.split(' ').next()?.parse().ok()?;
+        Some((read("comm")?.trim().to_owned(), Duration::from_nanos(ns)))
+    };
+    threads.flatten().flatten().filter_map(time).collect()
+}
+
 /// Proportional set size of the processes together, in bytes.
 pub fn memory_bytes(pids: &[Pid]) -> u64 {
     pids.iter()

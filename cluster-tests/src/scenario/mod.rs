@@ -19,6 +19,7 @@ pub mod kills;
 pub mod mqtt;
 pub mod operator_week;
 pub mod recovery;
+pub mod reporting;
 pub mod routes;
 pub mod tls;
 pub mod unaccounted;

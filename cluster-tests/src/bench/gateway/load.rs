@@ -9,7 +9,7 @@ use hdrhistogram::Histogram;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 
-use crate::peers::hl7::{Hl7Client, message};
+use crate::peers::hl7::{END, Hl7Client, message};
 use crate::process::wait;
 use crate::site::source_address;
 
@@ -216,7 +216,11 @@ async fn connect_from(address: SocketAddr, from: Ipv4Addr) -> io::Result<TcpStre
 }
 
 async fn exchange(stream: &mut TcpStream) -> io::Result<()> {
+    // An HL7 message, so that routes of that protocol have a header to read.
+    const HEADER: &[u8] = b"\x0bMSH|^~\\&|MON|ICU|EHR|HOSP|20261124120000||ORU^R01|1|P|2.5\rOBX|";
     let mut message = [0x5a; MESSAGE_BYTES];
+    message[..HEADER.len()].copy_from_slice(HEADER);
+    message[MESSAGE_BYTES - END.len()..].copy_from_slice(&END);
     stream.write_all(&message).await?;
     stream.read_exact(&mut message).await?;
     Ok(())

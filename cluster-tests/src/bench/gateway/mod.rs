@@ -6,4 +6,5 @@ pub mod counts;
 pub mod handshake;
 pub mod load;
 pub mod peers;
+pub mod reporting;
 pub mod table;

@@ -7,6 +7,7 @@ mod cluster;
 mod contain;
 mod fail_modes;
 mod recovery;
+mod reporting;
 mod routes;
 mod stack;
 
@@ -174,6 +175,8 @@ enum Scenario {
     Routes(routes::Routes),
     #[command(flatten)]
     Recovery(recovery::Recovery),
+    #[command(flatten)]
+    Reporting(reporting::Reporting),
 }
 
 fn main() {
@@ -239,6 +242,7 @@ fn main() {
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
+        Scenario::Reporting(scenario) => reporting::run(&ward, dir.path(), scenario),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }
 }

@@ -1,0 +1,164 @@
+//! Replays the connections of packet captures through a gateway pair, each as a device of its own,
+//! and compares each fact that the collector then has with tshark's field.
+
+use std::collections::BTreeSet;
+use std::io::{Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
+use std::time::Duration;
+
+use collector_api::fact;
+
+use super::observed::Observed;
+use super::tshark::{self, Connection};
+use crate::peers::recorder::Transcript;
+use crate::process::{files, wait};
+use crate::stack::Plan;
+
+/// What it needs.
+pub const TOOLS: &str = "tshark (install tshark)";
+
+/// One connection of a capture. Facts are `NAME=VALUE`, `server NAME=VALUE` and `kind=KIND`.
+#[derive(Debug)]
+pub struct Compared {
+    /// The capture's file name, and tshark's number of the connection.
+    pub name: String,
+    /// What tshark has found.
+    pub expected: BTreeSet<String>,
+    /// What the collector has.
+    pub reported: BTreeSet<String>,
+}
+
+/// Runs it with the `.pcap` and `.pcapng` files in a folder; `None` when tshark is missing.
+///
+/// # Panics
+/// When a connection does not pass.
+pub fn run(ward: &Path, dir: &Path, captures: &Path) -> Option<Vec<Compared>> {
+    tshark::is_installed().then_some(())?;
+    let mut files = files::below(captures);
+    files.retain(|file| {
+        file.extension()
+            .is_some_and(|it| it == "pcap" || it == "pcapng")
+    });
+    files.sort();
+    let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
+    plan.archive = false;
+    let mut devices = Vec::new();
+    for file in &files {
+        for (number, connection) in tshark::connections(file) {
+            let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+            let upstream = server.local_addr().expect("it is bound");
+            let device = format!("device-{}", devices.len());
+            let route = plan.route(&device, connection.protocol, upstream);
+            let name = format!("{} #{number}", file.file_name()?.display());
+            devices.push((device, name, connection, (route, server)));
+        }
+    }
+    let stack = plan.start();
+    let observed = Observed::of(&stack);
+    observed.reporter("edge");
+    for (_, _, connection, (route, server)) in &devices {
+        replay(connection, *route, server);
+    }
+    let compare = |(device, name, connection, _): (String, _, Connection, _)| {
+        let expected = connection.facts;
+        let is_complete = || {
+            reported(&observed, &device)
+                .is_superset(&expected)
+                .then_some(())
+        };
+        wait::within(REPORT_TIMEOUT, is_complete);
+        let reported = reported(&observed, &device);
+        Compared {
+            name,
+            expected,
+            reported,
+        }
+    };
+    Some(devices.into_iter().map(compare).collect())
+}
+
+/// A capture of connections to these server ports, each with its client's bytes first.
+pub fn capture_of(connections: &[(u16, Transcript)]) -> Vec<u8> {
+    /// Version 2.4; packets of at most 65 535 bytes that begin with their IP header.
+    const HEADER: [u32; 6] = [0xa1b2_c3d4, 0x0004_0002, 0, 0, 65_535, 101];
+    let mut file = HEADER.map(u32::to_le_bytes).concat();
+    for (client_port, (server_port, transcript)) in (40_000_u16..).zip(connections) {
+        let ends = [([10, 0, 0, 1], client_port), ([10, 0, 0, 2], *server_port)];
+        for (side, bytes) in [&transcript.from_client, &transcript.from_server]
+            .iter()
+            .enumerate()
+        {
+            let [(from, from_port), (to, to_port)] = [ends[side], ends[1 - side]];
+            let length = u16::try_from(40 + bytes.len()).expect("it fits into a packet");
+            let acknowledged = 1 + side * transcript.from_client.len();
+            let ip = [
+                &[0x45, 0][..],
+                &length.to_be_bytes(),
+                &[0, 0, 0, 0, 64, 6, 0, 0],
+                &from,
+                &to,
+            ];
+            let ports = [from_port, to_port].map(u16::to_be_bytes).concat();
+            let numbers = [1, acknowledged as u32].map(u32::to_be_bytes).concat();
+            file.extend(
+                [0, 0, length.into(), length.into()]
+                    .map(u32::to_le_bytes)
+                    .concat(),
+            );
+            file.extend(
+                [
+                    &ip.concat(),
+                    &ports,
+                    &numbers,
+                    &[0x50, 0x18, 255, 255, 0, 0, 0, 0][..],
+                    bytes,
+                ]
+                .concat(),
+            );
+        }
+    }
+    file
+}
+
+fn replay(connection: &Connection, route: SocketAddr, server: &TcpListener) {
+    let device = TcpStream::connect(route).expect("the edge listens");
+    server.set_nonblocking(true).expect("a listener");
+    let (server, _) = wait::until("the server is connected to", || server.accept().ok());
+    for (is_client, payload) in &connection.payloads {
+        let (mut from, mut to) = if *is_client {
+            (&device, &server)
+        } else {
+            (&server, &device)
+        };
+        from.write_all(payload).expect("the flow is open");
+        to.set_read_timeout(Some(wait::DEADLINE))
+            .expect("a connection");
+        to.read_exact(&mut vec![0; payload.len()])
+            .expect("the payload arrives");
+    }
+}
+
+fn reported(observed: &Observed, device: &str) -> BTreeSet<String> {
+    let mut facts = observed.facts(device);
+    // That of the replay, not of the capture.
+    facts.remove(&format!("{}=127.0.0.1", fact::ADDRESS));
+    for conversation in observed
+        .device(device)
+        .device
+        .unwrap_or_default()
+        .conversations
+    {
+        facts.extend(
+            conversation
+                .message_kinds
+                .iter()
+                .map(|it| format!("kind={it}")),
+        );
+        let of_server = conversation.server_facts.iter();
+        facts.extend(of_server.map(|it| format!("server {}={}", it.name, it.value)));
+    }
+    facts
+}
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
