@@ -8,6 +8,7 @@ mod contain;
 mod fail_modes;
 mod hospital;
 mod recovery;
+mod reporting;
 mod routes;
 mod stack;
 
@@ -177,6 +178,8 @@ enum Scenario {
     Routes(routes::Routes),
     #[command(flatten)]
     Recovery(recovery::Recovery),
+    #[command(flatten)]
+    Reporting(reporting::Reporting),
 }
 
 fn main() {
@@ -243,6 +246,7 @@ fn main() {
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
+        Scenario::Reporting(scenario) => reporting::run(&ward, dir.path(), scenario),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),
     }
 }
