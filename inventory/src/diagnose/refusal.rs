@@ -64,7 +64,9 @@ pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Optio
             let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
             let is_its =
                 |mac: &&str| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac);
-            Some((macs.iter().any(is_its), event, refused, route))
+            let are_known = !refused.source_mac.is_empty() && macs != [""; 2];
+            let is_its = macs.iter().any(is_its);
+            (is_its || !are_known).then_some((is_its, event, refused, route))
         });
     let candidates = candidates.filter(|(is_its, _, refused, _)| {
         refused.reason == refusal::SOURCE_NOT_PERMITTED && (*is_its || !is_active || last_ms == 0)
