@@ -110,9 +110,10 @@ impl Console {
     /// Serves until it is dropped, or until the identity may no longer be used; returns why.
     pub async fn serve(&self) -> Error {
         let state = &self.state;
+        let serving = server::serve(state, &self.listener, self.tls.as_ref());
         tokio::select! {
             error = Box::pin(state.privileges.until_refused()) => error,
-            never = Box::pin(server::serve(state, &self.listener, self.tls.as_ref())) => match never {},
+            never = Box::pin(serving) => match never {},
             never = Box::pin(state.cache.refresh_loop()) => match never {},
             never = Box::pin(state.client.renewal_loop()) => match never {},
         }
