@@ -127,7 +127,7 @@ async function request(url, headers, body) {
 /** Runs the steps in order with a browser, then ends all that was started. */
 async function run(...steps) {
   const executablePath = execFileSync("sh", ["-c", "command -v chromium"]).toString().trim();
-  const browser = await chromium.launch({ executablePath, args: ["--disable-lcd-text"] });
+  const browser = await chromium.launch({ executablePath });
   const shared = { browser };
   let step;
   try {
