@@ -10,6 +10,7 @@ mod classes;
 mod cluster;
 mod collector;
 mod confirm;
+mod console;
 mod crypto;
 mod devices;
 mod discovery;
@@ -68,6 +69,7 @@ pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, S
 use self::backups::BackupVerb;
 use self::classes::ClassVerb;
 use self::collector::CollectorVerb;
+use self::console::ConsoleArguments;
 use self::discovery::DiscoveryVerb;
 use self::endpoints::EndpointsVerb;
 use self::help::{examples, hints};
@@ -154,6 +156,8 @@ pub(crate) enum Verb {
     /// List, diagnose, import, update, retire and contain devices.
     #[command(subcommand)]
     Device(DeviceVerb),
+    /// See every device in a browser: what it is, whom it talks to, what needs attention.
+    Console(Box<ConsoleArguments>),
     /// Name a kind of device once: all devices with its fingerprint get the name.
     #[command(subcommand)]
     Class(ClassVerb),
@@ -255,6 +259,7 @@ impl Cli {
             | Verb::Identity(_)
             | Verb::Service(_)
             | Verb::Route(_)
+            | Verb::Console(_)
             | Verb::Class(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
@@ -337,6 +342,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
+        Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),

@@ -18,6 +18,7 @@ mod backup;
 mod builds;
 mod clocks;
 mod collector;
+mod console;
 mod contain;
 mod crypt;
 #[cfg(feature = "demo")]
