@@ -107,6 +107,12 @@ pub(super) const REPORT_ACTIVITY_MAX: usize = 20_000;
 /// The longest time between two reports, also to a collector that does not answer.
 pub(super) const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The pause after the first report that fails; it doubles up to [`REPORT_INTERVAL`].
+pub(super) const REPORT_RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Reports fail for so long before that is logged: a collector may start after its gateways.
+pub(super) const REPORT_WARNING_DELAY: Duration = Duration::from_secs(15);
+
 /// How long a gateway that stops waits for its last events to be written.
 pub(super) const STOP_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -5,7 +5,10 @@ use std::time::Instant;
 use collector_api::{CollectorClient, v1};
 use tokio::time::{sleep, timeout};
 
-use super::limits::{REPORT_ACTIVITY_MAX, REPORT_INTERVAL, STOP_SEND_TIMEOUT};
+use super::limits::{
+    REPORT_ACTIVITY_MAX, REPORT_INTERVAL, REPORT_RETRY_INTERVAL, REPORT_WARNING_DELAY,
+    STOP_SEND_TIMEOUT,
+};
 use super::observation::ConversationKey;
 use super::shared::Shared;
 
@@ -22,21 +25,38 @@ pub(super) async fn run(shared: &Shared, client: &CollectorClient) {
 }
 
 async fn send_loop(shared: &Shared, client: &CollectorClient) {
+    let (mut answered_at, mut has_warned) = (sys::clock::monotonic(), false);
+    let mut retry_interval = REPORT_RETRY_INTERVAL;
     loop {
         let is_last = shared.closed.is_cancelled();
         let sent = send(shared, client).await;
         shared.state.set_outcome(sent.clone().err());
-        let pause = async {
-            match sent {
-                Ok(0) => drop(timeout(REPORT_INTERVAL, shared.appended.notified()).await),
-                Ok(_) => {}
-                Err(_) => sleep(REPORT_INTERVAL).await,
-            }
-        };
         if is_last && !matches!(sent, Ok(1..)) {
             return;
         }
-        shared.closed.run_until_cancelled(pause).await;
+        match sent {
+            Ok(backlog) => {
+                (answered_at, retry_interval) = (sys::clock::monotonic(), REPORT_RETRY_INTERVAL);
+                if std::mem::take(&mut has_warned) {
+                    tracing::info!("events are reported again");
+                }
+                if backlog == 0 {
+                    let appended = timeout(REPORT_INTERVAL, shared.appended.notified());
+                    shared.closed.run_until_cancelled(appended).await;
+                }
+            }
+            Err(error) => {
+                if !has_warned && answered_at.elapsed() >= REPORT_WARNING_DELAY {
+                    has_warned = true;
+                    tracing::warn!("events are not reported, and wait: {error}");
+                }
+                shared
+                    .closed
+                    .run_until_cancelled(sleep(retry_interval))
+                    .await;
+                retry_interval = (2 * retry_interval).min(REPORT_INTERVAL);
+            }
+        }
     }
 }
 
@@ -72,6 +92,7 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
         activity: active.iter().map(activity).collect(),
         ..Default::default()
     };
+    let is_empty = request.records.is_empty();
     if let Err(error) = report(request).await {
         shared.spool().release_adopted();
         let mut newer = shared.active();
@@ -81,7 +102,8 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
         return Err(error);
     }
     shared.spool().acknowledge(outgoing);
-    Ok(backlog)
+    // A report without records is followed by a pause, whatever waits to be written.
+    Ok(if is_empty { 0 } else { backlog })
 }
 
 fn activity((conversation, at): &(ConversationKey, Instant)) -> v1::Activity {

@@ -55,16 +55,11 @@ impl ReportingState {
         self.lock().0.error.is_some()
     }
 
-    /// A report was answered, or has failed. Each change is logged.
+    /// A report was answered, or has failed.
     pub(super) fn set_outcome(&self, error: Option<String>) {
         let outcome = if error.is_some() { "failed" } else { "stored" };
         counter!("ward_reports_total", "outcome" => outcome).increment(1);
         let mut state = self.lock();
-        match (&state.0.error, &error) {
-            (None, Some(error)) => tracing::warn!("events are not reported, and wait: {error}"),
-            (Some(_), None) => tracing::info!("events are reported again"),
-            (None, None) | (Some(_), Some(_)) => {}
-        }
         if error.is_none() {
             state.1 = Some(sys::clock::monotonic());
             let now_s = sys::clock::wall_ms() as f64 / 1_000.0;

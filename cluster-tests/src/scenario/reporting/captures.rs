@@ -78,47 +78,49 @@ pub fn run(ward: &Path, dir: &Path, captures: &Path) -> Option<Vec<Compared>> {
     Some(devices.into_iter().map(compare).collect())
 }
 
-/// A capture of connections to these server ports, each with its client's bytes first.
+/// A capture of connections to these server ports.
 pub fn capture_of(connections: &[(u16, Transcript)]) -> Vec<u8> {
     /// Version 2.4; packets of at most 65 535 bytes that begin with their IP header.
     const HEADER: [u32; 6] = [0xa1b2_c3d4, 0x0004_0002, 0, 0, 65_535, 101];
     let mut file = HEADER.map(u32::to_le_bytes).concat();
     for (client_port, (server_port, transcript)) in (40_000_u16..).zip(connections) {
         let ends = [([10, 0, 0, 1], client_port), ([10, 0, 0, 2], *server_port)];
-        for (side, bytes) in [&transcript.from_client, &transcript.from_server]
-            .iter()
-            .enumerate()
-        {
+        let [client, server] =
+            [&transcript.from_client, &transcript.from_server].map(|it| split(it));
+        let mut next = [1_u32; 2];
+        for (side, bytes) in [(0, client.0), (1, server.0), (0, client.1), (1, server.1)] {
             let [(from, from_port), (to, to_port)] = [ends[side], ends[1 - side]];
             let length = u16::try_from(40 + bytes.len()).expect("it fits into a packet");
-            let acknowledged = 1 + side * transcript.from_client.len();
-            let ip = [
-                &[0x45, 0][..],
-                &length.to_be_bytes(),
-                &[0, 0, 0, 0, 64, 6, 0, 0],
-                &from,
-                &to,
-            ];
-            let ports = [from_port, to_port].map(u16::to_be_bytes).concat();
-            let numbers = [1, acknowledged as u32].map(u32::to_be_bytes).concat();
             file.extend(
                 [0, 0, length.into(), length.into()]
                     .map(u32::to_le_bytes)
                     .concat(),
             );
             file.extend(
-                [
-                    &ip.concat(),
-                    &ports,
-                    &numbers,
-                    &[0x50, 0x18, 255, 255, 0, 0, 0, 0][..],
-                    bytes,
-                ]
-                .concat(),
+                [0x4500, length, 0, 0, 0x4006, 0]
+                    .map(u16::to_be_bytes)
+                    .concat(),
             );
+            file.extend([from, to].concat());
+            file.extend([from_port, to_port].map(u16::to_be_bytes).concat());
+            file.extend(
+                [next[side], next[1 - side], 0x5018_ffff, 0]
+                    .map(u32::to_be_bytes)
+                    .concat(),
+            );
+            file.extend(bytes);
+            next[side] += bytes.len() as u32;
         }
     }
     file
+}
+
+/// Behind a DICOM association, if they begin with one: tshark reads messages only after both.
+fn split(bytes: &[u8]) -> (&[u8], &[u8]) {
+    match bytes.first_chunk::<6>() {
+        Some([1 | 2, 0, length @ ..]) => bytes.split_at(6 + u32::from_be_bytes(*length) as usize),
+        Some(_) | None => (bytes, &[]),
+    }
 }
 
 fn replay(connection: &Connection, route: SocketAddr, server: &TcpListener) {

@@ -48,7 +48,6 @@ pub fn run(ward: &Path, dir: &Path, days: usize) -> Report {
     let stack = plan.start();
     let observed = Observed::of(&stack);
     observed.reporter("edge");
-    count_each_second(&stack);
     let mut device = Device {
         stack: &stack,
         route,
@@ -116,6 +115,7 @@ impl Device<'_> {
                 (status(self.stack, gateway)?["state"] == "ready").then_some(())
             });
         }
+        count_each_second(self.stack);
         let message = format!("\x0bMSH|^~\\&|{application}||||||ORU^R01|1|P|2.5\r\x1c\r");
         let answer = hl7::exchange(self.route, message.as_bytes()).expect("an answer");
         let more = [1, message.len() as u64, answer.len() as u64];
@@ -136,6 +136,7 @@ fn status(stack: &Stack, gateway: &str) -> Option<serde_json::Value> {
     serde_json::from_slice(&stack.ward(&arguments).stdout).ok()
 }
 
+/// `ward up` writes the settings again at each start of the edge.
 fn count_each_second(stack: &Stack) {
     let path = stack.dir().join("edge/gateway.toml");
     let text = fs::read_to_string(&path).expect("the edge's settings");
