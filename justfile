@@ -72,7 +72,7 @@ bench-gateway rounds="3":
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }}
 
-# What reporting to a collector costs a gateway pair: CPU and latency with it and without, as ratios.
+# What reporting to a collector costs a gateway pair: CPU and latency with it and without.
 bench-reporting rounds="15" seconds="2":
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins

@@ -3,11 +3,11 @@
 
 mod bounds;
 mod cluster;
-mod collector;
 mod cores;
 mod listen;
 pub(crate) mod merge;
 mod replay;
+mod reports;
 mod reverse;
 mod routes;
 mod saved_routes;
@@ -25,7 +25,6 @@ use std::time::Duration;
 use archive::writer;
 pub use bounds::{Bounds, OwnAddress};
 pub use cluster::ClusterSettings;
-pub use collector::CollectorSettings;
 use common::address::HostPort;
 use common::identity::IdentityDir;
 use common::ids::{DeviceId, GatewayId, ServiceName};
@@ -37,6 +36,7 @@ pub use load::{ConfigErrors, LoadedConfig};
 pub use merge::{Entries, RouteEntry};
 use protocols::protocol::Protocol;
 use protocols::rules::Rules;
+pub use reports::CollectorSettings;
 pub use saved_routes::SavedRoutes;
 pub use tls::{ServerTls, TlsProfile, TrustAnchor};
 

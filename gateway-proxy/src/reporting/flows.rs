@@ -140,8 +140,8 @@ impl Flows {
         }
     }
 
-    /// Adds what the flows have carried since `last_sweep` to their conversations and, at an edge, to `active`,
-    /// and forgets those that have ended.
+    /// Adds what the flows have carried since `last_sweep` to their conversations and, at an edge,
+    /// to `active`. Forgets those that have ended.
     pub(super) fn sweep(
         &mut self,
         last_sweep: Instant,

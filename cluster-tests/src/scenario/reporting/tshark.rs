@@ -115,13 +115,10 @@ fn facts(fields: &[Field<'_>], is_client: bool) -> Vec<String> {
         if field.name == "hl7.segment" {
             segment = field.label.split(' ').next().unwrap_or_default();
         }
-        // Only a label names the command of a DICOM message.
-        let requests = field
-            .label
-            .split([' ', ','])
-            .filter_map(|it| it.strip_suffix("-RQ"));
-        let commands = requests.filter(|it| it.starts_with("C-") || it.starts_with("N-"));
-        found.extend(commands.map(|command| ("kind", command.to_owned())));
+        // The elements of a DICOM command have no names.
+        let command = field.show.split_once(" Command Field ");
+        let request = command.and_then(|(_, name)| name.trim().strip_suffix("-RQ"));
+        found.extend(request.map(|request| ("kind", request.to_owned())));
         // tshark counts a segment's name as its first field.
         let number = field
             .label
