@@ -102,9 +102,12 @@ pub fn run(ward: &Path, dir: &Path) -> Option<Report> {
     send_dicom(dir, &python, route);
     send_others(dir, &python, route);
     let observed = Observed::of(&stack);
-    let fingerprints = DEVICES.map(|(device, _, _, kind)| {
+    let fingerprints = DEVICES.map(|(device, protocol, _, kind)| {
         let found = wait::until(device, || {
-            let found = observed.device(device).device?;
+            // A conversation can be reported before the first bytes of its flow.
+            let is_nameless = matches!(protocol, "mqtt" | "http");
+            let found = observed.device(device).device;
+            let found = found.filter(|it| is_nameless || !it.fingerprint.is_empty())?;
             let kinds = &found.conversations.first()?.message_kinds;
             kind.is_none_or(|kind| kinds.iter().any(|it| it == kind))
                 .then_some(found)
