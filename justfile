@@ -72,6 +72,12 @@ bench-gateway rounds="3":
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }}
 
+# Screenshots of the console with a generated hospital, and the times of its table and search.
+screenshots devices="1000":
+    cargo build --release -p cluster-tests --bins
+    cargo build --release -p ward
+    web-console/screenshots {{ devices }}
+
 # What reporting to a collector costs a gateway pair: CPU and latency with it and without.
 bench-reporting rounds="15" seconds="2":
     # Apart: together the tool would have the points at which tests end it.
@@ -96,7 +102,7 @@ alias show := scenario
 # A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
 # tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover,
 # routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
-# fingerprints, collector-outage.
+# fingerprints, collector-outage, hospital.
 scenario name *args:
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins

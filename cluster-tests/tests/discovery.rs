@@ -96,9 +96,9 @@ fn a_stranger_at_a_route_is_listed_and_traffic_through_ward_is_not() {
     let _device = connect_from("127.7.0.1", listen);
     let _flow = server.accept().unwrap();
     drop(connect_from("127.7.0.9", listen).read(&mut [0]));
-    let stranger = wait::until("the stranger is listed", || host(&stack, "127.7.0.9"));
-    assert_eq!(stranger["sources"], json!(["route"]));
-    assert_eq!(stranger["peers"][0]["refused"], true);
+    let refused = wait::until("the stranger is listed", || host(&stack, "127.7.0.9"));
+    assert_eq!(refused["sources"], json!(["route"]));
+    assert_eq!(refused["peers"][0]["refused"], true);
 
     let line = |to: SocketAddr| {
         let seconds = sys::clock::wall_ms() / 1000;
@@ -163,7 +163,7 @@ fn strangers_behind_a_router() -> Network {
     );
     shell(&network, "router", "echo 1 > /proc/sys/net/ipv4/ip_forward");
     shell(&network, "server", "ip route add default via 10.8.0.1");
-    // Without ARP: the kernel's table of neighbours is shared by all namespaces, and by other tests.
+    // Without ARP: the kernel's table of neighbours is shared with all other namespaces.
     let mac = shell(&network, "router", "cat /sys/class/net/eth0/address");
     let mac = String::from_utf8(mac).unwrap();
     for (name, _) in &hosts[2..] {

@@ -158,11 +158,17 @@ impl<'a> Summaries<'a> {
 /// The latest refusal, unless the device has got through to that service since.
 fn open_refusal(device: &Device) -> Option<&v1::Event> {
     let event = device.last_refusal.as_deref()?;
-    let service = &event.refused.as_ref()?.service;
+    let v1::Refused {
+        service, reason, ..
+    } = event.refused.as_ref()?;
+    // The flow of a refused message is itself open, and is seen until it has ended.
+    let since_ms = match reason == collector_api::refusal::MESSAGE_REFUSED {
+        true => event.time_ms + crate::limits::CLOCK_TOLERANCE_MS,
+        false => event.time_ms,
+    };
     let mut conversations = device.conversations.iter();
-    let has_passed = conversations.any(|it| {
-        (service.is_empty() || it.service == *service) && it.last_seen_ms > event.time_ms
-    });
+    let has_passed = conversations
+        .any(|it| (service.is_empty() || it.service == *service) && it.last_seen_ms > since_ms);
     (!has_passed).then_some(event)
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn read(
     let networks: Vec<_> = networks.collect::<Result<_, _>>()?;
     let (mut hosts, mut has_more) = (HashMap::<_, Host>::new(), false);
     let (format, mut problems) = formats::read(&request.content, now_ms, &mut |sighting| {
-        if !is_wanted(&sighting, &networks) {
+        if !is_requested(&sighting, &networks) {
             return;
         }
         if hosts.len() >= HOSTS_MAX && !hosts.contains_key(&sighting.address) {
@@ -53,7 +53,7 @@ pub(crate) fn read(
     Ok((hosts, response))
 }
 
-fn is_wanted(sighting: &Sighting, networks: &[IpNet]) -> bool {
+fn is_requested(sighting: &Sighting, networks: &[IpNet]) -> bool {
     let address = sighting.address;
     if address.is_unspecified() || address.is_multicast() {
         return false;

@@ -80,8 +80,8 @@ impl Routed {
         routed
     }
 
-    /// Whether a gateway carries this connection; one that it refused, if it has carried one since.
-    fn carries(&self, address: IpAddr, peer: &Peer) -> bool {
+    /// Whether a gateway forwards this connection; one that it refused, if it has forwarded one since.
+    fn forwards(&self, address: IpAddr, peer: &Peer) -> bool {
         let on_every_address = [IpAddr::from([0; 4]), IpAddr::from([0; 16])];
         let mut listeners = [peer.address.ip()].into_iter().chain(on_every_address);
         let last_ms =
@@ -95,12 +95,12 @@ impl List<'_> {
         let peers = host
             .peers
             .iter()
-            .filter(|peer| !self.routed.carries(address, peer));
+            .filter(|peer| !self.routed.forwards(address, peer));
         let mut peers: Vec<_> = peers.map(peer).collect();
-        let is_stranger = peers.iter().any(|peer| peer.refused);
+        let is_refused = peers.iter().any(|peer| peer.refused);
         let is_scanned = host.sources.contains(&Source::Nmap) || !host.open_ports.is_empty();
         let passes_ward = peers.is_empty() && !host.peers.is_empty() && !is_scanned;
-        if passes_ward || (self.routed.infrastructure.contains(&address) && !is_stranger) {
+        if passes_ward || (self.routed.infrastructure.contains(&address) && !is_refused) {
             return None;
         }
         peers.sort_by_key(|peer| Reverse(peer.last_seen_ms));

@@ -29,7 +29,7 @@ impl Ingest<'_> {
             detail: validate::text(&refused.detail),
             source_mac: validate::mac(&refused.source_mac).unwrap_or_default(),
         };
-        let (service, stranger) = (refused.service.clone(), self.stranger(&refused));
+        let (service, sighting) = (refused.service.clone(), self.sighting(&refused));
         let message = describe(device_id, self.scope.gateway, &refused);
         let event = Event {
             refused: Some(refused),
@@ -45,7 +45,7 @@ impl Ingest<'_> {
                 }
             })?;
         }
-        if let Some(sighting) = stranger {
+        if let Some(sighting) = sighting {
             let (address, host) = (sighting.address, Host::sighted(sighting, self.now_ms));
             self.changes.add_host(self.observations, address, host);
         }
@@ -53,7 +53,7 @@ impl Ingest<'_> {
     }
 
     /// The source of a refusal, if no route permits it.
-    fn stranger(&self, refused: &Refused) -> Option<Sighting> {
+    fn sighting(&self, refused: &Refused) -> Option<Sighting> {
         let address = refused.source.parse().ok();
         let address = address.filter(|_| refused.reason == refusal::SOURCE_NOT_PERMITTED)?;
         Some(Sighting {

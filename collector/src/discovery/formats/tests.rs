@@ -8,18 +8,18 @@ const NOW_MS: u64 = 2_000_000_000_000;
 fn lines(content: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let (_, problems) = read(content.as_bytes(), NOW_MS, &mut |it| {
-        let mut words = vec![
+        let mut cells = vec![
             it.address.to_string(),
             ((NOW_MS - it.time_ms) / 1000).to_string(),
         ];
-        words.extend(it.mac.into_iter().chain(it.hostname));
-        words.extend(it.peer.map(|(by, peer)| format!("{}>{peer}", by.as_str())));
-        words.extend(
+        cells.extend(it.mac.into_iter().chain(it.hostname));
+        cells.extend(it.peer.map(|(by, peer)| format!("{}>{peer}", by.as_str())));
+        cells.extend(
             it.open_ports
                 .iter()
                 .map(|(by, port)| format!("{}/{port}", by.as_str())),
         );
-        lines.push(words.join(" "));
+        lines.push(cells.join(" "));
     })
     .unwrap();
     [lines, problems.warnings].concat()

@@ -28,7 +28,7 @@ pub(crate) struct ImportArguments {
     /// The output of `nft -j list table inet ward_discovery` or `nmap -oX`, or a conn.log; `-` is
     /// standard input.
     file: PathBuf,
-    /// Store only hosts of this network; may be repeated [default: all; of Zeek, private addresses].
+    /// Store only hosts of this network; may be repeated [default: all; of Zeek, private ones].
     #[arg(long, value_name = "NETWORK", value_parser = parse_network)]
     network: Vec<IpNet>,
     /// Send it under the identity of the gateway with these settings, to its collector.
