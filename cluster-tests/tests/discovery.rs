@@ -1,6 +1,8 @@
 //! Hosts that do not pass Ward: strangers in network namespaces, as the kernel, tshark and nmap see
 //! them, and at a route.
 
+#![expect(clippy::unwrap_used, reason = "a test that fails says where")]
+
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};

@@ -1,7 +1,5 @@
 //! What gateways report of real programs, as the collector of `ward up` answers it.
 
-#![expect(clippy::unwrap_used, reason = "a test that fails says where")]
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Read;

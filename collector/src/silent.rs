@@ -3,7 +3,8 @@
 //! A device's habit is its longest pause in the four weeks before its last activity, so nights and
 //! weekends count for those that always pause then, in any time zone.
 
-use collector_api::event;
+use collector_api::v1::Refused;
+use collector_api::{event, refusal};
 
 use crate::cluster::view::{Absences, ClusterView};
 use crate::limits::HOUR_MS;
@@ -72,11 +73,16 @@ impl Check<'_> {
     /// Whether it pauses for longer than usual. The time until `from_ms` does not count, nor that
     /// before its release or before the end of an outage of its edge or of the collector.
     fn is_late(&self, id: &str, device: &Device, from_ms: u64) -> bool {
-        let Some(edge) = self.observations.reporters.get(&device.gateway) else {
+        let Some(edge) = self
+            .observations
+            .reporters
+            .get(edge_of(self.view, id, device))
+        else {
             return false;
         };
         let ordered_ms = self.view.devices.get(id).map_or(0, |it| it.ordered_ms);
         let from_ms = (from_ms.max(device.last_seen_ms))
+            .max(last_attempt_ms(device))
             .max(edge.resumed_ms)
             .max(ordered_ms);
         // Only until the edge's last complete report is anything known.
@@ -109,8 +115,32 @@ pub(crate) fn since_ms(
     let is_silent = device.silent_since_ms != 0
         && device.silent_since_ms >= device.last_seen_ms
         && is_expected(view, id)
-        && (observations.reporters.get(&device.gateway)).is_some_and(|it| it.is_caught_up(now_ms));
+        && (observations.reporters.get(edge_of(view, id, device)))
+            .is_some_and(|it| it.is_caught_up(now_ms));
     if is_silent { device.silent_since_ms } else { 0 }
+}
+
+/// The edge that it is assigned to, or else the one that last reported it.
+fn edge_of<'a>(view: &'a ClusterView, id: &str, device: &'a Device) -> &'a str {
+    let assigned = view.devices.get(id).map(|it| &it.gateway);
+    assigned
+        .filter(|it| !it.is_empty())
+        .unwrap_or(&device.gateway)
+}
+
+/// When a connection was last refused that the device itself had opened; 0 for never.
+fn last_attempt_ms(device: &Device) -> u64 {
+    const BY_OTHERS: [&str; 5] = [
+        refusal::SOURCE_NOT_PERMITTED,
+        refusal::SERVER_SOURCE_NOT_PERMITTED,
+        refusal::NO_PROXY_HEADER,
+        refusal::EDGE_UNREACHABLE,
+        refusal::DEVICE_UNREACHABLE,
+    ];
+    let is_own = |it: &Refused| !BY_OTHERS.contains(&it.reason.as_str());
+    let last = device.last_refusal.as_deref();
+    last.filter(|it| it.refused.as_ref().is_some_and(is_own))
+        .map_or(0, |it| it.time_ms)
 }
 
 fn is_expected(view: &ClusterView, id: &str) -> bool {

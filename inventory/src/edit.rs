@@ -90,14 +90,15 @@ async fn update_once(
         let message = format!("{id} was changed meanwhile; load it again, and repeat the change");
         return Err(Error::new(Reason::Conflict, message));
     }
-    if changes_document {
-        put(client, DocumentKind::Device, id, &document, revision).await?;
-    }
+    // First what policies can refuse for this device, so that a refused edit changes nothing.
     if inventory != before.inventory() {
         device = client
             .update_device(id, &inventory, device.revision)
             .await?;
         device.inventory = Some(inventory);
+    }
+    if changes_document {
+        put(client, DocumentKind::Device, id, &document, revision).await?;
     }
     Ok((device, after))
 }

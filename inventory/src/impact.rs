@@ -49,7 +49,10 @@ impl Impact {
         let (continues, stops): (Vec<_>, _) = services.into_iter().partition(is_open);
         let past_ward = row.peers.iter();
         let past_ward = past_ward.filter(|it| it.protection == Protection::PastWard);
-        let matters = row.criticality == MOST_CRITICAL || !row.contact.is_empty();
+        // People also type "Life support".
+        let letters = |text: &str| text.to_lowercase().replace(['-', '_', ' '], "");
+        let matters =
+            letters(&row.criticality) == letters(MOST_CRITICAL) || !row.contact.is_empty();
         let mut impact = Self {
             stops,
             continues,
@@ -88,6 +91,14 @@ impl Impact {
         let rows = rows.filter(|row| row.is_in_service() && ids.contains(&row.id));
         let impacts = rows.map(|row| (row.id.clone(), Self::of(row, order)));
         Ok((impacts.collect(), snapshot.notices))
+    }
+
+    /// Says that contact and class could not be read; a person must then confirm what stops.
+    pub fn set_contact_unknown(&mut self) {
+        if let Some(whom_to_call) = self.sentences.get_mut(1..).and_then(<[_]>::last_mut) {
+            "Its clinical contact and its class could not be read.".clone_into(whom_to_call);
+            self.needs_confirmation = true;
+        }
     }
 
     fn describe(&self, row: &Row, cuts: bool) -> Vec<String> {

@@ -156,6 +156,7 @@ const ASTM: &str = "\x05\x021H|\\^&||secret|cobas^2.1^4711^^|||||||P|1\r\x0300\r
 fn astm_has_its_sender_in_the_first_frame_of_a_session() {
     let expected = ["AstmSender=cobas", "AstmSenderDetail=2.1^4711"];
     check(Protocol::Astm, ASTM.repeat(2), &expected.repeat(2));
+    check(Protocol::Astm, "H||^&||secret|XN\r", &[]);
     let unframed = "H|\\^&|||XN\rP|1\rH|\\^&|||DOE\r";
     check(Protocol::Astm, unframed, &["AstmSender=XN"]);
     check(Protocol::Astm, "\x05\x021H|\\^&|||cob\x1700\r\n", &[]);

@@ -3,7 +3,7 @@
 use kms_client::model::GatewayRole;
 
 use crate::cluster::view::ClusterView;
-use crate::limits::{FORMER_EDGES_MAX, MOVE_COUNTERS_MS, MOVE_OVERLAP_MS};
+use crate::limits::{CONVERSATIONS_MAX, FORMER_EDGES_MAX, MOVE_COUNTERS_MS, MOVE_OVERLAP_MS};
 use crate::model::{Assignment, Changes, FormerEdge, Observations};
 
 /// What one gateway serves.
@@ -83,7 +83,15 @@ impl<'a> Scope<'a> {
                     routes.has_device_at(device_id, self.gateway)
                         || conversations.any(|it| it.core == self.gateway)
                 }
-                _ => routes.has_service_at(service, self.gateway),
+                _ => {
+                    let known = conversations.clone().find(|it| it.service == service);
+                    let is_from_edge = known.is_some_and(|it| !it.edge.is_empty());
+                    // What only a core reports must not displace what the edge has reported.
+                    let has_room = known.is_some() || conversations.count() < CONVERSATIONS_MAX / 2;
+                    routes.has_service_at(service, self.gateway)
+                        && (is_from_edge
+                            || has_room && routes.has_device_at(device_id, self.gateway))
+                }
             }
     }
 }

@@ -291,7 +291,10 @@ impl Config {
                 own.extend(core.reverse.iter().map(|it| OwnAddress::from(it.listen)));
             }
         }
+        // With a host name, its port would be refused on every host, and routes with it would end.
         let collector = self.collector.iter();
+        let collector =
+            collector.filter(|it| it.address.host().parse::<std::net::IpAddr>().is_ok());
         own.extend(collector.map(|it| OwnAddress::from(&it.address)));
         // A gateway does not start without them.
         let nodes = IdentityDir::new(&self.identity_dir).load_endpoints();

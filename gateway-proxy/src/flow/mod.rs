@@ -411,10 +411,9 @@ impl Flow<'_> {
             return Ok(());
         };
         match &flow.answer {
-            Some(OpenResponse::Accepted) => {
-                if self.unanswered.take().is_some() {
-                    self.outbound.accepted();
-                }
+            Some(OpenResponse::Accepted) if self.unanswered.is_some() => {
+                self.unanswered = None;
+                self.outbound.accepted();
             }
             Some(OpenResponse::Rejected { reason, retryable }) => {
                 return Err(FlowEnd::Rejected {
@@ -422,7 +421,7 @@ impl Flow<'_> {
                     retryable: *retryable,
                 });
             }
-            None => {}
+            Some(OpenResponse::Accepted) | None => {}
         }
         Ok(())
     }

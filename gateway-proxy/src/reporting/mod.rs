@@ -68,6 +68,7 @@ impl Reporter {
         (config, settings): (&Config, &CollectorSettings),
         identity: impl Fn() -> Arc<Identity> + Send + 'static,
         is_process_start: bool,
+        announce_flows: fn(),
     ) -> io::Result<Self> {
         let (address, bytes_max) = (settings.address.to_string(), settings.log_bytes_max);
         let state = Arc::new(ReportingState::new(address, bytes_max));
@@ -81,6 +82,7 @@ impl Reporter {
             counters_interval: settings.counters_interval,
             is_edge: matches!(config.role, RoleConfig::Edge(_)),
             is_process_start,
+            announce_flows,
         };
         let (running, ended) = mpsc::channel::<()>();
         let receiver = QueueReceiver::new();

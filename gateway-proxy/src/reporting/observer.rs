@@ -26,6 +26,8 @@ pub(super) struct ObserverOptions {
     pub(super) is_edge: bool,
     /// It starts with the process, not by a reload.
     pub(super) is_process_start: bool,
+    /// Announces all open flows again.
+    pub(super) announce_flows: fn(),
 }
 
 struct Observer<'a> {
@@ -45,6 +47,8 @@ struct Observer<'a> {
     hour_ms: u64,
     /// Everything is repeated after a loss, but not before this: the repetition may be lost, too.
     repeat_at: Instant,
+    /// When the open flows are announced again, because the queue may have dropped one of them.
+    announce_at: Option<Instant>,
 }
 
 /// Runs until the reporter is stopped.
@@ -103,6 +107,7 @@ impl<'a> Observer<'a> {
             scanned_at: now,
             counted_at: now,
             hour_ms: hour_of(events.now_ms),
+            announce_at: None,
             repeat_at: now,
         }
     }
@@ -152,6 +157,10 @@ impl<'a> Observer<'a> {
         }
         if let dropped @ 1.. = std::mem::take(&mut events.dropped) {
             self.tallies.add(Incident::Lost("queue-full"), now, dropped);
+            self.announce_at.get_or_insert(now + ANNOUNCEMENT_DELAY);
+        }
+        if self.announce_at.take_if(|at| now >= *at).is_some() {
+            (self.options.announce_flows)();
         }
         self.tallies
             .log((interval_max, is_last), &mut self.neighbours, events);
@@ -192,3 +201,6 @@ impl<'a> Observer<'a> {
 fn hour_of(time_ms: u64) -> u64 {
     time_ms - time_ms % HOUR.as_millis() as u64
 }
+
+/// Long enough for a storm of connections to pass.
+const ANNOUNCEMENT_DELAY: Duration = Duration::from_secs(60);

@@ -31,6 +31,9 @@ pub(super) struct Spool {
     /// Of a process that has ended; locked only while the collector answers.
     adopted: Option<EventLog>,
     adopt_at: Instant,
+    /// The unsent records of logs that are not open, as last counted; 1 before the first count. A
+    /// report without backlog tells the collector that nothing older will follow.
+    closed_backlog: u64,
     /// The other logs that were found without unsent records, and not locked since.
     is_sent: [bool; LOGS_MAX],
     /// Events that are not on the disk.
@@ -62,6 +65,7 @@ impl Spool {
             own: None,
             adopted: None,
             adopt_at: sys::clock::monotonic(),
+            closed_backlog: 1,
             is_sent: [false; LOGS_MAX],
             waiting: VecDeque::new(),
             retry_at: None,
@@ -74,13 +78,17 @@ impl Spool {
 
     /// Opens this process's log. Returns whether a process before it has crashed.
     pub(super) fn open(&mut self) -> bool {
-        let mut has_crashed = false;
+        let (mut has_crashed, mut backlog) = (false, 0_u64);
         for path in self.paths().filter(|path| path.exists()) {
             if let Ok(mut log) = EventLog::open(&path, self.bytes_max) {
                 has_crashed |= log.mark_running(false);
                 self.name_torn_tail(&mut log);
+                backlog += log.backlog();
             }
         }
+        // A failure is reported with the first write.
+        self.own = self.open_own().ok();
+        self.closed_backlog = backlog.saturating_sub(self.logs().map(EventLog::backlog).sum());
         has_crashed
     }
 
@@ -121,7 +129,7 @@ impl Spool {
     /// How many events the collector lacks.
     pub(super) fn backlog(&self) -> u64 {
         let logged: u64 = self.logs().map(EventLog::backlog).sum();
-        logged + (self.waiting.len() + self.memory_records.len()) as u64
+        logged + self.closed_backlog + (self.waiting.len() + self.memory_records.len()) as u64
     }
 
     /// The next records to send, the oldest first, and how many follow them.
@@ -162,7 +170,8 @@ impl Spool {
 
     /// The collector does not answer: a successor may use the adopted log meanwhile.
     pub(super) fn release_adopted(&mut self) {
-        if self.adopted.take().is_some() {
+        if let Some(log) = self.adopted.take() {
+            self.closed_backlog += log.backlog();
             self.adopt_at = sys::clock::monotonic();
         }
     }
@@ -226,6 +235,7 @@ impl Spool {
             return;
         }
         self.adopt_at = now + ADOPTION_INTERVAL;
+        self.closed_backlog = 0;
         for (number, path) in self.paths().enumerate() {
             if EventLog::is_locked(&path) {
                 self.is_sent[number] = false;

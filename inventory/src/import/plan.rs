@@ -222,6 +222,13 @@ impl<'a> Devices<'a> {
                         "{one} and {other} both have its {name}: correct one"
                     ));
                 }
+                ([device], _) if field == Field::Serial && contradicts(device, record) => {
+                    return Err(format!(
+                        "{} has its serial, but another asset number: correct one, or name the \
+                         device in a column `device`",
+                        device.id
+                    ));
+                }
                 ([device], _) if field != Field::Mac || !contradicts(device, record) => {
                     return Ok(Some((**device, field.as_str())));
                 }

@@ -143,6 +143,15 @@ fn a_serial_may_repeat_across_vendors_and_a_repeated_row_counts_once() {
 }
 
 #[test]
+fn a_serial_with_another_asset_number_changes_no_device() {
+    let mut site = Site::new();
+    site.enroll("pump-1", &[(AssetNumber, "100"), (Serial, "4711")]);
+    let plan = plan(&site, &["asset_number;serial;vendor", "200;4711;Acme"]);
+    let results = results(&plan);
+    assert!(results[0].contains("another asset number"), "{results:?}");
+}
+
+#[test]
 fn a_device_that_an_interrupted_import_has_enrolled_is_completed() {
     let mut site = Site::new();
     site.enroll("a1", &[(Vendor, "Acme")]);

@@ -52,7 +52,7 @@ fn describe(record: &[u8], is_whole: bool, found: &mut dyn FnMut(Finding<'_>)) -
         return None;
     };
     let [field, _, component, _] = delimiters;
-    if !delimiters.iter().all(u8::is_ascii_punctuation) {
+    if !delimiters.iter().all(u8::is_ascii_punctuation) || delimiters[1..].contains(&field) {
         return None;
     }
     // The field before it is a password.

@@ -20,8 +20,9 @@ pub(crate) const LONGEST: Duration = NODE.saturating_add(Duration::from_secs(2))
 
 /// Beside what it drains, a node closes its audit log and ends its runtime.
 const NODE: Duration = kms_server::node::STOP_MAX.saturating_add(Duration::from_secs(3));
-/// Beside its flows, a gateway seals and syncs what the archive still holds.
-const GATEWAY: Duration = DRAIN_TIMEOUT.saturating_add(Duration::from_secs(5));
+/// Beside its flows, a gateway seals and syncs what the archive still holds, and logs and
+/// sends its last events.
+const GATEWAY: Duration = DRAIN_TIMEOUT.saturating_add(Duration::from_millis(7500));
 
 const _: () = assert!(NODE.as_millis() > kms_server::node::STOP_MAX.as_millis());
 const _: () = assert!(GATEWAY.as_millis() > DRAIN_TIMEOUT.as_millis());

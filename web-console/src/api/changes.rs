@@ -56,14 +56,23 @@ pub(super) async fn prepare(state: &State, request: &Request) -> Result<Response
     let (order, current) = (change.order()?, state.cache.get()?);
     let decision = async { state.privileges.decision(change.action()?, &id).await };
     let declared = Box::pin(Declared::load_device(&state.client, &id));
-    let (declared, decision) = tokio::join!(declared, decision);
-    let snapshot = Snapshot::join(&declared?, &current.observed);
+    let both = tokio::time::timeout(PREVIEW_MAX, async { tokio::join!(declared, decision) });
+    let (declared, decision) = both.await.map_err(|_| {
+        let message = "the cluster is slow to answer, so what this change does is not shown";
+        Error::new(Reason::Deadline, message)
+    })?;
+    let declared = declared?;
+    let snapshot = Snapshot::join(&declared, &current.observed);
     let missing = || Error::new(Reason::DeviceNotFound, "no device has this id");
     let row = snapshot.row(&id).ok_or_else(missing)?;
+    let mut impact = order.map(|order| Impact::of(row, &order));
+    if let Some(impact) = impact.as_mut().filter(|_| declared.lacks_documents) {
+        impact.set_contact_unknown();
+    }
     let denials = [DecisionOutcome::NotPermitted, DecisionOutcome::Forbidden];
     exchange::json(&Preview {
         row,
-        impact: order.map(|order| Impact::of(row, &order)),
+        impact,
         needs_approval: decision == Some(DecisionOutcome::ApprovalRequired),
         is_denied: decision.is_some_and(|it| denials.contains(&it)),
     })
@@ -135,3 +144,6 @@ impl Change {
         }
     }
 }
+
+/// As on the command line: a slow cluster must not hold up an order.
+const PREVIEW_MAX: std::time::Duration = std::time::Duration::from_secs(3);

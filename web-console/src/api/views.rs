@@ -111,7 +111,10 @@ pub(super) async fn csv(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    record_view(state, session, None).await?;
+    // Each download has a record of its own.
+    if let Some(subject) = session.subject() {
+        Box::pin(state.client.record_view(subject, None)).await?;
+    }
     let current = state.cache.get()?;
     let csv = inventory::export::csv(&Selection::of(request)?.rows(&current));
     // Without the byte order mark Excel does not read it as UTF-8.

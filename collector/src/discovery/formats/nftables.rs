@@ -35,6 +35,10 @@ pub(super) fn read(
     found: &mut dyn FnMut(Sighting),
     problems: &mut Problems,
 ) -> Result<(), &'static str> {
+    // Parsed, a value takes many times its size.
+    if content.iter().filter(|byte| b",[{".contains(byte)).count() > VALUES_MAX {
+        return Err("the output of nft has too many elements: list and import each set by itself");
+    }
     let listing: Listing = serde_json::from_slice(content)
         .map_err(|_| "the output of nft is incomplete or no JSON: list the table again with -j")?;
     let sets = listing.nftables.into_iter().filter_map(|object| object.set);
@@ -87,3 +91,6 @@ fn sighting(source: Source, element: &Value, timeout_s: u64, now_ms: u64) -> Opt
         ..Sighting::new(source, from.as_str()?.parse().ok()?, time_ms)
     })
 }
+
+/// Two full sets, whose elements have ten values each.
+const VALUES_MAX: usize = 1_400_000;

@@ -10,6 +10,10 @@ use crate::model::{Sighting, Source, Transport};
 pub(super) fn read(content: &[u8], found: &mut dyn FnMut(Sighting), problems: &mut Problems) {
     let mut columns: Vec<String> = Vec::new();
     for (at, line) in content.split(|byte| *byte == b'\n').enumerate() {
+        if line.len() > LINE_BYTES_MAX {
+            problems.unreadable(format!("line {} has more than 64 KiB", at + 1));
+            continue;
+        }
         let line = String::from_utf8_lossy(line.trim_ascii());
         if let Some(names) = line.strip_prefix("#fields\t") {
             columns = names.split('\t').map(str::to_owned).collect();
@@ -84,6 +88,9 @@ fn seconds_to_ms(text: &str) -> Option<u64> {
     let seconds = std::time::Duration::try_from_secs_f64(text.parse().ok()?).ok()?;
     seconds.as_millis().try_into().ok()
 }
+
+/// Parsed, a line takes many times its size.
+const LINE_BYTES_MAX: usize = 64 << 10;
 
 /// The values of `conn_state` for a connection that was established.
 const ESTABLISHED: [&str; 6] = ["S1", "SF", "S2", "S3", "RSTO", "RSTR"];

@@ -45,6 +45,7 @@ impl Reports {
             (config, settings),
             move || client.identity(),
             is_process_start,
+            registry::report_all,
         ) {
             Ok(reporter) => {
                 self.status.store(Some(Arc::new(reporter.status_reader())));
