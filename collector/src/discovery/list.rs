@@ -80,7 +80,7 @@ impl Routed {
         routed
     }
 
-    /// Whether a gateway forwards this connection; one that it refused, if it has forwarded one since.
+    /// Whether a gateway forwards this connection; if it refused it, whether it has done so since.
     fn forwards(&self, address: IpAddr, peer: &Peer) -> bool {
         let on_every_address = [IpAddr::from([0; 4]), IpAddr::from([0; 16])];
         let mut listeners = [peer.address.ip()].into_iter().chain(on_every_address);

@@ -87,10 +87,9 @@ impl<'a> Scope<'a> {
                     let known = conversations.clone().find(|it| it.service == service);
                     let is_from_edge = known.is_some_and(|it| !it.edge.is_empty());
                     // What only a core reports must not displace what the edge has reported.
-                    let has_room = known.is_some() || conversations.count() < CONVERSATIONS_MAX / 2;
+                    let fits = known.is_some() || conversations.count() < CONVERSATIONS_MAX / 2;
                     routes.has_service_at(service, self.gateway)
-                        && (is_from_edge
-                            || has_room && routes.has_device_at(device_id, self.gateway))
+                        && (is_from_edge || fits && routes.has_device_at(device_id, self.gateway))
                 }
             }
     }

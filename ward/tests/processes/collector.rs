@@ -151,7 +151,10 @@ fn a_folder_of_the_release_gets_a_collector_unless_an_application_has_its_id() {
     stack.start();
     assert!(stack.messages().contains("another application has the id"));
     stack.json(&["--data-dir", own.to_str().unwrap(), "cluster", "status"]);
-    stack.json(&["identity", "revoke", "app:collector", "--yes"]);
+    wait_for("the cluster to raise its format", || {
+        let revoked = stack.ward(&["identity", "revoke", "app:collector", "--yes"]);
+        revoked.status.success().then_some(())
+    });
     stack.stop();
     stack.start();
     wait_for("both gateways to report", || {
