@@ -1,4 +1,4 @@
-//! The names of facts.
+//! The names of facts, and the notation of their values.
 
 /// The IP address that a device's connection came from.
 pub const ADDRESS: &str = "address";
@@ -32,3 +32,14 @@ pub const ASTM_SENDER: &str = "astm.sender";
 pub const ASTM_SENDER_DETAIL: &str = "astm.sender_detail";
 /// The protocol version of an MQTT CONNECT: `3.1`, `3.1.1` or `5`.
 pub const MQTT_VERSION: &str = "mqtt.version";
+
+/// A MAC address in any common notation as facts have it: in lower case, with colons.
+#[must_use]
+pub fn normal_mac(text: &str) -> Option<String> {
+    let digits = text
+        .trim()
+        .replace([':', '-', '.', ' '], "")
+        .to_ascii_lowercase();
+    let is_mac = digits.len() == 12 && digits.bytes().all(|it| it.is_ascii_hexdigit());
+    is_mac.then(|| [0, 2, 4, 6, 8, 10].map(|at| &digits[at..at + 2]).join(":"))
+}

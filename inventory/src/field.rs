@@ -1,5 +1,6 @@
 //! The fields that people declare of a device.
 
+pub(crate) use collector_api::fact::normal_mac;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::model::Inventory;
@@ -150,12 +151,4 @@ pub(crate) fn check_length(name: &str, value: &str) -> Result<(), Error> {
     }
     let message = format!("{name} has more than {FIELD_BYTES_MAX} bytes; shorten it");
     Err(Error::new(Reason::InvalidArgument, message))
-}
-
-/// A MAC address in any usual spelling, in lower case with colons.
-pub(crate) fn normal_mac(text: &str) -> Option<String> {
-    let digits = text.chars().filter(|it| !":-. ".contains(*it));
-    let bytes = hex::decode(digits.collect::<String>()).ok()?;
-    let pairs: Vec<_> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    (pairs.len() == 6).then(|| pairs.join(":"))
 }

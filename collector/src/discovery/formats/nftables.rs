@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::values::{Problems, normal_mac};
+use super::values::{Problems, unicast_mac};
 use crate::model::{Sighting, Source, Transport};
 
 #[derive(Deserialize)]
@@ -86,7 +86,7 @@ fn sighting(source: Source, element: &Value, timeout_s: u64, now_ms: u64) -> Opt
         .map_or_else(|| transport.to_string(), str::to_owned);
     let peer = SocketAddr::new(to.as_str()?.parse().ok()?, port.as_u64()?.try_into().ok()?);
     Some(Sighting {
-        mac: normal_mac(mac.as_str()?),
+        mac: unicast_mac(mac.as_str()?),
         peer: Some((Transport::parse(&transport)?, peer)),
         ..Sighting::new(source, from.as_str()?.parse().ok()?, time_ms)
     })

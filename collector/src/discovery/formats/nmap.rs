@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
-use super::values::{Problems, normal_mac};
+use super::values::{Problems, unicast_mac};
 use crate::limits::HOST_PORTS_MAX;
 use crate::model::{Sighting, Source, Transport};
 
@@ -73,7 +73,7 @@ impl Host {
         let text = |name| attribute(tag, name).unwrap_or_default();
         match tag.name().as_ref() {
             b"status" => self.has_answered = text("state") == "up" && text("reason") != "user-set",
-            b"address" if text("addrtype") == "mac" => self.mac = normal_mac(&text("addr")),
+            b"address" if text("addrtype") == "mac" => self.mac = unicast_mac(&text("addr")),
             b"address" => self.address = text("addr").parse().ok(),
             b"hostname" => self.hostname = Some(text("name")).filter(|name| is_hostname(name)),
             b"port" => {

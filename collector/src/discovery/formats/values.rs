@@ -22,10 +22,9 @@ impl Problems {
     }
 }
 
-/// A unicast MAC address in lower case with colons, from any common notation.
-pub(super) fn normal_mac(text: &str) -> Option<String> {
-    let digits = text.trim().replace([':', '-', '.'], "");
-    let bytes = <[u8; 6]>::try_from(hex::decode(digits).ok()?).ok()?;
-    let is_unicast = bytes[0] & 1 == 0 && bytes != [0; 6];
-    is_unicast.then(|| bytes.map(|byte| format!("{byte:02x}")).join(":"))
+/// The MAC address of one interface: neither a group's nor zeros.
+pub(super) fn unicast_mac(text: &str) -> Option<String> {
+    let mac = collector_api::fact::normal_mac(text)?;
+    let is_group = u8::from_str_radix(&mac[..2], 16).ok()? & 1 == 1;
+    (!is_group && mac != "00:00:00:00:00:00").then_some(mac)
 }

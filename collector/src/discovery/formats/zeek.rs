@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde_json::{Map, Value};
 
-use super::values::{Problems, normal_mac};
+use super::values::{Problems, unicast_mac};
 use crate::model::{Sighting, Source, Transport};
 
 pub(super) fn read(content: &[u8], found: &mut dyn FnMut(Sighting), problems: &mut Problems) {
@@ -45,7 +45,7 @@ fn read_connection(
     found: &mut dyn FnMut(Sighting),
 ) -> Option<()> {
     let address = |name| field(name)?.parse::<IpAddr>().ok();
-    let mac = |name| normal_mac(&field(name)?);
+    let mac = |name| unicast_mac(&field(name)?);
     let duration_ms = field("duration").and_then(|it| seconds_to_ms(&it));
     let time_ms = time_ms(&field("ts")?)?.saturating_add(duration_ms.unwrap_or(0));
     let responder = SocketAddr::new(address("id.resp_h")?, field("id.resp_p")?.parse().ok()?);

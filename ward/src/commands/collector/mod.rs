@@ -4,8 +4,6 @@ mod backup;
 mod events;
 mod status;
 
-use std::sync::Arc;
-
 use clap::{Args, Subcommand};
 use collector::{Config, Registration};
 use collector_api::CollectorClient;
@@ -116,12 +114,9 @@ impl Output for Registration {
 /// A client of the registered collector.
 pub(super) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
     let client = client(global)?;
-    let Some(CollectorEndpoint { id, address }) = client.collector_endpoint().await? else {
+    let Some(endpoint) = client.collector_endpoint().await? else {
         let sentence = "no collector is registered: start one, and run `ward collector register`";
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));
     };
-    let identity = client.identity();
-    Ok(CollectorClient::new(&address, &id, move || {
-        Arc::clone(&identity)
-    })?)
+    Ok(inventory::collector_client(&client, &endpoint)?)
 }
