@@ -2,10 +2,11 @@
 
 use std::error::Error;
 
-const FILES: [&str; 3] = [
+const FILES: [&str; 4] = [
     "ward/collector/v1/events.proto",
     "ward/collector/v1/queries.proto",
     "ward/collector/v1/discovery.proto",
+    "ward/collector/v1/findings.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -152,6 +152,36 @@ impl CollectorClient {
             .await
     }
 
+    /// Lists findings, the worst first.
+    pub async fn list_findings(
+        &self,
+        request: v1::ListFindingsRequest,
+    ) -> Result<v1::ListFindingsResponse, Error> {
+        self.call("/ward.collector.v1.FindingService/ListFindings", request)
+            .await
+    }
+
+    /// Lists changes of findings, the newest first.
+    pub async fn list_finding_changes(
+        &self,
+        request: v1::ListFindingChangesRequest,
+    ) -> Result<v1::ListFindingChangesResponse, Error> {
+        self.call(
+            "/ward.collector.v1.FindingService/ListFindingChanges",
+            request,
+        )
+        .await
+    }
+
+    /// Returns the totals of findings by day.
+    pub async fn get_finding_trend(
+        &self,
+        request: v1::GetFindingTrendRequest,
+    ) -> Result<v1::GetFindingTrendResponse, Error> {
+        self.call("/ward.collector.v1.FindingService/GetFindingTrend", request)
+            .await
+    }
+
     async fn call<Q, A>(&self, path: &'static str, request: Q) -> Result<A, Error>
     where
         Q: Message + 'static,

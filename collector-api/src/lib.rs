@@ -5,6 +5,7 @@
 mod client;
 pub mod event;
 pub mod fact;
+pub mod finding;
 pub mod limits;
 pub mod refusal;
 mod status;

@@ -22,6 +22,10 @@ pub enum DocumentKind {
     Report,
     /// Where the collector is.
     Collector,
+    /// An acceptance of a finding, or an answer to a question about an advisory.
+    Decision,
+    /// The state of an advisory's fix on devices.
+    Patch,
 }
 
 impl DocumentKind {
@@ -33,6 +37,8 @@ impl DocumentKind {
         Self::Mapping,
         Self::Report,
         Self::Collector,
+        Self::Decision,
+        Self::Patch,
     ];
 
     /// Its name in requests and policies.
@@ -45,6 +51,8 @@ impl DocumentKind {
             Self::Mapping => "mapping",
             Self::Report => "report",
             Self::Collector => "collector",
+            Self::Decision => "decision",
+            Self::Patch => "patch",
         }
     }
 }

@@ -171,7 +171,11 @@ impl Declared {
 
 impl<T: DeserializeOwned> Stored<T> {
     /// Reads a document whose body is JSON.
-    pub(crate) fn parse(document: &Document) -> Result<Self, Error> {
+    ///
+    /// # Errors
+    ///
+    /// When the body is not a `T`.
+    pub fn parse(document: &Document) -> Result<Self, Error> {
         Ok(Self {
             value: document.json()?,
             revision: document.revision,

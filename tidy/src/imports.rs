@@ -11,7 +11,7 @@ use crate::tree::File;
 use crate::{Finding, modules};
 
 /// What each of our crates may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 17] = [
+const MAY_KNOW: [(&str, &[&str]); 19] = [
     ("proto", &["common"]),
     ("envelope", &[]),
     ("sys", &[]),
@@ -38,7 +38,20 @@ const MAY_KNOW: [(&str, &[&str]); 17] = [
     ("collector-api", &["common", "sys"]),
     (
         "collector",
-        &["collector-api", "common", "kms-client", "sys"],
+        &[
+            "advisories",
+            "collector-api",
+            "common",
+            "findings",
+            "inventory",
+            "kms-client",
+            "sys",
+        ],
+    ),
+    ("advisories", &[]),
+    (
+        "findings",
+        &["collector-api", "common", "inventory", "kms-client", "sys"],
     ),
     (
         "inventory",
@@ -46,7 +59,14 @@ const MAY_KNOW: [(&str, &[&str]); 17] = [
     ),
     (
         "web-console",
-        &["collector-api", "common", "inventory", "kms-client", "sys"],
+        &[
+            "collector-api",
+            "common",
+            "findings",
+            "inventory",
+            "kms-client",
+            "sys",
+        ],
     ),
     (
         "gateway-proxy",
@@ -75,6 +95,8 @@ const MAY_KNOW: [(&str, &[&str]); 17] = [
             "collector-api",
             "web-console",
             "inventory",
+            "advisories",
+            "findings",
         ],
     ),
     (
@@ -131,7 +153,11 @@ const RESERVED: [Reserved; 10] = [
     },
     Reserved {
         names: &["object_store", "reqwest"],
-        homes: &["archive/src/reader/s3/", "web-console/src/oidc/"],
+        homes: &[
+            "archive/src/reader/s3/",
+            "collector/src/feeds/",
+            "web-console/src/oidc/",
+        ],
         why: "stores are read and written through `archive::reader::S3Store`",
     },
     Reserved {
@@ -163,7 +189,8 @@ struct Reserved {
 }
 
 /// Product code that computes and does nothing else; and what it may use all the same.
-const PURE: [(&str, &[&str]); 3] = [
+const PURE: [(&str, &[&str]); 4] = [
+    ("advisories/src/", &[]),
     // Each encryption begins with a new salt.
     ("envelope/src/", &["ring::rand"]),
     ("kms-server/src/state/", &[]),

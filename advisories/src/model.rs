@@ -1,0 +1,139 @@
+//! What the files say, whatever their format.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use serde::Serialize;
+
+/// The content of one file. Cheap to clone.
+#[derive(Debug, Clone)]
+pub enum Document {
+    /// CSAF 2.0 or OSV.
+    Advisory(Arc<Advisory>),
+    /// CISA's catalog of known exploited vulnerabilities.
+    Kev(Arc<Kev>),
+    /// FIRST's exploit prediction scores of one day.
+    Epss(Arc<Epss>),
+}
+
+/// Why a file is refused: a sentence that says what to do.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct ParseError(pub(crate) String);
+
+/// One advisory. Its texts have no control characters, and are bounded.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Advisory {
+    /// As its publisher writes it, such as `ICSMA-20-049-01`.
+    pub id: String,
+    /// Its title.
+    pub title: String,
+    /// Who published it.
+    pub publisher: String,
+    /// Where people read it, or empty.
+    pub url: String,
+    /// When this revision was released, in milliseconds since 1970-01-01 UTC.
+    pub updated_ms: u64,
+    /// Whether its publisher has withdrawn it. It then affects nothing.
+    pub withdrawn: bool,
+    /// In the order of the file.
+    pub vulnerabilities: Vec<Vulnerability>,
+}
+
+/// One vulnerability of an advisory.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Vulnerability {
+    /// Its CVE number, or else another id; never empty.
+    pub id: String,
+    /// Its title, or else the name of its weakness.
+    pub title: String,
+    /// Such as `CWE-319`, or empty.
+    pub cwe: String,
+    /// The highest CVSS base score.
+    pub cvss: Option<f64>,
+    /// The vector of that score, or empty.
+    pub cvss_vector: String,
+}
+
+/// What a publisher advises.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Remediation {
+    /// Its category.
+    pub kind: RemediationKind,
+    /// Its text.
+    pub details: String,
+}
+
+/// The categories of CSAF 2.0, section 3.2.3.12.1, the most useful first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RemediationKind {
+    /// There is a fix; also where a publisher files the update under another category.
+    VendorFix,
+    /// A configuration avoids the vulnerability.
+    Workaround,
+    /// A measure reduces the risk.
+    Mitigation,
+    /// There is no fix yet.
+    NoneAvailable,
+    /// There will be no fix.
+    NoFixPlanned,
+}
+
+/// The known exploited vulnerabilities.
+#[derive(Debug, Clone, Default)]
+pub struct Kev {
+    /// When the catalog was released.
+    pub updated_ms: u64,
+    /// CVE numbers.
+    pub ids: HashSet<String>,
+}
+
+/// The exploit prediction scores.
+#[derive(Debug, Clone, Default)]
+pub struct Epss {
+    /// The day of the scores.
+    pub updated_ms: u64,
+    /// By year and number of the CVE.
+    pub(crate) scores: HashMap<(u16, u32), f32>,
+}
+
+/// A device as an inventory describes it. Any part may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
+pub struct Product {
+    /// Its manufacturer.
+    pub vendor: String,
+    /// Its model.
+    pub model: String,
+    /// Its software version.
+    pub version: String,
+}
+
+/// Whether an advisory affects a product.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// An entry covers it.
+    Affected,
+    /// No entry names it, or its version is outside the range.
+    NotAffected,
+    /// The advisory or the inventory does not settle it.
+    Ask,
+}
+
+/// What one advisory says about one product.
+#[derive(Debug, Clone)]
+pub struct Assessment {
+    /// The advisory.
+    pub advisory: Arc<Advisory>,
+    /// The answer.
+    pub verdict: Verdict,
+    /// The text of the product entry that decided.
+    pub entry: String,
+    /// Why, in a few words, such as `Xhibit Telemetry Receiver 1.0.2 is named`.
+    pub reason: String,
+    /// The positions in [`Advisory::vulnerabilities`] of those that the verdict is about.
+    pub vulnerabilities: Vec<usize>,
+    /// What the advisory advises for this product, the most useful first.
+    pub remediations: Vec<Remediation>,
+}

@@ -1,0 +1,67 @@
+//! The names that findings use: rules of advisories, states, and kinds of change.
+
+use crate::v1::Finding;
+
+/// The rule for devices that an advisory affects. Its subject is the advisory's id.
+pub const ADVISORY: &str = "advisory";
+/// The rule for devices of one model and version that an advisory may affect.
+pub const QUESTION: &str = "advisory-question";
+
+/// The states of a finding on a device.
+pub mod state {
+    /// It is detected, and no decision is in force.
+    pub const OPEN: &str = "open";
+    /// It is detected, and accepted until a date.
+    pub const ACCEPTED: &str = "accepted";
+    /// A person has answered that the advisory does not affect the device.
+    pub const NOT_AFFECTED: &str = "not_affected";
+    /// It is no longer detected.
+    pub const RESOLVED: &str = "resolved";
+
+    /// Every state, the most urgent first.
+    pub const ALL: [&str; 4] = [OPEN, ACCEPTED, NOT_AFFECTED, RESOLVED];
+}
+
+/// The kinds of change.
+pub mod change {
+    /// It is detected on a device for the first time.
+    pub const OPENED: &str = "opened";
+    /// It has returned, or its decision no longer applies.
+    pub const REOPENED: &str = "reopened";
+    /// An acceptance applies.
+    pub const ACCEPTED: &str = "accepted";
+    /// The acceptance ends soon.
+    pub const ENDING: &str = "ending";
+    /// The acceptance has ended.
+    pub const EXPIRED: &str = "expired";
+    /// A person's answer applies.
+    pub const NOT_AFFECTED: &str = "not_affected";
+    /// Its rating or its patch status has changed.
+    pub const UPDATED: &str = "updated";
+    /// It is no longer detected.
+    pub const RESOLVED: &str = "resolved";
+}
+
+impl Finding {
+    /// Its number as people write it, such as `F-31`.
+    #[must_use]
+    pub fn id(&self) -> String {
+        format!("F-{}", self.number)
+    }
+
+    /// The subject that decisions and patches name: of a question, too, the advisory's id.
+    #[must_use]
+    pub fn decision_subject(&self) -> &str {
+        self.advisory.as_ref().map_or(&self.subject, |it| &it.id)
+    }
+}
+
+/// Reads `F-31`, `f31` or `31`.
+#[must_use]
+pub fn parse_number(text: &str) -> Option<u64> {
+    let text = text.trim();
+    let digits = text
+        .strip_prefix(['F', 'f'])
+        .map(|it| it.strip_prefix('-').unwrap_or(it));
+    digits.unwrap_or(text).parse().ok().filter(|it| *it != 0)
+}

@@ -1,0 +1,245 @@
+//! Writes a person's decision about a finding to the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::v1::{Finding, Occurrence};
+use common::document::DocumentKind;
+use common::error::Error;
+use common::reason::Reason;
+use kms_client::Client;
+use serde::Serialize;
+
+use crate::decision::{Decision, Outcome, Target, Who};
+use crate::documents::{check_length, write};
+use crate::limits::{DAY_MS, NAME_BYTES_MAX, TEXT_BYTES_MAX};
+
+/// What a person has entered.
+#[derive(Debug, Clone)]
+pub struct Choice {
+    /// What they decide.
+    pub outcome: Outcome,
+    /// When an acceptance ends; see [`end_of_acceptance`].
+    pub until_ms: u64,
+    /// Who is responsible; if empty, the operator.
+    pub owner: String,
+    /// Why.
+    pub reason: String,
+    /// For which devices.
+    pub scope: Scope,
+}
+
+/// The devices of a decision. Each is bound to the software version that it has now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Scope {
+    /// An acceptance: the open devices, or else the accepted ones. An answer to a question: all
+    /// devices of that model and version, later ones too. A withdrawal: all that have a decision.
+    Finding,
+    /// Those of [`Scope::Finding`] and, now and later, all of their class: with their fingerprint,
+    /// or without one, of their model.
+    Class,
+    /// These devices of the finding.
+    Devices(Vec<String>),
+}
+
+/// A decision that is stored.
+#[derive(Debug, Clone, Serialize)]
+pub struct Decided {
+    /// Such as `F-31`.
+    pub finding: String,
+    /// What was decided.
+    pub outcome: Outcome,
+    /// When an acceptance ends, or 0.
+    pub until_ms: u64,
+    /// Who is responsible.
+    pub owner: String,
+    /// The devices that it applies to now.
+    pub devices: Vec<String>,
+    /// Whether it applies to later devices too.
+    pub applies_to_later_devices: bool,
+    /// The names of its documents.
+    pub documents: Vec<String>,
+}
+
+/// Stores a decision about `finding`, which must have its occurrences. The collector applies it at
+/// its next refresh.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` when it does not fit the finding; `DENIED`; `APPROVAL_REQUIRED`, after which
+/// the same choice is repeated.
+pub async fn decide(client: &Client, finding: &Finding, choice: &Choice) -> Result<Decided, Error> {
+    check(finding, choice, sys::clock::wall_ms())?;
+    let chosen = select(finding, choice)?;
+    let owner = match choice.owner.trim() {
+        "" => client.id().id().to_owned(),
+        owner => owner.to_owned(),
+    };
+    let mut by_rule = BTreeMap::<_, BTreeSet<_>>::new();
+    for occurrence in &chosen {
+        let member = (&occurrence.version, who(finding, choice, occurrence));
+        let rule = rule(finding, choice, occurrence);
+        by_rule.entry(rule).or_default().insert(member);
+    }
+    let mut members = by_rule.values().flatten();
+    let applies_to_later_devices = members.any(|(_, who)| !matches!(who, Who::Devices(_)));
+    let mut documents = Vec::new();
+    for (rule, members) in by_rule {
+        let members = Vec::from_iter(members);
+        let document = |members: &[(&String, Who)]| Decision {
+            owner: owner.clone(),
+            rule: rule.to_owned(),
+            targets: targets(members),
+            ..document(finding, choice)
+        };
+        documents.extend(write(client, DocumentKind::Decision, &members, document).await?);
+    }
+    Ok(Decided {
+        finding: finding.id(),
+        outcome: choice.outcome,
+        until_ms: choice.until_ms,
+        owner,
+        devices: chosen.iter().map(|it| it.device_id.clone()).collect(),
+        applies_to_later_devices,
+        documents,
+    })
+}
+
+/// The end of an acceptance that lasts this long. Whole days end with the day (UTC), so that the
+/// same words mean the same when they are repeated after an approval.
+#[must_use]
+pub fn end_of_acceptance(now_ms: u64, period: Duration) -> u64 {
+    let period_ms = u64::try_from(period.as_millis()).unwrap_or(u64::MAX);
+    let end_ms = now_ms.saturating_add(period_ms);
+    match period_ms >= DAY_MS {
+        true => (end_ms - end_ms % DAY_MS).saturating_add(DAY_MS - 1_000),
+        false => end_ms,
+    }
+}
+
+fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
+    check_length("reason", &choice.reason, TEXT_BYTES_MAX)?;
+    check_length("owner", &choice.owner, NAME_BYTES_MAX)?;
+    let is_acceptance = choice.outcome == Outcome::Accepted;
+    let problem = if choice.reason.trim().is_empty() {
+        "a decision needs a reason"
+    } else if is_acceptance && (choice.until_ms <= now_ms || timestamp(choice.until_ms).is_none()) {
+        "an acceptance needs an end in the future, such as 90d"
+    } else if choice.outcome == Outcome::Affected && finding.rule != QUESTION {
+        "this finding is no question; only a question can be answered with `affected`"
+    } else if choice.outcome == Outcome::NotAffected && finding.advisory.is_none() {
+        "this finding is not about an advisory; remove its cause, or accept it until a date"
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(Reason::InvalidArgument, problem))
+}
+
+fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrence>, Error> {
+    let invalid = |message: String| Error::new(Reason::InvalidArgument, message);
+    let is_withdrawal = choice.outcome == Outcome::Withdrawn;
+    let candidates = finding
+        .occurrences
+        .iter()
+        .filter(|it| it.state != state::RESOLVED);
+    let mut candidates: Vec<_> = candidates
+        .filter(|it| !is_withdrawal || it.decision.is_some())
+        .collect();
+    let (id, lacks) = (
+        finding.id(),
+        if is_withdrawal {
+            "has no decision"
+        } else {
+            "is not detected"
+        },
+    );
+    if let Scope::Devices(ids) = &choice.scope {
+        let is_unknown = |device: &&String| candidates.iter().all(|it| it.device_id != **device);
+        if let Some(device) = ids.iter().find(is_unknown) {
+            return Err(invalid(format!(
+                "{id} {lacks} on {device:?}; `ward finding show {id}` lists its devices"
+            )));
+        }
+        candidates.retain(|it| ids.contains(&it.device_id));
+    } else if choice.outcome == Outcome::Accepted {
+        let has_open = candidates.iter().any(|it| it.state == state::OPEN);
+        let chosen = if has_open {
+            state::OPEN
+        } else {
+            state::ACCEPTED
+        };
+        candidates.retain(|it| it.state == chosen);
+    }
+    match candidates.is_empty() {
+        true => Err(invalid(format!(
+            "{id} {lacks} on any device; nothing was decided"
+        ))),
+        false => Ok(candidates),
+    }
+}
+
+/// Withdrawing the answer `affected` returns the device to its question.
+fn rule<'a>(finding: &'a Finding, choice: &Choice, on: &Occurrence) -> &'a str {
+    let outcome = on.decision.as_ref().map(|it| &*it.outcome);
+    let is_answered = finding.rule == ADVISORY && outcome == Some(Outcome::Affected.as_str());
+    match is_answered && choice.outcome == Outcome::Withdrawn {
+        true => QUESTION,
+        false => &finding.rule,
+    }
+}
+
+fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
+    let is_answer = matches!(choice.outcome, Outcome::Affected | Outcome::NotAffected);
+    // Devices without a version may have any, so an answer about one says nothing of the next.
+    let is_for_model = choice.scope == Scope::Finding
+        && finding.rule == QUESTION
+        && is_answer
+        && !on.version.is_empty();
+    let is_for_class = choice.scope == Scope::Class;
+    if is_for_class && !on.fingerprint.is_empty() {
+        Who::Class(on.fingerprint.clone())
+    } else if (is_for_class || is_for_model) && !on.model.is_empty() {
+        let (vendor, model) = (on.vendor.clone(), on.model.clone());
+        Who::Model { vendor, model }
+    } else {
+        Who::Devices(vec![on.device_id.clone()])
+    }
+}
+
+/// Joins the single devices of one version, which are next to each other.
+fn targets(members: &[(&String, Who)]) -> Vec<Target> {
+    let mut targets = Vec::<Target>::new();
+    for (version, who) in members {
+        let last = targets.last_mut().filter(|it| it.version == **version);
+        match (last.map(|it| &mut it.who), who) {
+            (Some(Who::Devices(all)), Who::Devices(more)) => all.extend_from_slice(more),
+            _ => targets.push(Target {
+                version: (*version).clone(),
+                who: who.clone(),
+            }),
+        }
+    }
+    targets
+}
+
+fn document(finding: &Finding, choice: &Choice) -> Decision {
+    let until = timestamp(choice.until_ms).filter(|_| choice.outcome == Outcome::Accepted);
+    let known = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
+    let known: BTreeSet<_> = known.map(|it| it.id.clone()).collect();
+    Decision {
+        outcome: choice.outcome,
+        title: finding.title.clone(),
+        until: until.map(|it| it.to_string()).unwrap_or_default(),
+        owner: String::new(),
+        reason: choice.reason.trim().to_owned(),
+        rule: String::new(),
+        subject: finding.decision_subject().to_owned(),
+        vulnerabilities: known.into_iter().collect(),
+        targets: Vec::new(),
+    }
+}
+
+fn timestamp(ms: u64) -> Option<jiff::Timestamp> {
+    jiff::Timestamp::from_millisecond(ms.try_into().ok()?).ok()
+}

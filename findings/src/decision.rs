@@ -1,0 +1,94 @@
+//! The body of a document of the kind `decision`. Readers ignore fields that they lack.
+
+use serde::{Deserialize, Serialize};
+
+/// What a person decided about one finding. It names rule and subject, not the finding's number,
+/// so it also applies after the collector's store was lost.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decision {
+    /// What was decided.
+    pub outcome: Outcome,
+    /// The finding's title, for whoever approves or audits the decision.
+    pub title: String,
+    /// When an acceptance ends, in RFC 3339.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub until: String,
+    /// Who is responsible.
+    pub owner: String,
+    /// Why.
+    pub reason: String,
+    /// The finding's rule.
+    pub rule: String,
+    /// The finding's subject, or the id of its advisory.
+    pub subject: String,
+    /// Those of the advisory that were known. It does not apply to a device that has another.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub vulnerabilities: Vec<String>,
+    /// What it applies to.
+    pub targets: Vec<Target>,
+}
+
+/// What can be decided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// The risk is accepted until a date.
+    Accepted,
+    /// The answer to a question: the advisory affects the devices.
+    Affected,
+    /// The advisory does not affect the devices.
+    NotAffected,
+    /// Earlier decisions no longer apply.
+    Withdrawn,
+}
+
+/// Devices with one software version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    /// The version; empty for devices whose version is not known.
+    pub version: String,
+    /// Which devices.
+    #[serde(flatten)]
+    pub who: Who,
+}
+
+/// Which devices a decision is about.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Who {
+    /// These, if they were enrolled before the decision.
+    Devices(Vec<String>),
+    /// All with this fingerprint, later ones too.
+    Class(String),
+    /// All of this model, later ones too.
+    Model {
+        /// The manufacturer.
+        vendor: String,
+        /// The model's name.
+        model: String,
+    },
+}
+
+impl Decision {
+    /// When it ends, in milliseconds since 1970; 0 if it has no readable end.
+    #[must_use]
+    pub fn until_ms(&self) -> u64 {
+        let until = self.until.parse::<jiff::Timestamp>().ok();
+        until
+            .and_then(|it| it.as_millisecond().try_into().ok())
+            .unwrap_or(0)
+    }
+}
+
+impl Outcome {
+    /// Its name in JSON.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Accepted => "accepted",
+            Self::Affected => "affected",
+            Self::NotAffected => "not_affected",
+            Self::Withdrawn => "withdrawn",
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Finds the decision that applies to a finding on a device.
+
+use std::collections::HashMap;
+
+use collector_api::v1::{DecisionInForce, Occurrence};
+
+use crate::decision::{Decision, Outcome, Who};
+use crate::documents::Named;
+
+/// All decisions, by what they apply to.
+#[derive(Debug, Default)]
+pub struct Decisions {
+    /// The oldest first.
+    all: Vec<Named<Decision>>,
+    /// By rule and subject: the position of the latest decision for each target.
+    latest: HashMap<String, HashMap<String, HashMap<Key, usize>>>,
+}
+
+/// Devices, and their version in its normal form.
+type Key = (Member, String);
+
+#[derive(Debug, PartialEq, Eq, Hash)]
+enum Member {
+    Device(String),
+    Class(String),
+    Model(String, String),
+}
+
+impl Decisions {
+    /// `all` has the oldest first.
+    #[must_use]
+    pub fn new(all: Vec<Named<Decision>>) -> Self {
+        let mut latest = HashMap::<_, HashMap<_, HashMap<_, _>>>::new();
+        for (position, named) in all.iter().enumerate() {
+            let decision = &named.stored.value;
+            let subjects = latest.entry(decision.rule.clone()).or_default();
+            let targets = subjects.entry(decision.subject.clone()).or_default();
+            for target in &decision.targets {
+                let members = match &target.who {
+                    Who::Devices(ids) => ids.iter().cloned().map(Member::Device).collect(),
+                    Who::Class(fingerprint) => vec![Member::Class(fingerprint.clone())],
+                    Who::Model { vendor, model } => vec![Member::model(vendor, model)],
+                };
+                for member in members {
+                    targets.insert((member, normal_version(&target.version)), position);
+                }
+            }
+        }
+        Self { all, latest }
+    }
+
+    /// The latest decision for this device and its version, also one that has ended. `None` if it
+    /// was withdrawn, or was made before a vulnerability of the device was known.
+    #[must_use]
+    pub fn latest(&self, rule: &str, subject: &str, on: &Occurrence) -> Option<DecisionInForce> {
+        let targets = self.latest.get(rule)?.get(subject)?;
+        let find = |member| targets.get(&(member, normal_version(&on.version))).copied();
+        let own = find(Member::Device(on.device_id.clone()));
+        let own = own.filter(|at| self.all[*at].stored.written_ms >= on.enrolled_ms);
+        let class = find(Member::Class(on.fingerprint.clone()));
+        let model = find(Member::model(&on.vendor, &on.model));
+        let Named { name, stored } = &self.all[own.max(class).max(model)?];
+        let decision = &stored.value;
+        let mut ids = on.vulnerability_ids.iter();
+        let applies = match decision.outcome {
+            Outcome::Withdrawn => false,
+            Outcome::Affected => true,
+            Outcome::Accepted | Outcome::NotAffected => {
+                ids.all(|id| decision.vulnerabilities.contains(id))
+            }
+        };
+        applies.then(|| DecisionInForce {
+            name: name.clone(),
+            outcome: decision.outcome.as_str().to_owned(),
+            until_ms: decision.until_ms(),
+            owner: decision.owner.clone(),
+            reason: decision.reason.clone(),
+            author: stored.author.clone(),
+            written_ms: stored.written_ms,
+        })
+    }
+}
+
+impl Member {
+    fn model(vendor: &str, model: &str) -> Self {
+        Self::Model(vendor.trim().to_lowercase(), model.trim().to_lowercase())
+    }
+}
+
+/// Whether two versions differ only in case, in surrounding spaces, or in a leading `v`.
+#[must_use]
+pub fn same_version(one: &str, other: &str) -> bool {
+    normal_version(one) == normal_version(other)
+}
+
+/// The form in which versions are compared.
+pub(crate) fn normal_version(version: &str) -> String {
+    let version = version.trim().to_lowercase();
+    let number = version.strip_prefix('v').map(str::trim_start);
+    let number = number.filter(|it| it.starts_with(|first: char| first.is_ascii_digit()));
+    number.unwrap_or(&version).to_owned()
+}
