@@ -8,6 +8,8 @@
 mod cluster;
 mod config;
 mod discovery;
+mod feeds;
+mod findings;
 mod fingerprint;
 mod ingest;
 mod limits;

@@ -48,6 +48,20 @@ pub(crate) const ROUTES_TTL: Duration = Duration::from_secs(600);
 /// While a device is silent or absent.
 pub(crate) const ABSENCES_TTL: Duration = Duration::from_secs(30);
 
+// Findings.
+
+/// Inventory and decisions are read again at this age, also without a change of a device.
+pub(crate) const DECLARATIONS_TTL: Duration = Duration::from_secs(300);
+/// The least time between two such readings that no caller asked for.
+pub(crate) const DECLARATIONS_PAUSE_MIN: Duration = Duration::from_secs(3);
+/// Rules are evaluated this often even if no input has changed.
+pub(crate) const EVALUATION_INTERVAL: Duration = Duration::from_secs(30);
+pub(crate) const EVALUATION_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// Findings on devices, with those that were resolved within a year.
+pub(crate) const OCCURRENCES_MAX: usize = 200_000;
+pub(crate) const CHANGES_PAGE_MAX: u32 = 5_000;
+pub(crate) const CHANGES_PAGE_BYTES_MAX: usize = 16 << 20;
+
 // What one record may contain.
 
 pub(crate) const SEQUENCE_MAX: u64 = 1 << 60;

@@ -12,6 +12,18 @@ use crate::limits::FIELD_BYTES_MAX;
 /// The criticality of a device whose failure endangers a life.
 pub const MOST_CRITICAL: &str = "life-support";
 
+/// 0 for the most critical devices, 4 for those without a criticality.
+#[must_use]
+pub fn criticality_rank(criticality: &str) -> u64 {
+    match criticality {
+        MOST_CRITICAL => 0,
+        "diagnostic" => 1,
+        "administrative" => 3,
+        "" => 4,
+        _ => 2,
+    }
+}
+
 /// A declared field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

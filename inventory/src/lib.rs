@@ -30,7 +30,7 @@ pub use declared_mac::match_declared_macs;
 pub use detail::Detail;
 pub use diagnose::{Cause, Diagnosis};
 pub use documents::{Class, DeviceDocument};
-pub use field::{Field, Fields, MOST_CRITICAL};
+pub use field::{Field, Fields, MOST_CRITICAL, criticality_rank};
 pub use impact::Impact;
 pub use observed::{Observed, collector_client};
 pub use query::{Query, Sort};

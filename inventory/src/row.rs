@@ -5,7 +5,7 @@ use kms_client::model::{Absence, Containment};
 use serde::{Deserialize, Serialize};
 
 use crate::documents::Class;
-use crate::field::{Field, Fields, MOST_CRITICAL, normal_mac};
+use crate::field::{Field, Fields, criticality_rank, normal_mac};
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
 /// Its texts were chosen by people and devices: escape them for display.
@@ -284,12 +284,15 @@ impl Row {
 
     /// 0 for the most critical devices, 4 for those without a criticality.
     pub(crate) fn criticality_rank(&self) -> u64 {
-        match &*self.criticality {
-            MOST_CRITICAL => 0,
-            "diagnostic" => 1,
-            "administrative" => 3,
-            "" => 4,
-            _ => 2,
+        criticality_rank(&self.criticality)
+    }
+
+    /// The software version that it states, unless that is the version of a DICOM toolkit.
+    #[must_use]
+    pub fn stated_version(&self) -> &str {
+        match self.dicom_implementation() {
+            "" => self.observed_value(Field::SoftwareVersion),
+            _ => "",
         }
     }
 
@@ -321,7 +324,8 @@ impl Row {
     }
 
     /// The value of a fact of its fingerprint, or empty.
-    pub(crate) fn fact(&self, name: &str) -> &str {
+    #[must_use]
+    pub fn fact(&self, name: &str) -> &str {
         let mut facts = self.observed.iter().flat_map(|it| &it.fingerprint_facts);
         let found = facts.find(|fact| fact.name == name);
         found.map_or("", |fact| &fact.value)

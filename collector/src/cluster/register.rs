@@ -83,12 +83,12 @@ permit (
   resource
 );
 
-@id("collector-reads-absences")
+@id("collector-reads-documents")
 permit (
   principal == Ward::App::"{id}",
   action == Ward::Action::"ReadDocuments",
   resource
-) when {{ context.kind == "absence" }};
+) when {{ ["absence", "class", "decision", "patch"].contains(context.kind) }};
 "#
     )
 }

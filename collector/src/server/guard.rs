@@ -19,8 +19,9 @@ use crate::limits::{REQUESTS_MAX, REQUESTS_PER_IDENTITY_MAX};
 use crate::state::Collector;
 
 /// The action that each RPC needs, by the beginning of its path. Other paths are refused.
-const ACTIONS: [(&str, CollectorAction); 4] = [
+const ACTIONS: &[(&str, CollectorAction)] = &[
     ("ReportService/Report", CollectorAction::ReportEvents),
+    ("FindingService/", CollectorAction::ReadObservations),
     ("QueryService/", CollectorAction::ReadObservations),
     (
         "DiscoveryService/ListHosts",

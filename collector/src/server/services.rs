@@ -158,4 +158,5 @@ fn traffic(
     })
 }
 
-const KINDS_MAX: usize = 64;
+/// The kinds that one request names.
+pub(super) const KINDS_MAX: usize = 64;

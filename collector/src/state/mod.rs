@@ -1,5 +1,6 @@
 //! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
 
+mod evaluation;
 mod imports;
 mod maintenance;
 mod reports;
@@ -12,10 +13,12 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 
+use self::evaluation::Evaluator;
 use self::writer::{Health, Writer};
 use crate::cluster::access::Access;
 use crate::cluster::directory::Directory;
 use crate::config::Config;
+use crate::feeds::Feeds;
 use crate::model::Observations;
 use crate::store::{Reader, Store};
 use crate::vendors::Vendors;
@@ -28,6 +31,8 @@ pub(crate) struct Collector {
     pub(crate) access: Access,
     pub(crate) directory: Directory,
     pub(crate) vendors: Vendors,
+    pub(crate) feeds: Feeds,
+    evaluator: Evaluator,
     store_bytes_max: u64,
     observations: RwLock<Observations>,
     /// Dropped before the writer, which then folds the write-ahead log into the file.
@@ -47,6 +52,8 @@ impl Collector {
             directory: Directory::new(client.clone()),
             client,
             vendors,
+            feeds: Feeds::default(),
+            evaluator: Evaluator::new(store.load_findings()?),
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),
             reader: Mutex::new(store.reader()?),

@@ -7,6 +7,7 @@ mod backup;
 mod counters;
 mod devices;
 mod events;
+mod findings;
 mod hosts;
 mod reporters;
 mod retention;

@@ -34,6 +34,7 @@ enum Detail {
     /// Events that a fault repeats for as long as it lasts.
     Repeated,
     Events,
+    FindingChanges,
 }
 
 impl Store {
@@ -59,6 +60,7 @@ impl Store {
             (Detail::Hours, HOURS_RETENTION_MS),
             (Detail::Days, RETENTION_MS),
             (Detail::Events, RETENTION_MS),
+            (Detail::FindingChanges, RETENTION_MS),
         ] {
             let before_ms = now_ms.saturating_sub(age_ms);
             while self.delete_oldest(detail, before_ms)?.is_some() {}
@@ -108,6 +110,7 @@ impl Store {
             Detail::Days => (DELETE_DAYS, DAY_MS),
             Detail::Repeated => (DELETE_REPEATED, 1),
             Detail::Events => (DELETE_EVENTS, 1),
+            Detail::FindingChanges => (DELETE_FINDING_CHANGES, 1),
         };
         let latest = self.write(|transaction| {
             let mut delete = transaction.prepare_cached(delete)?;
@@ -163,6 +166,7 @@ fn describe((detail, through_ms): (Detail, u64)) -> String {
         Detail::Days => "daily counters",
         Detail::Repeated => "refusals, cut flows and gaps",
         Detail::Events => "events",
+        Detail::FindingChanges => "the history of findings",
     };
     let time = jiff::Timestamp::from_millisecond(int(through_ms)).unwrap_or_default();
     format!("{what} up to {}", time.strftime("%Y-%m-%d %H:%M UTC"))
@@ -175,15 +179,17 @@ const TARGET_PERCENT: u64 = 85;
 const CAPACITY_MIN: u64 = 1 << 20;
 
 /// What is deleted early, in this order, and the age that it must have.
-const EARLY_DELETION: [(Detail, u64); 9] = [
+const EARLY_DELETION: [(Detail, u64); 11] = [
     (Detail::Hours, 2 * DAY_MS),
     (Detail::Repeated, 7 * DAY_MS),
     (Detail::Days, 90 * DAY_MS),
     (Detail::Events, 90 * DAY_MS),
+    (Detail::FindingChanges, 90 * DAY_MS),
     (Detail::Repeated, 0),
     (Detail::Days, 7 * DAY_MS),
     (Detail::Events, 7 * DAY_MS),
     (Detail::Hours, HOUR_MS),
+    (Detail::FindingChanges, 0),
     (Detail::Events, 0),
 ];
 
@@ -196,3 +202,5 @@ const DELETE_REPEATED: &str = "DELETE FROM events WHERE id IN (
     ORDER BY time_ms LIMIT 250) RETURNING time_ms";
 const DELETE_EVENTS: &str = "DELETE FROM events WHERE id IN (
     SELECT id FROM events WHERE time_ms < ? ORDER BY time_ms LIMIT 250) RETURNING time_ms";
+const DELETE_FINDING_CHANGES: &str = "DELETE FROM finding_changes WHERE id IN (
+    SELECT id FROM finding_changes WHERE time_ms < ? ORDER BY time_ms LIMIT 250) RETURNING time_ms";

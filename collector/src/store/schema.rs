@@ -20,7 +20,7 @@ pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::
 pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
 
 /// Each entry raises the version by one. A released entry never changes.
-pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS];
+pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS];
 
 /// Times are milliseconds, `hour` and `day` are counted since 1970-01-01 UTC.
 ///
@@ -147,4 +147,38 @@ CREATE TABLE assignments (
     gateway TEXT NOT NULL,
     former TEXT NOT NULL -- JSON
 ) WITHOUT ROWID;
+";
+
+/// Numbers and ids are never used again. The columns beside the messages are for analysts.
+const FINDINGS: &str = "
+CREATE TABLE findings (
+    number INTEGER PRIMARY KEY AUTOINCREMENT,
+    rule TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    title TEXT NOT NULL,
+    finding BLOB NOT NULL -- ward.collector.v1.Finding
+);
+CREATE TABLE occurrences (
+    number INTEGER NOT NULL,
+    device_id TEXT NOT NULL,
+    state TEXT NOT NULL,
+    occurrence BLOB NOT NULL, -- ward.collector.v1.Occurrence
+    PRIMARY KEY (number, device_id)
+);
+CREATE TABLE finding_changes (
+    id INTEGER PRIMARY KEY AUTOINCREMENT,
+    time_ms INTEGER NOT NULL,
+    number INTEGER NOT NULL,
+    device_id TEXT NOT NULL,
+    kind TEXT NOT NULL,
+    message TEXT NOT NULL,
+    occurrence BLOB NOT NULL -- ward.collector.v1.Occurrence
+);
+CREATE INDEX finding_changes_by_number ON finding_changes (number);
+CREATE INDEX finding_changes_by_device ON finding_changes (device_id);
+CREATE INDEX finding_changes_by_time ON finding_changes (time_ms);
+CREATE TABLE finding_days (
+    day INTEGER PRIMARY KEY,
+    totals BLOB NOT NULL -- ward.collector.v1.FindingTotals
+);
 ";

@@ -1,0 +1,233 @@
+//! One evaluation: runs the rules, applies decisions, and compares the result with the register.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use collector_api::finding::{QUESTION, change, state};
+use collector_api::v1::{Finding, Occurrence, PatchStatus};
+use findings::patch::Patches;
+use findings::{Outcome, same_version};
+use inventory::Row;
+
+use super::register::{Change, Entry, Register, Update};
+use super::rule::{Detection, Input};
+use super::rules::RULES;
+use super::transition::{Detected, Step, advance, resolve};
+use super::{product, rating};
+use crate::limits::{OCCURRENCES_MAX, RETENTION_MS};
+
+/// The detections of one finding, by device id.
+type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
+
+/// Returns what has changed since `register` was stored.
+pub(crate) fn evaluate(register: &Register, input: &Input<'_>, patches: &Patches) -> Update {
+    let entries = register.entries.values();
+    let stored: usize = entries.clone().map(|it| it.devices.len()).sum();
+    let mut evaluation = Evaluation {
+        input,
+        patches,
+        rows: input
+            .snapshot
+            .rows
+            .iter()
+            .map(|row| (&*row.id, row))
+            .collect(),
+        free: OCCURRENCES_MAX.saturating_sub(stored),
+        last_number: register.last_number,
+        update: Update::default(),
+    };
+    let mut detected = detect(input);
+    for entry in entries {
+        let key = (entry.finding.rule.clone(), entry.finding.subject.clone());
+        let detections = detected.remove(&key).unwrap_or_default();
+        evaluation.resolve_others(entry, &detections);
+        evaluation.update(&key.0, entry, detections);
+    }
+    for ((rule, _), detections) in detected {
+        evaluation.update(&rule, &Entry::default(), detections);
+    }
+    evaluation.update
+}
+
+/// The detections by rule and subject.
+fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
+    let mut detected = BTreeMap::<_, Detections<'a>>::new();
+    for rule in RULES {
+        for detection in (rule.detect)(input) {
+            let is_question = detection.advisory.as_ref().is_some_and(|it| it.is_question);
+            let name = if is_question { QUESTION } else { rule.name };
+            let devices = detected
+                .entry((name.to_owned(), detection.subject.clone()))
+                .or_default();
+            let row = detection.row;
+            if devices
+                .get(&*row.id)
+                .is_none_or(|it| it.severity < detection.severity)
+            {
+                devices.insert(&row.id, detection);
+            }
+        }
+    }
+    detected
+}
+
+struct Evaluation<'a> {
+    input: &'a Input<'a>,
+    patches: &'a Patches,
+    rows: HashMap<&'a str, &'a Row>,
+    /// How many more occurrences fit.
+    free: usize,
+    last_number: u64,
+    update: Update,
+}
+
+impl Evaluation<'_> {
+    /// Updates a finding and its detected devices. A new finding has the number 0.
+    fn update(&mut self, rule: &str, entry: &Entry, mut detections: Detections<'_>) {
+        detections.retain(|id, _| entry.devices.contains_key(*id) || self.reserve());
+        let Some(mut finding) = describe(rule, &detections) else {
+            return;
+        };
+        finding.number = entry.finding.number;
+        if finding.number == 0 {
+            self.last_number += 1;
+            finding.number = self.last_number;
+        }
+        let has_changed = finding != entry.finding;
+        for (id, detection) in detections {
+            let former = entry.devices.get(id);
+            let (device, mut steps) =
+                advance(former, self.decide(&finding, detection), self.input.now_ms);
+            if let Some(former) = former.filter(|it| it.state != state::RESOLVED)
+                && (has_changed || former.vulnerability_ids != device.vulnerability_ids)
+            {
+                let before = rating::worst_on(&entry.finding, former);
+                let after = rating::worst_on(&finding, &device);
+                let text = format!("The rating has changed from {before} to {after}.");
+                steps.extend((before != after).then_some((change::UPDATED, text)));
+            }
+            if former != Some(&device) || !steps.is_empty() {
+                self.push(finding.number, device, steps);
+            }
+        }
+        if has_changed {
+            self.update.findings.push(finding);
+        }
+    }
+
+    fn reserve(&mut self) -> bool {
+        let fits = self.free > 0;
+        match fits {
+            true => self.free -= 1,
+            false => self.update.dropped += 1,
+        }
+        fits
+    }
+
+    /// Adds what people have decided and recorded.
+    fn decide(&self, finding: &Finding, detection: Detection<'_>) -> Detected {
+        let subject = finding.decision_subject();
+        let mut device = Occurrence {
+            since_ms: detection.since_ms,
+            why: detection.why,
+            ..product::occurrence(detection.row)
+        };
+        let mut answer = None;
+        if let Some(matched) = detection.advisory {
+            let ids = matched
+                .advisory
+                .vulnerabilities
+                .iter()
+                .map(|it| it.id.clone());
+            device.vulnerability_ids = ids.collect();
+            let advised = || PatchStatus {
+                state: matched.patch.as_str().to_owned(),
+                ..PatchStatus::default()
+            };
+            let recorded = self.patches.status(subject, &device).cloned();
+            device.patch = (!matched.is_question).then(|| recorded.unwrap_or_else(advised));
+            (device.entry, answer) = (matched.entry, matched.answer);
+        }
+        Detected {
+            decision: self.input.decisions.latest(&finding.rule, subject, &device),
+            device,
+            answer,
+        }
+    }
+
+    /// Resolves the devices that are no longer detected, and expires those resolved long ago.
+    fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
+        let (number, now_ms) = (entry.finding.number, self.input.now_ms);
+        for (id, former) in &entry.devices {
+            if detections.contains_key(&**id) {
+                continue;
+            }
+            if former.state != state::RESOLVED {
+                let step = (change::RESOLVED, self.why_resolved(&entry.finding, former));
+                self.push(number, resolve(former, now_ms), vec![step]);
+            } else if now_ms.saturating_sub(former.changed_ms) > RETENTION_MS {
+                self.update.expired.push((number, id.clone()));
+            }
+        }
+    }
+
+    fn why_resolved(&self, finding: &Finding, former: &Occurrence) -> String {
+        let row = self.rows.get(&*former.device_id);
+        let Some(row) = row.filter(|row| row.is_in_service() || !row.is_enrolled()) else {
+            return "It is no longer in service.".to_owned();
+        };
+        let Some(advisory) = &finding.advisory else {
+            return "It is no longer detected.".to_owned();
+        };
+        let device = product::occurrence(row);
+        let answer = self
+            .input
+            .decisions
+            .latest(&finding.rule, &advisory.id, &device);
+        let mut known = self.input.catalog.advisories().iter();
+        match (known.find(|it| it.id == advisory.id), answer) {
+            (None, _) => "The advisory was removed from the collector.".to_owned(),
+            (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
+            _ if !same_version(&former.version, &device.version) => {
+                format!("The version has changed to \"{}\".", device.version)
+            }
+            (_, Some(it)) if it.outcome == Outcome::Affected.as_str() => {
+                format!("Affected, says {}: {}", it.author, it.reason)
+            }
+            _ => "The advisory, the model or an answer has changed.".to_owned(),
+        }
+    }
+
+    fn push(&mut self, number: u64, device: Occurrence, steps: Vec<Step>) {
+        let changes = steps.into_iter().map(|(kind, message)| Change {
+            number,
+            kind,
+            message,
+            occurrence: device.clone(),
+        });
+        self.update.changes.extend(changes);
+        self.update.devices.push((number, device));
+    }
+}
+
+/// The finding as its worst detection describes it, with the vulnerabilities of all.
+fn describe(rule: &str, detections: &Detections<'_>) -> Option<Finding> {
+    let worst = detections.values().rev().max_by_key(|it| it.severity)?;
+    let mut advisory = worst.advisory.as_ref().map(|it| (*it.advisory).clone());
+    if let Some(advisory) = &mut advisory {
+        let all = detections.values().filter_map(|it| it.advisory.as_ref());
+        let all = all.flat_map(|it| &it.advisory.vulnerabilities);
+        let mut seen = HashSet::new();
+        advisory.vulnerabilities = all.filter(|it| seen.insert(&it.id)).cloned().collect();
+    }
+    let mut finding = Finding {
+        rule: rule.to_owned(),
+        subject: worst.subject.clone(),
+        title: worst.title.clone(),
+        severity: worst.severity.as_str().to_owned(),
+        remedy: worst.remedy.clone(),
+        advisory,
+        ..Finding::default()
+    };
+    rating::rate(&mut finding);
+    Some(finding)
+}

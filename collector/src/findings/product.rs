@@ -1,0 +1,77 @@
+//! Which product a row is, for matching advisories and for binding decisions.
+
+use advisories::Product;
+use collector_api::fact;
+use collector_api::v1::Occurrence;
+use findings::same_version;
+use inventory::{Field, Row};
+
+/// The product with each version that the device may have: the declared one, and the one that it
+/// states if that is another. Both are matched, so neither a stale inventory nor a device's own
+/// claim hides a finding.
+pub(super) fn products(row: &Row) -> Vec<Product> {
+    let (vendor, model) = make(row);
+    let product = |version: &str| Product {
+        vendor: vendor.to_owned(),
+        model: model.to_owned(),
+        version: version.to_owned(),
+    };
+    match versions(row) {
+        (first, None) => vec![product(first)],
+        (first, Some(stated)) => vec![product(first), product(stated)],
+    }
+}
+
+/// Whether people have named its model, of the device or of its class.
+pub(super) fn is_named(row: &Row) -> bool {
+    !row.declared.get(Field::Model).is_empty() || row.class.is_some()
+}
+
+/// An occurrence that only describes the device.
+pub(super) fn occurrence(row: &Row) -> Occurrence {
+    let (vendor, model) = make(row);
+    Occurrence {
+        device_id: row.id.clone(),
+        enrolled_ms: row.enrolled_ms,
+        vendor: vendor.to_owned(),
+        model: model.to_owned(),
+        version: match versions(row) {
+            (first, None) => first.to_owned(),
+            (first, Some(stated)) => format!("{first} (the device says {stated})"),
+        },
+        fingerprint: row.fingerprint().to_owned(),
+        criticality: row.criticality.clone(),
+        ..Occurrence::default()
+    }
+}
+
+/// Vendor and model: declared, else of its class, else its own. The holder of its MAC address is
+/// no vendor here; it is as often the maker of the network card.
+fn make(row: &Row) -> (&str, &str) {
+    let class = row.class.as_ref();
+    let vendors = [
+        row.declared.get(Field::Vendor),
+        class.map_or("", |it| &it.vendor),
+        row.fact(fact::HL7_SOFTWARE_VENDOR),
+    ];
+    let models = [
+        row.declared.get(Field::Model),
+        class.map_or("", |it| &it.name),
+        row.observed_value(Field::Model),
+    ];
+    let [vendor, model] = [vendors, models].map(|all| all.into_iter().find(|it| !it.is_empty()));
+    (vendor.unwrap_or_default(), model.unwrap_or_default())
+}
+
+fn versions(row: &Row) -> (&str, Option<&str>) {
+    match (
+        row.declared.get(Field::SoftwareVersion),
+        row.stated_version(),
+    ) {
+        ("", only) | (only, "") => (only, None),
+        (declared, stated) => (
+            declared,
+            Some(stated).filter(|it| !same_version(it, declared)),
+        ),
+    }
+}

@@ -1,0 +1,99 @@
+//! How bad a finding is, from the vulnerabilities that concern its devices.
+
+use std::cmp::Ordering;
+use std::collections::HashSet;
+
+use collector_api::finding::{ADVISORY, QUESTION};
+use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
+
+use super::rule::Severity;
+
+/// `Finding::worst` of a vulnerability that is known to be exploited.
+pub(super) const KEV: &str = "KEV";
+/// `Finding::worst` of a question.
+pub(super) const ASK: &str = "ask";
+
+/// What findings of advisories are ordered by, in this order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
+pub(super) struct Scores {
+    pub(super) known_exploited: bool,
+    pub(super) epss: Option<f64>,
+    pub(super) cvss: Option<f64>,
+}
+
+impl Scores {
+    /// The highest of each score.
+    pub(super) fn of<'a>(all: impl IntoIterator<Item = &'a FindingVulnerability>) -> Self {
+        let higher = |one: Option<f64>, other| if other > one { other } else { one };
+        all.into_iter().fold(Self::default(), |most, it| Self {
+            known_exploited: most.known_exploited || it.known_exploited,
+            epss: higher(most.epss, it.epss),
+            cvss: higher(most.cvss, it.cvss),
+        })
+    }
+
+    /// Those of a finding's advisory.
+    pub(super) fn of_finding(finding: &Finding) -> Self {
+        Self::of(finding.advisory.iter().flat_map(|it| &it.vulnerabilities))
+    }
+
+    /// The worse one first.
+    pub(super) fn worst_first(&self, other: &Self) -> Ordering {
+        other.partial_cmp(self).unwrap_or(Ordering::Equal)
+    }
+
+    fn worst(self) -> &'static str {
+        match self.known_exploited {
+            true => KEV,
+            false => Severity::of_cvss(self.cvss).as_str(),
+        }
+    }
+}
+
+/// Sets `worst`; with an advisory also the order of vulnerabilities, the severity and the title.
+pub(super) fn rate(finding: &mut Finding) {
+    let scores = Scores::of_finding(finding);
+    let Some(advisory) = &mut finding.advisory else {
+        finding.worst.clone_from(&finding.severity);
+        return;
+    };
+    advisory.vulnerabilities.sort_by(|one, other| {
+        let by_scores = Scores::of([one]).worst_first(&Scores::of([other]));
+        by_scores.then_with(|| one.id.cmp(&other.id))
+    });
+    finding.severity = Severity::of_cvss(scores.cvss).as_str().to_owned();
+    if finding.rule == QUESTION {
+        finding.worst = ASK.to_owned();
+        return;
+    }
+    finding.worst = scores.worst().to_owned();
+    finding.title = match advisory.vulnerabilities.first() {
+        Some(worst) if worst.id != advisory.id => format!("{} ({})", worst.id, advisory.id),
+        Some(_) | None => advisory.id.clone(),
+    };
+}
+
+/// Rates a finding by the vulnerabilities of some of its devices.
+pub(super) fn rate_for<'a>(finding: &mut Finding, devices: impl Iterator<Item = &'a Occurrence>) {
+    if let Some(advisory) = &mut finding.advisory {
+        let ids: HashSet<_> = devices.flat_map(|it| &it.vulnerability_ids).collect();
+        advisory.vulnerabilities.retain(|it| ids.contains(&it.id));
+        rate(finding);
+    }
+}
+
+/// `Finding::worst` on one device.
+pub(super) fn worst_on<'a>(finding: &'a Finding, device: &Occurrence) -> &'a str {
+    let Some(advisory) = finding
+        .advisory
+        .as_ref()
+        .filter(|_| finding.rule == ADVISORY)
+    else {
+        return &finding.worst;
+    };
+    let all = advisory.vulnerabilities.iter();
+    match all.len() == device.vulnerability_ids.len() {
+        true => &finding.worst,
+        false => Scores::of(all.filter(|it| device.vulnerability_ids.contains(&it.id))).worst(),
+    }
+}

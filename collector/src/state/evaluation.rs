@@ -1,0 +1,246 @@
+//! The background job that evaluates the rules, and the findings that it leaves.
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
+use std::time::{Duration, Instant};
+
+use collector_api::v1;
+use common::error::Error;
+use inventory::{Observed, Snapshot};
+use metrics::gauge;
+use tokio::time::sleep;
+
+use super::{Collector, locked};
+use crate::cluster::declarations::Declarations;
+use crate::discovery;
+use crate::findings::evaluate::evaluate;
+use crate::findings::register::Register;
+use crate::findings::rule::Input;
+use crate::findings::{list, totals};
+use crate::limits::{
+    DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
+    OCCURRENCES_MAX,
+};
+use crate::summary::Summaries;
+
+/// The findings, and what they are evaluated from.
+pub(super) struct Evaluator {
+    register: RwLock<Register>,
+    declarations: Mutex<Option<Arc<Declarations>>>,
+    /// Held while the cluster is read.
+    reading: tokio::sync::Mutex<Option<Reading>>,
+    /// Held during an evaluation: the totals that were last stored.
+    evaluating: Mutex<v1::FindingTotals>,
+    /// Why the last evaluation failed.
+    problem: Mutex<Option<String>>,
+    /// Why the last reading failed.
+    read_problem: Mutex<Option<String>>,
+}
+
+/// The last reading of the cluster, whether it succeeded or not.
+#[derive(Clone, Copy)]
+struct Reading {
+    began: Instant,
+    /// Of the directory before the reading; `None` if the reading failed.
+    view_version: Option<u64>,
+}
+
+impl Evaluator {
+    /// With the stored findings.
+    pub(super) fn new(register: Register) -> Self {
+        Self {
+            evaluating: Mutex::new(register.totals.clone()),
+            register: RwLock::new(register),
+            declarations: Mutex::default(),
+            reading: tokio::sync::Mutex::default(),
+            problem: Mutex::default(),
+            read_problem: Mutex::default(),
+        }
+    }
+
+    fn register(&self) -> RwLockReadGuard<'_, Register> {
+        self.register.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Why findings are out of date; sentences for people.
+    pub(super) fn problems(&self) -> Vec<String> {
+        let problems = [&self.read_problem, &self.problem].map(|it| locked(it).clone());
+        let problems = problems.into_iter().flatten();
+        problems
+            .map(|it| format!("Findings may be out of date: {it}."))
+            .collect()
+    }
+}
+
+impl Collector {
+    /// Evaluates whenever an input has changed, for as long as the process runs.
+    pub(crate) async fn follow_findings(self: &Arc<Self>) -> Infallible {
+        let (mut catalog, mut event_id) = (self.feeds.catalog(), 0);
+        let mut due = sys::clock::monotonic();
+        loop {
+            let began = sys::clock::monotonic();
+            let was_read = self
+                .read_declarations_if(|last| self.is_outdated(last))
+                .await;
+            let latest = self
+                .blocking(|it| Ok(it.observations().meta.last_event_id))
+                .await;
+            let latest = (self.feeds.catalog(), latest.unwrap_or(0));
+            let has_changed = !Arc::ptr_eq(&catalog, &latest.0) || event_id != latest.1;
+            (catalog, event_id) = latest;
+            if was_read || has_changed || began >= due {
+                due = began + EVALUATION_INTERVAL;
+                self.evaluate_findings().await;
+            }
+            // However fast the inputs change, this takes a fifth of the time at most.
+            let pause = (began.elapsed() * 4).clamp(EVALUATION_PAUSE_MIN, EVALUATION_INTERVAL);
+            sleep(pause).await;
+        }
+    }
+
+    /// Evaluates what the cluster has now. Callers that wait together share one reading.
+    pub(crate) async fn refresh_findings(self: &Arc<Self>) {
+        let since = sys::clock::monotonic();
+        self.read_declarations_if(|last| last.is_none_or(|it| it.began < since))
+            .await;
+        self.evaluate_findings().await;
+    }
+
+    /// Answers ListFindings.
+    pub(crate) fn findings(&self, request: &v1::ListFindingsRequest) -> v1::ListFindingsResponse {
+        let now_ms = sys::clock::wall_ms();
+        let mut warnings = self.evaluator.problems();
+        warnings.extend(self.feeds.warnings(now_ms));
+        let unreadable = locked(&self.evaluator.declarations)
+            .as_ref()
+            .map(|it| it.unreadable);
+        if let Some(count @ 1..) = unreadable {
+            warnings.push(format!(
+                "Documents that this collector cannot read, and ignores: {count}."
+            ));
+        }
+        let register = self.evaluator.register();
+        if let count @ 1.. = register.dropped {
+            warnings.push(format!(
+                "{count} findings on devices are not listed: the collector stores {OCCURRENCES_MAX}."
+            ));
+        }
+        v1::ListFindingsResponse {
+            findings: list::list(&register, request),
+            totals: Some(register.totals.clone()),
+            now_ms,
+            evaluated_ms: register.totals.time_ms,
+            warnings,
+        }
+    }
+
+    /// Each reading is audited, so a change of devices triggers it instead of a short period.
+    fn is_outdated(&self, last: Option<Reading>) -> bool {
+        let Some(view) = self.directory.view() else {
+            return false;
+        };
+        last.is_none_or(|last| {
+            let is_current = last.view_version == Some(view.version);
+            let ttl: Duration = if is_current {
+                DECLARATIONS_TTL
+            } else {
+                DECLARATIONS_PAUSE_MIN
+            };
+            last.began.elapsed() >= ttl
+        })
+    }
+
+    /// Returns whether it has tried to read.
+    async fn read_declarations_if(&self, is_due: impl FnOnce(Option<Reading>) -> bool) -> bool {
+        let mut reading = self.evaluator.reading.lock().await;
+        if !is_due(*reading) {
+            return false;
+        }
+        let (began, view) = (sys::clock::monotonic(), self.directory.view());
+        let read = Declarations::read(&self.client).await;
+        let view_version = view.filter(|_| read.is_ok()).map(|it| it.version);
+        *reading = Some(Reading {
+            began,
+            view_version,
+        });
+        note(&self.evaluator.read_problem, read.as_ref().err());
+        if let Ok(read) = read {
+            *locked(&self.evaluator.declarations) = Some(Arc::new(read));
+        }
+        true
+    }
+
+    async fn evaluate_findings(self: &Arc<Self>) {
+        let result = self.blocking(Self::evaluate).await;
+        note(&self.evaluator.problem, result.as_ref().err());
+    }
+
+    fn evaluate(&self) -> Result<(), Error> {
+        let mut stored = locked(&self.evaluator.evaluating);
+        let declarations = locked(&self.evaluator.declarations).clone();
+        let (Some(declarations), Some(view)) = (declarations, self.directory.view()) else {
+            return Ok(());
+        };
+        let now_ms = sys::clock::wall_ms();
+        self.check_clock(now_ms)?;
+        let status = self.status();
+        let observations = self.observations();
+        let observed = Observed {
+            now_ms: Some(now_ms),
+            devices: Summaries::new(&observations, &view, &self.vendors, now_ms)
+                .list()
+                .devices,
+            hosts: discovery::list::list(&observations, &view, &self.vendors),
+            status,
+            notices: Vec::new(),
+        };
+        drop(observations);
+        let input = Input {
+            snapshot: &Snapshot::join(&declarations.declared, &observed),
+            catalog: &self.feeds.catalog(),
+            decisions: &declarations.decisions,
+            now_ms,
+        };
+        let update = evaluate(&self.evaluator.register(), &input, &declarations.patches);
+        if !update.is_empty() {
+            self.writer().store.save_findings(&update, now_ms)?;
+        }
+        let register = self.evaluator.register.write();
+        let mut register = register.unwrap_or_else(PoisonError::into_inner);
+        register.apply(update);
+        let totals = totals::count(&register, &input);
+        register.totals = totals.clone();
+        drop(register);
+        if locked(&self.evaluator.read_problem).is_none() {
+            set_gauges(&totals);
+        }
+        let is_same_day = stored.time_ms / DAY_MS == now_ms / DAY_MS;
+        let counts = v1::FindingTotals {
+            time_ms: stored.time_ms,
+            ..totals.clone()
+        };
+        if !is_same_day || counts != *stored {
+            self.writer().store.save_finding_totals(&totals)?;
+            *stored = totals;
+        }
+        Ok(())
+    }
+}
+
+/// Remembers a failure, and logs the first of a series.
+fn note(problem: &Mutex<Option<String>>, error: Option<&Error>) {
+    let former = std::mem::replace(&mut *locked(problem), error.map(ToString::to_string));
+    if let (None, Some(error)) = (former, error) {
+        tracing::warn!("findings may be out of date: {error}");
+    }
+}
+
+fn set_gauges(totals: &v1::FindingTotals) {
+    for worst in totals::WORST {
+        let open = totals.open_findings.get(worst).copied().unwrap_or(0);
+        gauge!("ward_collector_findings_open", "worst" => worst).set(open as f64);
+    }
+    gauge!("ward_collector_acceptances_ending").set(totals.ending_findings as f64);
+    let seconds = totals.time_ms / 1000;
+    gauge!("ward_collector_findings_evaluated_timestamp_seconds").set(seconds as f64);
+}
