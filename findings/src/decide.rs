@@ -8,6 +8,7 @@ use collector_api::v1::{Finding, Occurrence};
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
+use jiff::tz::TimeZone;
 use kms_client::Client;
 use serde::Serialize;
 
@@ -106,16 +107,23 @@ pub async fn decide(client: &Client, finding: &Finding, choice: &Choice) -> Resu
     })
 }
 
-/// The end of an acceptance that lasts this long. Whole days end with the day (UTC), so that the
+/// The end of an acceptance that lasts this long. Whole days end with the local day, so that the
 /// same words mean the same when they are repeated after an approval.
 #[must_use]
 pub fn end_of_acceptance(now_ms: u64, period: Duration) -> u64 {
     let period_ms = u64::try_from(period.as_millis()).unwrap_or(u64::MAX);
     let end_ms = now_ms.saturating_add(period_ms);
-    match period_ms >= DAY_MS {
-        true => (end_ms - end_ms % DAY_MS).saturating_add(DAY_MS - 1_000),
-        false => end_ms,
-    }
+    let day = timestamp(end_ms).filter(|_| period_ms >= DAY_MS);
+    let day = day.map(|it| it.to_zoned(TimeZone::try_system().unwrap_or(TimeZone::UTC)));
+    let last_second = day.and_then(|it| {
+        it.end_of_day()
+            .ok()?
+            .timestamp()
+            .as_second()
+            .try_into()
+            .ok()
+    });
+    last_second.map_or(end_ms, |second: u64| second * 1_000)
 }
 
 fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {

@@ -32,13 +32,13 @@ fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
     let first: &Occurrence = devices.first()?;
     let in_state = |state| devices.iter().copied().filter(move |it| it.state == state);
     let ends = in_state(state::ACCEPTED).filter_map(|it| Some(it.decision.as_ref()?.until_ms));
-    let supporting_life = in_state(state::OPEN).filter(|it| it.criticality == MOST_CRITICAL);
+    let most_critical = in_state(state::OPEN).filter(|it| it.criticality == MOST_CRITICAL);
     let mut finding = Finding {
         state: first.state.clone(),
         why: first.why.clone(),
         open_devices: in_state(state::OPEN).count() as u64,
         accepted_devices: in_state(state::ACCEPTED).count() as u64,
-        open_life_support_devices: supporting_life.count() as u64,
+        open_life_support_devices: most_critical.count() as u64,
         since_ms: in_state(&first.state)
             .map(|it| it.since_ms)
             .min()

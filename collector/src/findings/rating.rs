@@ -11,7 +11,7 @@ use super::rule::Severity;
 /// `Finding::worst` of a vulnerability that is known to be exploited.
 pub(super) const KEV: &str = "KEV";
 /// `Finding::worst` of a question.
-pub(super) const ASK: &str = "ask";
+pub(super) const UNDECIDED: &str = "ask";
 
 /// What findings of advisories are ordered by, in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
@@ -63,7 +63,7 @@ pub(super) fn rate(finding: &mut Finding) {
     });
     finding.severity = Severity::of_cvss(scores.cvss).as_str().to_owned();
     if finding.rule == QUESTION {
-        finding.worst = ASK.to_owned();
+        finding.worst = UNDECIDED.to_owned();
         return;
     }
     finding.worst = scores.worst().to_owned();

@@ -6,12 +6,12 @@ use collector_api::finding::{ADVISORY, QUESTION, state};
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
 use super::product;
-use super::rating::{self, ASK, KEV};
+use super::rating::{self, KEV, UNDECIDED};
 use super::register::Register;
 use super::rule::{Input, Severity};
 
 /// Every value of `Finding::worst`, the most urgent first.
-pub(crate) const WORST: [&str; 6] = [KEV, "critical", "high", "medium", "low", ASK];
+pub(crate) const WORST: [&str; 6] = [KEV, "critical", "high", "medium", "low", UNDECIDED];
 
 /// The totals of the register after an evaluation of `input`.
 pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
@@ -30,7 +30,7 @@ pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
     let affected = devices(&|finding, it| {
         finding.rule == ADVISORY && [state::OPEN, state::ACCEPTED].contains(&&*it.state)
     });
-    let asked = devices(&|finding, it| finding.rule == QUESTION && it.state == state::OPEN);
+    let undecided = devices(&|finding, it| finding.rule == QUESTION && it.state == state::OPEN);
     let urgent = [KEV, Severity::Critical.as_str(), Severity::High.as_str()];
     let mut totals = FindingTotals {
         time_ms: input.now_ms,
@@ -43,7 +43,7 @@ pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
         urgent_devices: open(&urgent).len() as u64,
         exploited_devices: open(&[KEV]).len() as u64,
         affected_devices: affected.len() as u64,
-        question_devices: asked.difference(&affected).count() as u64,
+        question_devices: undecided.difference(&affected).count() as u64,
         accepted_devices: devices(&|_, it| it.state == state::ACCEPTED).len() as u64,
         advisories: input
             .catalog

@@ -178,5 +178,5 @@ fn patch_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
 
 fn date(ms: u64) -> String {
     let time = jiff::Timestamp::from_millisecond(ms.try_into().unwrap_or(0)).unwrap_or_default();
-    time.strftime("%Y-%m-%d").to_string()
+    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }

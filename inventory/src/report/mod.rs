@@ -3,7 +3,7 @@
 //! A report has only its findings, and no copy of the device list: the changes come from the
 //! collector's events. So a quiet month at 10 000 devices is a small document.
 
-mod findings;
+mod differences;
 mod print;
 mod signed;
 
@@ -142,7 +142,7 @@ impl Report {
         let mut history = history.clone();
         let is_unreported = |it: &v1::Event| it.time_ms >= report.from_ms || it.id > reported_id;
         history.events.retain(is_unreported);
-        findings::find(&mut report, snapshot, &history, against.map(|it| it.1));
+        differences::find(&mut report, snapshot, &history, against.map(|it| it.1));
         report
     }
 
@@ -164,7 +164,7 @@ impl History {
         created_ms: u64,
     ) -> Result<Self, Error> {
         let changes = [event::VERSION_CHANGED, event::PEER_CHANGED];
-        let kinds = changes.into_iter().chain(findings::LOSSES);
+        let kinds = changes.into_iter().chain(differences::LOSSES);
         let mut request = v1::ListEventsRequest {
             kinds: kinds.map(str::to_owned).collect(),
             since_ms,

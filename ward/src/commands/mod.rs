@@ -15,6 +15,7 @@ mod crypto;
 mod devices;
 mod discovery;
 mod endpoints;
+mod findings;
 pub(crate) mod gateway_socket;
 mod gateways;
 mod help;
@@ -72,6 +73,7 @@ use self::collector::CollectorVerb;
 use self::console::ConsoleArguments;
 use self::discovery::DiscoveryVerb;
 use self::endpoints::EndpointsVerb;
+use self::findings::FindingVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
 use self::routes::RouteVerb;
@@ -161,6 +163,9 @@ pub(crate) enum Verb {
     /// Name a kind of device once: all devices with its fingerprint get the name.
     #[command(subcommand)]
     Class(ClassVerb),
+    /// See what is wrong with devices, the worst first, and decide about it.
+    #[command(subcommand)]
+    Finding(FindingVerb),
     /// Permit and forbid what operators, gateways and applications may do.
     #[command(subcommand)]
     Policy(PolicyVerb),
@@ -261,6 +266,7 @@ impl Cli {
             | Verb::Route(_)
             | Verb::Console(_)
             | Verb::Class(_)
+            | Verb::Finding(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
             | Verb::Mac(_)
@@ -344,6 +350,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
         Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
+        Verb::Finding(verb) => call_kms(&global, findings::run(&global, verb)),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
         Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),

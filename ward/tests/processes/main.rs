@@ -26,6 +26,7 @@ mod demo;
 mod destruction;
 mod devices;
 mod faults;
+mod findings;
 mod flow_policies;
 mod forgery;
 mod full_disk;

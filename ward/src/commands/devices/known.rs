@@ -12,7 +12,7 @@ pub(super) fn no_id(problem: String) -> Failure {
 }
 
 /// Runs `work` for a device. If none has this id, the failure suggests the most similar one.
-pub(super) async fn known<T, E: Into<Failure>>(
+pub(crate) async fn known<T, E: Into<Failure>>(
     client: &Client,
     id: &str,
     work: impl Future<Output = Result<T, E>>,

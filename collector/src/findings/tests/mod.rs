@@ -1,0 +1,5 @@
+//! Evaluations of small inventories, one after the other.
+
+mod decisions;
+mod order;
+mod site;

@@ -1,0 +1,87 @@
+//! `ward finding decisions`: the documents in the cluster, whether or not they still apply.
+
+use std::time::Duration;
+
+use clap::Args;
+use common::document::DocumentKind;
+use findings::{Decision, Named, Target, Who, load};
+use inventory::phrases;
+use kms_client::Client;
+use serde::Serialize;
+
+use super::values::{day, shortened};
+use crate::duration::span;
+use crate::error::Failure;
+use crate::listing::count_line;
+use crate::output::{Format, Output, print, print_note};
+use crate::text::{Table, counted};
+
+/// Which decisions.
+#[derive(Args, Debug)]
+pub(crate) struct DecisionsArguments {
+    /// Only those of this last time: 7d, 1y.
+    #[arg(long, value_name = "DURATION", value_parser = span)]
+    last: Option<Duration>,
+}
+
+/// Prints the decisions, the newest first.
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    arguments: &DecisionsArguments,
+) -> Result<(), Failure> {
+    let (mut decisions, unreadable) = load::<Decision>(client, DocumentKind::Decision).await?;
+    if unreadable > 0 {
+        let count = counted(unreadable as u64, "decision");
+        print_note(format_args!("This version of ward cannot read {count}."));
+    }
+    let last_ms = arguments
+        .last
+        .map_or(u64::MAX, |last| last.as_secs().saturating_mul(1_000));
+    let since_ms = sys::clock::wall_ms().saturating_sub(last_ms);
+    decisions.retain(|it| it.stored.written_ms >= since_ms);
+    decisions.reverse();
+    print(format, &DecisionList(decisions))
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct DecisionList(Vec<Named<Decision>>);
+
+impl Output for DecisionList {
+    fn text(&self) -> String {
+        if self.0.is_empty() {
+            return "No decisions.\n".to_owned();
+        }
+        let mut table = Table::new(&["DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON"]);
+        for Named { stored, .. } in &self.0 {
+            let (it, outcome) = (&stored.value, stored.value.outcome.as_str());
+            let targets: Vec<_> = it.targets.iter().map(target).collect();
+            table.row([
+                day(stored.written_ms),
+                stored.author.clone(),
+                match it.until_ms() {
+                    0 => outcome.replace('_', " "),
+                    until_ms => format!("{outcome} until {}", day(until_ms)),
+                },
+                it.title.clone(),
+                shortened(&targets.join("; "), 60),
+                it.owner.clone(),
+                it.reason.clone(),
+            ]);
+        }
+        table.text() + &count_line(self.0.len(), self.0.len(), "decision")
+    }
+}
+
+fn target(target: &Target) -> String {
+    let who = match &target.who {
+        Who::Devices(ids) => phrases::first_of(ids, 3),
+        Who::Class(fingerprint) => format!("class {fingerprint}"),
+        Who::Model { vendor, model } => format!("every {}", phrases::make(vendor, model)),
+    };
+    match &*target.version {
+        "" => who,
+        version => format!("{who} with {version}"),
+    }
+}

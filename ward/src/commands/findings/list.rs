@@ -1,0 +1,180 @@
+//! `ward finding list`.
+
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+use collector_api::finding::state;
+use collector_api::v1::{Finding, FindingTotals, ListFindingsRequest};
+use findings::Findings;
+use findings::limits::REMINDER_DAYS;
+use kms_client::Client;
+use serde::Serialize;
+
+use super::values::{FindingView, day, shortened};
+use crate::commands::devices::known::known;
+use crate::duration::span;
+use crate::error::Failure;
+use crate::listing::count_line;
+use crate::output::{Format, Output, print};
+use crate::text::{Table, counted, grouped};
+
+/// Which findings.
+#[derive(Args, Debug)]
+pub(crate) struct ListArguments {
+    /// Only those of this device.
+    #[arg(long, value_name = "ID")]
+    device: Option<String>,
+    /// Only those of this rule, such as advisory; may be repeated.
+    #[arg(long, value_name = "RULE", value_delimiter = ',')]
+    rule: Vec<String>,
+    /// Those with devices in this state; may be repeated [default: open].
+    #[arg(long, value_name = "STATE", value_delimiter = ',', group = "states")]
+    state: Vec<State>,
+    /// Those in any state.
+    #[arg(long, group = "states")]
+    all: bool,
+    /// Those with an acceptance that ends within this time, such as 7d; the earliest first.
+    #[arg(long, value_name = "DURATION", value_parser = span, group = "states")]
+    ending: Option<Duration>,
+    /// With --output json, also list the devices of each finding.
+    #[arg(long)]
+    with_devices: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum State {
+    Open,
+    Accepted,
+    #[value(alias = "not_affected")]
+    NotAffected,
+    Resolved,
+}
+
+/// Prints the findings, and returns the collector's warnings.
+pub(super) async fn run(
+    client: &Client,
+    collector: &Findings,
+    format: Format,
+    arguments: &ListArguments,
+) -> Result<Vec<String>, Failure> {
+    // A mistyped id must not look like a device without findings.
+    if let Some(id) = arguments.device.as_ref().filter(|id| !id.starts_with('?')) {
+        known(client, id, client.describe_device(id)).await?;
+    }
+    let states = arguments.states();
+    let request = ListFindingsRequest {
+        number: 0,
+        device_id: arguments.device.clone().unwrap_or_default(),
+        rules: arguments.rule.clone(),
+        states: states.iter().map(ToString::to_string).collect(),
+        with_occurrences: arguments.with_devices,
+        refresh: true,
+    };
+    let mut answer = collector.collector.list_findings(request).await?;
+    if let Some(within) = arguments.ending {
+        let end_ms = answer
+            .now_ms
+            .saturating_add(within.as_secs().saturating_mul(1_000));
+        answer.findings.retain(|it| it.accepted_until_ms <= end_ms);
+        answer.findings.sort_by_key(|it| it.accepted_until_ms);
+    }
+    let list = FindingList {
+        findings: answer.findings.into_iter().map(FindingView::from).collect(),
+        totals: answer.totals.unwrap_or_default(),
+        is_only_open: states == [state::OPEN],
+    };
+    print(format, &list)?;
+    Ok(answer.warnings)
+}
+
+impl ListArguments {
+    fn states(&self) -> Vec<&'static str> {
+        match (&*self.state, self.ending, self.all) {
+            ([], Some(_), _) => vec![state::ACCEPTED],
+            ([], None, true) => state::ALL.to_vec(),
+            ([], None, false) => vec![state::OPEN],
+            (states, ..) => states.iter().map(|it| state::ALL[*it as usize]).collect(),
+        }
+    }
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct FindingList {
+    findings: Vec<FindingView>,
+    #[serde(skip)]
+    totals: FindingTotals,
+    #[serde(skip)]
+    is_only_open: bool,
+}
+
+impl Output for FindingList {
+    fn text(&self) -> String {
+        if self.findings.is_empty() {
+            let open = if self.is_only_open { "open " } else { "" };
+            return format!("No {open}findings.\n{}", self.notes());
+        }
+        let mut heading = vec!["ID", "WORST", "FINDING", "DEVICES", "WHY"];
+        if !self.is_only_open {
+            heading.insert(4, "STATE");
+        }
+        let mut table = Table::new(&heading);
+        for FindingView { id, finding } in &self.findings {
+            let title = shortened(&finding.title, TITLE_CHARS_MAX);
+            let devices = match finding.open_devices + finding.accepted_devices {
+                0 => "-".to_owned(),
+                count => grouped(count),
+            };
+            let mut cells = vec![id.clone(), finding.worst.clone(), title, devices];
+            cells.extend((!self.is_only_open).then(|| state_text(finding)));
+            table.row(cells.into_iter().chain([why(finding)]));
+        }
+        let count = self.findings.len();
+        table.text() + &count_line(count, count, "finding") + &self.notes()
+    }
+}
+
+impl FindingList {
+    /// What the list does not show.
+    fn notes(&self) -> String {
+        let totals = &self.totals;
+        let mut notes = String::new();
+        if totals.ending_findings > 0 && self.is_only_open {
+            let (count, days) = (counted(totals.ending_findings, "finding"), REMINDER_DAYS[0]);
+            notes += &format!(
+                "The acceptance of {count} ends within {days} days: ward finding list --ending \
+                 {days}d\n"
+            );
+        }
+        if totals.advisories == 0 {
+            notes += "No advisories are matched yet: ward advisory add FOLDER\n";
+        } else if totals.unmatched_devices > 0 {
+            let count = counted(totals.unmatched_devices, "device");
+            notes += &format!(
+                "Advisories may miss {count} without a model: ward device update ID --vendor … \
+                 --model …\n"
+            );
+        }
+        notes
+    }
+}
+
+fn state_text(finding: &Finding) -> String {
+    let until = day(finding.accepted_until_ms);
+    match (finding.open_devices, finding.accepted_devices) {
+        (_, 0) => finding.state.replace('_', " "),
+        (0, _) => format!("accepted until {until}"),
+        (open, accepted) => format!("{open} open, {accepted} accepted until {until}"),
+    }
+}
+
+fn why(finding: &Finding) -> String {
+    let why = shortened(&finding.why, WHY_CHARS_MAX);
+    match finding.advisory {
+        Some(_) => why,
+        None => format!("{why}, since {}", day(finding.since_ms)),
+    }
+}
+
+const TITLE_CHARS_MAX: usize = 56;
+const WHY_CHARS_MAX: usize = 100;

@@ -1,0 +1,63 @@
+//! `ward finding …`: what is wrong, and what was decided about it.
+
+mod decide;
+mod decisions;
+mod history;
+mod list;
+mod show;
+mod values;
+
+use clap::Subcommand;
+use findings::Findings;
+
+use self::decide::{AcceptArguments, AnswerArguments, ReopenArguments};
+use self::decisions::DecisionsArguments;
+use self::history::HistoryArguments;
+use self::list::ListArguments;
+use self::values::FindingNumber;
+use super::devices::notices::print_notices;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::Failure;
+
+/// What to do with findings.
+#[derive(Debug, Subcommand)]
+pub(crate) enum FindingVerb {
+    /// List what is wrong, the worst first.
+    List(ListArguments),
+    /// Show a finding: its evidence, what to do, its devices and their decisions.
+    Show(FindingNumber),
+    /// Accept a finding until a date, for the software version that each device has now.
+    Accept(AcceptArguments),
+    /// Say whether an advisory affects the devices of a finding.
+    ///
+    /// The answer to a question applies to every device of that model and version, later ones too.
+    Answer(AnswerArguments),
+    /// Withdraw an acceptance or an answer.
+    Reopen(ReopenArguments),
+    /// List how findings have changed, the newest first.
+    History(HistoryArguments),
+    /// List every decision that the cluster has, the newest first; needs no collector.
+    Decisions(DecisionsArguments),
+}
+
+/// Does what was typed after `ward finding`.
+pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(), Failure> {
+    let (client, format) = (&client(global)?, global.format());
+    let collector = || Findings::connect(client);
+    match verb {
+        FindingVerb::List(arguments) => {
+            let warnings = list::run(client, &collector().await?, format, &arguments).await?;
+            print_notices(&warnings, format);
+            Ok(())
+        }
+        FindingVerb::Show(which) => show::run(&collector().await?, format, which.number).await,
+        FindingVerb::Accept(arguments) => decide::run(client, format, arguments.entered()?).await,
+        FindingVerb::Answer(arguments) => decide::run(client, format, arguments.entered()).await,
+        FindingVerb::Reopen(arguments) => decide::run(client, format, arguments.entered()).await,
+        FindingVerb::History(arguments) => {
+            history::run(&collector().await?, format, arguments).await
+        }
+        FindingVerb::Decisions(arguments) => decisions::run(client, format, &arguments).await,
+    }
+}

@@ -1,0 +1,49 @@
+//! How findings are typed and shown, in all their commands.
+
+use clap::Args;
+use collector_api::finding::parse_number;
+use collector_api::v1::Finding;
+use serde::Serialize;
+
+use crate::time::formatted;
+
+/// Which finding.
+#[derive(Args, Debug)]
+pub(crate) struct FindingNumber {
+    /// Such as F-31.
+    #[arg(value_name = "FINDING", value_parser = number)]
+    pub(super) number: u64,
+}
+
+/// A finding in JSON: the contract's fields, and the id that people type.
+#[derive(Serialize)]
+pub(super) struct FindingView {
+    pub(super) id: String,
+    #[serde(flatten)]
+    pub(super) finding: Finding,
+}
+
+impl From<Finding> for FindingView {
+    fn from(finding: Finding) -> Self {
+        let id = finding.id();
+        Self { id, finding }
+    }
+}
+
+/// Reads the number of a finding.
+pub(super) fn number(text: &str) -> Result<u64, &'static str> {
+    parse_number(text).ok_or("write it as `ward finding list` does, such as F-31")
+}
+
+/// The local day of a time.
+pub(super) fn day(ms: u64) -> String {
+    formatted(ms, "%Y-%m-%d")
+}
+
+/// A text that fits a column.
+pub(super) fn shortened(text: &str, chars_max: usize) -> String {
+    match text.chars().count() > chars_max {
+        true => text.chars().take(chars_max - 1).chain(['…']).collect(),
+        false => text.to_owned(),
+    }
+}
