@@ -52,7 +52,8 @@ pub fn first_of<T: AsRef<str>>(names: &[T], shown: usize) -> String {
 }
 
 /// Vendor and model as one name, which has the vendor once.
-pub(crate) fn make(vendor: &str, model: &str) -> String {
+#[must_use]
+pub fn make(vendor: &str, model: &str) -> String {
     let brand = vendor.split_whitespace().next().unwrap_or_default();
     match model.to_lowercase().starts_with(&brand.to_lowercase()) {
         true => model.to_owned(),
