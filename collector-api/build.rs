@@ -2,11 +2,12 @@
 
 use std::error::Error;
 
-const FILES: [&str; 4] = [
+const FILES: [&str; 5] = [
     "ward/collector/v1/events.proto",
     "ward/collector/v1/queries.proto",
     "ward/collector/v1/discovery.proto",
     "ward/collector/v1/findings.proto",
+    "ward/collector/v1/feeds.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -152,6 +152,60 @@ impl CollectorClient {
             .await
     }
 
+    /// Sends advisories, KEV catalogs or EPSS scores.
+    pub async fn upload_feed_files(
+        &self,
+        request: v1::UploadFeedFilesRequest,
+    ) -> Result<v1::UploadFeedFilesResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/UploadFeedFiles", request)
+            .await
+    }
+
+    /// Lets the collector follow the folder of an upload, if it has the same files.
+    pub async fn follow_folder(
+        &self,
+        request: v1::FollowFolderRequest,
+    ) -> Result<v1::FollowFolderResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/FollowFolder", request)
+            .await
+    }
+
+    /// Lets the collector request an address at intervals.
+    pub async fn follow_address(
+        &self,
+        request: v1::FollowAddressRequest,
+    ) -> Result<v1::FollowAddressResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/FollowAddress", request)
+            .await
+    }
+
+    /// Removes a feed, or one of its advisories.
+    pub async fn remove_feed(
+        &self,
+        request: v1::RemoveFeedRequest,
+    ) -> Result<v1::RemoveFeedResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/RemoveFeed", request)
+            .await
+    }
+
+    /// Lists the feeds.
+    pub async fn list_feeds(
+        &self,
+        request: v1::ListFeedsRequest,
+    ) -> Result<v1::ListFeedsResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/ListFeeds", request)
+            .await
+    }
+
+    /// Lists the advisories of all feeds.
+    pub async fn list_advisories(
+        &self,
+        request: v1::ListAdvisoriesRequest,
+    ) -> Result<v1::ListAdvisoriesResponse, Error> {
+        self.call("/ward.collector.v1.FeedService/ListAdvisories", request)
+            .await
+    }
+
     /// Lists findings, the worst first.
     pub async fn list_findings(
         &self,

@@ -40,6 +40,10 @@ pub const LOG_RESTORED: &str = "log_restored";
 pub const CLOCK_WRONG: &str = "clock_wrong";
 /// A gateway has sent records that are malformed, or about devices that it does not serve.
 pub const RECORDS_IGNORED: &str = "records_ignored";
+/// Somebody has added the feed `subject`, or files to it.
+pub const FEED_ADDED: &str = "feed_added";
+/// Somebody has removed the feed `subject`, or an advisory of it.
+pub const FEED_REMOVED: &str = "feed_removed";
 /// The store or its disk is full, and its oldest detail was deleted early.
 pub const DETAIL_DELETED: &str = "detail_deleted";
 
@@ -65,5 +69,7 @@ pub const ALL: &[&str] = &[
     LOG_RESTORED,
     CLOCK_WRONG,
     RECORDS_IGNORED,
+    FEED_ADDED,
+    FEED_REMOVED,
     DETAIL_DELETED,
 ];

@@ -24,6 +24,8 @@ mod vendors;
 
 pub use cluster::register::{Registration, register};
 pub use config::{Config, ConfigFile, OpsSection};
+pub use feeds::folder::FolderFile;
+pub use feeds::limits::{BATCH_BYTES, BATCH_FILES_MAX};
 pub use limits::STOP_MAX;
 pub use process::run;
 pub use store::{Backup, LOCK_FILE, STORE_FILE, backup, check_store};

@@ -1,23 +1,17 @@
-//! The advisories that the collector has.
+//! Feeds: the sources of advisories, KEV catalogs and EPSS scores.
+//!
+//! Files come from an upload, a `folder` or an `address`. They are parsed (`entry`), compared with
+//! what their feed has (`draft`), stored as they are, and then join the catalog (`registry`).
+//! `state::feeds` commits the changes and runs a task for each feed that is followed.
 
-use std::sync::Arc;
+pub(crate) mod address;
+mod draft;
+mod entry;
+pub(crate) mod folder;
+pub(crate) mod limits;
+mod registry;
+mod views;
 
-use advisories::Catalog;
-
-/// All feeds.
-#[derive(Default)]
-pub(crate) struct Feeds {
-    catalog: Arc<Catalog>,
-}
-
-impl Feeds {
-    /// What the feeds say now; another `Arc` after each change.
-    pub(crate) fn catalog(&self) -> Arc<Catalog> {
-        Arc::clone(&self.catalog)
-    }
-
-    /// Which feeds fail or are old; sentences for people.
-    pub(crate) fn warnings(&self, _now_ms: u64) -> Vec<String> {
-        Vec::new()
-    }
-}
+pub(crate) use draft::Draft;
+pub(crate) use entry::{Entry, NewFile};
+pub(crate) use registry::Feeds;

@@ -5,6 +5,7 @@
 
 mod active_hours;
 mod device;
+mod feed;
 mod host;
 mod reporter;
 mod sighting;
@@ -15,6 +16,9 @@ use std::net::IpAddr;
 pub(crate) use active_hours::ActiveHours;
 use collector_api::v1::Event;
 pub(crate) use device::{Conversation, Device, Traffic};
+pub(crate) use feed::{
+    Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
+};
 pub(crate) use host::{Host, Peer};
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
 pub(crate) use sighting::{Sighting, Source, Transport};
@@ -61,6 +65,8 @@ pub(crate) struct Changes {
     /// Traffic to add, by hour since 1970 and number of the conversation.
     pub(crate) traffic: Vec<((u64, u64), Traffic)>,
     pub(crate) records: HashSet<RecordKey>,
+    /// Only stored; `Feeds` has the feeds in memory.
+    pub(crate) feed: Option<FeedChange>,
     pub(crate) meta: Meta,
 }
 
@@ -100,6 +106,7 @@ impl Changes {
             events: Vec::new(),
             traffic: Vec::new(),
             records: HashSet::new(),
+            feed: None,
             meta: observations.meta.clone(),
         }
     }

@@ -21,6 +21,8 @@ use crate::state::Collector;
 /// The action that each RPC needs, by the beginning of its path. Other paths are refused.
 const ACTIONS: &[(&str, CollectorAction)] = &[
     ("ReportService/Report", CollectorAction::ReportEvents),
+    ("FeedService/List", CollectorAction::ReadObservations),
+    ("FeedService/", CollectorAction::ImportObservations),
     ("FindingService/", CollectorAction::ReadObservations),
     ("QueryService/", CollectorAction::ReadObservations),
     (

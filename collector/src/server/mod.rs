@@ -3,6 +3,7 @@
 
 mod accept;
 mod connection;
+mod feeds;
 mod findings;
 mod guard;
 mod services;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 
 use collector_api::limits::MESSAGE_BYTES_MAX;
 use collector_api::v1::discovery_service_server::DiscoveryServiceServer;
+use collector_api::v1::feed_service_server::FeedServiceServer;
 use collector_api::v1::finding_service_server::FindingServiceServer;
 use collector_api::v1::query_service_server::QueryServiceServer;
 use collector_api::v1::report_service_server::ReportServiceServer;
@@ -52,6 +54,9 @@ pub(crate) async fn serve(
         )
         .add_service(
             DiscoveryServiceServer::new(api.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX),
+        )
+        .add_service(
+            FeedServiceServer::new(api.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX),
         )
         .add_service(
             FindingServiceServer::new(api.clone()).max_decoding_message_size(QUERY_BYTES_MAX),

@@ -1,6 +1,7 @@
 //! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
 
 mod evaluation;
+mod feeds;
 mod imports;
 mod maintenance;
 mod reports;
@@ -52,7 +53,7 @@ impl Collector {
             directory: Directory::new(client.clone()),
             client,
             vendors,
-            feeds: Feeds::default(),
+            feeds: Feeds::load(&mut store.reader()?, config.store_bytes_max)?,
             evaluator: Evaluator::new(store.load_findings()?),
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),

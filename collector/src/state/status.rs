@@ -49,6 +49,7 @@ impl Collector {
     /// Sets the gauges to what is so now.
     pub(crate) fn update_gauges(&self) {
         let (status, view) = (self.status(), self.directory.view().unwrap_or_default());
+        self.feeds.update_gauges(status.now_ms);
         let observations = self.observations();
         let devices = observations.devices.iter();
         let since =

@@ -7,6 +7,7 @@ mod backup;
 mod counters;
 mod devices;
 mod events;
+mod feeds;
 mod findings;
 mod hosts;
 mod reporters;
@@ -112,6 +113,9 @@ impl Store {
             }
             hosts::save(transaction, changes)?;
             reporters::save(transaction, changes)?;
+            if let Some(change) = &changes.feed {
+                feeds::save(transaction, change)?;
+            }
             save_meta(transaction, &changes.meta)
         })
     }

@@ -20,7 +20,7 @@ pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::
 pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
 
 /// Each entry raises the version by one. A released entry never changes.
-pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS];
+pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS];
 
 /// Times are milliseconds, `hour` and `day` are counted since 1970-01-01 UTC.
 ///
@@ -180,5 +180,21 @@ CREATE INDEX finding_changes_by_time ON finding_changes (time_ms);
 CREATE TABLE finding_days (
     day INTEGER PRIMARY KEY,
     totals BLOB NOT NULL -- ward.collector.v1.FindingTotals
+);
+";
+
+/// Files are stored as they were received, so that a newer version reads them with its own parser.
+const FEEDS: &str = "
+CREATE TABLE feeds (
+    name TEXT PRIMARY KEY,
+    feed TEXT NOT NULL -- JSON
+);
+CREATE TABLE feed_files (
+    feed TEXT NOT NULL,
+    key TEXT NOT NULL, -- kev, epss, or advisory/ID
+    name TEXT NOT NULL,
+    validators TEXT NOT NULL, -- JSON
+    content BLOB NOT NULL,
+    PRIMARY KEY (feed, key)
 );
 ";

@@ -1,6 +1,7 @@
 //! The commands: clap checks all arguments before anything runs, then each runs in the file of its
 //! noun.
 
+mod advisories;
 mod approvals;
 mod archives;
 mod audit;
@@ -67,6 +68,7 @@ pub(crate) use policies::{
 pub(crate) use quotas::QuotaVerb;
 pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, ServeOrManage};
 
+use self::advisories::AdvisoryVerb;
 use self::backups::BackupVerb;
 use self::classes::ClassVerb;
 use self::collector::CollectorVerb;
@@ -118,6 +120,9 @@ pub(crate) enum Verb {
     /// Find hosts whose traffic does not pass Ward.
     #[command(subcommand)]
     Discovery(DiscoveryVerb),
+    /// Add security advisories, and see which devices they concern.
+    #[command(subcommand)]
+    Advisory(AdvisoryVerb),
     /// Check that this host can run Ward; exits with 1 when a check fails.
     Doctor(DoctorArguments),
     /// Create a new cluster and its first node on this host, or restore one from a backup.
@@ -257,6 +262,7 @@ impl Cli {
             | Verb::Gateway(_)
             | Verb::Collector(_)
             | Verb::Discovery(_)
+            | Verb::Advisory(_)
             | Verb::Doctor(_)
             | Verb::Init(_)
             | Verb::Token(_)
@@ -323,6 +329,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
             gateways::serve::run(&arguments, warnings)
         }
         Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Advisory(verb) => advisories::run(&global, verb),
         Verb::Discovery(verb) => discovery::run(&global, verb),
         Verb::Collector(command) => collector::run(&global, command, warnings),
         Verb::Doctor(arguments) => {

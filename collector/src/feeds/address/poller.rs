@@ -1,0 +1,200 @@
+//! Finds the documents of an address, and requests only those that may have changed.
+
+use std::collections::HashMap;
+
+use url::Url;
+
+use super::http::{FetchError, Http};
+use super::index::{self, Index, Link};
+use super::settings::shown;
+use crate::feeds::entry::{Entry, NewFile};
+use crate::feeds::limits::{BACKOFF_FIRST_MS, BACKOFF_MAX_MS, DOCUMENTS_MAX, INDEXES_MAX};
+use crate::model::{FeedAddress, Validators};
+
+/// What is known of the files of one address.
+#[derive(Default)]
+pub(crate) struct Poller {
+    /// Made for each attempt, so that changed authorities apply and no idle connection stays.
+    http: Option<Http>,
+    /// Of the documents that need not be read again, by address.
+    known: HashMap<String, Validators>,
+    /// Those of the last attempt.
+    indexes: Indexes,
+}
+
+type Indexes = HashMap<Url, (Validators, Index)>;
+
+/// What is at an address.
+pub(crate) enum Listing {
+    /// One document; `None` if it is unchanged.
+    Single(Option<NewFile>),
+    /// All documents that its indexes list.
+    Links(Vec<Link>),
+}
+
+enum Fetched {
+    Index(Index),
+    Other(Option<NewFile>),
+}
+
+impl Poller {
+    /// Knows the files that a feed has stored.
+    pub(crate) fn new(entry: &Entry) -> Self {
+        let mut poller = Self::default();
+        poller.remember(entry.documents.values().map(|it| it.validators.clone()));
+        poller
+    }
+
+    /// Notes files that were read.
+    pub(crate) fn remember(&mut self, files: impl Iterator<Item = Validators>) {
+        if self.known.len() > 2 * DOCUMENTS_MAX {
+            self.known.clear();
+        }
+        self.known.extend(files.map(|it| (it.url.clone(), it)));
+    }
+
+    /// Begins an attempt: requests the address, and the indexes that it names.
+    pub(crate) async fn list(&mut self, address: &FeedAddress) -> Result<Listing, FetchError> {
+        let address = address.clone();
+        let http = blocking(move || Http::new(&address)).await??;
+        let root = self.http.insert(http).root.clone();
+        let mut current = Indexes::new();
+        let links = match self.resolve(&root, &mut current).await? {
+            Fetched::Other(file) => return Ok(Listing::Single(file)),
+            Fetched::Index(Index::Documents(links)) => links,
+            Fetched::Index(Index::Provider(urls)) => self.links_of(&urls, &mut current).await?,
+        };
+        if links.len() > DOCUMENTS_MAX {
+            return Err(too_many(DOCUMENTS_MAX, "documents"));
+        }
+        self.indexes = current;
+        Ok(Listing::Links(links))
+    }
+
+    /// Returns a listed document, or `None` if it is unchanged.
+    pub(crate) async fn fetch(&self, link: &Link) -> Result<Option<NewFile>, FetchError> {
+        let known = self.known.get(link.url.as_str());
+        if known.is_some_and(|it| !link.listed.is_empty() && it.listed == link.listed) {
+            return Ok(None);
+        }
+        let name = shown(&link.url);
+        match self.http()?.get(&link.url, known).await {
+            Ok(received) => Ok(received.map(|(mut validators, content)| {
+                validators.listed.clone_from(&link.listed);
+                file(&link.url, validators, content)
+            })),
+            Err(error) if error.is_permanent => Ok(Some(NewFile::local(name, Err(error.message)))),
+            Err(error) => Err(error.at(&link.url)),
+        }
+    }
+
+    /// Ends an attempt, and its connections.
+    pub(crate) fn disconnect(&mut self) {
+        self.http = None;
+    }
+
+    async fn links_of(&self, urls: &[Url], current: &mut Indexes) -> Result<Vec<Link>, FetchError> {
+        if urls.is_empty() {
+            let message = "the provider names no public ROLIE feed and no directory";
+            return Err(FetchError::new(message));
+        }
+        if urls.len() > INDEXES_MAX {
+            return Err(too_many(INDEXES_MAX, "feeds"));
+        }
+        let mut all = Vec::new();
+        for url in urls {
+            match self.resolve(url, current).await? {
+                Fetched::Index(Index::Documents(links)) => all.extend(links),
+                Fetched::Index(Index::Provider(_)) | Fetched::Other(_) => {
+                    return Err(FetchError::new("it lists no documents").at(url));
+                }
+            }
+            if all.len() > DOCUMENTS_MAX {
+                break;
+            }
+        }
+        Ok(all)
+    }
+
+    /// Requests a file, or the index of a directory.
+    async fn resolve(&self, url: &Url, current: &mut Indexes) -> Result<Fetched, FetchError> {
+        if !url.path().ends_with('/') {
+            return self.request(url, current).await.map_err(|it| it.at(url));
+        }
+        let mut problem = String::new();
+        for index in ["changes.csv", "index.txt"].map(|name| url.join(name)) {
+            let Ok(index) = index else { continue };
+            match self.request(&index, current).await {
+                Ok(Fetched::Index(index)) => return Ok(Fetched::Index(index)),
+                Ok(Fetched::Other(_)) => "it is something else".clone_into(&mut problem),
+                Err(error) if error.is_permanent => problem = error.message,
+                Err(error) => return Err(error.at(&index)),
+            }
+        }
+        let message = format!("it has no changes.csv and no index.txt ({problem})");
+        Err(FetchError::new(message).at(url))
+    }
+
+    async fn request(&self, url: &Url, current: &mut Indexes) -> Result<Fetched, FetchError> {
+        let former = self.indexes.get(url);
+        let known = former.map(|it| &it.0).or(self.known.get(url.as_str()));
+        let (validators, index) = match (self.http()?.get(url, known).await?, former) {
+            (None, None) => return Ok(Fetched::Other(None)),
+            (None, Some(former)) => former.clone(),
+            (Some((validators, content)), _) => {
+                let base = url.clone();
+                match blocking(move || (index::parse(&base, &content), content)).await? {
+                    (Some(index), _) => (validators, index),
+                    (None, content) => {
+                        return Ok(Fetched::Other(Some(file(url, validators, content))));
+                    }
+                }
+            }
+        };
+        current.insert(url.clone(), (validators, index.clone()));
+        Ok(Fetched::Index(index))
+    }
+
+    fn http(&self) -> Result<&Http, FetchError> {
+        let http = self.http.as_ref();
+        http.ok_or_else(|| FetchError::new("no attempt has begun"))
+    }
+}
+
+/// The pause after so many failures in a row, at least 1; `jitter` is from 0 to 1.
+pub(crate) fn pause_ms(every_ms: u64, failures: u32, error: &FetchError, jitter: f64) -> u64 {
+    let factor = 2_u64.saturating_pow(failures.saturating_sub(1));
+    let doubled_ms = every_ms.min(BACKOFF_FIRST_MS).saturating_mul(factor);
+    let pause_ms = doubled_ms.min(BACKOFF_MAX_MS) as f64 * (1.0 + jitter / 4.0);
+    (pause_ms as u64).max(error.retry_after_ms.unwrap_or(0))
+}
+
+fn file(url: &Url, validators: Validators, content: Vec<u8>) -> NewFile {
+    NewFile {
+        name: shown(url),
+        validators,
+        content: Ok(content),
+    }
+}
+
+fn too_many(limit: usize, what: &str) -> FetchError {
+    FetchError::new(format!("it lists more than {limit} {what}; name a part"))
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, FetchError> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|_| FetchError::new("a task of the collector has failed"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_double_from_a_minute_to_six_hours() {
+        let minutes = |failures| pause_ms(86_400_000, failures, &FetchError::new(""), 0.0) / 60_000;
+        assert_eq!([1, 2, 3, 10, u32::MAX].map(minutes), [1, 2, 4, 360, 360]);
+    }
+}

@@ -1,0 +1,156 @@
+//! Lists and reads the files of a folder. The tool and the collector both do it with this code, so
+//! that they find the same files.
+
+use std::fs::{File, Metadata};
+use std::io::{self, Read};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use advisories::FILE_BYTES_MAX;
+use collector_api::v1::FileHash;
+
+use super::entry::sha256;
+use super::limits::{DOCUMENTS_MAX, FOLDER_ENTRIES_MAX, PATH_BYTES_MAX};
+
+/// A file that may contain advisories.
+#[derive(Debug)]
+pub struct FolderFile {
+    /// Its path below the folder.
+    pub name: String,
+    path: PathBuf,
+    is_link: bool,
+    pub(crate) version: FileVersion,
+}
+
+/// Changes when a file is written, replaced, or gets other permissions.
+pub(crate) type FileVersion = (u64, u64, [i64; 4]);
+
+impl FolderFile {
+    /// Lists the `.json`, `.csv` and `.gz` files in and below a folder, by name. Hidden entries and
+    /// the indexes of CSAF are left out, and links to folders are not followed.
+    ///
+    /// # Errors
+    ///
+    /// When a folder cannot be read, or has too many entries.
+    pub fn list(root: &Path) -> io::Result<Vec<Self>> {
+        let (mut files, mut folders, mut entries) = (Vec::new(), vec![root.to_owned()], 0);
+        while let Some(folder) = folders.pop() {
+            for entry in std::fs::read_dir(folder)? {
+                let entry = entry?;
+                let (path, name) = (entry.path(), entry.file_name());
+                let name = name.to_string_lossy().to_lowercase();
+                entries += 1;
+                if entries > FOLDER_ENTRIES_MAX || files.len() > DOCUMENTS_MAX {
+                    let message = format!("it has more than {DOCUMENTS_MAX} files; name a part");
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+                }
+                if name.starts_with('.') || name == "lost+found" {
+                    continue;
+                }
+                if entry.file_type()?.is_dir() {
+                    folders.push(path);
+                } else if is_document(&name) {
+                    match entry.metadata() {
+                        Ok(metadata) => files.extend(Self::new(root, path, &metadata)),
+                        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                        Err(error) => return Err(error),
+                    }
+                }
+            }
+        }
+        files.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(files)
+    }
+
+    /// A file that was named by itself, which may be a link or a pipe.
+    #[must_use]
+    pub fn single(path: &Path) -> Self {
+        let name = path.file_name().unwrap_or_default();
+        Self {
+            name: name.to_string_lossy().into_owned(),
+            path: path.to_owned(),
+            is_link: false,
+            version: FileVersion::default(),
+        }
+    }
+
+    /// Reads it.
+    ///
+    /// # Errors
+    ///
+    /// Why it is refused, for people.
+    pub fn read(&self) -> Result<Vec<u8>, String> {
+        // Whoever may write to the folder could otherwise make the collector read its own files.
+        if self.is_link {
+            return Err("it is a symbolic link; copy the file instead".to_owned());
+        }
+        if self.name.len() > PATH_BYTES_MAX {
+            return Err("its path is too long; move it".to_owned());
+        }
+        let mut content = Vec::new();
+        let limit = FILE_BYTES_MAX as u64 + 1;
+        let read = File::open(&self.path).and_then(|it| it.take(limit).read_to_end(&mut content));
+        read.map_err(|error| format!("it cannot be read: {error}"))?;
+        match content.len() > FILE_BYTES_MAX {
+            true => Err(too_large()),
+            false => Ok(content),
+        }
+    }
+
+    /// What shows that a caller has read it.
+    #[must_use]
+    pub fn hash(&self, content: Option<&[u8]>) -> FileHash {
+        FileHash {
+            name: self.name.clone(),
+            sha256: content.map(sha256).unwrap_or_default(),
+        }
+    }
+
+    /// `None` for a pipe or a device.
+    fn new(root: &Path, path: PathBuf, metadata: &Metadata) -> Option<Self> {
+        let name = path.strip_prefix(root).ok()?.to_string_lossy().into_owned();
+        let (modified, changed) = (metadata.mtime(), metadata.ctime());
+        let times = [
+            modified,
+            metadata.mtime_nsec(),
+            changed,
+            metadata.ctime_nsec(),
+        ];
+        (metadata.is_file() || metadata.is_symlink()).then(|| Self {
+            name,
+            path,
+            is_link: metadata.is_symlink(),
+            version: (metadata.ino(), metadata.len(), times),
+        })
+    }
+}
+
+/// Whether this host has exactly these files in a folder, and one of them is readable.
+pub(crate) fn has_files(root: &Path, expected: &[FileHash]) -> bool {
+    let files = FolderFile::list(root).unwrap_or_default();
+    let mut pairs = files.iter().zip(expected);
+    root.is_absolute()
+        && expected.iter().any(|it| !it.sha256.is_empty())
+        && files.len() == expected.len()
+        && pairs.clone().all(|(file, hash)| file.name == hash.name)
+        && pairs.all(|(file, hash)| file.hash(file.read().ok().as_deref()) == *hash)
+}
+
+pub(super) fn too_large() -> String {
+    let mib = FILE_BYTES_MAX >> 20;
+    format!("it has more than {mib} MiB, which no advisory has; check that it is the right file")
+}
+
+fn is_document(name: &str) -> bool {
+    const INDEXES: [&str; 5] = [
+        "aggregator.json",
+        "changes.csv",
+        "deletions.csv",
+        "provider-metadata.json",
+        "service.json",
+    ];
+    const PARTS_OF_INDEXES: [&str; 3] = ["feed-tlp-", "category-tlp-", "schema.json"];
+    [".json", ".csv", ".gz"].iter().any(|it| name.ends_with(it))
+        && !INDEXES.contains(&name)
+        && !PARTS_OF_INDEXES.iter().any(|it| name.contains(it))
+}

@@ -1,0 +1,65 @@
+//! Limits and periods of feeds.
+
+use std::time::Duration;
+
+use crate::limits::{DAY_MS, HOUR_MS, MINUTE_MS};
+
+// What is stored.
+
+pub(crate) const FEEDS_MAX: usize = 256;
+/// Of all feeds together; also the files of one folder, and the links of one address.
+pub(crate) const DOCUMENTS_MAX: usize = 50_000;
+/// Of all feeds together, and at most a quarter of the store.
+pub(crate) const STORED_BYTES_MAX: u64 = 512 << 20;
+pub(crate) const REMARKS_MAX: usize = 1_000;
+pub(crate) const NAME_BYTES_MAX: usize = 64;
+/// A path, a file's name, an address, an `ETag`.
+pub(crate) const PATH_BYTES_MAX: usize = 1_024;
+pub(crate) const CA_BYTES_MAX: usize = 512 << 10;
+
+/// The files of one upload, or of one transaction.
+pub const BATCH_FILES_MAX: usize = 1_000;
+/// Files are collected until they have this size.
+pub const BATCH_BYTES: usize = 8 << 20;
+
+// Folders.
+
+/// A file is read once it is unchanged between two scans.
+pub(crate) const SCAN_INTERVAL: Duration = Duration::from_millis(1_500);
+/// A scan that takes longer, as on a file server that is away, is reported.
+pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const FOLDER_ENTRIES_MAX: usize = 4 * DOCUMENTS_MAX;
+
+// Addresses.
+
+pub(crate) const EVERY_MIN_MS: u64 = MINUTE_MS;
+pub(crate) const EVERY_MAX_MS: u64 = 30 * DAY_MS;
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(300);
+/// One attempt with all its documents; the next continues where it ended.
+pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3_600);
+pub(crate) const REDIRECTS_MAX: usize = 5;
+/// The ROLIE feeds or directories of one provider.
+pub(crate) const INDEXES_MAX: usize = 32;
+/// An attempt ends after so many documents in a row have failed.
+pub(crate) const FAILED_DOWNLOADS_MAX: u32 = 3;
+/// After the first failure, unless the address is requested more often anyway.
+pub(crate) const BACKOFF_FIRST_MS: u64 = MINUTE_MS;
+pub(crate) const BACKOFF_MAX_MS: u64 = 6 * HOUR_MS;
+pub(crate) const RETRY_AFTER_MAX_MS: u64 = DAY_MS;
+/// Between checks that each followed feed has its task.
+pub(crate) const SUPERVISION_INTERVAL: Duration = Duration::from_secs(60);
+
+// Dates.
+
+/// CISA changes KEV every few days, FIRST changes EPSS every day.
+pub(crate) const SCORES_OLD_MS: u64 = 30 * DAY_MS;
+pub(crate) const ADVISORIES_OLD_MS: u64 = 365 * DAY_MS;
+/// A document that is dated further ahead is wrong, and does not exclude its successors.
+pub(crate) const DATE_AHEAD_MAX_MS: u64 = 2 * DAY_MS;
+
+const _: () = assert!(
+    BATCH_BYTES + advisories::FILE_BYTES_MAX + BATCH_FILES_MAX * 2 * PATH_BYTES_MAX
+        < collector_api::limits::MESSAGE_BYTES_MAX
+);

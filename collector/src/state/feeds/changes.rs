@@ -1,0 +1,167 @@
+//! Commits changes of feeds. Files are parsed, and the catalog is built, without the writer, so
+//! that reports of gateways wait only for the transaction.
+
+use std::path::Path;
+
+use collector_api::{event, v1};
+use common::error::Error;
+use common::reason::Reason;
+use inventory::phrases::counted;
+use sys::talk::visible_value;
+
+use crate::feeds::limits::{BATCH_FILES_MAX, PATH_BYTES_MAX};
+use crate::feeds::{Draft, NewFile, address, folder};
+use crate::model::{Changes, Feed, FeedSource, own_event};
+use crate::state::Collector;
+
+impl Collector {
+    /// Stores the readable files, and returns when the catalog has them.
+    pub(crate) fn upload_feed_files(
+        &self,
+        caller: &str,
+        request: v1::UploadFeedFilesRequest,
+    ) -> Result<v1::UploadFeedFilesResponse, Error> {
+        let names = request.files.iter().map(|it| it.name.len());
+        let longest = names.fold(request.origin.len(), usize::max);
+        if request.files.len() > BATCH_FILES_MAX || longest > PATH_BYTES_MAX {
+            let message = format!(
+                "send at most {BATCH_FILES_MAX} files at once, with paths of at most \
+                 {PATH_BYTES_MAX} bytes"
+            );
+            return Err(Error::new(Reason::InvalidArgument, message));
+        }
+        let (name, origin) = (&request.feed, visible_value(&request.origin));
+        let (count, files) = (request.files.len(), request.files.into_iter());
+        let files = files.map(|it| NewFile::local(it.name, Ok(it.content)));
+        let files = self.feeds.parse(name, files.collect());
+        self.change_feed(name, |draft| {
+            draft.set_source(&origin, FeedSource::Copy, caller)?;
+            draft.entry()?.feed.status.last_success_ms = draft.now_ms;
+            let response = draft.add(files)?;
+            let read = count - response.remarks.iter().filter(|it| it.refused).count();
+            let files = counted(read, "file");
+            let message = format!("{caller} has added {files} of {origin} to the feed {name}.");
+            draft.event = Some((event::FEED_ADDED, message));
+            if read == 0 {
+                draft.discard();
+            }
+            Ok(response)
+        })
+    }
+
+    /// Follows the folder of an upload, if the caller knows all that this host has there.
+    pub(crate) fn follow_folder(
+        &self,
+        caller: &str,
+        request: &v1::FollowFolderRequest,
+    ) -> Result<v1::FollowFolderResponse, Error> {
+        let entry = self.feeds.entry(&request.feed);
+        let feed = entry.as_ref().map(|it| &it.feed).filter(|it| {
+            it.source == FeedSource::Folder
+                || (it.source == FeedSource::Copy
+                    && folder::has_files(Path::new(&it.origin), &request.files))
+        });
+        if let Some(Feed { name, origin, .. }) = feed.filter(|it| it.source == FeedSource::Copy) {
+            self.add_source(name, origin, FeedSource::Folder, caller)?;
+        }
+        let followed = feed.is_some();
+        Ok(v1::FollowFolderResponse { followed })
+    }
+
+    /// Stores an address; its task requests it.
+    pub(crate) fn follow_address(
+        &self,
+        caller: &str,
+        request: &v1::FollowAddressRequest,
+    ) -> Result<v1::FollowAddressResponse, Error> {
+        let (origin, address) = address::check(request)?;
+        self.add_source(&request.feed, &origin, FeedSource::Address(address), caller)?;
+        Ok(v1::FollowAddressResponse {})
+    }
+
+    /// Removes a feed, or one of its advisories.
+    pub(crate) fn remove_feed(
+        &self,
+        caller: &str,
+        request: &v1::RemoveFeedRequest,
+    ) -> Result<v1::RemoveFeedResponse, Error> {
+        let (name, advisory) = (&request.feed, &*request.advisory);
+        let advisory = Some(advisory).filter(|it| !it.is_empty());
+        self.change_feed(name, |draft| {
+            let content = Some(draft.remove(advisory)?);
+            let what = advisory.map(|id| format!("{id} from ")).unwrap_or_default();
+            let message = format!("{caller} has removed {what}the feed {name}.");
+            draft.event = Some((event::FEED_REMOVED, message));
+            Ok(v1::RemoveFeedResponse { content })
+        })
+    }
+
+    /// Stores the files that the task of a feed has read.
+    pub(super) fn add_followed_files(
+        &self,
+        feed: &Feed,
+        files: Vec<NewFile>,
+    ) -> Result<Vec<v1::FileRemark>, Error> {
+        let files = self.feeds.parse(&feed.name, files);
+        self.change_followed(feed, |draft| Ok(draft.add(files)?.remarks))
+    }
+
+    /// A change by the task of a feed. Fails if the feed was removed or added again meanwhile.
+    pub(super) fn change_followed<T>(
+        &self,
+        feed: &Feed,
+        edit: impl FnOnce(&mut Draft) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        self.change_feed(&feed.name, |draft| {
+            match draft.entry()?.feed.added_ms == feed.added_ms {
+                true => edit(draft),
+                false => Err(Error::new(Reason::Conflict, "the feed was added again")),
+            }
+        })
+    }
+
+    fn add_source(
+        &self,
+        name: &str,
+        origin: &str,
+        source: FeedSource,
+        caller: &str,
+    ) -> Result<(), Error> {
+        self.change_feed(name, |draft| {
+            let message = format!("{caller} has added the feed {name}, which follows {origin}.");
+            draft.event = Some((event::FEED_ADDED, message));
+            draft.set_source(origin, source, caller)
+        })
+    }
+
+    /// Stores what `edit` has changed together with its event, and then makes it visible.
+    fn change_feed<T>(
+        &self,
+        name: &str,
+        edit: impl FnOnce(&mut Draft) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let mut writer = self.writer();
+        let now_ms = sys::clock::wall_ms();
+        let mut draft = self.feeds.draft(name, now_ms);
+        let result = edit(&mut draft)?;
+        let Some(change) = draft.take_change() else {
+            return Ok(result);
+        };
+        let mut changes = Changes::to(&self.observations());
+        changes.feed = Some(change);
+        if let Some((kind, message)) = draft.event.take() {
+            changes.push_event(v1::Event {
+                subject: name.to_owned(),
+                ..own_event(kind, "", now_ms, message)
+            });
+        }
+        self.commit(&mut writer, changes, now_ms)?;
+        let changes_catalog = draft.changes_catalog;
+        self.feeds.apply(draft);
+        drop(writer);
+        if changes_catalog {
+            self.feeds.publish();
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,119 @@
+//! Gives the collector an address, and waits for its first attempt.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use collector_api::{CollectorClient, v1};
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::{self, PemObject};
+
+use super::summary::{Kind, Summary};
+use crate::duration;
+use crate::error::{Failure, Reason};
+use crate::output::print_note;
+use crate::text::counted;
+
+/// How the collector requests an address.
+#[derive(Args, Debug)]
+pub(super) struct AddressArguments {
+    /// The proxy for an address, such as proxy.example:3128 [default: the collector's
+    /// HTTPS_PROXY].
+    #[arg(long, value_name = "URL")]
+    proxy: Option<String>,
+    /// Trust the authorities in this PEM file, in place of those of the collector's host.
+    #[arg(long, value_name = "FILE")]
+    ca: Option<PathBuf>,
+    /// The time between requests, from 1m to 30d [default: 6h].
+    #[arg(long, value_name = "TIME", value_parser = duration::span)]
+    every: Option<Duration>,
+    /// Accept an address without TLS, whose content anybody on the network could change.
+    #[arg(long)]
+    allow_http: bool,
+}
+
+impl AddressArguments {
+    /// Whether any of them was typed.
+    pub(super) fn is_given(&self) -> bool {
+        self.proxy.is_some() || self.ca.is_some() || self.every.is_some() || self.allow_http
+    }
+}
+
+/// The feed stays also if its first attempt fails, or if the wait is interrupted.
+pub(super) async fn follow(
+    collector: &CollectorClient,
+    name: &str,
+    url: &str,
+    arguments: &AddressArguments,
+) -> Result<Summary, Failure> {
+    let certificates = arguments.ca.as_deref().map(certificates).transpose()?;
+    let request = v1::FollowAddressRequest {
+        feed: name.to_owned(),
+        url: url.to_owned(),
+        proxy: arguments.proxy.clone().unwrap_or_default(),
+        ca_certificates: certificates.unwrap_or_default(),
+        every_s: arguments.every.unwrap_or(EVERY_DEFAULT).as_secs(),
+        allow_http: arguments.allow_http,
+    };
+    collector.follow_address(request).await?;
+    let feed = first_attempt(collector, name).await?;
+    if !feed.error.is_empty() {
+        let pause = Duration::from_millis(feed.next_attempt_ms - feed.last_attempt_ms);
+        let sentence = format!(
+            "{}. The feed is stored, and is tried again in {}; `ward advisory remove {name}` \
+             removes it",
+            feed.error,
+            duration::approximate(pause)
+        );
+        return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+    }
+    let mut summary = Summary::new(name, &feed.origin, Kind::Address);
+    summary.every_s = feed.every_s;
+    summary.add(feed.content, feed.remarks);
+    Ok(summary)
+}
+
+async fn first_attempt(collector: &CollectorClient, name: &str) -> Result<v1::Feed, Failure> {
+    let (began, mut notes) = (sys::clock::monotonic(), 0);
+    while began.elapsed() < WAIT_MAX {
+        tokio::time::sleep((began.elapsed() / 4).clamp(POLL_MIN, POLL_MAX)).await;
+        let feeds = collector.list_feeds(v1::ListFeedsRequest {}).await?.feeds;
+        let Some(feed) = feeds.into_iter().find(|it| it.name == name) else {
+            let sentence = format!("the feed {name} was removed meanwhile");
+            return Err(Failure::new(Reason::CONFLICT, sentence));
+        };
+        if feed.last_attempt_ms != 0 {
+            return Ok(feed);
+        }
+        if began.elapsed() > NOTE_INTERVAL * (notes + 1) {
+            notes += 1;
+            let count = counted(feed.content.unwrap_or_default().advisories, "advisory");
+            print_note(format_args!(
+                "{count} so far; the collector continues also after Ctrl-C"
+            ));
+        }
+    }
+    let sentence = "the collector still reads the feed; `ward advisory feeds` shows its state";
+    Err(Failure::new(Reason::DEADLINE, sentence))
+}
+
+/// Only certificates leave this host, also if the file has a key.
+fn certificates(path: &Path) -> Result<Vec<Vec<u8>>, Failure> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
+    let shown = path.display();
+    match found {
+        Ok(all) if !all.is_empty() => Ok(all.iter().map(|it| it.to_vec()).collect()),
+        Err(pem::Error::Io(error)) => Err(Failure::io(format!("cannot read {shown}"), &error)),
+        // The other errors quote the file.
+        Ok(_) | Err(_) => {
+            let sentence = format!("{shown} has no certificate in PEM format");
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        }
+    }
+}
+
+const EVERY_DEFAULT: Duration = Duration::from_hours(6);
+const WAIT_MAX: Duration = Duration::from_mins(30);
+const POLL_MIN: Duration = Duration::from_millis(50);
+const POLL_MAX: Duration = Duration::from_secs(2);
+const NOTE_INTERVAL: Duration = Duration::from_secs(15);

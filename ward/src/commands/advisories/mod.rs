@@ -1,0 +1,63 @@
+//! `ward advisory …`: feeds of advisories, and the advisories that they contain.
+
+mod add;
+mod address;
+mod feeds;
+mod list;
+mod summary;
+mod upload;
+
+use clap::Subcommand;
+
+use self::add::AddArguments;
+use self::feeds::RemoveArguments;
+use self::list::ListArguments;
+use super::collector::connect;
+use crate::arguments::GlobalOptions;
+use crate::client::call_kms;
+use crate::error::Failure;
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub(crate) enum AdvisoryVerb {
+    /// Add a folder, a file or an address with CSAF or OSV advisories, KEV or EPSS.
+    ///
+    /// The collector stores the files and matches them with all devices. It requests an address
+    /// again at intervals, and follows a folder that is on its own host. Unreadable files are left
+    /// out, and the exit status is then 1.
+    Add(AddArguments),
+    /// List advisories, first those that concern devices.
+    List(ListArguments),
+    /// Show one advisory, or those of one vulnerability, with the devices that are concerned.
+    Show {
+        /// Such as ICSMA-20-049-01 or CVE-2019-0708.
+        #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        id: String,
+    },
+    /// List the feeds: when each was read, when it is read next, and what fails.
+    Feeds,
+    /// Remove a feed with its advisories; their findings are resolved.
+    Remove(RemoveArguments),
+}
+
+/// Runs a verb.
+pub(crate) fn run(global: &GlobalOptions, verb: AdvisoryVerb) -> Result<(), Failure> {
+    let format = global.format();
+    match verb {
+        AdvisoryVerb::Add(arguments) => call_kms(global, async {
+            add::run(format, &connect(global).await?, &arguments).await
+        }),
+        AdvisoryVerb::List(arguments) => call_kms(global, async {
+            list::run(format, &connect(global).await?, &arguments).await
+        }),
+        AdvisoryVerb::Show { id } => call_kms(global, async {
+            list::show(format, &connect(global).await?, &id).await
+        }),
+        AdvisoryVerb::Feeds => call_kms(global, async {
+            feeds::list(format, &connect(global).await?).await
+        }),
+        AdvisoryVerb::Remove(arguments) => call_kms(global, async {
+            feeds::remove(format, &connect(global).await?, arguments).await
+        }),
+    }
+}

@@ -1,0 +1,160 @@
+//! What `ward advisory add` prints.
+
+use std::time::Duration;
+
+use collector_api::{CollectorClient, v1};
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use crate::duration;
+use crate::output::Output;
+use crate::text::{counted, grouped};
+
+/// What was read, and what follows from it.
+#[derive(Serialize)]
+pub(super) struct Summary {
+    feed: String,
+    origin: String,
+    pub(super) kind: Kind,
+    pub(super) every_s: u64,
+    #[serde(flatten)]
+    content: v1::FeedContent,
+    pub(super) refused: u64,
+    remarks: Vec<v1::FileRemark>,
+    /// Of all feeds; `None` if the findings could not be read.
+    totals: Option<v1::FindingTotals>,
+    warnings: Vec<String>,
+}
+
+/// How the feed is updated.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Kind {
+    /// It is one uploaded file.
+    #[serde(rename = "copy")]
+    File,
+    /// It is the copy of a folder.
+    Copy,
+    Folder,
+    Address,
+}
+
+impl Summary {
+    /// Without any file yet.
+    pub(super) fn new(feed: &str, origin: &str, kind: Kind) -> Self {
+        Self {
+            feed: feed.to_owned(),
+            origin: origin.to_owned(),
+            kind,
+            every_s: 0,
+            content: v1::FeedContent::default(),
+            refused: 0,
+            remarks: Vec::new(),
+            totals: None,
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Adds what the collector has made of some files.
+    pub(super) fn add(&mut self, content: Option<v1::FeedContent>, remarks: Vec<v1::FileRemark>) {
+        let (own, more) = (&mut self.content, content.unwrap_or_default());
+        own.advisories += more.advisories;
+        own.newest_advisory_ms = own.newest_advisory_ms.max(more.newest_advisory_ms);
+        own.kev_ms = own.kev_ms.max(more.kev_ms);
+        own.epss_ms = own.epss_ms.max(more.epss_ms);
+        self.refused += remarks.iter().filter(|it| it.refused).count() as u64;
+        self.remarks.extend(remarks);
+    }
+
+    /// Whether any file was readable.
+    pub(super) fn has_documents(&self) -> bool {
+        self.content != v1::FeedContent::default()
+    }
+
+    /// Lets the collector match the devices. The files are stored even if that fails.
+    pub(super) async fn add_outcome(&mut self, collector: &CollectorClient) {
+        if !self.has_documents() {
+            return;
+        }
+        let request = v1::ListFindingsRequest {
+            rules: vec![collector_api::finding::ADVISORY.to_owned()],
+            refresh: true,
+            ..v1::ListFindingsRequest::default()
+        };
+        match collector.list_findings(request).await {
+            Ok(list) => (self.totals, self.warnings) = (list.totals, list.warnings),
+            Err(error) => self.warnings = vec![format!("The findings cannot be read: {error}")],
+        }
+    }
+
+    fn updates(&self) -> Option<String> {
+        let (feed, origin) = (&self.feed, visible_value(&self.origin));
+        match self.kind {
+            Kind::File => None,
+            Kind::Copy => Some(format!(
+                "The feed {feed} is a copy, since the collector does not find these files at \
+                 {origin} on its host. Add the folder again when it changes."
+            )),
+            Kind::Folder => Some(format!("The feed {feed} follows {origin}.")),
+            Kind::Address => {
+                let every = duration::written(Duration::from_secs(self.every_s), "dhm");
+                Some(format!("The feed {feed} requests {origin} every {every}."))
+            }
+        }
+    }
+}
+
+impl Output for Summary {
+    fn text(&self) -> String {
+        let (content, refused) = (content_text(&self.content), grouped(self.refused));
+        let mut lines = vec![format!("{content} read, {refused} refused")];
+        if let Some(totals) = &self.totals {
+            let (affected, questions) = (totals.affected_devices, totals.question_devices);
+            lines[0] += &format!(
+                ": {} of your devices {} concerned, {} more {} your answer",
+                grouped(affected),
+                if affected == 1 { "is" } else { "are" },
+                grouped(questions),
+                if questions == 1 { "needs" } else { "need" },
+            );
+        }
+        lines.extend(self.remarks.iter().map(remark_text));
+        let unmatched = self.totals.as_ref().map(|it| it.unmatched_devices);
+        lines.extend(unmatched.filter(|it| *it > 0).map(|count| {
+            let devices = counted(count, "device");
+            format!("{devices} cannot be matched without vendor and model: `ward device update`")
+        }));
+        lines.extend(self.updates());
+        lines.extend(self.warnings.iter().map(|it| format!("warning: {it}")));
+        lines.join("\n") + "\n"
+    }
+}
+
+/// Such as `100 advisories` or `2 advisories, KEV of 2026-03-12`.
+pub(super) fn content_text(content: &v1::FeedContent) -> String {
+    let dated = [("KEV", content.kev_ms), ("EPSS", content.epss_ms)].into_iter();
+    let dated = dated.filter_map(|(what, ms)| {
+        Some(match ms? {
+            0 => what.to_owned(),
+            ms => format!("{what} of {}", day(ms)),
+        })
+    });
+    let mut parts: Vec<_> = dated.collect();
+    if content.advisories > 0 || parts.is_empty() {
+        parts.insert(0, counted(content.advisories, "advisory"));
+    }
+    parts.join(", ")
+}
+
+/// An indented line.
+pub(super) fn remark_text(remark: &v1::FileRemark) -> String {
+    let label = if remark.refused { "refused" } else { "note" };
+    let line = format!("  {label}: {}: {}", remark.file, remark.message);
+    visible_value(&line).into_owned()
+}
+
+/// The day of a document's date, in UTC as publishers state it.
+pub(super) fn day(ms: u64) -> String {
+    let time = crate::text::time(ms);
+    time.split('T').next().unwrap_or_default().to_owned()
+}
