@@ -10,6 +10,7 @@ mod documents;
 mod in_force;
 pub mod limits;
 pub mod patch;
+pub mod vex;
 
 pub use client::Findings;
 pub use decide::{Choice, Decided, Scope, decide, end_of_acceptance};

@@ -14,3 +14,9 @@ pub const NAME_BYTES_MAX: usize = 256;
 
 /// One document; a request that waits for a second operator has at most 40 KiB.
 pub(crate) const DOCUMENT_BYTES_MAX: usize = 36 << 10;
+
+/// A VEX document claims a mitigation only for a device whose traffic was seen within this time.
+pub(crate) const EVIDENCE_DAYS: u64 = 7;
+
+/// Devices whose policies are queried at a time.
+pub(crate) const POLICY_QUERIES_MAX: usize = 8;

@@ -1,5 +1,16 @@
 //! The state of each advisory's fix on each device.
+//!
+//! A [`WorkList`] goes to the maintenance system as CSV. Its rows come back as [`Answer`]s, and a
+//! [`Plan`] says what they change.
 
+mod answer;
+mod day;
 mod document;
+mod plan;
+mod work_list;
 
+pub use answer::{Answer, Columns, Reported};
+pub use day::{DateOrder, parse_day};
 pub use document::{PatchDocument, PatchEntry, PatchState, Patches, record};
+pub use plan::{Change, Installation, Plan, Problem};
+pub use work_list::{Status, WorkItem, WorkList};

@@ -25,6 +25,7 @@ mod join;
 mod keys;
 mod manual;
 mod nodes;
+mod patches;
 mod policies;
 mod quotas;
 mod redact;
@@ -78,6 +79,7 @@ use self::endpoints::EndpointsVerb;
 use self::findings::FindingVerb;
 use self::help::{examples, hints};
 use self::identities::IdentityVerb;
+use self::patches::PatchVerb;
 use self::routes::RouteVerb;
 use self::routes::services::ServiceVerb;
 use self::seals::SealArguments;
@@ -171,6 +173,9 @@ pub(crate) enum Verb {
     /// See what is wrong with devices, the worst first, and decide about it.
     #[command(subcommand)]
     Finding(FindingVerb),
+    /// Record which fixes are planned, forbidden or installed; exchange a work list as CSV.
+    #[command(subcommand)]
+    Patch(PatchVerb),
     /// Permit and forbid what operators, gateways and applications may do.
     #[command(subcommand)]
     Policy(PolicyVerb),
@@ -273,6 +278,7 @@ impl Cli {
             | Verb::Console(_)
             | Verb::Class(_)
             | Verb::Finding(_)
+            | Verb::Patch(_)
             | Verb::Sign(_)
             | Verb::Verify(_)
             | Verb::Mac(_)
@@ -358,6 +364,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
         Verb::Finding(verb) => call_kms(&global, findings::run(&global, verb)),
+        Verb::Patch(verb) => call_kms(&global, patches::run(&global, verb)),
         Verb::Policy(verb) => call_kms(&global, policies::run(&global, verb)),
         Verb::Approve(arguments) => call_kms(&global, approvals::approve(&global, arguments)),
         Verb::Approval(verb) => call_kms(&global, approvals::run(&global, verb)),

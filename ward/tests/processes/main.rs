@@ -26,6 +26,7 @@ mod demo;
 mod destruction;
 mod devices;
 mod faults;
+mod feeds;
 mod findings;
 mod flow_policies;
 mod forgery;

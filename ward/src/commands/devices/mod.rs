@@ -17,6 +17,7 @@ mod relocate;
 mod report;
 mod update;
 pub(crate) mod verbs;
+mod vex;
 pub(crate) mod view;
 
 use std::ffi::OsString;
@@ -33,6 +34,7 @@ use self::list::ListArguments;
 use self::relocate::MoveArguments;
 use self::report::ReportArguments;
 use self::update::{InventoryArguments, UpdateArguments};
+use self::vex::VexArguments;
 use crate::duration;
 use crate::route::DeviceName;
 
@@ -71,6 +73,11 @@ pub(crate) enum DeviceVerb {
     Import(ImportArguments),
     /// Write devices to standard output: CSV, CSV for NetBox, or CycloneDX.
     Export(ExportArguments),
+    /// Write a CSAF VEX document: which vulnerabilities affect a device, and what Ward mitigates.
+    ///
+    /// It names the routes and policies in force, the evidence, and what stays in clear. A device
+    /// that no advisory concerns has no document.
+    Vex(VexArguments),
     /// Show what is missing, unknown or changed since the last signed report, and sign that.
     Report(ReportArguments),
     /// Contain devices; the order replaces the one in force.

@@ -9,7 +9,7 @@ use kms_server::nearest::nearest;
 
 use super::known::known;
 use super::{
-    absence, contain, describe, export, import, list, plaintext, relocate, report, update,
+    absence, contain, describe, export, import, list, plaintext, relocate, report, update, vex,
 };
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -31,6 +31,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         DeviceVerb::Absence(arguments) => absence::run(client, format, &arguments).await,
         DeviceVerb::Import(arguments) => import::run(client, format, &arguments).await,
         DeviceVerb::Export(arguments) => export::run(client, &arguments).await,
+        DeviceVerb::Vex(arguments) => vex::run(client, format, &arguments).await,
         DeviceVerb::Report(arguments) => report::run(client, format, &arguments).await,
         DeviceVerb::Contain(arguments) => contain::contain(global, client, arguments).await,
         DeviceVerb::Revoke(arguments) => contain::revoke(global, client, arguments).await,

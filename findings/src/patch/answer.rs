@@ -1,0 +1,165 @@
+//! A row that comes back from the maintenance system: the names of its columns and of its states.
+
+use super::document::PatchState;
+
+/// What somebody reports of one advisory on one device. `None` changes nothing.
+#[derive(Debug, Clone, Default)]
+pub struct Answer {
+    /// Its line in the file.
+    pub line: usize,
+    /// The device id; if empty, `asset_number` identifies the device.
+    pub device: String,
+    /// The device's number in the maintenance system.
+    pub asset_number: String,
+    /// The advisory's id, or the finding's number.
+    pub advisory: String,
+    /// The exported cell that shows what has changed since.
+    pub reference: Option<String>,
+    /// The exported version; used where there is no reference.
+    pub version: Option<String>,
+    /// A name of [`Reported`].
+    pub state: Option<String>,
+    /// The planned day, as it was typed.
+    pub due: Option<String>,
+    /// Its number in the maintenance system.
+    pub work_order: Option<String>,
+    /// A person's note.
+    pub note: Option<String>,
+    /// The version that was installed.
+    pub new_version: Option<String>,
+}
+
+/// What the column `state` can say.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reported {
+    /// The device still has its version.
+    State(PatchState),
+    /// The device has a new version.
+    Installed,
+}
+
+/// The positions of the columns of a file.
+#[derive(Debug)]
+pub struct Columns([Option<usize>; NAMES.len()]);
+
+impl Columns {
+    /// Whether a cell names a column that is read.
+    #[must_use]
+    pub fn is_known(cell: &str) -> bool {
+        let cell = normal(cell);
+        NAMES.iter().any(|it| it.split(' ').any(|it| it == cell))
+    }
+
+    /// Finds the columns. Of two with the same meaning, that with the name of the export counts.
+    ///
+    /// # Errors
+    ///
+    /// Which column is missing.
+    pub fn new(header: &[String]) -> Result<Self, String> {
+        let header: Vec<_> = header.iter().map(|it| normal(it)).collect();
+        let positions = NAMES.map(|names| {
+            let mut names = names.split(' ');
+            names.find_map(|name| header.iter().position(|it| it == name))
+        });
+        let [device, asset, advisory, reference, version, state, ..] = positions;
+        let needed = [
+            (device.or(asset), "`device` or `asset_number`"),
+            (advisory, "`advisory` or `finding`"),
+            (state, "`state`"),
+            (reference.or(version), "`reference` or `version`"),
+        ];
+        match needed.iter().find(|(position, _)| position.is_none()) {
+            Some((_, names)) => Err(format!(
+                "it has no column {names}: retain the columns of `ward patch export`"
+            )),
+            None => Ok(Self(positions)),
+        }
+    }
+
+    /// Reads a row. An empty cell erases nothing.
+    #[must_use]
+    pub fn answer(&self, line: usize, cells: &[String]) -> Answer {
+        let cells = self
+            .0
+            .map(|at| Some(cells.get(at?).cloned().unwrap_or_default()));
+        let [device, asset, advisory, reference, version, answered @ ..] = cells;
+        let given = |cell: Option<String>| cell.filter(|it| !it.is_empty());
+        let [state, due, work_order, note, new_version] = answered.map(given);
+        Answer {
+            line,
+            device: device.unwrap_or_default().to_lowercase(),
+            asset_number: asset.unwrap_or_default(),
+            advisory: advisory.unwrap_or_default(),
+            reference: given(reference),
+            version,
+            state,
+            due,
+            work_order,
+            note,
+            new_version,
+        }
+    }
+}
+
+impl Reported {
+    /// Reads the name of a state, or a usual other name for it.
+    ///
+    /// # Errors
+    ///
+    /// What to write instead.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let name = normal(text);
+        let mut states = STATES.iter();
+        let found = states.find(|(_, names)| names.split(' ').any(|it| it == name));
+        found.map(|(state, _)| *state).ok_or_else(|| {
+            format!(
+                "{text:?} is no state: write available, planned, forbidden, mitigated, installed \
+                 or none"
+            )
+        })
+    }
+}
+
+fn normal(name: &str) -> String {
+    let letters = name.chars().filter(|it| it.is_alphanumeric());
+    letters.flat_map(char::to_lowercase).collect()
+}
+
+/// In the order of the fields of [`Answer`]; the better name first.
+const NAMES: [&str; 10] = [
+    "device deviceid gerät",
+    "assetnumber asset assetno assetid assettag controlnumber equipmentnumber inventarnummer",
+    "advisory advisoryid finding",
+    "reference wardreference",
+    "version softwareversion currentversion",
+    "state patchstate patchstatus status answer",
+    "due duedate planned planneddate scheduled scheduleddate targetdate termin",
+    "workorder workordernumber workorderno wo wonumber ticket auftrag auftragsnummer",
+    "note notes comment comments remark remarks bemerkung",
+    "newversion installedversion versioninstalled neueversion",
+];
+
+/// Not `closed` or `cancelled`: they do not say what was done.
+const STATES: [(Reported, &str); 6] = [
+    (Reported::State(PatchState::None), "none nofix nopatch"),
+    (
+        Reported::State(PatchState::Available),
+        "available verfügbar",
+    ),
+    (
+        Reported::State(PatchState::Forbidden),
+        "forbidden forbiddenbyvendor forbiddenbythevendor vendorforbids prohibited verboten",
+    ),
+    (
+        Reported::State(PatchState::Planned),
+        "planned scheduled geplant",
+    ),
+    (
+        Reported::State(PatchState::Mitigated),
+        "mitigated workaround compensated",
+    ),
+    (
+        Reported::Installed,
+        "installed patched updated upgraded done completed installiert erledigt",
+    ),
+];

@@ -1,0 +1,360 @@
+//! Compares answers with the work list, and stores what they change.
+
+use std::collections::HashMap;
+
+use collector_api::finding::parse_number;
+use common::error::Error;
+use inventory::{Field, edit};
+use kms_client::Client;
+use serde::Serialize;
+
+use super::answer::{Answer, Reported};
+use super::day::{DateOrder, parse_day};
+use super::document::{PatchEntry, PatchState, record};
+use super::work_list::{Status, WorkItem, WorkList};
+use crate::documents::check_length;
+use crate::in_force::same_version;
+use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
+
+/// What answers change.
+#[derive(Debug, Default, Serialize)]
+pub struct Plan {
+    /// New states.
+    pub changes: Vec<Change>,
+    /// New versions; one for each device.
+    pub installations: Vec<Installation>,
+    /// How many answers change nothing.
+    pub unchanged: usize,
+    /// The answers that are left out, by line.
+    pub refused: Vec<Problem>,
+}
+
+/// A new state of one fix on one device.
+#[derive(Debug, Serialize)]
+pub struct Change {
+    /// The line of the answer.
+    pub line: usize,
+    /// The state before.
+    pub before: String,
+    /// What is recorded.
+    #[serde(flatten)]
+    pub entry: PatchEntry,
+}
+
+/// A new declared version of a device.
+#[derive(Debug, Serialize)]
+pub struct Installation {
+    /// The line of the answer.
+    pub line: usize,
+    /// The device id.
+    pub device: String,
+    /// Its version before.
+    pub before: String,
+    /// Its new version.
+    pub version: String,
+}
+
+/// Why an answer is left out.
+#[derive(Debug, Serialize)]
+pub struct Problem {
+    /// The line of the answer.
+    pub line: usize,
+    /// What is wrong, and what to do.
+    pub message: String,
+}
+
+/// The work list by what answers name, and the plan so far.
+struct Planner<'a> {
+    list: &'a WorkList,
+    items: HashMap<&'a str, Vec<&'a WorkItem>>,
+    by_asset: HashMap<String, Vec<&'a str>>,
+    order: Option<DateOrder>,
+    /// The version that the answers have installed on a device.
+    installed: HashMap<&'a str, &'a str>,
+    /// The line that has changed an advisory on a device, and the hash of the new status.
+    changed: HashMap<(&'a str, &'a str), (usize, String)>,
+    plan: Plan,
+}
+
+impl Plan {
+    /// Compares; no I/O.
+    #[must_use]
+    pub fn new(list: &WorkList, answers: &[Answer], order: Option<DateOrder>) -> Self {
+        let mut planner = Planner::new(list, order);
+        // Installations first: the device's other answers apply to its new version.
+        let is_installed = |it: &&Answer| reported(it) == Ok(Some(Reported::Installed));
+        let (installed, others): (Vec<_>, Vec<_>) = answers.iter().partition(is_installed);
+        for answer in installed {
+            let outcome = planner.install(answer);
+            planner.count(answer, outcome);
+        }
+        for answer in others {
+            let outcome = planner.change(answer);
+            planner.count(answer, outcome);
+        }
+        planner.plan.refused.sort_by_key(|it| it.line);
+        planner.plan
+    }
+
+    /// Stores the states, then the versions. After a failure the same answers can be given again.
+    ///
+    /// # Errors
+    ///
+    /// As [`record`] and [`edit::update_device`].
+    pub async fn store(&self, client: &Client) -> Result<(), Error> {
+        let entries: Vec<_> = self.changes.iter().map(|it| it.entry.clone()).collect();
+        record(client, &entries).await?;
+        for Installation {
+            device, version, ..
+        } in &self.installations
+        {
+            let changes = edit::Changes::from([(Field::SoftwareVersion, version.clone())]);
+            edit::update_device(client, device, &changes, None).await?;
+        }
+        Ok(())
+    }
+}
+
+impl<'a> Planner<'a> {
+    fn new(list: &'a WorkList, order: Option<DateOrder>) -> Self {
+        let mut items = HashMap::<_, Vec<_>>::new();
+        for item in &list.items {
+            items.entry(&*item.device).or_default().push(item);
+        }
+        let mut by_asset = HashMap::<_, Vec<_>>::new();
+        for (id, fields) in &list.devices {
+            let asset = normal_asset(fields.get(Field::AssetNumber));
+            by_asset.entry(asset).or_default().push(&**id);
+        }
+        by_asset.remove("");
+        Self {
+            list,
+            items,
+            by_asset,
+            order,
+            installed: HashMap::new(),
+            changed: HashMap::new(),
+            plan: Plan::default(),
+        }
+    }
+
+    /// `outcome` says whether the answer changes something.
+    fn count(&mut self, answer: &Answer, outcome: Result<bool, String>) {
+        let line = answer.line;
+        match outcome {
+            Ok(changes) => self.plan.unchanged += usize::from(!changes),
+            Err(message) => self.plan.refused.push(Problem { line, message }),
+        }
+    }
+
+    fn install(&mut self, answer: &'a Answer) -> Result<bool, String> {
+        let device = self.device(answer)?;
+        let version = answer.new_version.as_deref().map(str::trim);
+        let version = version.filter(|it| !it.is_empty());
+        let version = version.ok_or("`installed` needs the new version, in `new_version`")?;
+        check_length("version", version, NAME_BYTES_MAX).map_err(|it| it.to_string())?;
+        if let Some(other) = self.installed.get(device) {
+            let conflict = || format!("another row installs {other:?} on {device}: correct one");
+            return same_version(other, version)
+                .then_some(false)
+                .ok_or_else(conflict);
+        }
+        let before = self.list.devices[device].get(Field::SoftwareVersion);
+        let item = self.item(device, answer);
+        let is_current = item.is_some_and(|it| is_about(answer, it));
+        if same_version(before, version) {
+            if is_current {
+                return Err(format!(
+                    "{device} has {version:?} already: if the fix leaves the version as it is, \
+                     record `mitigated` with a note"
+                ));
+            }
+            self.installed.insert(device, version);
+            return Ok(false);
+        }
+        let item = item.ok_or_else(|| not_affected(device, answer))?;
+        if !is_current {
+            return Err(version_changed(item));
+        }
+        self.installed.insert(device, version);
+        self.plan.installations.push(Installation {
+            line: answer.line,
+            device: device.to_owned(),
+            before: item.version.clone(),
+            version: version.to_owned(),
+        });
+        Ok(true)
+    }
+
+    fn change(&mut self, answer: &Answer) -> Result<bool, String> {
+        let device = self.device(answer)?;
+        let state = reported(answer)?;
+        if answer.new_version.is_some() {
+            return Err("a new version needs the state `installed`".to_owned());
+        }
+        let (item, installed) = (self.item(device, answer), self.installed.get(device));
+        let current = item.map(|it| it.status.clone()).unwrap_or_default();
+        let typed = self.typed(answer, state, &current)?;
+        // A row that nobody has edited must not undo what was recorded since the export.
+        let exported = answer.reference.as_ref().and_then(|it| it.split_once("-s"));
+        let is_untouched = exported.is_some_and(|(_, hash)| hash == typed.hash());
+        let Some(item) = item else {
+            let is_moot = is_untouched || installed.is_some();
+            return (is_moot.then_some(false)).ok_or_else(|| not_affected(device, answer));
+        };
+        if installed.is_none() && !is_about(answer, item) {
+            return Err(version_changed(item));
+        }
+        let after = merged(answer, typed, &current);
+        if is_untouched || after.hash() == current.hash() {
+            return Ok(false);
+        }
+        let Reported::State(state) = Reported::parse(&after.state)? else {
+            return Ok(false);
+        };
+        let version = installed.map_or(&*item.version, |it| it).to_owned();
+        self.push(answer.line, item, (state, after), version)
+    }
+
+    fn push(
+        &mut self,
+        line: usize,
+        item: &'a WorkItem,
+        (state, status): (PatchState, Status),
+        version: String,
+    ) -> Result<bool, String> {
+        let checked = check_length("work order", &status.work_order, NAME_BYTES_MAX);
+        let checked = checked.and(check_length("note", &status.note, TEXT_BYTES_MAX));
+        checked.map_err(|error| error.to_string())?;
+        let key = (&*item.advisory, &*item.device);
+        if let Some((first, hash)) = self.changed.get(&key) {
+            let conflict = || format!("line {first} has another answer for this: remove one");
+            return (*hash == status.hash())
+                .then_some(false)
+                .ok_or_else(conflict);
+        }
+        self.changed.insert(key, (line, status.hash()));
+        let entry = PatchEntry {
+            advisory: item.advisory.clone(),
+            device: item.device.clone(),
+            version,
+            state,
+            due: status.due,
+            work_order: status.work_order,
+            note: status.note,
+        };
+        let before = item.status.state.clone();
+        self.plan.changes.push(Change {
+            line,
+            before,
+            entry,
+        });
+        Ok(true)
+    }
+
+    /// The cells in their normal form; empty where the answer has none.
+    fn typed(
+        &self,
+        answer: &Answer,
+        state: Option<Reported>,
+        current: &Status,
+    ) -> Result<Status, String> {
+        let due = answer.due.as_deref().filter(|it| !it.is_empty());
+        let due = due.map(|text| {
+            // A spreadsheet writes the exported day in its own order.
+            let is_current = |order| parse_day(text, Some(order)).as_ref() == Ok(&current.due);
+            let orders = [DateOrder::DayFirst, DateOrder::MonthFirst];
+            let order = self.order.or(orders.into_iter().find(|it| is_current(*it)));
+            parse_day(text, order)
+        });
+        Ok(Status {
+            state: match state {
+                Some(Reported::State(state)) => state.as_str().to_owned(),
+                Some(Reported::Installed) | None => String::new(),
+            },
+            due: due.transpose()?.unwrap_or_default(),
+            work_order: answer.work_order.clone().unwrap_or_default(),
+            note: answer.note.clone().unwrap_or_default(),
+        })
+    }
+
+    fn device(&self, answer: &Answer) -> Result<&'a str, String> {
+        let (id, asset) = (&answer.device, &answer.asset_number);
+        if !id.is_empty() {
+            let known = self.list.devices.get_key_value(id).map(|(id, _)| &**id);
+            return known.ok_or_else(|| format!("there is no device {id:?}"));
+        }
+        match self.by_asset.get(&normal_asset(asset)).map(Vec::as_slice) {
+            Some(&[only]) => Ok(only),
+            Some(_) => Err(format!("several devices have the asset number {asset:?}")),
+            None if asset.is_empty() => Err("it names no device".to_owned()),
+            None => Err(format!("no device has the asset number {asset:?}")),
+        }
+    }
+
+    fn item(&self, device: &str, answer: &Answer) -> Option<&'a WorkItem> {
+        let mut items = self.items.get(device)?.iter().copied();
+        items.find(|it| it.is_named(&answer.advisory))
+    }
+}
+
+impl WorkItem {
+    /// Whether this is the id of its advisory or the number of its finding.
+    #[must_use]
+    pub fn is_named(&self, name: &str) -> bool {
+        let is_finding = name.starts_with(['F', 'f']) && parse_number(name).is_some();
+        self.advisory.eq_ignore_ascii_case(name)
+            || (is_finding && parse_number(name) == parse_number(&self.finding))
+    }
+}
+
+fn reported(answer: &Answer) -> Result<Option<Reported>, String> {
+    answer.state.as_deref().map(Reported::parse).transpose()
+}
+
+/// Whether the answer was given for the version that the device has now.
+fn is_about(answer: &Answer, item: &WorkItem) -> bool {
+    match &answer.reference {
+        Some(reference) => reference.starts_with(&format!("w{}-", item.subject_hash())),
+        None => (answer.version.as_ref()).is_some_and(|it| same_version(it, &item.version)),
+    }
+}
+
+/// What the answer leaves out stays, except the day of a state that has ended.
+fn merged(answer: &Answer, typed: Status, current: &Status) -> Status {
+    let choose = |given: &Option<String>, typed: String, current: &str| match given {
+        Some(_) => typed,
+        None => current.to_owned(),
+    };
+    let state = choose(&answer.state, typed.state, &current.state);
+    let due = if state == current.state {
+        &*current.due
+    } else {
+        ""
+    };
+    let has_lost_zeros = current.work_order.trim_start_matches('0') == typed.work_order;
+    Status {
+        due: choose(&answer.due, typed.due, due),
+        work_order: match has_lost_zeros {
+            true => current.work_order.clone(),
+            false => choose(&answer.work_order, typed.work_order, &current.work_order),
+        },
+        note: choose(&answer.note, typed.note, &current.note),
+        state,
+    }
+}
+
+/// Spreadsheets drop leading zeros.
+fn normal_asset(number: &str) -> String {
+    number.trim().trim_start_matches('0').to_lowercase()
+}
+
+fn not_affected(device: &str, answer: &Answer) -> String {
+    let advisory = &answer.advisory;
+    format!("{advisory:?} does not affect {device} now; see `ward patch list`")
+}
+
+fn version_changed(item: &WorkItem) -> String {
+    let (device, version) = (&item.device, &item.version);
+    format!("the row is not for the version that {device} has now, {version:?}: export it again")
+}

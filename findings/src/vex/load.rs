@@ -1,0 +1,175 @@
+//! Reads findings, observations, routes and policies, under the caller's own identity.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::{CollectorClient, v1};
+use common::decision::DecisionOutcome;
+use common::error::Error;
+use common::identity::Role;
+use common::reason::Reason;
+use futures::{StreamExt, TryStreamExt, stream};
+use inventory::{Declared, Detail, Row, Snapshot};
+use kms_client::Client;
+use kms_client::model::{AccessQuery, Policy, Resource};
+
+use super::subject::{Policies, ServiceDecision, Subject};
+use crate::client::Findings;
+use crate::limits::POLICY_QUERIES_MAX;
+
+/// The devices for which a document can be made.
+#[derive(Debug)]
+pub struct Subjects {
+    /// By id.
+    pub subjects: Vec<Subject>,
+    /// Devices in service that no advisory concerns. A VEX document needs a vulnerability.
+    pub without_findings: usize,
+    /// Why the documents may be incomplete; sentences for people.
+    pub warnings: Arc<[String]>,
+}
+
+/// Reads one device, or all.
+///
+/// # Errors
+///
+/// `DEVICE_NOT_FOUND`; `UNAVAILABLE` without the collector, whose observations are the evidence.
+pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Error> {
+    let collector = Findings::connect(client).await?.collector;
+    let (declared, rows) = Box::pin(rows(client, &collector, device)).await?;
+    let states = [state::OPEN, state::ACCEPTED, state::NOT_AFFECTED];
+    let request = v1::ListFindingsRequest {
+        device_id: device.unwrap_or_default().to_owned(),
+        rules: vec![ADVISORY.to_owned(), QUESTION.to_owned()],
+        states: states.map(str::to_owned).to_vec(),
+        with_occurrences: true,
+        refresh: true,
+        ..v1::ListFindingsRequest::default()
+    };
+    let list = collector.list_findings(request).await?;
+    let warnings: Arc<[String]> = [list.warnings, declared.notices].concat().into();
+    let (mut findings, mut routes) = (HashMap::<_, Vec<_>>::new(), HashMap::<_, Vec<_>>::new());
+    for mut finding in list.findings {
+        let occurrences = std::mem::take(&mut finding.occurrences);
+        let finding = Arc::new(finding);
+        for on in occurrences {
+            let own = findings.entry(on.device_id.clone()).or_default();
+            own.push((Arc::clone(&finding), on));
+        }
+    }
+    for route in declared.routes {
+        routes
+            .entry(route.0.device.clone())
+            .or_default()
+            .push(route);
+    }
+    let rows: Vec<_> = rows.into_iter().filter(Row::is_in_service).collect();
+    let in_service = rows.len();
+    let subjects = rows.into_iter().filter_map(|row| {
+        Some(Subject {
+            now_ms: list.now_ms,
+            findings: findings.remove(&row.id)?,
+            routes: routes.remove(&row.id).unwrap_or_default(),
+            policies: None,
+            warnings: Arc::clone(&warnings),
+            row,
+        })
+    });
+    let mut subjects: Vec<_> = subjects.collect();
+    match Box::pin(add_policies(client, &mut subjects)).await {
+        Err(error) if error.reason() != Reason::Denied => return Err(error),
+        Ok(()) | Err(_) => {}
+    }
+    Ok(Subjects {
+        without_findings: in_service - subjects.len(),
+        subjects,
+        warnings,
+    })
+}
+
+/// Fails where a notice would hide traffic that goes past Ward.
+async fn rows(
+    client: &Client,
+    collector: &CollectorClient,
+    device: Option<&str>,
+) -> Result<(Declared, Vec<Row>), Error> {
+    let (declared, rows, notices) = match device {
+        Some(id) => {
+            let declared = Declared::load_device(client, id).await?;
+            let detail = Detail::observe(&declared, Some(collector), id).await?;
+            (declared, vec![detail.row], detail.notices)
+        }
+        None => {
+            let (declared, observed) = Snapshot::load_halves(client).await?;
+            let snapshot = Snapshot::join(&declared, &observed);
+            (declared, snapshot.rows, snapshot.notices)
+        }
+    };
+    match notices.iter().find(|it| !declared.notices.contains(it)) {
+        Some(notice) => {
+            let message = format!("a VEX document needs the collector's observations ({notice})");
+            Err(Error::new(Reason::Unavailable, message))
+        }
+        None => Ok((declared, rows)),
+    }
+}
+
+async fn add_policies(client: &Client, subjects: &mut [Subject]) -> Result<(), Error> {
+    let mut own = Vec::new();
+    for listed in client.list_policies().await? {
+        let policy = client.describe_policy(&listed.id).await?;
+        own.extend(policy.text.contains("\"Connect\"").then_some(policy));
+    }
+    let own: Arc<[Policy]> = own.into();
+    let each = stream::iter(subjects).map(Ok::<_, Error>);
+    each.try_for_each_concurrent(POLICY_QUERIES_MAX, |subject| {
+        let own = Arc::clone(&own);
+        async move {
+            let services = decisions(client, &subject.row).await?;
+            subject.policies = Some(Policies { own, services });
+            Ok(())
+        }
+    })
+    .await
+}
+
+/// For the services of its routes, and for those that a `gateway.toml` lets it use.
+async fn decisions(client: &Client, row: &Row) -> Result<Vec<ServiceDecision>, Error> {
+    let routed = row.routes.iter().map(|it| (&it.service, &it.protocol));
+    let seen = row.peers.iter().filter(|it| it.conversation.is_some());
+    let services: BTreeSet<_> = seen
+        .map(|it| (&it.name, &it.protocol))
+        .chain(routed)
+        .collect();
+    let mut decisions = Vec::new();
+    for (service, protocol) in services {
+        let query = |action: &str| AccessQuery {
+            role: Role::Device,
+            id: row.id.clone(),
+            action: action.to_owned(),
+            resource: Resource::Service {
+                name: service.clone(),
+                protocol: protocol.clone(),
+            },
+            context: Vec::new(),
+            count: 1,
+            invited: None,
+            approved: false,
+            at_ms: None,
+        };
+        let connect = client.explain_decision(&query("Connect"), None).await?;
+        let plain = client
+            .explain_decision(&query("ConnectPlain"), None)
+            .await?;
+        decisions.push(ServiceDecision {
+            service: service.clone(),
+            is_allowed: connect.ruling == DecisionOutcome::Allowed,
+            deciding: connect.policies,
+            plaintext_orders: match plain.ruling == DecisionOutcome::Allowed {
+                true => plain.policies,
+                false => Vec::new(),
+            },
+        });
+    }
+    Ok(decisions)
+}

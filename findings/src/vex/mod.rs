@@ -1,0 +1,15 @@
+//! A CSAF 2.0 VEX document for each device: what affects it, and what Ward mitigates.
+//!
+//! `load` reads the [`Subject`]s, `mitigation` decides what Ward may claim, `evidence` describes
+//! the connections, and `statement` and `document` write the JSON.
+
+mod document;
+mod evidence;
+mod load;
+mod mitigation;
+mod statement;
+mod subject;
+
+pub use document::{Publisher, Vex};
+pub use load::{Subjects, load};
+pub use subject::Subject;

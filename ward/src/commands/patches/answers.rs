@@ -1,0 +1,207 @@
+//! `ward patch set` and `import`.
+
+use std::path::PathBuf;
+
+use clap::{ArgGroup, Args, ValueEnum};
+use findings::patch::{Answer, Columns, DateOrder, Plan, Problem, WorkList, parse_day};
+use kms_client::Client;
+use serde::Serialize;
+use sys::talk::visible_value;
+
+use crate::error::{Failure, Reason};
+use crate::output::{Format, Output, print};
+use crate::route::DeviceName;
+use crate::spreadsheet::{self, Sheet, conversions};
+use crate::text::{counted, grouped};
+
+/// Which fix, on which devices, in which state.
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("devices").required(true))]
+pub(crate) struct SetArguments {
+    /// The advisory, such as ICSMA-20-049-01, or its finding, such as F-31.
+    advisory: String,
+    /// `forbidden` is by the vendor; `mitigated` is by a measure outside of Ward.
+    #[arg(value_parser = ["available", "planned", "forbidden", "mitigated", "installed", "none"])]
+    state: String,
+    /// The device; may be repeated.
+    #[arg(long, value_name = "ID", group = "devices")]
+    device: Vec<DeviceName>,
+    /// All devices that the advisory affects now.
+    #[arg(long, group = "devices")]
+    all: bool,
+    /// The day for which it is planned.
+    #[arg(long, value_name = "YYYY-MM-DD", value_parser = due)]
+    due: Option<String>,
+    /// Its number in the maintenance system; '' empties it.
+    #[arg(long, value_name = "NUMBER")]
+    work_order: Option<String>,
+    /// Such as the vendor's letter, or the measure that was taken; '' empties it.
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    /// With `installed`: it becomes the device's declared version.
+    #[arg(long, value_name = "VERSION", required_if_eq("state", "installed"))]
+    new_version: Option<String>,
+}
+
+/// Which file.
+#[derive(Args, Debug)]
+pub(crate) struct ImportArguments {
+    /// The CSV file; `-` is standard input.
+    file: PathBuf,
+    /// Only show what would change.
+    #[arg(long)]
+    dry_run: bool,
+    /// How to read a date such as 03/04/2027.
+    #[arg(long, value_name = "ORDER", value_enum)]
+    date_order: Option<Order>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Order {
+    /// Day, month, year.
+    Dmy,
+    /// Month, day, year.
+    Mdy,
+}
+
+#[derive(Serialize)]
+struct PlanView<'a> {
+    #[serde(flatten)]
+    plan: &'a Plan,
+    dry_run: bool,
+}
+
+/// Changes all the devices, or none if one is refused.
+pub(super) async fn set(
+    client: &Client,
+    format: Format,
+    list: &WorkList,
+    arguments: &SetArguments,
+) -> Result<(), Failure> {
+    let advisory = &arguments.advisory;
+    let affected: Vec<_> = list
+        .items
+        .iter()
+        .filter(|it| it.is_named(advisory))
+        .collect();
+    let devices: Vec<_> = match arguments.all {
+        true => affected.iter().map(|it| &*it.device).collect(),
+        false => arguments.device.iter().map(DeviceName::as_str).collect(),
+    };
+    let answers = devices.iter().map(|id| Answer {
+        device: (*id).to_owned(),
+        advisory: advisory.clone(),
+        version: (affected.iter().find(|it| it.device == *id)).map(|it| it.version.clone()),
+        state: Some(arguments.state.clone()),
+        due: arguments.due.clone(),
+        work_order: arguments.work_order.clone(),
+        note: arguments.note.clone(),
+        new_version: arguments.new_version.clone(),
+        ..Answer::default()
+    });
+    let plan = &Plan::new(list, &answers.collect::<Vec<_>>(), None);
+    let none = || format!("{advisory} affects no device; see `ward patch list`");
+    let problem = plan.refused.first().map(|it| it.message.clone());
+    if let Some(problem) = problem.or_else(|| devices.is_empty().then(none)) {
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, problem).and("nothing was changed"));
+    }
+    Box::pin(plan.store(client)).await?;
+    let dry_run = false;
+    print(format, &PlanView { plan, dry_run })
+}
+
+pub(super) async fn import(
+    client: &Client,
+    format: Format,
+    list: &WorkList,
+    arguments: &ImportArguments,
+) -> Result<(), Failure> {
+    let invalid =
+        |problem| Failure::new(Reason::INVALID_ARGUMENT, problem).of(arguments.file.display());
+    let (answers, converted) = read(&spreadsheet::read(&arguments.file)?).map_err(invalid)?;
+    let order = arguments.date_order.map(|order| match order {
+        Order::Dmy => DateOrder::DayFirst,
+        Order::Mdy => DateOrder::MonthFirst,
+    });
+    let mut plan = Plan::new(list, &answers, order);
+    plan.refused.extend(converted);
+    plan.refused.sort_by_key(|it| it.line);
+    let (plan, dry_run) = (&plan, arguments.dry_run);
+    if !dry_run {
+        let stored = Box::pin(plan.store(client)).await;
+        stored.map_err(|it| Failure::from(it).and("the file can be imported again"))?;
+    }
+    print(format, &PlanView { plan, dry_run })?;
+    match plan.refused.len() as u64 {
+        0 => Ok(()),
+        count => Err(invalid(format!(
+            "{} left out; correct the file, and import it again",
+            counted(count, "row")
+        ))),
+    }
+}
+
+/// The answers of a file, and the rows that cannot be trusted to be what somebody typed.
+fn read(text: &str) -> Result<(Vec<Answer>, Vec<Problem>), String> {
+    let sheet = Sheet::find_foreign(text, Columns::is_known)?;
+    let sheet = sheet.ok_or("it has no table: import what `ward patch export` has written")?;
+    let columns = Columns::new(&sheet.header.cells)?;
+    let (mut answers, mut problems) = (Vec::new(), Vec::new());
+    for row in &sheet.rows {
+        let (line, answer) = (row.line, columns.answer(row.line, &row.cells));
+        let version = answer.new_version.as_deref().and_then(conversions::of_text);
+        let version = version.map(|problem| format!("new_version: {problem}"));
+        let order = answer.work_order.as_deref().filter(|it| it.contains("E+"));
+        let order = order.and_then(conversions::of_id);
+        let order = order.map(|problem| format!("work_order: {problem}"));
+        let mut surplus = row.cells.iter().skip(sheet.header.cells.len());
+        let shifted = surplus.any(|it| !it.is_empty()).then(|| {
+            "it has more cells than the header: put a text with a separator in quotes".to_owned()
+        });
+        match shifted.or(version).or(order) {
+            Some(message) => problems.push(Problem { line, message }),
+            None => answers.push(answer),
+        }
+    }
+    Ok((answers, problems))
+}
+
+fn due(text: &str) -> Result<String, &'static str> {
+    parse_day(text, None).map_err(|_| "write a day as YYYY-MM-DD")
+}
+
+impl Output for PlanView<'_> {
+    fn text(&self) -> String {
+        let plan = self.plan;
+        let changes = plan.changes.iter().map(|change| {
+            let it = &change.entry;
+            let due = if it.due.is_empty() { "" } else { ", due " };
+            let (before, after) = (&change.before, it.state.as_str());
+            format!(
+                "{} {}: {before} → {after}{due}{}",
+                it.device, it.advisory, it.due
+            )
+        });
+        let installations = plan.installations.iter();
+        let installations = installations
+            .map(|it| format!("{}: version {} → {}", it.device, it.before, it.version));
+        let refused = plan.refused.iter();
+        let refused = refused.map(|it| format!("line {}: {}", it.line, it.message));
+        let lines = changes.chain(installations).chain(refused);
+        let lines: String = lines
+            .map(|it| format!("{}\n", visible_value(&it)))
+            .collect();
+        format!(
+            "{lines}{} changed, {} installed, {} unchanged, {} refused{}\n",
+            grouped(plan.changes.len() as u64),
+            grouped(plan.installations.len() as u64),
+            grouped(plan.unchanged as u64),
+            grouped(plan.refused.len() as u64),
+            if self.dry_run {
+                "; nothing was stored (--dry-run)"
+            } else {
+                ""
+            }
+        )
+    }
+}

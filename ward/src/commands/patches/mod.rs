@@ -1,0 +1,54 @@
+//! `ward patch …`: the state of each advisory's fix on each device.
+
+mod answers;
+mod list;
+
+use clap::Subcommand;
+use findings::patch::WorkList;
+use kms_client::Client;
+
+use self::answers::{ImportArguments, SetArguments};
+use self::list::Filter;
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::error::Failure;
+use crate::output::print_note;
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub(crate) enum PatchVerb {
+    /// List each advisory on each affected device with the state of its fix, the worst first.
+    List(Filter),
+    /// Record the state of a fix; it applies until the device has another version.
+    Set(SetArguments),
+    /// Write the same list to standard output as CSV, for the maintenance system.
+    Export(Filter),
+    /// Read such a list back, with its columns state, due, work_order, note and new_version.
+    ///
+    /// Rows that nobody has edited change nothing, and an empty cell erases nothing. Rows that
+    /// cannot be used are left out, and the exit status is then 1.
+    Import(ImportArguments),
+}
+
+/// Runs a verb.
+pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), Failure> {
+    let (client, format) = (client(global)?, global.format());
+    match verb {
+        PatchVerb::List(filter) => list::list(format, load(&client).await?, &filter),
+        PatchVerb::Export(filter) => list::export(format, load(&client).await?, &filter),
+        PatchVerb::Set(arguments) => {
+            answers::set(&client, format, &load(&client).await?, &arguments).await
+        }
+        PatchVerb::Import(arguments) => {
+            answers::import(&client, format, &load(&client).await?, &arguments).await
+        }
+    }
+}
+
+async fn load(client: &Client) -> Result<WorkList, Failure> {
+    let list = Box::pin(WorkList::load(client)).await?;
+    for warning in &list.warnings {
+        print_note(format_args!("warning: {warning}"));
+    }
+    Ok(list)
+}
