@@ -69,7 +69,12 @@ fn put_value(
         Value::String(text) => put(all, path, &visible(text)),
         Value::Bytes(bytes) => match str::from_utf8(bytes) {
             // That of a document, which people wrote.
-            Ok(text) if path == "body" => put(all, "body (text)", &visible(text)),
+            Ok(text) if path == "body" => {
+                all.push("body:".to_owned());
+                let lines = json_lines(text).into_iter();
+                all.extend(lines.map(|line| format!("  | {}", visible(&line))));
+                true
+            }
             Ok(_) | Err(_) => put(all, path, &hex::encode(bytes)),
         },
         Value::EnumNumber(number) => {
@@ -86,6 +91,40 @@ fn put_value(
         Value::F64(value) => put(all, path, &value.to_string()),
     }
 }
+
+/// JSON with a member or an element on each line. The text is not parsed, so that every character
+/// is shown, also of a key that occurs twice or of a text that is not JSON.
+fn json_lines(text: &str) -> Vec<String> {
+    let (mut lines, mut line) = (Vec::new(), String::new());
+    let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
+    let mut end_line = |line: &mut String, depth: usize| {
+        if !line.trim_matches(' ').is_empty() {
+            let indent = "  ".repeat(depth.min(INDENTS_MAX));
+            lines.push(format!("{indent}{}", line.trim_matches(' ')));
+        }
+        line.clear();
+    };
+    for letter in text.chars() {
+        if !in_string && "}]\n".contains(letter) {
+            end_line(&mut line, depth);
+            depth = depth.saturating_sub(usize::from(letter != '\n'));
+        }
+        if in_string || letter != '\n' {
+            line.push(letter);
+        }
+        if !in_string && "{[,".contains(letter) {
+            end_line(&mut line, depth);
+            depth += usize::from(letter != ',');
+        }
+        in_string ^= letter == '"' && !escaped;
+        escaped = in_string && letter == '\\' && !escaped;
+    }
+    end_line(&mut line, depth);
+    lines
+}
+
+/// Deeper levels of JSON are not indented further.
+const INDENTS_MAX: usize = 16;
 
 fn put(all: &mut Vec<String>, path: &str, value: &str) -> bool {
     all.push(format!("{path}: {value}"));
@@ -160,6 +199,28 @@ mod tests {
         let limit = ["class: QUOTA_CLASS_OPENS", "amount: 7", "window_s: 60"];
         assert_eq!(shown[0], "role: app");
         assert_eq!(shown[1..], limit.map(|field| format!("limits[0].{field}")));
+    }
+
+    #[test]
+    fn the_body_of_a_document_is_shown_with_a_member_on_each_line() {
+        let body = "{\"reason\":\"a \\\"b\\\", {c}\u{1b}\n\",\"of\":[1,2],\"of\":3}";
+        let request = ward_proto::admin::v1::PutDocumentRequest {
+            body: body.as_bytes().to_vec().into(),
+            ..Default::default()
+        };
+        let shown = lines("PutDocumentRequest", &request.encode_to_vec()).unwrap();
+        let expected = [
+            "body:",
+            "  | {",
+            r#"  |   "reason":"a \"b\", {c}\u{1b}\u{a}","#,
+            r#"  |   "of":["#,
+            "  |     1,",
+            "  |     2",
+            "  |   ],",
+            r#"  |   "of":3"#,
+            "  | }",
+        ];
+        assert_eq!(shown, expected);
     }
 
     #[test]

@@ -30,8 +30,8 @@ pub struct WatchEvent {
 pub enum WatchEventKind {
     /// A key's state or versions changed.
     KeyChanged(KeyChange),
-    /// A device was enrolled, contained, released or revoked, or its allowance changed. Only for
-    /// callers that may list devices.
+    /// A device was enrolled, updated, contained, released or revoked, or its allowance changed.
+    /// Only for callers that may list devices.
     DeviceChanged(DeviceChange),
     /// Nothing; the stream lives.
     Heartbeat {

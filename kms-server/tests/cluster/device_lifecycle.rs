@@ -1,7 +1,10 @@
 //! Devices that are corrected and retired, through real clients.
 
+use std::time::Duration;
+
+use common::identity::Role;
 use common::reason::Reason;
-use kms_client::model::{ContainLevel, Inventory, NewDevice, OperatorRole};
+use kms_client::model::{ContainLevel, Inventory, NewDevice, OperatorRole, WatchEventKind};
 
 use crate::containment::contain;
 use crate::recovery::reason;
@@ -101,5 +104,29 @@ forbid (principal, action == Ward::Action::"RevokeDevice", resource == Ward::Dev
     let retired = site.admin.retire_device("mon-1").await;
     assert_eq!(reason(retired), Some(Reason::Denied));
     assert_eq!(devices_at(&site.edges[0]).await.len(), 1);
+    site.cluster.stop().await;
+}
+
+// The collector matches advisories again on this event.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_update_reaches_the_watch_of_an_application_that_may_list_devices() {
+    let site = Site::new().await;
+    let app = site.cluster.enlist(Role::App, "collector").await;
+    let permit = r#"@id("lists") permit (
+        principal == Ward::App::"collector", action == Ward::Action::"ListDevices", resource);"#;
+    site.admin.put_policy("lists", permit).await.unwrap();
+    let read = site.admin.describe_device("mon-1").await.unwrap();
+    let mut watch = app.watch();
+    assert_eq!(watch.next().await.kind, WatchEventKind::Resync);
+    let inventory = Inventory {
+        model: "N22".into(),
+        ..Inventory::default()
+    };
+    let updated = site.admin.update_device("mon-1", &inventory, read.revision);
+    updated.await.unwrap();
+    let changed =
+        async { while !matches!(watch.next().await.kind, WatchEventKind::DeviceChanged(_)) {} };
+    let waited = tokio::time::timeout(Duration::from_secs(30), changed);
+    waited.await.unwrap();
     site.cluster.stop().await;
 }
