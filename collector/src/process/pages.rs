@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
-use common::page_server::LimitedListener;
+use common::page_server::{LimitedListener, with_help};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
 
@@ -67,7 +67,8 @@ async fn metrics(
 ) -> Result<String, StatusCode> {
     let rendered = collector.blocking(move |collector| {
         collector.update_gauges();
-        Ok(recorder.render())
+        metrics::gauge!("ward_collector_ready").set(u8::from(collector.faults().is_empty()));
+        Ok(with_help(&recorder.render(), include_str!("metrics.txt")))
     });
     rendered
         .await

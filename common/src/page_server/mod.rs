@@ -1,6 +1,7 @@
-//! What the pages of nodes and gateways have in common: a listener for few connections, and metrics
-//! under their names of the first release.
+//! What the pages of nodes, gateways and the collector have in common: a listener for few
+//! connections, HELP texts, and metrics under their names of the first release.
 
+mod metric_help;
 mod metric_names;
 
 use std::io;
@@ -10,6 +11,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::serve::Listener;
+pub use metric_help::with_help;
 pub use metric_names::with_released_names;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};

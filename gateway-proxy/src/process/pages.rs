@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
-use common::page_server::{LimitedListener, with_released_names};
+use common::page_server::{LimitedListener, with_help, with_released_names};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use sys::task::AbortOnDrop;
 use tokio::net::TcpStream;
@@ -43,15 +43,16 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
     let app = Router::new()
         .route("/live", get(|| async { "live\n" }))
         .route("/ready", get(move || async move { ready(&health) }))
-        .route(
-            "/metrics",
-            get(move || async move { with_released_names(recorder.render()) }),
-        );
+        .route("/metrics", get(move || async move { page(&recorder) }));
     Ok(AbortOnDrop(sys::task::spawn("ops", async move {
         if let Err(error) = axum::serve(listener, app).await {
             tracing::error!(%error, "metrics and health pages ended");
         }
     })))
+}
+
+fn page(recorder: &PrometheusHandle) -> String {
+    with_released_names(with_help(&recorder.render(), include_str!("metrics.txt")))
 }
 
 /// The process has one recorder, however many gateways a test starts in it.

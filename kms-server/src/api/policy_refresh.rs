@@ -31,7 +31,6 @@ pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
                  replace or delete it"
             );
         }
-        metrics::gauge!("ward_policies_unreadable").set(set.unreadable().count() as f64);
         Ok(set)
     })
 }

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use common::page_server::with_released_names;
+use common::page_server::{with_help, with_released_names};
 use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
@@ -46,11 +46,13 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     gauge!("ward_sealed").set(flag(node.is_sealed()));
     gauge!("ward_audit_available").set(flag(node.audit.is_available()));
     gauge!("ward_quota_identities").set(count(node.quotas.len() as u64));
+    let unreadable = node.policies.with_current(|set| set.unreadable().count());
+    gauge!("ward_policies_unreadable").set(count(unreadable as u64));
     audit(node);
     match HANDLE.get().and_then(Option::as_ref) {
         Some(handle) => {
             handle.run_upkeep();
-            with_released_names(handle.render())
+            with_released_names(with_help(&handle.render(), include_str!("metrics.txt")))
         }
         None => String::new(),
     }
