@@ -23,6 +23,7 @@ pub mod operator_role;
 pub mod page_server;
 pub mod reason;
 pub mod route;
+pub mod secret;
 pub mod signature;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

@@ -134,7 +134,7 @@ pub enum Reason {
     StorageFull,
     /// The data was written by a newer version.
     VersionNewer,
-    /// No such object in the archive.
+    /// No such object in the archive; no such secret, or version of one.
     ObjectNotFound,
     /// No such node in the cluster.
     NodeNotFound,

@@ -52,10 +52,12 @@ pub enum RecordPurpose {
     BackupKey = 11,
     /// A document of the cluster.
     Document = 12,
+    /// One version of a secret.
+    Secret = 13,
 }
 
 impl RecordPurpose {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 13] = [
         Self::RootWrap,
         Self::KeyRing,
         Self::KeyVersion,
@@ -68,6 +70,7 @@ impl RecordPurpose {
         Self::SealKey,
         Self::BackupKey,
         Self::Document,
+        Self::Secret,
     ];
 }
 

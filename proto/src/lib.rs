@@ -5,6 +5,7 @@
 
 mod routes;
 mod rpc;
+mod secrets;
 
 pub use rpc::Rpc;
 

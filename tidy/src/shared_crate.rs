@@ -6,7 +6,7 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 23] = [
+const MODULES: [&str; 24] = [
     "address",
     "archive_read",
     "backoff",
@@ -26,6 +26,7 @@ const MODULES: [&str; 23] = [
     "page_server",
     "reason",
     "route",
+    "secret",
     "signature",
     "testing",
     "time",

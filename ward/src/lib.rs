@@ -15,6 +15,7 @@ mod context;
 mod demo;
 mod duration;
 mod error;
+mod hidden_input;
 mod host;
 pub(crate) mod layout;
 mod listing;

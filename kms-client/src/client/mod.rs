@@ -36,6 +36,7 @@ mod renew;
 mod rewraps;
 mod routes;
 mod seals;
+mod secrets;
 mod status;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

@@ -24,6 +24,7 @@ mod quota;
 mod rewrap;
 mod route;
 mod seal;
+mod secret;
 mod signature;
 mod watch;
 
@@ -63,6 +64,7 @@ use common::identity::NodeId;
 pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
 pub use common::route::{EntryError, EntryName, Route, RouteReport, RouteTable, Service};
+pub use common::secret::{CharacterClass, PasswordRules, SECRET_BYTES_MAX};
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub use data_key::{
     CacheLimits, DataKey, DataKeyKind, DataKeys, UnwrappedDataKey, WrappedDataKey, WrappedDataKeys,
@@ -107,6 +109,8 @@ pub use seal::{
     KeyRingStatus, NewSeal, PendingSeal, ProvedSeal, RotationStage, Seal, SealKind, Seals,
 };
 pub(crate) use seal::{key_ring_from_wire, seal_from_wire};
+pub(crate) use secret::secret_metadata_from_wire;
+pub use secret::{Secret, SecretValue, SecretVersion, SecretWritten};
 pub use signature::Mac;
 use ward_proto::v1;
 pub use watch::{KeyChange, WatchEvent, WatchEventKind};

@@ -45,6 +45,7 @@ pub(crate) mod rewraps;
 mod route_entries;
 mod routes;
 mod seals;
+mod secrets;
 pub(crate) mod server;
 mod unknown;
 pub(crate) mod unseal;

@@ -302,6 +302,7 @@ fn changed_key(outcome: &Outcome) -> Option<KeyId> {
         | Outcome::Stored
         | Outcome::RoutesChanged { .. }
         | Outcome::DocumentWritten { .. }
+        | Outcome::SecretWritten { .. }
         | Outcome::FormatRaised => None,
     }
 }

@@ -17,7 +17,7 @@ use crate::api::context::Api;
 use crate::api::request::RequestContext;
 use crate::api::{
     access, approvals, audit, backups, cluster, crypto, destructions, devices, documents, gateways,
-    identities, keys, policies, quotas, rewraps, routes, seals,
+    identities, keys, policies, quotas, rewraps, routes, seals, secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
 
@@ -203,6 +203,10 @@ services! {
     Unsealed, REQUEST_BYTES_MAX {
         list_documents(ListDocumentsRequest) -> ListDocumentsResponse: Read = documents::list;
     }
+    v1::secret_service_server::{SecretService, SecretServiceServer}, Unsealed, REQUEST_BYTES_MAX {
+        list_secrets(ListSecretsRequest) -> ListSecretsResponse: Read = secrets::list::list;
+        read_secret(ReadSecretRequest) -> ReadSecretResponse: KeyUse = crypto::read_secret::read;
+    }
     v1::access_service_server::{AccessService, AccessServiceServer}, Unsealed, REQUEST_BYTES_MAX {
         review_access(ReviewAccessRequest) -> ReviewAccessResponse: Read = access::review;
         record_view(RecordViewRequest) -> RecordViewResponse: Read = access::record_view;
@@ -290,6 +294,16 @@ services! {
     Leader, REQUEST_BYTES_MAX {
         put_document(PutDocumentRequest) -> PutDocumentResponse: Write = documents::put;
         delete_document(DeleteDocumentRequest) -> DeleteDocumentResponse: Write = documents::delete;
+    }
+    admin::secret_admin_service_server::{SecretAdminService, SecretAdminServiceServer},
+    Leader, REQUEST_BYTES_MAX {
+        put_secret(PutSecretRequest) -> PutSecretResponse: Write = secrets::changes::put;
+        generate_secret(GenerateSecretRequest) -> GenerateSecretResponse:
+            Write = secrets::changes::generate;
+        update_secret(UpdateSecretRequest) -> UpdateSecretResponse:
+            Write = secrets::changes::update;
+        delete_secret(DeleteSecretRequest) -> DeleteSecretResponse:
+            Write = secrets::changes::delete;
     }
     admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
@@ -506,7 +520,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 104);
+        assert_eq!(paths.len(), 110);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -111,7 +111,10 @@ impl From<Refusal> for ApiError {
             | Refusal::RoutedElsewhere
             | Refusal::IdentityUnknown
             | Refusal::DocumentsFull
+            | Refusal::SecretVersionInUse
+            | Refusal::SecretsFull
             | Refusal::ArchivesFull => Reason::InvalidArgument,
+            Refusal::SecretNotFound | Refusal::SecretVersionNotFound => Reason::ObjectNotFound,
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit => Reason::Denied,
             Refusal::AliasNotFound => Reason::AliasNotFound,

@@ -246,6 +246,14 @@ actions! {
     ReadObservations, Other;
     /// Sends the collector what another tool has seen.
     ImportObservations, Other;
+    /// Lists secrets, without their values.
+    ListSecrets, Other;
+    /// Returns the value of a secret.
+    ReadSecret, Other;
+    /// Adds a version to a secret, confirms one, or changes the owner.
+    PutSecret, Change;
+    /// Deletes a secret or one of its versions.
+    DeleteSecret, Change;
 }
 
 impl Action {
@@ -272,6 +280,15 @@ impl Action {
     #[must_use]
     pub fn has_document_kind(self) -> bool {
         matches!(self, Self::ReadDocuments | Self::PutDocument)
+    }
+
+    /// Whether policies see the name of a secret.
+    #[must_use]
+    pub fn has_secret_name(self) -> bool {
+        matches!(
+            self,
+            Self::ReadSecret | Self::PutSecret | Self::DeleteSecret
+        )
     }
 
     /// Whether a policy may make it wait for a second operator.

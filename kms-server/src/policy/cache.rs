@@ -121,6 +121,11 @@ fn attribute_parts(
             part(b"document");
             part(kind.as_bytes());
         }
+        RequestAttributes::Secret { name, reason } => {
+            part(b"secret");
+            part(name.as_bytes());
+            optional(reason, part);
+        }
         RequestAttributes::Read {
             purpose,
             reason,

@@ -90,4 +90,7 @@ pub enum DenialReason {
     /// The schema does not know this action for this kind of identity or resource.
     #[error("this kind of identity can never do it")]
     Impossible,
+    /// A collector asks for ReadSecret.
+    #[error("a collector can never have it, nor any application with ReviewAccess")]
+    Collector,
 }

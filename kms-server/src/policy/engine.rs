@@ -8,7 +8,9 @@ use cedar_policy::{Authorizer, Decision};
 
 use super::cache::{CachedDecision, DecisionCache, Fingerprint};
 use super::entities::CedarRequest;
-use super::{Authorized, DenialReason, Denied, PolicyError, PolicySet, Request};
+use super::{
+    Action, Authorized, DenialReason, Denied, PolicyError, PolicySet, Request, secret_reads,
+};
 
 /// Decides who may do what. Deny is the answer unless a policy permits and none forbids.
 pub struct Engine {
@@ -139,11 +141,20 @@ impl Engine {
     }
 
     /// Decides without the cache.
+    fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
+        let evaluate = |request: &Request<'_>| self.evaluate(set, request);
+        match request.action == Action::ReadSecret {
+            true => secret_reads::decide(set, request, evaluate),
+            false => evaluate(request),
+        }
+    }
+
+    /// Evaluates the policies.
     ///
     /// # Security
     /// Cedar skips a policy that fails to evaluate; a skipped `forbid` would grant. So any
     /// evaluation error denies.
-    fn decide(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
+    fn evaluate(&self, set: &PolicySet, request: &Request<'_>) -> CachedDecision {
         let question = match CedarRequest::new(request, set) {
             Ok(question) => question,
             Err(why) => {

@@ -125,25 +125,20 @@ fn context(
 ) -> Result<Context, DenialReason> {
     let mut pairs = match &request.facts {
         RequestAttributes::None => Vec::new(),
-        RequestAttributes::Invite { role } => {
-            vec![("role".to_owned(), Expression::new_string((*role).into()))]
-        }
-        RequestAttributes::Document { kind } => {
-            vec![("kind".to_owned(), Expression::new_string((*kind).into()))]
+        RequestAttributes::Invite { role } => vec![text("role", role)],
+        RequestAttributes::Document { kind } => vec![text("kind", kind)],
+        RequestAttributes::Secret { name, reason } => {
+            let mut pairs = vec![text("secret", name)];
+            pairs.extend(reason.map(|reason| text("reason", reason)));
+            pairs
         }
         RequestAttributes::Read {
             purpose,
             reason,
             plaintext,
         } => vec![
-            (
-                "purpose".to_owned(),
-                Expression::new_string((*purpose).into()),
-            ),
-            (
-                "reason".to_owned(),
-                Expression::new_string((*reason).into()),
-            ),
+            text("purpose", purpose),
+            text("reason", reason),
             ("plaintext".to_owned(), Expression::new_bool(*plaintext)),
         ],
         RequestAttributes::Use { encryption, count } => {
@@ -173,6 +168,10 @@ fn context(
         pairs.push(("approved".to_owned(), Expression::new_bool(approved)));
     }
     Context::from_pairs(pairs).map_err(|_| DenialReason::Evaluation)
+}
+
+fn text(name: &str, value: &str) -> (String, Expression) {
+    (name.to_owned(), Expression::new_string(value.to_owned()))
 }
 
 fn entity(uid: EntityUid, attributes: Attributes) -> Result<Entity, DenialReason> {

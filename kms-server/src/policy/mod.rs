@@ -20,6 +20,7 @@ mod privileges;
 mod relevance;
 mod request;
 pub(crate) mod schema;
+mod secret_reads;
 mod set;
 #[cfg(test)]
 mod tests;

@@ -72,6 +72,7 @@ const READS: &[Action] = &[
     Action::ReadIdentities,
     Action::ReadDocuments,
     Action::ReadObservations,
+    Action::ListSecrets,
     // It opens nothing without UnwrapDataKey.
     Action::ReadArchive,
 ];

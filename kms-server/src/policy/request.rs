@@ -155,6 +155,13 @@ pub enum RequestAttributes<'a> {
         /// Their kind.
         kind: &'a str,
     },
+    /// A reading or change of a secret.
+    Secret {
+        /// Its name.
+        name: &'a str,
+        /// Why it is read; none for a change.
+        reason: Option<&'a str>,
+    },
     /// A reading of an archive.
     Read {
         /// What for, or empty.
@@ -179,7 +186,11 @@ impl RequestAttributes<'_> {
     pub fn count(&self) -> u32 {
         match self {
             Self::Use { count, .. } => *count,
-            Self::None | Self::Invite { .. } | Self::Document { .. } | Self::Read { .. } => 1,
+            Self::None
+            | Self::Invite { .. }
+            | Self::Document { .. }
+            | Self::Secret { .. }
+            | Self::Read { .. } => 1,
         }
     }
 }

@@ -42,7 +42,7 @@ impl Cost {
 fn opens(action: Action) -> bool {
     matches!(
         action,
-        Action::Decrypt | Action::UnwrapDataKey | Action::ReEncryptFrom
+        Action::Decrypt | Action::UnwrapDataKey | Action::ReEncryptFrom | Action::ReadSecret
     )
 }
 

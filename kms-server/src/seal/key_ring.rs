@@ -173,6 +173,12 @@ impl KeyRing {
         envelope::import::fingerprint(key, sealed_type(key_type), material)
     }
 
+    /// As [`Self::fingerprint`], of bytes that are no key.
+    pub(crate) fn value_fingerprint(&self, value: &[u8]) -> [u8; 32] {
+        let key = self.term_keys.values().next().expect("a ring has a term");
+        envelope::import::fingerprint(key, envelope::record::KeyType::NotAKey, value)
+    }
+
     /// The root that it was opened with.
     pub(crate) fn root(&self) -> &Arc<RootKey> {
         &self.root

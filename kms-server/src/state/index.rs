@@ -12,6 +12,7 @@ pub(crate) mod keys;
 pub(crate) mod policies;
 mod roles;
 mod routes;
+mod secrets;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -10,6 +10,15 @@ pub(crate) const SEALED_DOCUMENT_BYTES_MAX: usize = common::document::DOCUMENT_B
 /// All documents together; each node has them in memory.
 pub(crate) const DOCUMENTS_BYTES_MAX: u64 = 256 << 20;
 
+/// The sealed value of a secret, with its padding and the record's header.
+pub(crate) const SEALED_SECRET_BYTES_MAX: usize = common::secret::SECRET_BYTES_MAX + 1_024;
+
+/// All secrets together; each node has them in memory.
+pub(crate) const SECRETS_BYTES_MAX: u64 = 256 << 20;
+
+/// What a secret, and each of its versions, counts towards that limit besides the sealed values.
+pub(crate) const SECRET_ENTRY_BYTES: u64 = 256;
+
 /// The longest `host:port`.
 pub(crate) const ADDRESS_BYTES_MAX: usize = 262;
 

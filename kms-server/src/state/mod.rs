@@ -62,6 +62,7 @@ pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};
 pub use records::roles::OperatorRoles;
 pub use records::routes::{EntryRecord, ReportedError, RouteKey, RouteReportRecord};
 pub use records::sealed::Sealed;
+pub use records::secrets::{SecretRecord, SecretVersion};
 pub use records::{Record, RecordId};
 pub use refusal::Refusal;
 pub(crate) use writes::{Write, Writes};
@@ -70,7 +71,7 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 9;
+const NEWEST: u32 = 10;
 /// The version that brought seals, backups and destruction.
 pub(crate) const FORMAT_BACKUPS: u32 = 7;
 

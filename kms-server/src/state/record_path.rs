@@ -72,6 +72,13 @@ impl RecordPath {
         Self::named(RecordPurpose::Document, "documents", &key.to_string())
     }
 
+    /// The value of one version of a secret.
+    #[must_use]
+    pub fn secret(name: &str, version: u32) -> Self {
+        let id = format!("{name}#{version}");
+        Self::named(RecordPurpose::Secret, "secrets", &id)
+    }
+
     /// The private half of the key pair of one import.
     #[must_use]
     pub fn import(id: &ImportId) -> Self {

@@ -194,4 +194,16 @@ pub enum Refusal {
     /// The documents would be too large together.
     #[error("the cluster's documents have 256 MiB; delete some first")]
     DocumentsFull,
+    /// No such secret.
+    #[error("no such secret; `ward secret list` shows them")]
+    SecretNotFound,
+    /// No such version of the secret, or no longer.
+    #[error("the secret has no such version; `ward secret show` lists those that are retained")]
+    SecretVersionNotFound,
+    /// The version in use alone.
+    #[error("this version is in use; confirm another one first, or delete the whole secret")]
+    SecretVersionInUse,
+    /// The secrets would be too large together.
+    #[error("the cluster's secrets have 256 MiB; delete some first")]
+    SecretsFull,
 }

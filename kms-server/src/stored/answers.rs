@@ -88,6 +88,7 @@ fn later_outcomes() -> Vec<Outcome> {
             enrolled: 2,
         },
         Outcome::DocumentWritten { revision: 1 },
+        Outcome::SecretWritten { version: 1 },
     ]
 }
 
@@ -152,6 +153,10 @@ fn refusals_keep_their_bytes() {
         Refusal::RoutedElsewhere,
         Refusal::IdentityUnknown,
         Refusal::DocumentsFull,
+        Refusal::SecretNotFound,
+        Refusal::SecretVersionNotFound,
+        Refusal::SecretVersionInUse,
+        Refusal::SecretsFull,
     ];
     check("Refusal", &refusals);
 }

@@ -21,6 +21,7 @@ fn commands_keep_their_bytes() {
     commands.extend(super::recovery::commands());
     commands.extend(super::routes::commands());
     commands.extend(super::documents::commands());
+    commands.extend(super::secrets::commands());
     check("Command", &commands);
 }
 

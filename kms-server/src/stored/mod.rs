@@ -16,6 +16,7 @@ mod raft;
 mod records;
 mod recovery;
 mod routes;
+mod secrets;
 
 use envelope::id::KeyId;
 use serde::de::value::Error;

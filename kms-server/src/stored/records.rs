@@ -65,6 +65,7 @@ fn record_ids_keep_their_bytes() {
         super::recovery::ids(),
         super::routes::ids(),
         super::documents::ids(),
+        super::secrets::ids(),
     ];
     check("RecordId", &[&ids[..], &later.concat()].concat());
 }
@@ -100,6 +101,7 @@ fn records_keep_their_bytes() {
     records.extend(super::recovery::records());
     records.extend(super::routes::records());
     records.extend(super::documents::records());
+    records.extend(super::secrets::records());
     check("Record", &records);
 }
 

@@ -1,9 +1,10 @@
 //! Documents, through real clients.
 
 use common::reason::Reason;
-use kms_client::model::DocumentKind::{Class, Collector, Device};
+use kms_client::model::DocumentKind::{Class, Collector, Decision, Device, Patch};
 use kms_client::model::{DOCUMENT_BYTES_MAX, OperatorRole};
 
+use crate::approvals::approve_only;
 use crate::harness::{Cluster, eventually};
 use crate::recovery::reason;
 use crate::roles::person;
@@ -72,5 +73,33 @@ async fn a_clinical_engineer_names_classes_and_does_not_move_the_collector() {
     ];
     assert_eq!(refused, [Some(Reason::Denied); 3]);
     assert_eq!(viewer.list_documents(Class).await.unwrap().len(), 1);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn security_and_engineers_write_decisions_and_patches_and_a_policy_demands_two() {
+    let cluster = Cluster::of_one().await;
+    let engineer = person(&cluster, "eve", OperatorRole::ClinicalEngineer).await;
+    let security = person(&cluster, "sam", OperatorRole::Security).await;
+    for (who, name) in [(&engineer, "a"), (&security, "b")] {
+        for kind in [Decision, Patch] {
+            who.put_document(kind, name, b"{}", 0).await.unwrap();
+        }
+    }
+    let class = security.put_document(Class, "a", b"{}", 0).await;
+    assert_eq!(reason(class), Some(Reason::Denied));
+
+    let two = r#"@id("decisions-take-two")
+        forbid (principal, action == Ward::Action::"PutDocument", resource)
+        when { context.kind == "decision" } unless { context.approved };"#;
+    cluster.operator().put_policy("two", two).await.unwrap();
+    let accept = || engineer.put_document(Decision, "c", br#"{"owner":"eve"}"#, 0);
+    assert_eq!(reason(accept().await), Some(Reason::ApprovalRequired));
+    let id = security.list_approvals().await.unwrap()[0].id;
+    let shown = security.describe_approval(&id).await.unwrap().fields();
+    assert!(shown.unwrap().contains(&r#"  |   "owner":"eve""#.into()));
+    approve_only(&security).await;
+    accept().await.unwrap();
+    engineer.put_document(Patch, "c", b"{}", 0).await.unwrap();
     cluster.stop().await;
 }

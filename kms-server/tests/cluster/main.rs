@@ -37,6 +37,8 @@ mod roles;
 mod routes;
 mod sealed;
 mod seals;
+mod secret_access;
+mod secrets;
 mod server_names;
 mod signatures;
 mod three_nodes;

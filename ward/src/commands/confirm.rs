@@ -56,6 +56,19 @@ pub(super) fn confirm_identity(name: &str) -> Result<(), Failure> {
     confirm("revoke", name)
 }
 
+/// Confirms that a secret, or one of its versions, is deleted.
+pub(super) fn confirm_secret(name: &str, version: Option<u32>) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    let what = version.map_or("no version".to_owned(), |it| format!("version {it}"));
+    let verb = version.map_or("can", |_| "cannot");
+    print_note(format_args!(
+        "After this {what} of {name} {verb} be read. Only earlier backups have it."
+    ));
+    confirm("delete", name)
+}
+
 /// Prints what each device is, and how many connections it has.
 async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String]) {
     let known = client.list_devices().await.unwrap_or_default();
@@ -125,7 +138,7 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
     }
 }
 
-/// `verb` is `revoke` or `retire`.
+/// `verb` is `revoke`, `retire` or `delete`.
 fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
     let typed = prompt(&format!("To {verb}, type {id} again: "))?;
     match typed.split_whitespace().eq(id.split_whitespace()) {

@@ -31,6 +31,7 @@ mod quotas;
 mod redact;
 mod routes;
 mod seals;
+mod secrets;
 mod serve;
 #[cfg(test)]
 mod tests;
@@ -84,6 +85,7 @@ use self::routes::RouteVerb;
 use self::routes::services::ServiceVerb;
 use self::seals::SealArguments;
 use self::seals::unseal::UnsealArguments;
+use self::secrets::SecretVerb;
 use crate::arguments::GlobalOptions;
 use crate::context::gather;
 #[cfg(feature = "demo")]
@@ -156,6 +158,9 @@ pub(crate) enum Verb {
     VerifyMac(VerifySignedArguments),
     /// Show random bytes of the cluster, in base64.
     Random(RandomArguments),
+    /// Store, generate and read passwords of devices, and other secrets.
+    #[command(subcommand)]
+    Secret(SecretVerb),
     /// Name the servers that devices send to.
     #[command(subcommand)]
     Service(ServiceVerb),
@@ -284,6 +289,7 @@ impl Cli {
             | Verb::Mac(_)
             | Verb::VerifyMac(_)
             | Verb::Random(_)
+            | Verb::Secret(_)
             | Verb::Policy(_)
             | Verb::Approve(_)
             | Verb::Approval(_)
@@ -357,6 +363,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Mac(arguments) => call_kms(&global, crypto::mac(&global, arguments)),
         Verb::VerifyMac(arguments) => call_kms(&global, crypto::verify_mac(&global, arguments)),
         Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
+        Verb::Secret(verb) => call_kms(&global, secrets::run(&global, verb)),
         Verb::Identity(verb) => call_kms(&global, identities::run(&global, verb)),
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),

@@ -17,10 +17,16 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
     let data = match verb(&args).filter(|arg| Cli::command().find_subcommand(arg).is_some()) {
         // Of a key, only what may be its material.
         Some("key") => args.iter().any(|arg| arg == "import"),
+        Some("secret") => takes_value(&args),
         Some(verb) => reads(verb),
         // Data may be in the verb's position, before a verb that reads it.
         None => args.iter().any(|arg| reads(arg)),
     };
+    let is_surplus = [ErrorKind::UnknownArgument, ErrorKind::TooManyValues];
+    if verb(&args) == Some("secret") && data && is_surplus.contains(&refusal.kind()) {
+        // A value may begin with `-`, or follow an option that does not exist.
+        return Cli::command().error(refusal.kind(), VALUE_IS_NO_ARGUMENT);
+    }
     let is_data = |text: &str| data && !text.starts_with('-') && args.iter().any(|it| it == text);
     let quoted: Vec<(ContextKind, String)> = refusal
         .context()
@@ -47,6 +53,11 @@ pub(super) fn redact(mut refusal: clap::Error, args: &[OsString]) -> clap::Error
         ),
         false => refusal,
     }
+}
+
+/// Whether somebody might pass a value to this command of `ward secret`.
+fn takes_value(args: &[String]) -> bool {
+    args.iter().any(|arg| arg == "put" || arg == "rotate")
 }
 
 /// Whether an argument has the beginning of a share, with its first group or alone.
@@ -83,6 +94,10 @@ fn verb(args: &[String]) -> Option<&str> {
     }
     None
 }
+
+const VALUE_IS_NO_ARGUMENT: &str = "unexpected argument. The value of a secret is never an \
+    argument: `ward secret put NAME` asks for it, or reads standard input or --file. If you have \
+    typed one, remove it from the history of your shell";
 
 /// The verbs that read data on standard input.
 const READERS: [&str; 6] = ["encrypt", "decrypt", "sign", "verify", "mac", "verify-mac"];
@@ -126,6 +141,12 @@ mod tests {
             "ward --output=json mac --key k SECRET",
             "ward SECRET encrypt --key k",
             "ward key import lab SECRET --from file",
+            "ward secret put name SECRET",
+            "ward secret put name --SECRET",
+            "ward secret put name --value SECRET",
+            "ward secret put name --generate=SECRET",
+            "ward secret rotate name SECRET",
+            "ward secret set name SECRET",
         ] {
             let quoted = refusal(line);
             assert!(!quoted.contains("SECRET"), "{line}: {quoted}");

@@ -5,9 +5,9 @@ use std::io::IsTerminal;
 use kms_server::seal::Share;
 use zeroize::Zeroizing;
 
-use super::console::Console;
 use super::{TRIES_MAX, input_ended, too_many_tries};
 use crate::error::{Failure, Reason};
+use crate::hidden_input::HiddenInput;
 use crate::output::line_at_once;
 
 /// Shows each share, and returns the texts that were typed back.
@@ -15,7 +15,7 @@ pub(crate) fn hand_out(
     shares: &[Zeroizing<String>],
     threshold: u32,
 ) -> Result<Vec<Zeroizing<String>>, Failure> {
-    let mut console = Console::open()?;
+    let mut console = HiddenInput::open()?;
     if console.is_terminal() && !std::io::stderr().is_terminal() {
         let sentence = "standard error is redirected, and would store the shares: leave that out";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
@@ -36,7 +36,7 @@ pub(crate) fn hand_out(
 
 /// The share is hidden while it is typed back, so that the written copy is what is checked.
 fn show_to_person(
-    console: &mut Console,
+    console: &mut HiddenInput,
     heading: &str,
     share: &Share,
 ) -> Result<Zeroizing<String>, Failure> {
@@ -56,7 +56,7 @@ fn show_to_person(
     Err(too_many_tries())
 }
 
-fn print_for_script(console: &Console, share: &Share) -> Result<Zeroizing<String>, Failure> {
+fn print_for_script(console: &HiddenInput, share: &Share) -> Result<Zeroizing<String>, Failure> {
     if !line_at_once(&share.text())? {
         return Err(Failure::new(Reason::STORAGE, "standard output was closed"));
     }
@@ -64,7 +64,7 @@ fn print_for_script(console: &Console, share: &Share) -> Result<Zeroizing<String
     compare(&typed, share).map(|()| typed)
 }
 
-fn read_answer(console: &Console, prompt: &str) -> Result<Zeroizing<String>, Failure> {
+fn read_answer(console: &HiddenInput, prompt: &str) -> Result<Zeroizing<String>, Failure> {
     let line = console.read_line(prompt)?;
     line.ok_or_else(|| input_ended("the input ended before every share was typed back"))
 }

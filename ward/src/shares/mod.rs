@@ -4,14 +4,13 @@
 //! has one share a line, and the first wrong one ends the command: a script cannot correct it.
 
 mod ceremony;
-mod console;
 
 use envelope::id::ClusterId;
 use kms_server::seal::{Share, ShareError, ShareSet};
 
 pub(crate) use self::ceremony::hand_out;
-use self::console::Console;
 use crate::error::{Failure, Reason};
+use crate::hidden_input::HiddenInput;
 use crate::output::print_note;
 
 /// Reads different shares of one of `seals`: `count` of them, or else as many as their set needs.
@@ -20,7 +19,7 @@ pub(crate) fn read_set(
     seals: &[&str],
     count: Option<usize>,
 ) -> Result<ShareSet, Failure> {
-    let (console, mut set) = (Console::open()?, ShareSet::default());
+    let (console, mut set) = (HiddenInput::open()?, ShareSet::default());
     loop {
         let entered = set.shares().len();
         let needed = count.or(set.shares().first().map(|it| it.threshold().into()));
@@ -42,13 +41,13 @@ pub(crate) fn read_set(
 
 /// Reads one share of any set.
 pub(crate) fn read_one() -> Result<Share, Failure> {
-    let share = read(&Console::open()?, "your share", Ok)?;
+    let share = read(&HiddenInput::open()?, "your share", Ok)?;
     share.ok_or_else(|| input_ended("no share was entered"))
 }
 
 /// Reads shares until `accept` takes one; `None` at the end of the input.
 fn read<T>(
-    console: &Console,
+    console: &HiddenInput,
     which: &str,
     mut accept: impl FnMut(Share) -> Result<T, ShareError>,
 ) -> Result<Option<T>, Failure> {

@@ -58,6 +58,7 @@ mod rotation;
 mod routes;
 mod seals;
 mod second;
+mod secrets;
 mod servers;
 mod sign;
 mod store;

@@ -6,6 +6,7 @@
 mod archive_read;
 pub(crate) mod batch;
 pub(crate) mod data_keys;
+pub(crate) mod read_secret;
 pub(crate) mod signatures;
 
 use std::time::Duration;

@@ -17,6 +17,7 @@ use crate::api::error::ApiError;
 use crate::api::key_lookup::ResolvedKey;
 use crate::api::policy_refresh::{refresh, try_policy};
 use crate::api::request::{self, RequestContext};
+use crate::api::secrets::is_registered_collector;
 use crate::policy::{
     Action, DenialReason, Engine, Principal, Request, RequestAttributes, RequestEnvironment,
     Resource,
@@ -36,7 +37,14 @@ pub(crate) async fn explain(
     let engine = draft.as_ref().unwrap_or(&call.node.policies);
     let (decision, policies) = match [CONNECT, CONNECT_PLAIN].contains(&&*request.action) {
         true => explain_flow(call, engine, request)?,
-        false => explain_request(engine, &ExplainedRequest::read(call, request)?.request()),
+        false => {
+            let explained = ExplainedRequest::read(call, request)?;
+            let is_read = explained.action == Action::ReadSecret;
+            match is_read && is_registered_collector(&call.node, &explained.principal)? {
+                true => (Decision::Impossible, Vec::new()),
+                false => explain_request(engine, &explained.request()),
+            }
+        }
     };
     Ok(ExplainDecisionResponse {
         decision: decision.into(),
@@ -64,7 +72,7 @@ fn explain_request(engine: &Engine, request: &Request<'_>) -> (Decision, Vec<Str
                 DenialReason::NoPolicy => Decision::NotPermitted,
                 DenialReason::Forbidden => Decision::Forbidden,
                 DenialReason::Evaluation => Decision::NotEvaluated,
-                DenialReason::Impossible => Decision::Impossible,
+                DenialReason::Impossible | DenialReason::Collector => Decision::Impossible,
             };
             (decision, denied.policies.to_vec())
         }
@@ -153,6 +161,11 @@ impl ExplainedRequest {
             None if self.action.is_archive_read() => RequestAttributes::UNDECLARED_READ,
             None if self.action.has_document_kind() => RequestAttributes::Document {
                 kind: self.context.get("kind").unwrap_or_default(),
+            },
+            None if self.action.has_secret_name() => RequestAttributes::Secret {
+                name: self.context.get("secret").unwrap_or_default(),
+                reason: (self.action == Action::ReadSecret)
+                    .then(|| self.context.get("reason").unwrap_or_default()),
             },
             None => RequestAttributes::None,
         };

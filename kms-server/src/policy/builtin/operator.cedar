@@ -1,4 +1,5 @@
-// Administrators may do everything. Each policy stands alone: taking one away takes away only what it names.
+// Administrators may do everything except ReadSecret. Each policy stands alone: taking one away
+// takes away only what it names.
 
 @id("ward:operator-manages-keys")
 permit (
@@ -316,6 +317,17 @@ permit (
     Ward::Action::"PutDocument",
     Ward::Action::"ReadObservations",
     Ward::Action::"ImportObservations"
+  ],
+  resource
+);
+
+@id("ward:operator-manages-secrets")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"ListSecrets",
+    Ward::Action::"PutSecret",
+    Ward::Action::"DeleteSecret"
   ],
   resource
 );

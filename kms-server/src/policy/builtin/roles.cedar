@@ -42,7 +42,16 @@ permit (
   principal in Ward::Role::"clinical-engineer",
   action == Ward::Action::"PutDocument",
   resource
-) when { ["class", "device", "absence", "mapping", "report"].contains(context.kind) };
+) when {
+  ["class", "device", "absence", "mapping", "report", "decision", "patch"].contains(context.kind)
+};
+
+@id("ward:clinical-engineer-writes-secrets-of-devices")
+permit (
+  principal in Ward::Role::"clinical-engineer",
+  action == Ward::Action::"PutSecret",
+  resource
+) when { context.secret like "device/*" };
 
 @id("ward:clinical-engineer-reads-archives")
 permit (
@@ -75,6 +84,30 @@ permit (
   ],
   resource
 );
+
+@id("ward:security-writes-decisions")
+permit (
+  principal in Ward::Role::"security",
+  action == Ward::Action::"PutDocument",
+  resource
+) when { ["decision", "patch"].contains(context.kind) };
+
+@id("ward:security-writes-secrets")
+permit (
+  principal in Ward::Role::"security",
+  action == Ward::Action::"PutSecret",
+  resource
+);
+
+// Names, owners and ages. No role has ReadSecret.
+@id("ward:roles-list-secrets")
+permit (
+  principal is Ward::Operator,
+  action == Ward::Action::"ListSecrets",
+  resource
+) when {
+  principal in [Ward::Role::"clinical-engineer", Ward::Role::"security", Ward::Role::"auditor"]
+};
 
 @id("ward:security-and-auditor-read-records")
 permit (

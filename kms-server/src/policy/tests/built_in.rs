@@ -53,6 +53,7 @@ fn an_operator_has_the_permissions_of_operators() {
                     | Action::FollowRoutes
                     | Action::ReportEvents
                     | Action::ReviewAccess
+                    | Action::ReadSecret
                     // Not alone.
                     | Action::RedirectService
                     | Action::OrderPlain

@@ -11,6 +11,7 @@ mod environment;
 mod flows;
 mod names;
 mod roles;
+mod secrets;
 mod unreadable;
 
 const MON_1: DeviceRef<'static> = DeviceRef {
@@ -80,6 +81,11 @@ fn authorize(
         RequestAttributes::UNDECLARED_READ
     } else if action.has_document_kind() {
         RequestAttributes::Document { kind: "class" }
+    } else if action.has_secret_name() {
+        RequestAttributes::Secret {
+            name: "device/mon-1/admin",
+            reason: (action == Action::ReadSecret).then_some("test"),
+        }
     } else if action == Action::CreateJoinToken {
         RequestAttributes::Invite { role: "app" }
     } else {

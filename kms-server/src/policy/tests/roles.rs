@@ -9,14 +9,15 @@ const EVERY_ROLE: &str = "RenewCertificate GetClusterStatus Watch ReadArchive De
     ReadDocuments ReadObservations";
 
 const RECORDS: &str = "ReadAudit ReadPolicies ReadIdentities ReadApprovals ReadQuotas ReadSeals \
-    ReadBackups ReadDestructions";
+    ReadBackups ReadDestructions ListSecrets";
 
 const DEVICES: &str = "EnrollDevice UpdateDevice RetireDevice SetOfflineAllowance PutRoutes \
-    PutServices ReadApprovals UnwrapDataKey ReplayArchive PutDocument ImportObservations";
+    PutServices ReadApprovals UnwrapDataKey ReplayArchive PutDocument ImportObservations \
+    ListSecrets PutSecret";
 
 const INCIDENTS: &str = "ContainDevice ReleaseDevice RevokeDevice RevokeGateway RevokeIdentity \
     DisableKey DisableKeyVersion RotateKey CancelDestruction SealCluster EndPlain ApproveRequest \
-    RejectRequest ImportObservations";
+    RejectRequest ImportObservations PutSecret";
 
 fn person(roles: &[OperatorRole]) -> Principal {
     principal(

@@ -171,8 +171,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         // Other roles are other permissions.
         RecordId::Policy(_) | RecordId::OperatorRoles(_) => Some(Event::Policy),
         RecordId::RoutesRevision => Some(Event::Routes),
-        // Caches must drop every key.
-        RecordId::ManualSeal => Some(Event::Everything),
+        RecordId::ManualSeal => Some(Event::Everything), // Caches must drop every key.
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
         RecordId::Identity(role, id) | RecordId::Incarnation(role, id) => {
             Some(Event::Identity(*role, id.clone()))
@@ -224,6 +223,9 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::RouteEntry(_)
         | RecordId::Document(_)
         | RecordId::DocumentBytes
+        | RecordId::Secret(_)
+        | RecordId::SecretValue(..)
+        | RecordId::SecretBytes
         | RecordId::RouteReport(_)
         | RecordId::TokenRoles(_) => None,
     }

@@ -34,6 +34,7 @@ mod revision;
 mod roles;
 mod routes;
 mod sealed;
+mod secrets;
 #[macro_use]
 mod table;
 #[cfg(test)]
@@ -79,6 +80,7 @@ pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
 pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, ReportRoutes};
+pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
 use table::{none, urgent, waits};
 
 // A row: number in the log and name in logs and metrics, command, format of the state that brought
@@ -233,9 +235,18 @@ commands! {
     /// Writes or deletes a document.
     58 write_document: WriteDocument(WriteDocument), 9, waits,
         |it, index| index.document(&it.key).map_or(0, |document| document.revision);
+    /// Adds a version to a secret.
+    59 put_secret: PutSecret(Box<PutSecret>), 10, waits,
+        |it, index| index.secret_revision(&it.name);
+    /// Changes the version in use of a secret, or its owner.
+    60 update_secret: UpdateSecret(UpdateSecret), 10, waits,
+        |it, index| index.secret_revision(&it.name);
+    /// Deletes a secret or one of its versions.
+    61 delete_secret: DeleteSecret(DeleteSecret), 10, waits,
+        |it, index| index.secret_revision(&it.name);
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    59 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    62 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

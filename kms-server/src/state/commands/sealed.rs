@@ -7,7 +7,7 @@
 use envelope::id::ClusterId;
 use envelope::record::{RecordHeader, RecordPurpose};
 
-use crate::state::limits::{SEALED_BYTES_MAX, SEALED_DOCUMENT_BYTES_MAX};
+use crate::state::limits::{SEALED_BYTES_MAX, SEALED_DOCUMENT_BYTES_MAX, SEALED_SECRET_BYTES_MAX};
 use crate::state::{RecordPath, Refusal, Sealed};
 
 /// Accepts `record` as the successor of `former` at `path`.
@@ -22,9 +22,12 @@ pub(super) fn check_sealed(
     former: Option<&Sealed>,
     record: &[u8],
 ) -> Result<Sealed, Refusal> {
-    let bytes_max = match path.purpose == RecordPurpose::Document {
-        true => SEALED_DOCUMENT_BYTES_MAX,
-        false => SEALED_BYTES_MAX,
+    let bytes_max = if path.purpose == RecordPurpose::Document {
+        SEALED_DOCUMENT_BYTES_MAX
+    } else if path.purpose == RecordPurpose::Secret {
+        SEALED_SECRET_BYTES_MAX
+    } else {
+        SEALED_BYTES_MAX
     };
     if record.len() > bytes_max {
         return Err(Refusal::TooLarge);

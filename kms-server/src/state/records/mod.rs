@@ -24,6 +24,7 @@ pub(crate) mod quotas;
 pub(crate) mod roles;
 pub(crate) mod routes;
 pub(crate) mod sealed;
+pub(crate) mod secrets;
 
 use envelope::id::KeyId;
 use serde::{Deserialize, Serialize};
@@ -35,8 +36,8 @@ use super::{
     HeldKey, IdempotencyRecord, IdentityRecord, ImportId, ImportRecord, IncarnationRecord,
     KeyCensus, KeyRecord, KeyRingRecord, KeyRotation, KeyTraits, Labels, ManualSeal, NodeId,
     NodeRecord, OperatorRoles, Operators, PolicyRecord, QuotaRecord, RevokedGateway,
-    RewrapProgress, RewrapRecord, Role, RouteKey, RouteReportRecord, Sealed, TokenRecord,
-    VersionRecord,
+    RewrapProgress, RewrapRecord, Role, RouteKey, RouteReportRecord, Sealed, SecretRecord,
+    TokenRecord, VersionRecord,
 };
 
 /// Where a record is found. The order of the variants is the order of a snapshot.
@@ -164,6 +165,12 @@ pub enum RecordId {
     Document(DocumentKey),
     /// The size of all documents.
     DocumentBytes,
+    /// A secret without its values.
+    Secret(String),
+    /// The value of one version of a secret.
+    SecretValue(String, u32),
+    /// The size of all secrets.
+    SecretBytes,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -290,6 +297,12 @@ pub enum Record {
     Document(Box<DocumentRecord>),
     /// The size of all documents.
     DocumentBytes(u64),
+    /// A secret without its values.
+    Secret(Box<SecretRecord>),
+    /// The value of one version of a secret.
+    SecretValue(Sealed),
+    /// The size of all secrets.
+    SecretBytes(u64),
 }
 
 impl RecordId {
@@ -323,6 +336,7 @@ macro_rules! sealed_field {
             Record::Import(import) => Some($($borrow)+ import.sealed),
             Record::Approval(approval) => Some($($borrow)+ approval.sealed),
             Record::Document(document) => Some($($borrow)+ document.sealed),
+            Record::SecretValue(sealed) => Some(sealed),
             // No wildcard: a new kind of sealed record that rotations miss would be lost.
             Record::Counters(_) | Record::Key(_) | Record::KeyName(_) | Record::Identity(_)
             | Record::Node(_) | Record::Token(_) | Record::Gateway(_) | Record::Idempotency(_)
@@ -340,7 +354,8 @@ macro_rules! sealed_field {
             | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
-            | Record::OperatorRoles(_) | Record::DocumentBytes(_) => None,
+            | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
+            | Record::SecretBytes(_) => None,
         }
     };
 }

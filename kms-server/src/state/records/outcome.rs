@@ -158,4 +158,9 @@ pub enum Outcome {
         /// Its revision now.
         revision: u64,
     },
+    /// The secret has a new version.
+    SecretWritten {
+        /// That version.
+        version: u32,
+    },
 }

@@ -10,6 +10,7 @@ mod keys;
 mod recovery;
 mod requests;
 mod routes;
+mod secrets;
 mod table;
 mod wire;
 

@@ -38,7 +38,8 @@ pub(super) fn method(path: &str) -> &str {
 /// For an unknown RPC: a new one needs a request here.
 pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
     let name = method(row.path);
-    if let Some(bytes) = routes::request(name, row.variant).or_else(|| documents::request(name)) {
+    let known = routes::request(name, row.variant).or_else(|| documents::request(name));
+    if let Some(bytes) = known.or_else(|| super::secrets::request(name)) {
         return bytes.into();
     }
     let bytes = match (key, row.path.split('/').nth(1).unwrap_or_default()) {

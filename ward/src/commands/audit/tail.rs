@@ -202,6 +202,9 @@ impl Shown {
         if let Ok(read) = ArchiveRead::deserialize(&self.json["read"]) {
             text += &format!(" read: {}", visible_value(&describe(&read)));
         }
+        if field("resource").starts_with("secret/") && !field("order").is_empty() {
+            text += &format!(" {}", visible_value(&field("order")));
+        }
         text
     }
 }

@@ -132,7 +132,8 @@ pub(crate) struct ExplainArguments {
     /// For Connect: the protocol, as a gateway's settings name it: hl7, dicom, tcp, …
     #[arg(long, value_name = "NAME", requires = "service")]
     pub(crate) protocol: Option<String>,
-    /// A pair of the encryption context, those that begin with `ward:` too; repeatable.
+    /// A pair of the encryption context, those that begin with `ward:` too; repeatable. For a
+    /// document: kind=KIND. For a secret: secret=NAME and reason=TEXT.
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) context: Vec<(String, String)>,
     /// How many data keys.
@@ -208,7 +209,8 @@ impl std::str::FromStr for TimeArgument {
     }
 }
 
-fn ttl(text: &str) -> Result<Duration, String> {
+/// Reads how long a policy is in force.
+pub(super) fn ttl(text: &str) -> Result<Duration, String> {
     let longest = Duration::from_secs(366 * 24 * 60 * 60);
     duration::read(text, "smhd", longest).ok_or_else(|| {
         "write a whole number and a unit, such as 8h: s, m, h or d, at most 366d".to_owned()

@@ -1,4 +1,5 @@
-//! Reads shares from standard input, and shows them on a screen that leaves no scrollback.
+//! Reads shares and secrets from standard input without echo, and shows shares on a screen that
+//! leaves no scrollback.
 //!
 //! While a terminal is in use, Ctrl-C ends the line instead of sending a signal. The command then
 //! fails in the usual manner, and `Drop` restores the terminal.
@@ -11,15 +12,15 @@ use zeroize::Zeroizing;
 use crate::error::{Failure, Reason};
 
 /// Standard input; without echo if it is a terminal, until this is dropped.
-pub(super) struct Console {
+pub(crate) struct HiddenInput {
     /// The terminal's settings before; `None` without a terminal.
     original: Option<Termios>,
     on_alternate_screen: bool,
 }
 
-impl Console {
+impl HiddenInput {
     /// Turns the echo off.
-    pub(super) fn open() -> Result<Self, Failure> {
+    pub(crate) fn open() -> Result<Self, Failure> {
         let stdin = io::stdin();
         let mut console = Self {
             original: None,
@@ -46,12 +47,12 @@ impl Console {
     }
 
     /// Whether a person types the input.
-    pub(super) fn is_terminal(&self) -> bool {
+    pub(crate) fn is_terminal(&self) -> bool {
         self.original.is_some()
     }
 
     /// Replaces what the terminal shows by `parts`.
-    pub(super) fn show(&mut self, parts: &[&str]) -> Result<(), Failure> {
+    pub(crate) fn show(&mut self, parts: &[&str]) -> Result<(), Failure> {
         if !std::mem::replace(&mut self.on_alternate_screen, true) {
             write(ENTER_ALTERNATE_SCREEN)?;
         }
@@ -59,19 +60,31 @@ impl Console {
         parts.iter().try_for_each(|part| write(part))
     }
 
-    /// Reads a line; `None` at the end of the input. Only a terminal gets the prompt.
-    pub(super) fn read_line(&self, prompt: &str) -> Result<Option<Zeroizing<String>>, Failure> {
+    /// Reads a line of ASCII; any other byte becomes `?`.
+    pub(crate) fn read_line(&self, prompt: &str) -> Result<Option<Zeroizing<String>>, Failure> {
+        let letter = |byte: &u8| char::from(if byte.is_ascii() { *byte } else { b'?' });
+        let line = self.read_bytes(prompt, "any share: enter one share a line")?;
+        Ok(line.map(|line| Zeroizing::new(line.iter().map(letter).collect())))
+    }
+
+    /// Reads a line without its end; `None` at the end of the input. Only a terminal gets the
+    /// prompt. `limit` completes the error "a line of the input is longer than".
+    pub(crate) fn read_bytes(
+        &self,
+        prompt: &str,
+        limit: &str,
+    ) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         if !self.is_terminal() {
-            return read_line();
+            return read_line(limit);
         }
         write(prompt)?;
-        let line = read_line();
+        let line = read_line(limit);
         write("\n")?;
         line
     }
 }
 
-impl Drop for Console {
+impl Drop for HiddenInput {
     fn drop(&mut self) {
         // These fail only on a terminal that was closed.
         if self.on_alternate_screen {
@@ -85,21 +98,20 @@ impl Drop for Console {
 }
 
 /// Reads byte by byte: the buffer of the standard library is never wiped.
-fn read_line() -> Result<Option<Zeroizing<String>>, Failure> {
-    let mut line = Zeroizing::new(String::with_capacity(LINE_BYTES_MAX));
+fn read_line(limit: &str) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+    let mut line = Zeroizing::new(Vec::with_capacity(LINE_BYTES_MAX));
     let mut byte = Zeroizing::new([0]);
     while line.len() < LINE_BYTES_MAX {
         let read = rustix::io::retry_on_intr(|| rustix::io::read(io::stdin(), &mut byte[..]));
-        let read = read.map_err(|error| Failure::io("cannot read a share", &error.into()))?;
+        let read = read.map_err(|error| Failure::io("cannot read the input", &error.into()))?;
         match (read, byte[0]) {
             (0, _) => return Ok((!line.is_empty()).then_some(line)),
             (_, b'\n') => return Ok(Some(line)),
             (_, CTRL_C) => return Err(Failure::new(Reason::INTERRUPTED, "stopped by Ctrl-C")),
-            (_, ascii @ 0..0x80) => line.push(char::from(ascii)),
-            (_, _) => line.push('?'),
+            (_, other) => line.push(other),
         }
     }
-    let sentence = "a line of the input is longer than any share: enter one share a line";
+    let sentence = format!("a line of the input is longer than {limit}");
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 

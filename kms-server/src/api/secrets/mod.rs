@@ -1,0 +1,9 @@
+//! Secrets (ADR 0059). ReadSecret is among the verbs that use keys, in `crypto/read_secret.rs`.
+//!
+//! No audit record, approval or error has a value.
+
+pub(crate) mod changes;
+pub(crate) mod list;
+mod registration;
+
+pub(crate) use registration::is_registered_collector;
