@@ -10,6 +10,7 @@ mod documents;
 mod in_force;
 pub mod limits;
 pub mod patch;
+pub mod report;
 pub mod vex;
 
 pub use client::Findings;

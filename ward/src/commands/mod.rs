@@ -6,6 +6,7 @@ mod approvals;
 mod archives;
 mod audit;
 mod backups;
+mod board_report;
 pub(crate) mod checks;
 mod classes;
 mod cluster;
@@ -72,6 +73,7 @@ pub(crate) use serve::{DoctorArguments, ServeArguments, ServeGatewayArguments, S
 
 use self::advisories::AdvisoryVerb;
 use self::backups::BackupVerb;
+use self::board_report::BoardReportArguments;
 use self::classes::ClassVerb;
 use self::collector::CollectorVerb;
 use self::console::ConsoleArguments;
@@ -172,6 +174,8 @@ pub(crate) enum Verb {
     Device(DeviceVerb),
     /// See every device in a browser: what it is, whom it talks to, what needs attention.
     Console(Box<ConsoleArguments>),
+    /// Write the monthly report for the board, as PDF or HTML.
+    Report(BoardReportArguments),
     /// Name a kind of device once: all devices with its fingerprint get the name.
     #[command(subcommand)]
     Class(ClassVerb),
@@ -281,6 +285,7 @@ impl Cli {
             | Verb::Service(_)
             | Verb::Route(_)
             | Verb::Console(_)
+            | Verb::Report(_)
             | Verb::Class(_)
             | Verb::Finding(_)
             | Verb::Patch(_)
@@ -369,6 +374,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
         Verb::Console(arguments) => console::run(&global, *arguments, warnings),
+        Verb::Report(arguments) => call_kms(&global, board_report::run(&global, arguments)),
         Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
         Verb::Finding(verb) => call_kms(&global, findings::run(&global, verb)),
         Verb::Patch(verb) => call_kms(&global, patches::run(&global, verb)),

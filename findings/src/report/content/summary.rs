@@ -1,0 +1,190 @@
+//! The conclusion, and what is asked of the board.
+
+use super::phrases::{count, day, devices, number, today};
+use crate::report::document::{Block, Section, Text};
+use crate::report::figures::{Exposure, Report};
+use crate::report::limits::ENDING_DAYS;
+
+/// How many devices are exposed, how many of them urgently, and whether that has improved.
+pub(super) fn conclusion(report: &Report) -> Text {
+    let Some(exposure) = &report.exposure else {
+        let month = report.month.format("%B %Y");
+        let strong = format!("There are no figures for {month}, because none were recorded then.");
+        let now = &report.today.exposure;
+        let rest = format!("The rest of this report is as of today. {}", headline(now));
+        return Text::new(strong, rest);
+    };
+    if exposure.devices == 0 {
+        let strong = format!(
+            "On {}, no medical device was registered.",
+            day(exposure.time_ms)
+        );
+        return Text::new(
+            strong,
+            "This report can therefore say nothing about that day.",
+        );
+    }
+    let sentences = [
+        (exposure.serious() > 0).then(|| exploited(report, exposure)),
+        Some(change(report, exposure)),
+        unchecked(exposure),
+        since_then(report, exposure),
+        Some("These are weaknesses, not reports of attacks or of harm to patients.".to_owned())
+            .filter(|_| exposure.serious() > 0),
+    ];
+    let sentences: Vec<_> = sentences.into_iter().flatten().collect();
+    Text::new(headline(exposure), sentences.join(" "))
+}
+
+fn headline(exposure: &Exposure) -> String {
+    let (day, all) = (day(exposure.time_ms), number(exposure.devices));
+    match exposure.serious() {
+        0 => format!(
+            "On {day}, no serious security weakness was known to be open on the hospital's {}.",
+            count(
+                exposure.devices,
+                "networked medical device",
+                "networked medical devices"
+            )
+        ),
+        serious => format!(
+            "On {day}, {} of the hospital's {all} networked medical devices had a serious \
+             security weakness that was still open.",
+            number(serious)
+        ),
+    }
+}
+
+fn exploited(report: &Report, exposure: &Exposure) -> String {
+    match exposure.exploited {
+        0 if report.today.kev_ms.is_none() => {
+            "Whether attackers have used any of them was not checked.".to_owned()
+        }
+        0 => "Attackers are not known to have used any of these open weaknesses.".to_owned(),
+        exploited => format!(
+            "On {} of them it was a weakness that attackers have already used elsewhere.",
+            number(exploited)
+        ),
+    }
+}
+
+/// An acceptance lowers the count as a fix does, so more of them are named.
+fn change(report: &Report, now: &Exposure) -> String {
+    let previous = report.trend.iter().rev().nth(1);
+    let Some((month, before)) = previous.and_then(|it| Some((it.month, it.exposure?))) else {
+        return "There are no figures of the month before to compare with.".to_owned();
+    };
+    let (month, was, is) = (month.format("%B"), before.serious(), now.serious());
+    if was == is {
+        return format!("The number with a serious weakness is the same as in {month}.");
+    }
+    let direction = if is < was { "fallen" } else { "risen" };
+    let (was, is) = (number(was), number(is));
+    let change = format!("The total has {direction} from {was} in {month} to {is}");
+    match now.accepted.saturating_sub(before.accepted) {
+        more if more > 0 && now.serious() < before.serious() => format!(
+            "{change}; in the same time, risks were accepted instead of fixed on {}.",
+            count(more, "more device", "more devices")
+        ),
+        _ => format!("{change}."),
+    }
+}
+
+fn unchecked(exposure: &Exposure) -> Option<String> {
+    if exposure.advisories == 0 {
+        let text = "No manufacturers' warnings had been loaded, so most weaknesses cannot show.";
+        return Some(text.to_owned());
+    }
+    let unmatched = devices(exposure.unmatched);
+    (exposure.unmatched > 0)
+        .then(|| format!("The true number may be higher: {unmatched} could not be fully checked."))
+}
+
+fn since_then(report: &Report, then: &Exposure) -> Option<String> {
+    let now = &report.today.exposure;
+    let (serious, exploited) = (number(now.serious()), number(now.exploited));
+    ((now.serious(), now.exploited) != (then.serious(), then.exploited)).then(|| {
+        format!("Today the total is {serious}, of which {exploited} with a weakness already used.")
+    })
+}
+
+/// Of today, since that is when the board can act.
+pub(super) fn requests(report: &Report) -> Section {
+    let now = &report.today.exposure;
+    let all = [
+        deadline(now),
+        updates(report),
+        acceptances(report),
+        inventory(now),
+    ];
+    let all: Vec<_> = all.into_iter().flatten().collect();
+    let block = match all.is_empty() {
+        true => Block::Paragraph(Text::plain("To take note. Nothing needs a decision.")),
+        false => Block::Numbered(all),
+    };
+    Section {
+        title: "What the board is asked to do".to_owned(),
+        period: today(report.created_ms),
+        blocks: vec![block],
+    }
+}
+
+fn deadline(now: &Exposure) -> Option<Text> {
+    let others = devices(now.other_serious);
+    if now.exploited == 0 {
+        let strong = format!("Ask management for a plan with dates for the {others}");
+        return (now.other_serious > 0).then(|| Text::new(strong, "with a serious weakness."));
+    }
+    let strong = format!("Set a deadline for the {}", devices(now.exploited));
+    let mut rest = "with a weakness that attackers have already used: management should update, \
+                    replace or disconnect them first"
+        .to_owned();
+    if now.other_serious > 0 {
+        rest += &format!(", and present a plan for the other {others} with a serious weakness");
+    }
+    Some(Text::new(strong, rest + "."))
+}
+
+fn updates(report: &Report) -> Option<Text> {
+    let patches = &report.today.patches;
+    let waiting = patches.available + patches.overdue;
+    let rest = format!(
+        "For {}, the manufacturer offers a security update that is not scheduled or is overdue.",
+        devices(waiting)
+    );
+    (waiting > 0).then(|| Text::new("Provide staff and downtime.", rest))
+}
+
+fn acceptances(report: &Report) -> Option<Text> {
+    let in_force = report.acceptances.iter().filter(|it| it.is_in_force);
+    let ending = in_force.clone().filter(|it| it.is_ending).count() as u64;
+    let exploited = in_force.clone().filter(|it| it.weakness.is_exploited());
+    let (exploited, all) = (exploited.count() as u64, in_force.count() as u64);
+    let strong = format!("Confirm or reject the {}", count(all, "risk", "risks"));
+    let mut rest = "that staff have accepted for a limited time (listed below).".to_owned();
+    if exploited > 0 {
+        let exploited = count(exploited, "concerns", "concern");
+        rest += &format!(" {exploited} a weakness that attackers have used.");
+    }
+    if ending > 0 {
+        let ending = count(ending, "acceptance ends", "acceptances end");
+        rest += &format!(" {ending} within {ENDING_DAYS} days.");
+    }
+    (all > 0).then(|| Text::new(strong, rest))
+}
+
+fn inventory(now: &Exposure) -> Option<Text> {
+    if now.devices == 0 {
+        let rest = "None is registered, so none can be checked.";
+        return Some(Text::new("Have the medical devices registered.", rest));
+    }
+    if now.advisories == 0 {
+        let rest = "Without them, devices cannot be checked for published weaknesses.";
+        return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
+    }
+    let rest = format!(
+        "For {}, nobody has recorded the model, so manufacturers' security warnings may be missed.",
+        devices(now.unmatched)
+    );
+    (now.unmatched > 0).then(|| Text::new("Have the list of devices completed.", rest))
+}
