@@ -1,5 +1,6 @@
 //! The models and services of the generated hospital. Makers and their MAC prefixes are real; what
-//! the models state of themselves is made up in their style.
+//! the models state of themselves is made up in their style. Medical advisories of CISA
+//! name the last five models.
 
 /// A server behind a core gateway.
 pub(super) struct Service {
@@ -87,7 +88,7 @@ const GENERAL: &[&str] = &[
 ];
 
 #[rustfmt::skip]
-pub(super) const MODELS: [Model; 10] = [
+pub(super) const MODELS: [Model; 15] = [
     Model { prefix: "mon", vendor: "Mindray", name: "N Series", mac_prefix: 0x00A037,
         stated: "MINDRAY_N_SERIES", versions: ["02.25.00", "02.31.00"],
         criticality: "life-support", units: ACUTE, rhythm: Rhythm::Always, services: &[0, 1],
@@ -122,10 +123,27 @@ pub(super) const MODELS: [Model; 10] = [
     Model { prefix: "fridge", vendor: "", name: "Temperature logger", mac_prefix: 0xB827EB,
         stated: "", versions: ["", ""], criticality: "administrative", units: &["Pharmacy"],
         rhythm: Rhythm::Always, services: &[6], tls: "TLS 1.3" },
+    Model { prefix: "tele", vendor: "Spacelabs", name: "Xhibit Telemetry Receiver",
+        mac_prefix: 0x00A0AA, stated: "SPACELABS_XTR", versions: ["1.0.2", "1.2.1"],
+        criticality: "life-support", units: &["Cardiology"], rhythm: Rhythm::Always,
+        services: &[0], tls: "none" },
+    Model { prefix: "pump", vendor: "BD", name: "Alaris Point-of-Care Unit 8015",
+        mac_prefix: 0x00D075, stated: "BD_ALARIS", versions: ["12.1.3", "12.3.1"],
+        criticality: "life-support", units: GENERAL, rhythm: Rhythm::Always, services: &[2],
+        tls: "none" },
+    Model { prefix: "mon", vendor: "GE Healthcare", name: "B650", mac_prefix: 0x444B5D,
+        stated: "GE_CARESCAPE_B650", versions: ["2.0.7", "3.2"], criticality: "life-support",
+        units: ACUTE, rhythm: Rhythm::Always, services: &[0, 1], tls: "none" },
+    Model { prefix: "mixer", vendor: "Baxter", name: "ExactaMix EM2400", mac_prefix: 0x5846E1,
+        stated: "BAXTER_EXACTAMIX", versions: ["1.13", "1.15"], criticality: "diagnostic",
+        units: &["Pharmacy"], rhythm: Rhythm::Daily, services: &[2], tls: "none" },
+    Model { prefix: "vitals", vendor: "Philips", name: "Efficia CM", mac_prefix: 0x0009FB,
+        stated: "PHILIPS_EFFICIA", versions: ["4", "4.1"], criticality: "diagnostic",
+        units: GENERAL, rhythm: Rhythm::Daily, services: &[0, 1], tls: "none" },
 ];
 
 /// The models of the first devices, so that ten have some of everything.
 pub(super) const FIRST_MODELS: [usize; 10] = [0, 1, 1, 0, 2, 3, 4, 5, 6, 9];
 
 /// How many of 100 further devices are of each model; half of them have two services.
-pub(super) const SHARES: [usize; 10] = [20, 1, 22, 6, 3, 16, 15, 3, 10, 4];
+pub(super) const SHARES: [usize; 15] = [14, 1, 14, 6, 3, 14, 11, 3, 10, 3, 1, 11, 5, 1, 3];
