@@ -36,6 +36,11 @@ impl Request {
         let found = pairs.find(|(key, _)| key == name);
         found.map(|(_, it)| it.into_owned()).unwrap_or_default()
     }
+
+    /// A parameter that is a number; 0 if it is absent or none.
+    pub(crate) fn number<T: std::str::FromStr + Default>(&self, name: &str) -> T {
+        self.parameter(name).parse().unwrap_or_default()
+    }
 }
 
 pub(crate) fn content(content_type: &'static str, body: impl Into<Bytes>) -> Response {

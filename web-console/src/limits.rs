@@ -124,6 +124,21 @@ pub(crate) const REFUSALS_MAX: u32 = 1000;
 /// Archive gaps that are shown of one device.
 pub(crate) const GAPS_MAX: u32 = 50;
 
+/// Acceptances that end soon, of which the list of findings reminds one by one.
+pub(crate) const REMINDERS_MAX: usize = 3;
+
+/// Changes of a finding that are read for one page of its history.
+pub(crate) const HISTORY_CHANGES_MAX: u32 = 500;
+
+/// Devices that are named of one step of a history.
+pub(crate) const NAMED_DEVICES_MAX: usize = 3;
+
+/// Findings that are named of one advisory.
+pub(crate) const ADVISORY_FINDINGS_MAX: usize = 4;
+
+/// Remarks about files that are shown of one feed.
+pub(crate) const FEED_REMARKS_MAX: usize = 3;
+
 /// How long a device's page waits for the progress of its containment order.
 pub(crate) const PROGRESS_WAIT_MAX: Duration = Duration::from_secs(2);
 

@@ -21,12 +21,14 @@ pub(crate) struct Privileges {
     outage: Mutex<Option<(u64, String)>>,
 }
 
-/// The buttons of a device's page.
+/// The buttons of the pages of a device and of a finding.
 #[derive(Clone, Copy, Default, Serialize)]
 pub(crate) struct Buttons {
     contain: bool,
     release: bool,
     edit: bool,
+    decide: bool,
+    patch: bool,
 }
 
 impl Privileges {
@@ -98,6 +100,8 @@ impl Privileges {
             contain,
             release: contain,
             edit: has_own_policy || self.has_any(&EDITING),
+            decide: has_own_policy || self.has_any(&DECIDING),
+            patch: has_own_policy || self.has_any(&PATCHING),
         }
     }
 
@@ -137,6 +141,10 @@ const EDITING: [&str; 2] = [
     "ward:operator-maintains-devices",
     "ward:clinical-engineer-connects-devices",
 ];
+
+const DECIDING: [&str; 1] = ["ward:operator-maintains-the-inventory"];
+
+const PATCHING: [&str; 1] = ["ward:operator-maintains-the-inventory"];
 
 /// Of the roles that may also read policies.
 const READING_POLICIES: [&str; 2] = ["ward:operator-puts-policies", "ward:security-responds"];

@@ -2,6 +2,7 @@
 
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
+import { choice, setShown, textField } from "./fields.js";
 import { count } from "./format.js";
 import { FIELDS, entries, icon } from "./labels.js";
 
@@ -13,12 +14,6 @@ const LEVELS = {
   restrict: ["Restrict", "Only connections to the servers that you choose go on."],
   observe: ["Observe", "Nothing stops; gateways report each connection."],
   revoke: ["Revoke", "Cut off for good. This cannot be undone; its archive stays."],
-};
-
-/** @type {Record<string, string[]>} */
-const SUGGESTIONS = {
-  criticality: ["life-support", "diagnostic", "administrative"],
-  data_sensitivity: ["patient-data", "none"],
 };
 
 /**
@@ -158,47 +153,9 @@ export function nameModel({ row, siblings }, done) {
 }
 
 /**
- * @param {import("./dom.js").Attributes} attributes
- * @param {import("./dom.js").Child[]} label
- */
-function choice(attributes, ...label) {
-  return h("label", { class: "choice" }, h("input", attributes), ...label);
-}
-
-/**
- * @param {string} name
- * @param {string} label
- * @param {string} value
- * @param {import("./dom.js").Attributes} more
- */
-function textField(name, label, value, more = {}) {
-  const values = SUGGESTIONS[name];
-  const list = values && `${name}-values`;
-  const input = h("input", { name, value, list, autocomplete: "off", ...more });
-  const options =
-    values &&
-    h(
-      "datalist",
-      { id: list },
-      values.map((it) => h("option", { value: it })),
-    );
-  return h("label", { class: "text" }, h("span", {}, label), input, options);
-}
-
-/**
  * A text as an input holds it.
  * @param {string} text
  */
 function withoutBreaks(text) {
   return text.replace(/[\r\n]/g, "");
-}
-
-/**
- * A hidden input is disabled too, so that it is not required.
- * @param {HTMLElement} label
- * @param {boolean} isShown
- */
-function setShown(label, isShown) {
-  label.hidden = !isShown;
-  label.querySelector("input")?.toggleAttribute("disabled", !isShown);
 }

@@ -17,9 +17,13 @@ import {
   entries,
   icon,
   marked,
+  none,
+  note,
   simpleTable,
+  withCode,
 } from "./labels.js";
 import { DAY, YEAR, plot } from "./plot.js";
+import { findingLink, rating, stateOf } from "./ratings.js";
 
 /** Longer lists of events show so many, and the rest on request. */
 const EVENTS_SHOWN = 5;
@@ -89,6 +93,7 @@ export function devicePage(id, refresh) {
         h(
           "div",
           { class: "stack" },
+          findings(data),
           conversations(data),
           hasHistory && events(data),
           hasHistory && certificates(data),
@@ -148,8 +153,6 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
   const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
   const twins = row.observed?.same_hardware_as ?? [];
   const waiting = pending?.map((it) => it.gateway).join(", ");
-  const note = (/** @type {import("./dom.js").Child[]} */ ...text) =>
-    h("p", { class: "note warn" }, icon("alert"), h("span", {}, ...text));
   return h(
     "section",
     { class: "diagnosis", "aria-label": "Diagnosis" },
@@ -166,12 +169,15 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
     ),
     waiting &&
       note(
+        "warn",
         `The order is recorded, and ${waiting} has not carried it out yet. `,
         "The device may still get through there.",
       ),
-    pending === null && note("The order is recorded; how far it is carried out is not known."),
+    pending === null &&
+      note("warn", "The order is recorded; how far it is carried out is not known."),
     twins.length > 0 &&
       note(
+        "warn",
         "It states the same hardware number as ",
         twins.slice(0, 10).map((id) => [deviceLink(id), " "]),
       ),
@@ -214,6 +220,14 @@ function facts({ facts: all }) {
   ]);
   const table = simpleTable("Facts", ["Fact", "Value", "First seen", "Last seen"], rows);
   return card("What it says about itself", "facts", rows.length ? table : none("Nothing so far."));
+}
+
+/** @param {DeviceData} data */
+function findings({ findings: all }) {
+  if (!all?.length) return card("Findings", "brief", none(all ? "None." : "Not known."));
+  const rows = all.map((it) => [rating(it), findingLink(it), it.why, stateOf(it)]);
+  const table = simpleTable("Findings", ["Worst", "Finding", "Why", "State"], rows);
+  return card("Findings", "listed", table);
 }
 
 /** @param {DeviceData} data */
@@ -357,18 +371,4 @@ function certificates({ certificates: all, now_ms: nowMs }) {
   });
   const table = simpleTable("Certificates", ["Use", "Subject", "Valid until", "SHA-256"], rows);
   return card("Certificates", "certificates", table);
-}
-
-/**
- * Sets off the commands and settings in a sentence.
- * @param {string} text
- */
-function withCode(text) {
-  const parts = text.split(/(`[^`]+`|(?<=\()ward [^),]+)/);
-  return parts.map((part, index) => (index % 2 ? h("code", {}, part.replaceAll("`", "")) : part));
-}
-
-/** @param {string} text */
-function none(text) {
-  return h("p", { class: "foot" }, text);
 }

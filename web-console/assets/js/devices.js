@@ -5,9 +5,7 @@ import { COLUMNS, chooseColumn, chosenColumns } from "./columns.js";
 import { h, onAction, update } from "./dom.js";
 import { date, number, sentence } from "./format.js";
 import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
-
-const PAGE_ROWS = 50;
-const PRINTED_ROWS = 2000;
+import { PAGE_ROWS, PRINTED_ROWS, changer, pager, searchField } from "./lists.js";
 
 /** Each filter by its parameter. */
 const FILTERS = {
@@ -34,7 +32,11 @@ const ANY = "\n";
  * @returns {Page<TableData>}
  */
 export function devicesPage(parameters, refresh) {
-  const search = searchField(parameters.get("search"));
+  const search = searchField(
+    parameters,
+    "devices",
+    "name, model, location, address, serial number, AE title",
+  );
   const [filters, results] = [h("div", { class: "filters" }), h("div", { class: "card results" })];
   const summary = h("p", { class: "summary", role: "status" });
   const problem = h("p", { class: "problem", role: "alert" });
@@ -49,17 +51,8 @@ export function devicesPage(parameters, refresh) {
     csv,
   );
   const element = h("div", { class: "devices" }, toolbar, filters, problem, results);
+  const change = changer("devices", parameters, refresh);
   let limit = PAGE_ROWS;
-
-  /** @param {Record<string, string | null>} changes */
-  function change(changes) {
-    for (const [name, value] of Object.entries({ offset: null, ...changes })) {
-      if (value === null) parameters.delete(name);
-      else parameters.set(name, value);
-    }
-    history.replaceState(null, "", `#/devices?${parameters}`);
-    return refresh();
-  }
 
   search.addEventListener("input", () => change({ search: search.value || null }));
   filters.addEventListener("change", ({ target }) => {
@@ -99,19 +92,6 @@ export function devicesPage(parameters, refresh) {
       update(results, table(parameters, data), pager(data));
     },
   };
-}
-
-/** @param {string | null} value */
-function searchField(value) {
-  return h("input", {
-    id: "search",
-    type: "search",
-    "aria-label": "Search devices",
-    autocomplete: "off",
-    placeholder: "Search: name, model, location, address, serial number, AE title…",
-    value,
-    maxlength: 200,
-  });
 }
 
 /** @param {URLSearchParams} parameters */
@@ -205,25 +185,4 @@ function table(parameters, { rows, total, status }) {
   });
   const head = h("thead", {}, h("tr", {}, headings));
   return h("div", { class: "scroll" }, h("table", { "aria-label": "Devices" }, head, bodies));
-}
-
-/** @param {TableData} data */
-function pager({ offset, rows, matching }) {
-  if (rows.length === matching) return null;
-  const button = (/** @type {string} */ label, /** @type {number} */ to) => {
-    const isDisabled = String(to <= -PAGE_ROWS || to >= matching);
-    const attributes = { "data-action": "page", "data-value": to, "aria-disabled": isDisabled };
-    return h("button", attributes, label);
-  };
-  return h(
-    "nav",
-    { class: "pager", "aria-label": "Rows" },
-    h(
-      "span",
-      {},
-      `${number(offset + 1)} to ${number(offset + rows.length)} of ${number(matching)}`,
-    ),
-    button("Previous", offset - PAGE_ROWS),
-    button("Next", offset + PAGE_ROWS),
-  );
 }

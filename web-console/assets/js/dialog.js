@@ -11,6 +11,8 @@ export class ChangeDialog {
   fields = h("div", { class: "fields" });
   submit = h("button", { class: "primary" });
   #id;
+  #path;
+  #waiting;
   #message = h("div", { role: "alert" });
   #dialog = h("dialog", { "aria-labelledby": "dialog-title" });
   #isBusy = false;
@@ -19,14 +21,18 @@ export class ChangeDialog {
   /**
    * Opens it.
    * @param {object} options
-   * @param {string} options.id The device.
+   * @param {string} options.id The device or finding.
+   * @param {string} [options.path] The request.
    * @param {string} options.title
    * @param {string} options.verb On the button.
    * @param {(values: FormData) => object} options.change What to send.
    * @param {() => Promise<void>} options.done
+   * @param {(message: string) => void} [options.waiting] When it needs a second operator.
    */
-  constructor({ id, title, verb, change, done }) {
+  constructor({ id, path = "change", title, verb, change, done, waiting }) {
     this.#id = id;
+    this.#path = path;
+    this.#waiting = waiting;
     this.submit.textContent = verb;
     const cancel = h("button", { type: "button" }, "Cancel");
     const form = h(
@@ -89,7 +95,7 @@ export class ChangeDialog {
     this.#isBusy = true;
     this.submit.setAttribute("aria-disabled", "true");
     try {
-      await post("change", { id: this.#id, change });
+      await post(this.#path, { id: this.#id, change });
       await done();
       this.#dialog.close();
       // The button that opened the dialog may be gone.
@@ -105,8 +111,9 @@ export class ChangeDialog {
   #refused({ reason, message }) {
     if (reason === "APPROVAL_REQUIRED") {
       this.#say("info", h("b", {}, "Waiting for a second operator. "), sentence(message));
+      this.#waiting?.(message);
     } else if (reason === "UNAVAILABLE" || reason === "DEADLINE") {
-      this.#say("bad", sentence(message), " The change may have been made; look at the device.");
+      this.#say("bad", sentence(message), " The change may have been made; look at the page.");
     } else {
       this.#say("bad", sentence(message));
     }

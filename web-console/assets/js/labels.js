@@ -174,17 +174,18 @@ export function deviceLink(id) {
  * @param {string} name For screen readers.
  * @param {string[]} headings
  * @param {import("./dom.js").Child[][]} rows
+ * @param {(index: number) => string | number | undefined} [key] Of a row that may move.
  */
-export function simpleTable(name, headings, rows) {
+export function simpleTable(name, headings, rows, key) {
   const head = h(
     "tr",
     {},
     headings.map((text) => h("th", { scope: "col" }, text)),
   );
-  const body = rows.map((cells) =>
+  const body = rows.map((cells, index) =>
     h(
       "tr",
-      {},
+      { "data-key": key?.(index) },
       cells.map((cell) => h("td", {}, cell)),
     ),
   );
@@ -200,4 +201,31 @@ export function simpleTable(name, headings, rows) {
 export function card(title, className, ...children) {
   const attributes = { class: `card ${className}`, "aria-label": title, "data-key": title };
   return h("section", attributes, h("h2", {}, title), ...children);
+}
+
+/**
+ * A line that stands out.
+ * @param {Tone} tone
+ * @param {import("./dom.js").Child[]} text
+ */
+export function note(tone, ...text) {
+  const shape = icon(tone === "info" ? "info" : "alert");
+  return h("p", { class: `note ${tone}` }, shape, h("span", {}, ...text));
+}
+
+/**
+ * Sets off the commands and settings in a sentence.
+ * @param {string} text
+ */
+export function withCode(text) {
+  const parts = text.split(/(`[^`]+`|(?<=\()ward [^),]+)/);
+  return parts.map((part, index) => (index % 2 ? h("code", {}, part.replaceAll("`", "")) : part));
+}
+
+/**
+ * What a card shows instead of a list.
+ * @param {string} text
+ */
+export function none(text) {
+  return h("p", { class: "foot" }, text);
 }

@@ -1,11 +1,16 @@
 // Starts the page, and chooses what to show by the part of the address after "#".
 
+import { advisoriesPage } from "./advisories.js";
 import { ApiError, NO_SESSION, post } from "./api.js";
+import { waitingDecisions } from "./decisions.js";
 import { devicePage } from "./device.js";
 import { devicesPage } from "./devices.js";
 import { byId, h, update } from "./dom.js";
+import { findingPage } from "./finding.js";
+import { findingsPage } from "./findings.js";
 import { Live } from "./live.js";
 import { overviewPage } from "./overview.js";
+import { reportPage } from "./report.js";
 import { entrance, establish } from "./session.js";
 import { load, store } from "./storage.js";
 
@@ -32,12 +37,16 @@ async function route() {
   const parameters = new URLSearchParams(query);
   const refresh = () => live.refresh();
   for (const link of byId("pages").querySelectorAll("a")) {
-    const isCurrent = link.hash === `#${path?.replace(/^\/device$/, "/devices") || "/"}`;
+    const isCurrent = link.hash === `#${path?.replace(/^\/(device|finding)$/, "$&s") || "/"}`;
     link.setAttribute("aria-current", isCurrent ? "page" : "false");
   }
   document.querySelector("dialog")?.remove();
   if (path === "/devices") await live.open(devicesPage(parameters, refresh));
   else if (path === "/device") await live.open(devicePage(parameters.get("id") ?? "", refresh));
+  else if (path === "/findings") await live.open(findingsPage(parameters, refresh));
+  else if (path === "/finding") await live.open(findingPage(parameters, refresh));
+  else if (path === "/advisories") await live.open(advisoriesPage(parameters, refresh));
+  else if (path === "/report") await live.open(reportPage(parameters, refresh));
   else await live.open(overviewPage());
 }
 
@@ -48,6 +57,7 @@ async function route() {
 function showEntrance(error) {
   live.stop();
   name = "";
+  waitingDecisions.clear();
   document.title = "Ward";
   document.querySelector("dialog")?.remove();
   byId("pages").hidden = byId("log-out").hidden = true;

@@ -99,8 +99,9 @@ function share(counts) {
 }
 
 /** @param {OverviewData} data */
-function attention({ attention: items, status, totals: counts }) {
-  if (items.length === 0) return card("Needs attention", "attention", calm(status, counts));
+function attention({ attention: items, status, totals: counts, findings }) {
+  const open = findings && openFindings(findings);
+  if (items.length === 0) return card("Needs attention", "attention", open || calm(status, counts));
   // What is new comes directly after what is urgent; the rest can wait.
   const rank = (/** @type {Attention} */ it) => (it.urgent ? 0 : it.kind === "new" ? 1 : 2);
   const sorted = items.toSorted((a, b) => rank(a) - rank(b));
@@ -112,7 +113,24 @@ function attention({ attention: items, status, totals: counts }) {
     const isBrief = !always.includes(item) && !fits;
     return attentionGroup(item, isBrief, status.now_ms);
   });
-  return card("Needs attention", "attention", groups);
+  return card("Needs attention", "attention", open, groups);
+}
+
+/** @param {FindingTotals} totals */
+function openFindings({ open_findings: open, ending_findings: ending }) {
+  const all = Object.values(open).reduce((sum, it) => sum + it, 0);
+  if (all + ending === 0) return null;
+  const parts = [
+    `Open findings: ${number(all)}`,
+    open.KEV && `${number(open.KEV)} exploited`,
+    ending && `${count(ending, "acceptance")} ending`,
+  ];
+  const heading = h("h3", {}, icon("alert"), parts.filter(Boolean).join(", "));
+  return h(
+    "div",
+    { class: `group ${open.KEV || open.critical ? "bad" : "warn"}`, "data-key": "findings" },
+    h("header", {}, heading, h("a", { href: "#/findings" }, "Show them")),
+  );
 }
 
 /**

@@ -45,7 +45,7 @@ interface Status {
   cluster_outage: [number, string] | null;
 }
 
-/** One of the three pages. `Data` is what the console answers for it. */
+/** One page. `Data` is what the console answers for it. */
 interface Page<Data extends { status: Status } = any> {
   title: string;
   element: HTMLElement;
@@ -170,6 +170,7 @@ interface Graph {
 }
 
 interface OverviewData {
+  findings: FindingTotals | null;
   status: Status;
   totals: Counts;
   protections: Partial<Record<Protection, number>>;
@@ -178,12 +179,18 @@ interface OverviewData {
   graph: Graph;
 }
 
-interface TableData {
-  status: Status;
-  total: number;
+/** One page of a list. */
+interface Rows<T> {
   matching: number;
   offset: number;
-  rows: DiagnosedRow[];
+  rows: T[];
+}
+
+type Buttons = Record<"contain" | "release" | "edit" | "decide" | "patch", boolean>;
+
+interface TableData extends Rows<DiagnosedRow> {
+  status: Status;
+  total: number;
   filter_values: Record<string, string[]>;
 }
 
@@ -226,7 +233,8 @@ interface DeviceData {
   diagnosis: Diagnosis;
   history: { hours: Series[]; days: Series[]; gaps: WardEvent[] } | null;
   pending: { gateway: string; remaining_ms: number }[] | null;
-  buttons: { contain: boolean; release: boolean; edit: boolean };
+  findings: Finding[] | null;
+  buttons: Buttons;
   siblings: number;
 }
 

@@ -1,7 +1,14 @@
 //! The requests of the page. Each needs a session, except those that start one.
 
+mod advisories;
 mod changes;
+mod decisions;
+mod finding;
+mod finding_list;
 mod login;
+mod page;
+mod report;
+mod seen;
 mod views;
 
 use common::error::Error;
@@ -35,12 +42,18 @@ pub(crate) async fn respond(state: &State, request: &Request) -> Result<Response
         ("GET", "/api/devices") => views::table(state, &session, request).await,
         ("GET", "/api/devices.csv") => views::csv(state, &session, request).await,
         ("GET", "/api/device") => Box::pin(views::device(state, &session, request)).await,
+        ("GET", "/api/findings") => finding_list::table(state, &session, request).await,
+        ("GET", "/api/finding") => Box::pin(finding::describe(state, &session, request)).await,
+        ("GET", "/api/advisories") => Box::pin(advisories::table(state, &session, request)).await,
+        ("GET", "/api/report") => Box::pin(report::respond(state, &session, request)).await,
+        ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
         ("POST", _) if state.oidc.is_some() => {
             let message = "this console only reads; make changes with the tool";
             Err(Error::new(Reason::Denied, message))
         }
         ("POST", "/api/prepare") => Box::pin(changes::prepare(state, request)).await,
         ("POST", "/api/change") => Box::pin(changes::apply(state, request)).await,
+        ("POST", "/api/decide") => Box::pin(decisions::apply(state, request)).await,
         _ => Err(Error::new(Reason::InvalidArgument, "no such request")),
     }
 }

@@ -1,5 +1,6 @@
-//! The data of the three pages.
+//! The data of the overview, the table of devices, and the page of one device.
 
+use collector_api::finding::state;
 use collector_api::{CollectorClient, event, v1};
 use common::error::Error;
 use common::reason::Reason;
@@ -9,34 +10,14 @@ use kms_client::model::PendingGateway;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
+use super::page::{Rows, page, record_download, record_view};
 use crate::cache::Current;
 use crate::exchange::{self, Request, Response};
-use crate::limits::{GAPS_MAX, TABLE_ROWS_MAX};
-use crate::overview::{DiagnosedRow, FilterValues, area};
+use crate::limits::GAPS_MAX;
+use crate::overview::{DiagnosedRow, FilterValues, Overview, area};
 use crate::privileges::Buttons;
 use crate::session::Session;
 use crate::state::State;
-
-/// The data of a page, and what all pages say about their data.
-#[derive(Serialize)]
-struct Page<'a, T> {
-    #[serde(flatten)]
-    data: T,
-    status: Status<'a>,
-}
-
-#[derive(Serialize)]
-struct Status<'a> {
-    /// The time that ages are counted from.
-    now_ms: u64,
-    is_observed: bool,
-    is_read_only: bool,
-    notices: &'a [String],
-    /// Since when the observations are out of date, and the collector's error if there is one.
-    stale: Option<(u64, Option<&'a str>)>,
-    /// Since when the cluster has not answered, and the error.
-    cluster_outage: Option<(u64, String)>,
-}
 
 /// The parameter `selection`, as JSON.
 #[derive(Default, Deserialize)]
@@ -49,11 +30,18 @@ struct Selection {
 }
 
 #[derive(Serialize)]
+struct OverviewData<'a> {
+    #[serde(flatten)]
+    overview: &'a Overview,
+    /// `None` if the collector has not answered.
+    findings: Option<&'a v1::FindingTotals>,
+}
+
+#[derive(Serialize)]
 struct Table<'a> {
     total: usize,
-    matching: usize,
-    offset: usize,
-    rows: Vec<DiagnosedRow>,
+    #[serde(flatten)]
+    rows: Rows<DiagnosedRow>,
     filter_values: &'a FilterValues,
 }
 
@@ -65,6 +53,8 @@ struct Device {
     history: Option<History>,
     /// The gateways that have not carried out its order; `None` if that is not known.
     pending: Option<Vec<PendingGateway>>,
+    /// Those that are not resolved; `None` if the collector did not answer.
+    findings: Option<Vec<v1::Finding>>,
     buttons: Buttons,
     /// How many devices have its fingerprint.
     siblings: usize,
@@ -79,8 +69,12 @@ struct History {
 
 pub(super) async fn overview(state: &State, session: &Session) -> Result<Response, Error> {
     record_view(state, session, None).await?;
-    let current = state.cache.get()?;
-    page(state, &current, &*current.overview)
+    let (current, listed) = (state.cache.get()?, state.cache.findings.get());
+    let data = OverviewData {
+        overview: &current.overview,
+        findings: listed.response.totals.as_ref(),
+    };
+    page(state, &current, data)
 }
 
 pub(super) async fn table(
@@ -91,16 +85,10 @@ pub(super) async fn table(
     record_view(state, session, None).await?;
     let (current, selection) = (state.cache.get()?, Selection::of(request)?);
     let rows = selection.rows(&current);
-    let limit = selection.limit.clamp(1, TABLE_ROWS_MAX);
-    // The last page, if rows have gone since.
-    let offset = (selection.offset).min(rows.len().saturating_sub(1) / limit * limit);
-    let shown = rows.iter().skip(offset).take(limit);
-    let shown = shown.map(|row| DiagnosedRow::of(&current.snapshot, &current.refusals, row));
+    let diagnosed = |row: &&Row| DiagnosedRow::of(&current.snapshot, &current.refusals, row);
     let table = Table {
         total: current.snapshot.rows.len(),
-        matching: rows.len(),
-        offset,
-        rows: shown.collect(),
+        rows: Rows::of(&rows, selection.offset, selection.limit, diagnosed),
         filter_values: &current.overview.filter_values,
     };
     page(state, &current, table)
@@ -111,10 +99,7 @@ pub(super) async fn csv(
     session: &Session,
     request: &Request,
 ) -> Result<Response, Error> {
-    // Each download has a record of its own.
-    if let Some(subject) = session.subject() {
-        Box::pin(state.client.record_view(subject, None)).await?;
-    }
+    record_download(state, session).await?;
     let current = state.cache.get()?;
     let csv = inventory::export::csv(&Selection::of(request)?.rows(&current));
     // Without the byte order mark Excel does not read it as UTF-8.
@@ -134,10 +119,11 @@ pub(super) async fn device(
     })?;
     record_view(state, session, row.is_enrolled().then_some(&id)).await?;
     let collector = current.answering_collector();
-    let (detail, history, pending) = tokio::join!(
+    let (detail, history, pending, findings) = tokio::join!(
         Box::pin(Detail::observe(&current.declared, collector, &id)),
         Box::pin(History::read(collector, row, current.snapshot.now_ms)),
         Box::pin(state.cache.progress.pending(&state.client, row)),
+        Box::pin(findings_of(collector, row)),
     );
     let detail = match detail {
         Ok(detail) if detail.is_observed => detail,
@@ -149,36 +135,21 @@ pub(super) async fn device(
         detail,
         history,
         pending,
+        findings,
         buttons: state.privileges.buttons(),
         siblings: rows.filter(is_sibling).count(),
     };
     page(state, &current, device)
 }
 
-/// Writes the audit record of a person's view, unless the session has a recent one.
-async fn record_view(state: &State, session: &Session, id: Option<&str>) -> Result<(), Error> {
-    let Some(subject) = session.subject().filter(|_| !session.is_recorded(id)) else {
-        return Ok(());
-    };
-    let recorded = Box::pin(state.client.record_view(subject, id)).await;
-    recorded.map_err(|error| {
-        let message = format!("this page is shown only with an audit record: {error}");
-        Error::new(error.reason(), message)
-    })?;
-    session.set_recorded(id);
-    Ok(())
-}
-
-fn page(state: &State, current: &Current, data: impl Serialize) -> Result<Response, Error> {
-    let status = Status {
-        now_ms: current.snapshot.now_ms,
-        is_observed: current.snapshot.is_observed,
-        is_read_only: state.privileges.is_read_only(),
-        notices: &current.snapshot.notices,
-        stale: current.staleness(),
-        cluster_outage: state.privileges.outage(),
-    };
-    exchange::json(&Page { data, status })
+async fn findings_of(collector: Option<&CollectorClient>, row: &Row) -> Option<Vec<v1::Finding>> {
+    let states = [state::OPEN, state::ACCEPTED, state::NOT_AFFECTED];
+    let listed = collector?.list_findings(v1::ListFindingsRequest {
+        device_id: row.id.clone(),
+        states: states.map(str::to_owned).to_vec(),
+        ..v1::ListFindingsRequest::default()
+    });
+    Some(timeout(COLLECTOR_WAIT, listed).await.ok()?.ok()?.findings)
 }
 
 /// What the last snapshot has of a row.

@@ -3,6 +3,7 @@
 //! Its halves are read independently, and only while a page is open: the collector's every few
 //! seconds, the cluster's when `schedule` says so. A half that cannot be read stays as it was.
 
+mod findings;
 mod progress;
 mod schedule;
 
@@ -13,7 +14,7 @@ use std::time::Duration;
 use collector_api::{CollectorClient, event, v1};
 use common::error::Error;
 use common::reason::Reason;
-use inventory::limits::{COLLECTOR_STATUS_WAIT, DAY_MS};
+use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT, DAY_MS};
 use inventory::{Declared, NO_COLLECTOR, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
@@ -21,6 +22,7 @@ use sys::clock::{boottime, wall_ms};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::time::{sleep, timeout};
 
+use self::findings::FindingCache;
 use self::progress::Progress;
 use self::schedule::Schedule;
 use crate::limits::{
@@ -41,6 +43,7 @@ pub(crate) struct Cache {
     /// The cluster's half may be out of date.
     changed: Notify,
     pub(crate) progress: Progress,
+    pub(crate) findings: FindingCache,
 }
 
 /// Both halves and what is made of them. Cheap to clone.
@@ -71,9 +74,11 @@ impl Cache {
             used_at: watch::Sender::new(boottime()),
             changed: Notify::new(),
             progress: Progress::default(),
+            findings: FindingCache::default(),
         };
         cache.read_declared().await?;
-        cache.read_observed().await;
+        let findings = cache.read_findings(COLLECTOR_STATUS_WAIT);
+        tokio::join!(Box::pin(cache.read_observed()), findings);
         Ok(cache)
     }
 
@@ -114,6 +119,7 @@ impl Cache {
             never = Box::pin(self.watch_loop()) => never,
             never = Box::pin(self.declared_loop()) => never,
             never = Box::pin(self.observed_loop()) => never,
+            never = Box::pin(self.findings_loop()) => never,
         }
     }
 
@@ -159,6 +165,28 @@ impl Cache {
                 None => boottime().saturating_sub(start) * OBSERVED_PAUSE_FACTOR,
             };
             pause = pause.clamp(OBSERVED_PAUSE_MIN, OBSERVED_PAUSE_MAX);
+        }
+    }
+
+    async fn findings_loop(&self) -> Infallible {
+        let mut pause = OBSERVED_PAUSE_MIN;
+        loop {
+            sleep(pause).await;
+            self.until_used().await;
+            let start = boottime();
+            self.read_findings(COLLECTOR_WAIT).await;
+            pause = match self.findings.get().failure {
+                Some(_) => OBSERVED_PAUSE_MIN,
+                None => boottime().saturating_sub(start) * OBSERVED_PAUSE_FACTOR,
+            };
+            pause = pause.clamp(OBSERVED_PAUSE_MIN, OBSERVED_PAUSE_MAX);
+        }
+    }
+
+    async fn read_findings(&self, wait: Duration) {
+        let collector = self.current.borrow().collector.clone();
+        if let Some(collector) = collector {
+            self.findings.read(&collector, false, wait).await;
         }
     }
 
@@ -217,6 +245,13 @@ impl Current {
     pub(crate) fn answering_collector(&self) -> Option<&CollectorClient> {
         let collector = self.collector.as_ref();
         collector.filter(|_| self.collector_failure.is_none())
+    }
+
+    /// The collector, for a page that cannot be shown without it.
+    pub(crate) fn required_collector(&self) -> Result<&CollectorClient, Error> {
+        let message = "this page needs a collector, and none is registered";
+        let collector = self.collector.as_ref();
+        collector.ok_or_else(|| Error::new(Reason::Unavailable, message))
     }
 
     fn set_declared(&mut self, client: &Client, mut declared: Declared) {

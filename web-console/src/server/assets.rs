@@ -18,29 +18,36 @@ pub(super) fn find(path: &str) -> Option<Response> {
 
 const INDEX: &str = include_str!("../../assets/index.html");
 
+#[rustfmt::skip]
 const FILES: &[(&str, &str)] = &[
     ("/icon.svg", include_str!("../../assets/icon.svg")),
     ("/css/base.css", include_str!("../../assets/css/base.css")),
+    ("/css/findings.css", include_str!("../../assets/css/findings.css")),
     ("/css/pages.css", include_str!("../../assets/css/pages.css")),
     ("/css/print.css", include_str!("../../assets/css/print.css")),
+    ("/js/advisories.js", include_str!("../../assets/js/advisories.js")),
     ("/js/api.js", include_str!("../../assets/js/api.js")),
     ("/js/changes.js", include_str!("../../assets/js/changes.js")),
     ("/js/columns.js", include_str!("../../assets/js/columns.js")),
+    ("/js/decisions.js", include_str!("../../assets/js/decisions.js")),
     ("/js/device.js", include_str!("../../assets/js/device.js")),
     ("/js/devices.js", include_str!("../../assets/js/devices.js")),
     ("/js/dialog.js", include_str!("../../assets/js/dialog.js")),
     ("/js/dom.js", include_str!("../../assets/js/dom.js")),
+    ("/js/fields.js", include_str!("../../assets/js/fields.js")),
+    ("/js/finding.js", include_str!("../../assets/js/finding.js")),
+    ("/js/findings.js", include_str!("../../assets/js/findings.js")),
     ("/js/format.js", include_str!("../../assets/js/format.js")),
     ("/js/graph.js", include_str!("../../assets/js/graph.js")),
     ("/js/labels.js", include_str!("../../assets/js/labels.js")),
     ("/js/layout.js", include_str!("../../assets/js/layout.js")),
+    ("/js/lists.js", include_str!("../../assets/js/lists.js")),
     ("/js/live.js", include_str!("../../assets/js/live.js")),
     ("/js/main.js", include_str!("../../assets/js/main.js")),
-    (
-        "/js/overview.js",
-        include_str!("../../assets/js/overview.js"),
-    ),
+    ("/js/overview.js", include_str!("../../assets/js/overview.js")),
     ("/js/plot.js", include_str!("../../assets/js/plot.js")),
+    ("/js/ratings.js", include_str!("../../assets/js/ratings.js")),
+    ("/js/report.js", include_str!("../../assets/js/report.js")),
     ("/js/session.js", include_str!("../../assets/js/session.js")),
     ("/js/storage.js", include_str!("../../assets/js/storage.js")),
 ];

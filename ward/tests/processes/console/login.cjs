@@ -145,6 +145,8 @@ async function aColleagueIsAuditedOnceForEachViewAndCannotChange(shared) {
   assert.equal(await statusOf(page, "overview"), 200);
   assert.deepEqual(await viewsOf("eng-1"), ["cluster", "mon-1"]);
   assert.equal(await statusOf(page, "change", { id: "mon-1", change: { release: {} } }), 403);
+  assert.equal(await statusOf(page, "findings"), 200);
+  assert.equal(await statusOf(page, "decide", {}), 403);
   const cookie = (await page.context().cookies()).find((it) => it.name.includes("ward-session"));
   assert.deepEqual([cookie.secure, cookie.httpOnly, cookie.sameSite], [true, true, "Strict"]);
   await page.close();

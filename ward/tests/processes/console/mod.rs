@@ -52,3 +52,8 @@ fn only_the_browser_that_used_the_token_is_served_and_only_as_its_identity() {
 fn colleagues_log_in_at_the_provider_are_audited_and_can_only_read() {
     run("login.cjs");
 }
+
+#[test]
+fn a_person_decides_about_findings_by_click_and_reads_the_report() {
+    run("findings.cjs");
+}

@@ -1,8 +1,9 @@
-// Takes screenshots of the three pages, and prints how long the first table and a search take.
+// Takes screenshots of the pages, and prints how long the first table and a search take.
 //
 //   WARD=PROGRAM WARD_HOME=DATA_DIR node screenshots.cjs FOLDER [--for-documents]
 //
-// With --for-documents it takes one of each page, and measures nothing.
+// With --for-documents it takes one of each page about devices, and measures nothing.
+// WARD_ADVISORIES names a folder of advisories to add first.
 
 const fs = require("node:fs");
 const path = require("node:path");
@@ -11,6 +12,7 @@ const support = require("./support.cjs");
 const [folder, isForDocuments] = process.argv.slice(2);
 
 async function open(shared) {
+  if (process.env.WARD_ADVISORIES) await support.ward("advisory add", process.env.WARD_ADVISORIES);
   const start = performance.now();
   shared.running = await support.startConsole("--no-browser");
   console.log(`the console starts in ${Math.round(performance.now() - start)} ms`);
@@ -50,6 +52,12 @@ async function takeScreenshots({ page, running }) {
   await take("devices", "#/devices", ".results tbody");
   const link = page.locator(".results a").first();
   await take("device", await link.getAttribute("href"), ".comparison table");
+  if (isForDocuments) return;
+  await take("findings", "#/findings", ".listed tbody");
+  const finding = page.locator(".listed .finding-link").first();
+  await take("finding", await finding.getAttribute("href"), ".finding dl");
+  await take("advisories", "#/advisories", ".listed table, .listed .empty");
+  await take("report", "#/report", ".conclusion");
 }
 
 function report(what, times) {

@@ -1,0 +1,290 @@
+// Findings, decisions by click, advisories and the report, with advisories that are written here.
+
+const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const path = require("node:path");
+const support = require("./support.cjs");
+
+const { WARD_HOME, auditRecords, checkAccessibility, credentialsOf, waitFor, ward, wardJson } =
+  support;
+
+const MARKUP = "<img src=x onerror=alert(1)><b id=planted>";
+
+/** A CSAF document about one product of Acme. */
+function advisory({ id, title, url, model, range, cve, score }) {
+  const product = { name: `${model}: ${range}`, product_id: "P1" };
+  const version = { category: "product_version_range", name: range, product };
+  const named = { category: "product_name", name: model, branches: [version] };
+  const date = "2024-01-01T00:00:00Z";
+  const revision_history = [{ date, number: "1", summary: "First" }];
+  const dates = { initial_release_date: date, current_release_date: date, revision_history };
+  const vectorString = "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H";
+  const cvss_v3 = { version: "3.1", vectorString, baseScore: score, baseSeverity: "HIGH" };
+  const vulnerability = {
+    cve,
+    title,
+    product_status: { known_affected: ["P1"] },
+    scores: [{ cvss_v3, products: ["P1"] }],
+    remediations: [{ category: "vendor_fix", details: `Update. ${title}`, product_ids: ["P1"] }],
+  };
+  const document = {
+    category: "csaf_security_advisory",
+    csaf_version: "2.0",
+    title,
+    publisher: { category: "vendor", name: "Acme", namespace: "https://acme.example" },
+    references: [{ category: "self", summary: "Web version", url }],
+    tracking: { id, status: "final", version: "1", ...dates },
+  };
+  const product_tree = { branches: [{ category: "vendor", name: "Acme", branches: [named] }] };
+  return { document, product_tree, vulnerabilities: [vulnerability] };
+}
+
+async function addAdvisories() {
+  const folder = path.join(WARD_HOME, "advisories");
+  const write = (name, value) => fs.writeFileSync(path.join(folder, name), JSON.stringify(value));
+  fs.mkdirSync(folder);
+  const usual = { title: "A weakness", url: "https://acme.example/1", range: "<= 3.0" };
+  for (const it of [
+    { id: "ACME-1", model: "Cardiovista", cve: "CVE-2024-1001", score: 9.8 },
+    {
+      id: "ACME-2",
+      model: "Infusor",
+      cve: "CVE-2024-1002",
+      score: 7.5,
+      title: MARKUP,
+      url: "javascript:alert(1)",
+    },
+    {
+      id: "ACME-3",
+      model: "Sonoline",
+      cve: "CVE-2024-1003",
+      score: 8.1,
+      range: "as shipped to Europe",
+    },
+  ]) {
+    write(`${it.id}.json`, advisory({ ...usual, ...it }));
+  }
+  const vulnerabilities = [{ cveID: "CVE-2024-1002", dateAdded: "2024-01-02" }];
+  const catalog = { catalogVersion: "2024.01.02", dateReleased: "2024-01-02T00:00:00.000Z" };
+  write("kev.json", { title: "Known exploited", ...catalog, count: 1, vulnerabilities });
+  await ward("advisory add", folder);
+}
+
+async function enrolDevices(shared) {
+  const monitors = Array.from({ length: 60 }, (_, at) => `mon-${at + 10},Acme,Cardiovista,2.1`);
+  const others = [1, 2, 3].map((it) => `pump-${it},Acme,Infusor,2.${it}`);
+  const lines = ["device,vendor,model,software_version", ...monitors, ...others];
+  const file = path.join(WARD_HOME, "devices.csv");
+  fs.writeFileSync(file, [...lines, "us-1,Acme,Sonoline,4"].join("\n"));
+  await ward("device import --yes", file);
+  await addAdvisories();
+  shared.running = await support.startConsole("--no-browser");
+  shared.page = await support.newPage(shared.browser);
+  await shared.page.goto(shared.running.url);
+}
+
+/** Opens the finding with this text from the list, and returns its id. */
+async function open(page, text) {
+  await page.getByRole("link", { name: "Findings", exact: true }).click();
+  await page.getByRole("table").getByRole("link", { name: text }).first().click();
+  await page.getByRole("heading", { name: "Evidence" }).waitFor();
+  return /F-\d+/.exec(page.url())[0];
+}
+
+/** The devices of a finding as the tool shows them, by id. */
+async function shown(id) {
+  const { occurrences } = await wardJson(`finding show ${id}`);
+  return Object.fromEntries(occurrences.map((it) => [it.device_id, it]));
+}
+
+async function states(id) {
+  const devices = Object.entries(await shown(id)).sort();
+  return devices.map(([, it]) => it.state).join(" ");
+}
+
+async function submit(page, name) {
+  await page.getByRole("dialog").getByRole("button", { name }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+async function theListHasTheExploitedFindingFirstAndFilters({ page }) {
+  await page.getByRole("heading", { name: /^Open findings: .*1 exploited/ }).waitFor();
+  await page.getByRole("link", { name: "Show them" }).click();
+  const rows = page.locator("tbody tr");
+  assert.match(await rows.first().innerText(), /Exploited.*ACME-2/s);
+  await checkAccessibility(page);
+  await page.getByRole("combobox", { name: "Rule" }).selectOption("advisory-question");
+  await page.getByText("1 finding", { exact: true }).waitFor();
+  assert.match(await rows.innerText(), /Question.*Sonoline/s);
+  await page.getByRole("combobox", { name: "Rule" }).selectOption("All");
+  await page.getByRole("searchbox").fill("cve-2024-1001");
+  await waitFor("the search", async () =>
+    /^Critical.*ACME-1/s.test(await rows.first().innerText()),
+  );
+}
+
+async function manyDevicesArePaged({ page }) {
+  await open(page, "ACME-1");
+  const link = page.getByRole("link", { name: "ACME-1" });
+  assert.equal(await link.getAttribute("href"), "https://acme.example/1");
+  await page.getByRole("button", { name: "Next" }).click();
+  await page.getByText("51 to 60 of 60").waitFor();
+  await page.getByRole("region", { name: "History" }).getByText("and 57 more").waitFor();
+}
+
+async function aSelectedDeviceIsAcceptedAndMarkupStaysText(shared) {
+  const { page } = shared;
+  const id = (shared.id = await open(page, "ACME-2"));
+  await page
+    .getByRole("region", { name: "Evidence" })
+    .getByText("Infusor: <= 3.0")
+    .first()
+    .waitFor();
+  await page.getByRole("checkbox", { name: "Select pump-2" }).check();
+  await page.getByRole("button", { name: "Accept…" }).click();
+  await page.getByText("1 × Acme Infusor, version 2.2").waitFor();
+  const day = new Date(Date.now() + 5 * 86_400_000).toISOString().slice(0, 10);
+  await page.getByLabel("Reason").fill(MARKUP);
+  await page.getByLabel("Owner").fill("Dr Müller");
+  await page.getByLabel("Last day").fill(day);
+  await checkAccessibility(page);
+  await submit(page, `Accept ${id}`);
+  assert.equal(await states(id), "open accepted open");
+  const { owner, reason, until_ms: untilMs } = (await shown(id))["pump-2"].decision;
+  assert.deepEqual([owner, reason, untilMs], ["Dr Müller", MARKUP, Date.parse(`${day}T23:59:59`)]);
+  await page.getByRole("region", { name: "History" }).getByText(`Dr Müller: ${MARKUP}`).waitFor();
+  assert.equal(await page.locator("#planted, main img, [href^=javascript]").count(), 0);
+  await checkAccessibility(page);
+  await page.getByRole("link", { name: "Findings", exact: true }).click();
+  await page.getByText(`is accepted until ${day}`).waitFor();
+}
+
+async function aVersionThatThePersonDidNotSeeIsNotAccepted({ page, id }) {
+  await open(page, "ACME-2");
+  await page.getByRole("button", { name: "Accept…" }).click();
+  await page.getByLabel("Reason").fill("behind the gateway");
+  await ward("device update pump-3 --software-version 2.9");
+  await page.getByRole("button", { name: `Accept ${id}` }).click();
+  await page.getByRole("dialog").getByText("have changed meanwhile").waitFor();
+  assert.equal(await states(id), "open accepted open");
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await page.getByRole("cell", { name: "2.9", exact: true }).waitFor();
+}
+
+async function aPatchIsPlannedAndADecisionWithdrawn({ page, id }) {
+  await page.getByRole("button", { name: "Set patch state…" }).click();
+  await page.getByLabel("Day, if it is planned").fill("2999-01-31");
+  await page.getByLabel("Work order").fill("WO-7");
+  await submit(page, "Save");
+  const { state, due, work_order: order } = (await shown(id))["pump-3"].patch;
+  assert.deepEqual([state, due, order], ["planned", "2999-01-31", "WO-7"]);
+  await page.getByRole("button", { name: "Reopen…" }).click();
+  await page.getByLabel("Reason").fill("a patch exists");
+  await submit(page, `Reopen ${id}`);
+  assert.equal(await states(id), "open open open");
+}
+
+async function anAnsweredQuestionIsAFindingOnTheDevicesPage({ page }) {
+  await open(page, "Sonoline");
+  await page.getByRole("button", { name: "Affected…", exact: true }).click();
+  await page.getByLabel("Reason").fill("bought in Ghent");
+  await submit(page, "Save");
+  await page.getByRole("link", { name: "us-1" }).first().click();
+  const findings = page.getByRole("region", { name: "Findings" });
+  await findings.getByRole("link", { name: "CVE-2024-1003 (ACME-3)" }).waitFor();
+  await checkAccessibility(page);
+}
+
+async function advisoriesLeadToTheirFindings({ page, id }) {
+  await page.getByRole("link", { name: "Advisories", exact: true }).click();
+  await page.getByRole("region", { name: "Feeds" }).getByText("3 advisories up to").waitFor();
+  await page.getByRole("cell", { name: MARKUP }).waitFor();
+  assert.equal(await page.locator("#planted, main img, [href^=javascript]").count(), 0);
+  await checkAccessibility(page);
+  await page.getByRole("searchbox").fill("CVE-2024-1002");
+  await page.getByText("1 listed").waitFor();
+  await page.getByRole("link", { name: `${id}: 3 affected` }).click();
+  await page.getByRole("heading", { name: "Evidence" }).waitFor();
+}
+
+async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
+  const identity = await support.operator("viewer", "viewer");
+  const running = await support.startConsole("--no-browser", "--data-dir", identity);
+  const page = await support.newPage(browser);
+  await page.goto(running.url);
+  await open(page, "ACME-2");
+  assert.equal(await page.locator("main button, main input").count(), 0);
+  const headers = await credentialsOf(page);
+  const call = async (path, body) =>
+    JSON.parse((await support.request(`${running.origin}/api/${path}`, headers, body)).text);
+  const scope = { finding: (await call(`finding?id=${id}`)).seen };
+  const action = { decide: { outcome: "not_affected", until_ms: 0, owner: "", reason: "mine" } };
+  assert.equal((await call("decide", { id, change: { scope, action } })).reason, "DENIED");
+  assert.equal(await states(id), "open open open");
+  await page.close();
+  running.child.kill();
+}
+
+async function aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged({ page, id }) {
+  const policy = path.join(WARD_HOME, "second.cedar");
+  const rule = 'forbid (principal, action == Ward::Action::"PutDocument", resource)';
+  const condition = 'when { context.kind == "decision" } unless { context.approved }';
+  fs.writeFileSync(policy, `@id("second") ${rule} ${condition};`);
+  const second = await support.operator("second", "administrator");
+  await ward("policy put --data-dir", second, policy);
+  await open(page, "ACME-2");
+  await page.getByRole("button", { name: "Accept…" }).click();
+  await page.getByLabel("Reason").fill(MARKUP);
+  await page.getByRole("button", { name: `Accept ${id}` }).click();
+  const waiting = await page.getByRole("dialog").getByText("ward approve").innerText();
+  await page.getByRole("button", { name: "Cancel" }).click();
+  assert.equal(await states(id), "open open open");
+  await ward(`${/ward (approve \w+)/.exec(waiting)[1]} --yes --data-dir`, second);
+  await page.getByRole("button", { name: "Repeat it…" }).click();
+  await submit(page, `Accept ${id}`);
+  assert.equal(await states(id), "accepted accepted accepted");
+}
+
+async function theReportIsTheSameOnThePageInItsFilesAndFromTheTool({ page }) {
+  await page.getByRole("link", { name: "Report", exact: true }).click();
+  await page.getByLabel("Hospital's name").fill("Lakeside");
+  await page.keyboard.press("Enter");
+  await page.getByText("Report to the board of Lakeside").waitFor();
+  const conclusion = await page.locator(".conclusion").innerText();
+  assert.match(conclusion, /61 of the hospital's 64 networked medical devices/);
+  await checkAccessibility(page);
+  const reads = async () => (await auditRecords()).filter((it) => /Documents/.test(it.action));
+  await waitFor("polls without an audit record", async () => {
+    const before = (await reads()).length;
+    await page.waitForResponse(/api\/status/);
+    return before > 0 && (await reads()).length === before;
+  });
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Download PDF" }).click();
+  const [html, pdf] = ["board.html", "board.pdf"].map((it) => path.join(WARD_HOME, it));
+  const printed = await ward("report --organization Lakeside --html", html, "--pdf", pdf);
+  assert.match(printed, /61 of the hospital's 64/);
+  for (const file of [pdf, await (await download).path()]) {
+    assert.match(fs.readFileSync(file, "latin1"), /^%PDF.*61 of the hospital's 64/s);
+  }
+  assert.equal((await wardJson("report")).today.patches.planned, 3);
+  await assert.rejects(ward("report --month 2999-01"), /has not begun/);
+  await page.goto(`file://${html}`);
+  await page.getByText(MARKUP).first().waitFor();
+  await checkAccessibility(page);
+  assert.deepEqual(page.problems, []);
+}
+
+support.run(
+  enrolDevices,
+  theListHasTheExploitedFindingFirstAndFilters,
+  manyDevicesArePaged,
+  aSelectedDeviceIsAcceptedAndMarkupStaysText,
+  aVersionThatThePersonDidNotSeeIsNotAccepted,
+  aPatchIsPlannedAndADecisionWithdrawn,
+  anAnsweredQuestionIsAFindingOnTheDevicesPage,
+  advisoriesLeadToTheirFindings,
+  aViewerHasNoButtonsAndIsRefused,
+  aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged,
+  theReportIsTheSameOnThePageInItsFilesAndFromTheTool,
+);

@@ -1,0 +1,200 @@
+// The dialogs that decide about a finding. Each shows the devices as they were when it was opened,
+// and the console refuses the decision if they have changed since.
+
+import { ChangeDialog } from "./dialog.js";
+import { h, update } from "./dom.js";
+import { choice, textField } from "./fields.js";
+import { DAY_MS, count, date, number } from "./format.js";
+import { PATCH_STATES, QUESTION, modelOf } from "./ratings.js";
+
+/**
+ * @typedef {object} Draft
+ * @property {string} action An outcome, or `patch`.
+ * @property {FindingData} data
+ * @property {Occurrence[]} selected
+ * @property {Record<string, string>} [values] What was entered before.
+ */
+
+/** By the number of the finding. An approval is for exactly one request, so it is remembered. */
+/** @type {Map<number, {draft: Draft, message: string}>} */
+export const waitingDecisions = new Map();
+
+/** The label of each action, and its effect. */
+/** @type {Record<string, [label: string, effect: string]>} */
+const ACTIONS = {
+  affected: ["Affected", "The question becomes a finding of this advisory."],
+  not_affected: ["Not affected", "It opens again on a device whose version changes."],
+  accepted: ["Accept", "It opens again after the last day, or on a device whose version changes."],
+  patch: ["Set patch state", "This does not close the finding; a fixed version does."],
+  withdrawn: ["Reopen", "The decision in force is withdrawn. The history retains it."],
+};
+
+const ACCEPTANCE_DAYS = 90;
+const PRODUCTS_SHOWN = 6;
+
+/**
+ * What this identity can do with the finding now, with the labels.
+ * @param {FindingData} data
+ * @returns {[action: string, label: string][]}
+ */
+export function offeredActions({ finding, groups, buttons }) {
+  /** @type {Record<string, boolean>} */
+  const isOffered = {
+    affected: buttons.decide && finding.rule === QUESTION,
+    not_affected: buttons.decide && !!finding.advisory && finding.state !== "not_affected",
+    accepted: buttons.decide,
+    patch: buttons.patch && finding.rule === "advisory",
+    withdrawn: buttons.decide,
+  };
+  return Object.entries(ACTIONS)
+    .filter(([action]) => isOffered[action] && targets(action, groups).length > 0)
+    .map(([action, [label]]) => [action, label]);
+}
+
+/**
+ * @param {Draft} draft
+ * @param {(message: string) => Promise<void>} done
+ */
+export function openDecision(draft, done) {
+  const { action, data, values = {} } = draft;
+  const [label, effect] = ACTIONS[action] ?? [action, ""];
+  const id = `F-${data.finding.number}`;
+  /** @type {Record<string, string>} */
+  let sent = {};
+  const dialog = new ChangeDialog({
+    id,
+    path: "decide",
+    title: `${label}: ${id}`,
+    verb: action === "accepted" || action === "withdrawn" ? `${label} ${id}` : "Save",
+    change(form) {
+      sent = Object.fromEntries([...form].map(([name, value]) => [name, String(value)]));
+      return { scope: scopeOf(draft, sent.scope), action: actionOf(action, sent) };
+    },
+    done() {
+      waitingDecisions.delete(data.finding.number);
+      return done(`It is recorded for ${id}.`);
+    },
+    waiting(message) {
+      waitingDecisions.set(data.finding.number, { draft: { ...draft, values: sent }, message });
+    },
+  });
+  const products = h("ul", { class: "products", "aria-label": "It applies to" });
+  const scopes = scopeField(draft);
+  const fields = action === "patch" ? patchFields(values) : decisionFields(action, values);
+  dialog.fields.append(h("p", {}, effect), scopes, products, ...fields);
+  const showProducts = () => update(products, productLines(draft, dialog.values().get("scope")));
+  scopes.addEventListener("change", showProducts);
+  showProducts();
+  fields[0]?.querySelector("input")?.focus();
+}
+
+/**
+ * The devices that an action applies to when none is selected, as `findings::decide` chooses them.
+ * @param {string} action
+ * @param {DeviceGroup[]} groups
+ */
+function targets(action, groups) {
+  const having = (/** @type {FindingState[]} */ ...states) =>
+    groups.filter((it) => states.includes(it.state));
+  if (action === "withdrawn") return groups.filter((it) => it.has_decision);
+  if (action === "patch") return having("open", "accepted");
+  if (action !== "accepted") return groups;
+  return having("open").length > 0 ? having("open") : having("accepted");
+}
+
+/** @param {Draft} draft */
+function scopeField({ action, data, selected, values }) {
+  const all = targets(action, data.groups).reduce((sum, it) => sum + it.count, 0);
+  const devices = count(all, "device");
+  const isAnswer = data.finding.rule === QUESTION && action.endsWith("affected");
+  const isForModel = isAnswer && data.groups.every((it) => it.version);
+  const scopes = [
+    ["devices", selected.length > 0 && `The selected: ${count(selected.length, "device")}`],
+    ["finding", isForModel ? `${devices}, and later ones of this model and version` : devices],
+    [
+      "class",
+      action !== "patch" &&
+        !isForModel &&
+        `${devices}, and all of their class with these versions, later ones too`,
+    ],
+  ].filter(([, text]) => text);
+  const chosen = values?.scope ?? scopes[0]?.[0];
+  const radios = scopes.map(([value, text]) =>
+    choice({ type: "radio", name: "scope", value, checked: value === chosen }, text),
+  );
+  return h("fieldset", {}, h("legend", {}, "For"), radios);
+}
+
+/**
+ * @param {Draft} draft
+ * @param {FormDataEntryValue | null} scope
+ */
+function productLines({ action, data, selected }, scope) {
+  const all =
+    scope === "devices"
+      ? selected.map((it) => ({ ...it, count: 1 }))
+      : targets(action, data.groups);
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const it of all) {
+    const name = `${modelOf(it) || "unknown model"}, version ${it.version || "unknown"}`;
+    counts.set(name, (counts.get(name) ?? 0) + it.count);
+  }
+  const lines = [...counts].map(([name, value]) => h("li", {}, `${number(value)} × ${name}`));
+  const more = lines.splice(PRODUCTS_SHOWN).length;
+  return [
+    ...lines,
+    more > 0 && h("li", {}, `and ${number(more)} more, as in the table of devices`),
+  ];
+}
+
+/**
+ * @param {string} action
+ * @param {Record<string, string>} values
+ */
+function decisionFields(action, { reason = "", owner = "", until }) {
+  const why = textField("reason", "Reason", reason, { required: true, maxlength: 2000 });
+  if (action !== "accepted") return [why];
+  const last = until ?? date(Date.now() + ACCEPTANCE_DAYS * DAY_MS);
+  const days = { type: "date", required: true, min: date(Date.now()), max: "2999-12-31" };
+  const who = textField("owner", "Owner (if empty, you)", owner, { maxlength: 256 });
+  return [why, h("div", { class: "fields two" }, who, textField("until", "Last day", last, days))];
+}
+
+/** @param {Record<string, string>} values */
+function patchFields({ state = "planned", due = "", work_order: order = "", note = "" }) {
+  const radios = Object.entries(PATCH_STATES).map(([value, text]) =>
+    choice({ type: "radio", name: "state", value, checked: value === state }, text),
+  );
+  return [
+    h("fieldset", {}, h("legend", {}, "The patch is"), radios),
+    h(
+      "div",
+      { class: "fields two" },
+      textField("due", "Day, if it is planned", due, { type: "date", max: "2999-12-31" }),
+      textField("work_order", "Work order (optional)", order, { maxlength: 256 }),
+    ),
+    textField("note", "Note (optional)", note, { maxlength: 2000 }),
+  ];
+}
+
+/**
+ * @param {Draft} draft
+ * @param {string | undefined} scope
+ */
+function scopeOf({ data, selected }, scope) {
+  if (scope === "devices") return { devices: selected.map((it) => [it.device_id, it.seen]) };
+  return scope === "class" ? { class: data.seen } : { finding: data.seen };
+}
+
+/**
+ * @param {string} action
+ * @param {Record<string, string>} values
+ */
+function actionOf(action, { reason, owner = "", until, state, due, work_order, note }) {
+  if (action === "patch") {
+    return { patch: { state, due: state === "planned" ? due : "", work_order, note } };
+  }
+  const untilMs = until ? Date.parse(`${until}T23:59:59`) : 0;
+  return { decide: { outcome: action, until_ms: untilMs, owner, reason } };
+}

@@ -1,0 +1,257 @@
+// One finding: its evidence, what to do, its devices with their decisions, and its history.
+
+import { get } from "./api.js";
+import { offeredActions, openDecision, waitingDecisions } from "./decisions.js";
+import { h, onAction, update } from "./dom.js";
+import { count, date, dateTime, number, sentence } from "./format.js";
+import { badge, card, deviceLink, marked, note, simpleTable, withCode } from "./labels.js";
+import { changer, pageQuery, pager } from "./lists.js";
+import {
+  FINDING_STATES,
+  PATCH_STATES,
+  QUESTION,
+  externalLink,
+  modelOf,
+  rating,
+  someDevices,
+  stateOf,
+  until,
+} from "./ratings.js";
+
+/** Longer lists show so many vulnerabilities, and the rest on request. */
+const VULNERABILITIES_SHOWN = 5;
+
+/** A decision names each selected device, and a request has a limit. */
+const SELECTED_MAX = 500;
+
+/** @typedef {Map<string, Occurrence>} Selected */
+
+/**
+ * @param {URLSearchParams} parameters
+ * @param {() => Promise<void>} refresh
+ * @returns {Page<FindingData>}
+ */
+export function findingPage(parameters, refresh) {
+  const content = h("div", { class: "finding" });
+  const announcement = h("p", { class: "unseen", role: "status" });
+  const element = h("div", {}, content, announcement);
+  const change = changer("finding", parameters, refresh);
+  /** As they were last shown. */
+  /** @type {Selected} */
+  const selected = new Map();
+  /** @type {FindingData | undefined} */
+  let shown;
+  let isPrinting = false;
+  const done = async (/** @type {string} */ message) => {
+    selected.clear();
+    await refresh();
+    announcement.textContent = message;
+  };
+  const show = (/** @type {FindingData} */ data) => {
+    shown = data;
+    for (const it of data.devices.rows) {
+      if (it.state === "resolved") selected.delete(it.device_id);
+      if (selected.has(it.device_id)) selected.set(it.device_id, it);
+    }
+    const about = [h("div", { class: "stack" }, evidence(data), remedy(data)), scores(data)];
+    update(
+      content,
+      heading(data),
+      notes(data),
+      about,
+      devices(data, selected),
+      steps(data, parameters),
+    );
+    for (const box of content.querySelectorAll("input")) box.checked = selected.has(box.value);
+  };
+  onAction(element, {
+    page: (offset) => change({ offset }),
+    before: (before) => change({ before: before || null, offset: parameters.get("offset") }),
+    select(id) {
+      const device = shown?.devices.rows.find((it) => it.device_id === id);
+      if (!selected.delete(id) && device && selected.size < SELECTED_MAX) selected.set(id, device);
+      if (shown) show(shown);
+    },
+    decide: (action) =>
+      shown && openDecision({ action, data: shown, selected: [...selected.values()] }, done),
+    repeat() {
+      const waiting = shown && waitingDecisions.get(shown.finding.number);
+      if (waiting) openDecision(waiting.draft, done);
+    },
+  });
+  return {
+    title: parameters.get("id") ?? "Finding",
+    element,
+    load: () => get("finding", pageQuery(parameters, isPrinting)),
+    setPrinting: (value) => void (isPrinting = value),
+    show,
+  };
+}
+
+/** @param {FindingData} data */
+function heading(data) {
+  const { finding } = data;
+  const parts = [stateOf(finding), `since ${date(finding.since_ms)}`, `rule ${finding.rule}`];
+  const buttons = offeredActions(data).map(([action, label]) =>
+    h("button", { "data-action": "decide", "data-value": action, "data-key": action }, `${label}…`),
+  );
+  const title = h("h1", {}, `F-${finding.number}: ${finding.title}`);
+  return h(
+    "header",
+    { class: "heading" },
+    h(
+      "div",
+      {},
+      h("div", { class: "title" }, title, rating(finding)),
+      h(
+        "p",
+        { class: "parts" },
+        parts.map((part) => h("span", {}, part)),
+      ),
+    ),
+    h("div", { class: "buttons" }, buttons),
+  );
+}
+
+/** @param {FindingData} data */
+function notes({ finding, warnings }) {
+  const waiting = waitingDecisions.get(finding.number);
+  const repeat = h("button", { "data-action": "repeat" }, "Repeat it…");
+  const title = h("b", {}, "Your request needs a second operator. ");
+  const all = [
+    waiting && note("info", title, withCode(sentence(waiting.message)), " ", repeat),
+    ...warnings.map((it) => note("warn", withCode(sentence(it)))),
+  ];
+  return h("div", { class: "notes" }, all);
+}
+
+/** @param {FindingData} data */
+function evidence({ finding: { why, advisory, rule }, devices: { rows } }) {
+  const entries = [...new Set(rows.map((it) => it.entry).filter(Boolean))];
+  const line = (/** @type {string} */ term, /** @type {import("./dom.js").Child} */ value) => [
+    h("dt", {}, term),
+    h("dd", {}, value),
+  ];
+  const quotes = entries.map((it) => h("q", { class: "advice" }, it));
+  const source = advisory && [externalLink(advisory.id, advisory.url), `: ${advisory.title}`];
+  const list = h(
+    "dl",
+    {},
+    line("Why", why),
+    quotes.length > 0 && line(rule === QUESTION ? "Entry in question" : "Deciding entry", quotes),
+    source && line("Advisory", source),
+    advisory?.publisher && line("Published by", advisory.publisher),
+  );
+  return card("Evidence", "", list);
+}
+
+/** @param {FindingData} data */
+function remedy({ finding }) {
+  // An advisory's text has no commands of Ward.
+  const text = finding.advisory ? finding.remedy : withCode(finding.remedy);
+  return card("What to do", "", h("p", { class: "prose" }, text));
+}
+
+/** @param {FindingData} data */
+function scores({ finding }) {
+  const rows = (finding.advisory?.vulnerabilities ?? []).map((it) => [
+    [h("b", { class: "nowrap" }, it.id), h("small", { class: "advice" }, it.title || it.cwe)],
+    it.known_exploited ? badge(["Yes", "stop", "bad"]) : "Not listed",
+    it.epss === null ? "–" : `${(100 * it.epss).toFixed(1)}\u202f%`,
+    it.cvss === null ? "–" : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
+  ]);
+  if (rows.length === 0) return null;
+  const headings = ["Vulnerability", "Exploited (KEV)", "Chance in 30 days (EPSS)", "CVSS"];
+  const others = rows.splice(VULNERABILITIES_SHOWN);
+  const summary = h("summary", {}, `${number(others.length)} more`);
+  return card(
+    "Vulnerabilities",
+    "listed",
+    simpleTable("The worst vulnerabilities", headings, rows),
+    others.length > 0 && h("details", {}, summary, simpleTable("The others", headings, others)),
+  );
+}
+
+/**
+ * @param {FindingData} data
+ * @param {Selected} selected
+ */
+function devices(data, selected) {
+  const { rows } = data.devices;
+  const canSelect = offeredActions(data).length > 0;
+  const hasPatches = rows.some((it) => it.patch);
+  const cells = rows.map((it) => {
+    const { device_id: id, decision } = it;
+    const box = { type: "checkbox", value: id, "data-action": "select", "data-value": id };
+    const isSelectable = canSelect && it.state !== "resolved";
+    const input = isSelectable && h("input", { ...box, "aria-label": `Select ${id}` });
+    const isCritical = it.criticality === "life-support";
+    const decided = decision && `${decision.owner}: ${decision.reason} (by ${decision.author})`;
+    return [
+      h("span", { class: "selectable" }, input, deviceLink(id)),
+      [modelOf(it), it.why !== data.finding.why && detail(it.why)],
+      it.version || "–",
+      [
+        it.location,
+        isCritical && [" ", h("small", {}, marked(["life-support", "heart", "plain"]))],
+      ].flat(),
+      [
+        marked(FINDING_STATES[it.state]),
+        !!decision?.until_ms && until(decision.until_ms),
+        detail(decided),
+      ],
+      ...(hasPatches ? [patch(it)] : []),
+    ];
+  });
+  const headings = [
+    "Device",
+    "What",
+    "Version",
+    "Location",
+    "State",
+    ...(hasPatches ? ["Patch"] : []),
+  ];
+  const table = simpleTable("Devices", headings, cells, (index) => rows[index]?.device_id);
+  const text = [
+    count(data.devices.matching, "device"),
+    selected.size && `${selected.size} selected`,
+  ];
+  const summary = h("p", { class: "beside", role: "status" }, text.filter(Boolean).join(", "));
+  return card("Devices", "listed wide", summary, table, pager(data.devices));
+}
+
+/** @param {Occurrence} device */
+function patch({ patch: it }) {
+  if (!it) return null;
+  const state = [PATCH_STATES[it.state] ?? it.state, it.due].filter(Boolean).join(" for ");
+  return [state, detail([it.work_order, it.note].filter(Boolean).join(": "))];
+}
+
+/** @param {string | null} text */
+function detail(text) {
+  return text && h("small", { class: "advice" }, text);
+}
+
+/**
+ * @param {FindingData} data
+ * @param {URLSearchParams} parameters
+ */
+function steps({ history, older }, parameters) {
+  const items = history.map((it) =>
+    h(
+      "li",
+      {},
+      h("time", {}, dateTime(it.time_ms)),
+      h("span", {}, it.message),
+      h("small", {}, someDevices(it.device_ids, it.count)),
+    ),
+  );
+  const button = (/** @type {string} */ label, /** @type {string | number} */ before) =>
+    h("button", { "data-action": "before", "data-value": before, "data-key": label }, label);
+  const buttons = [
+    parameters.has("before") && button("Newest", ""),
+    older && button("Older", older),
+  ];
+  const navigation = h("nav", { class: "pager", "aria-label": "Steps" }, buttons);
+  return card("History", "events wide", h("ul", {}, items), buttons.some(Boolean) && navigation);
+}

@@ -1,0 +1,164 @@
+//! The page of one finding, which is read from the collector for each request.
+
+use std::collections::{BTreeMap, HashMap};
+
+use collector_api::finding::{parse_number, state};
+use collector_api::v1::{self, Finding, FindingChange, Occurrence};
+use common::error::Error;
+use common::reason::Reason;
+use serde::Serialize;
+
+use super::page::{Rows, from_collector, page, record_view};
+use super::seen;
+use crate::exchange::{Request, Response};
+use crate::limits::{HISTORY_CHANGES_MAX, NAMED_DEVICES_MAX};
+use crate::privileges::Buttons;
+use crate::session::Session;
+use crate::state::State;
+
+#[derive(Serialize)]
+struct Described<'a> {
+    /// Without its occurrences.
+    finding: Finding,
+    seen: String,
+    devices: Rows<Device<'a>>,
+    /// Of all devices on which it is detected.
+    groups: Vec<Group<'a>>,
+    history: Vec<Step<'a>>,
+    /// The parameter `before` of older steps, if there are any.
+    older: Option<u64>,
+    warnings: &'a [String],
+    buttons: Buttons,
+}
+
+#[derive(Serialize)]
+struct Device<'a> {
+    #[serde(flatten)]
+    occurrence: &'a Occurrence,
+    location: &'a str,
+    seen: String,
+}
+
+/// Devices that a decision treats alike.
+#[derive(Serialize)]
+struct Group<'a> {
+    vendor: &'a str,
+    model: &'a str,
+    version: &'a str,
+    state: &'a str,
+    has_decision: bool,
+    count: usize,
+}
+
+/// The same change on one or more devices.
+#[derive(Serialize)]
+struct Step<'a> {
+    time_ms: u64,
+    kind: &'a str,
+    message: &'a str,
+    count: usize,
+    /// The first of them.
+    device_ids: Vec<&'a str>,
+}
+
+pub(super) async fn describe(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    record_view(state, session, None).await?;
+    let current = state.cache.get()?;
+    let (listed, history) = read(current.required_collector()?, request).await?;
+    let finding = listed.findings.first().ok_or_else(missing)?;
+    let rows = current.snapshot.rows.iter();
+    let locations: HashMap<_, _> = rows.map(|row| (&*row.id, &*row.place)).collect();
+    let occurrences: Vec<_> = finding.occurrences.iter().collect();
+    let (offset, limit) = (request.number("offset"), request.number("limit"));
+    let last = history.changes.last();
+    let described = Described {
+        finding: Finding {
+            occurrences: Vec::new(),
+            ..finding.clone()
+        },
+        seen: seen::of_finding(finding),
+        devices: Rows::of(&occurrences, offset, limit, |&occurrence| Device {
+            occurrence,
+            location: locations.get(&*occurrence.device_id).unwrap_or(&""),
+            seen: seen::of_device(finding, occurrence),
+        }),
+        groups: groups(finding),
+        history: steps(&history.changes),
+        older: last.filter(|_| history.more).map(|it| it.id),
+        warnings: &listed.warnings,
+        buttons: state.privileges.buttons(),
+    };
+    page(state, &current, described)
+}
+
+async fn read(
+    collector: &collector_api::CollectorClient,
+    request: &Request,
+) -> Result<(v1::ListFindingsResponse, v1::ListFindingChangesResponse), Error> {
+    let number = parse_number(&request.parameter("id")).ok_or_else(missing)?;
+    let listed = Box::pin(collector.list_findings(v1::ListFindingsRequest {
+        number,
+        with_occurrences: true,
+        ..v1::ListFindingsRequest::default()
+    }));
+    let history = Box::pin(
+        collector.list_finding_changes(v1::ListFindingChangesRequest {
+            number,
+            before_id: request.number("before"),
+            limit: HISTORY_CHANGES_MAX,
+            ..v1::ListFindingChangesRequest::default()
+        }),
+    );
+    from_collector(async { tokio::try_join!(listed, history) }).await
+}
+
+fn missing() -> Error {
+    Error::new(Reason::InvalidArgument, "no finding has this number")
+}
+
+fn groups(finding: &Finding) -> Vec<Group<'_>> {
+    let mut groups = BTreeMap::new();
+    let all = finding.occurrences.iter();
+    for it in all.filter(|it| it.state != state::RESOLVED) {
+        let has_decision = it.decision.is_some();
+        let key = (&it.vendor, &it.model, &it.version, &it.state, has_decision);
+        let group = groups.entry(key).or_insert(Group {
+            vendor: &it.vendor,
+            model: &it.model,
+            version: &it.version,
+            state: &it.state,
+            has_decision,
+            count: 0,
+        });
+        group.count += 1;
+    }
+    groups.into_values().collect()
+}
+
+/// Joins the changes that one evaluation made with the same sentence; the newest first.
+fn steps(changes: &[FindingChange]) -> Vec<Step<'_>> {
+    let (mut steps, mut positions) = (Vec::new(), HashMap::new());
+    for change in changes {
+        let key = (change.time_ms, &change.message);
+        let position = *positions.entry(key).or_insert(steps.len());
+        if position == steps.len() {
+            steps.push(Step {
+                time_ms: change.time_ms,
+                kind: &change.kind,
+                message: &change.message,
+                count: 0,
+                device_ids: Vec::new(),
+            });
+        }
+        let step = &mut steps[position];
+        step.count += 1;
+        let device = change.occurrence.as_ref();
+        let named = device.filter(|_| step.count <= NAMED_DEVICES_MAX);
+        step.device_ids.extend(named.map(|it| &*it.device_id));
+    }
+    steps
+}

@@ -1,0 +1,104 @@
+//! What all pages have in common: the audit record of a view, the status of their data, and paging.
+
+use common::error::Error;
+use common::reason::Reason;
+use inventory::limits::COLLECTOR_WAIT;
+use serde::Serialize;
+
+use crate::cache::Current;
+use crate::exchange::{self, Response};
+use crate::limits::TABLE_ROWS_MAX;
+use crate::session::Session;
+use crate::state::State;
+
+/// The data of a page, and what all pages say about their data.
+#[derive(Serialize)]
+struct Page<'a, T> {
+    #[serde(flatten)]
+    data: T,
+    status: Status<'a>,
+}
+
+#[derive(Serialize)]
+struct Status<'a> {
+    /// The time that ages are counted from.
+    now_ms: u64,
+    is_observed: bool,
+    is_read_only: bool,
+    notices: &'a [String],
+    /// Since when the observations are out of date, and the collector's error if there is one.
+    stale: Option<(u64, Option<&'a str>)>,
+    /// Since when the cluster has not answered, and the error.
+    cluster_outage: Option<(u64, String)>,
+}
+
+/// One page of a list.
+#[derive(Serialize)]
+pub(super) struct Rows<T> {
+    pub(super) matching: usize,
+    pub(super) offset: usize,
+    pub(super) rows: Vec<T>,
+}
+
+impl<T> Rows<T> {
+    /// The last page, if `offset` is behind it because rows have gone since.
+    pub(super) fn of<I>(all: &[I], offset: usize, limit: usize, row: impl Fn(&I) -> T) -> Self {
+        let limit = limit.clamp(1, TABLE_ROWS_MAX);
+        let offset = offset.min(all.len().saturating_sub(1) / limit * limit);
+        Self {
+            matching: all.len(),
+            offset,
+            rows: all.iter().skip(offset).take(limit).map(row).collect(),
+        }
+    }
+}
+
+/// Writes the audit record of a person's view, unless the session has a recent one.
+pub(super) async fn record_view(
+    state: &State,
+    session: &Session,
+    id: Option<&str>,
+) -> Result<(), Error> {
+    let Some(subject) = session.subject().filter(|_| !session.is_recorded(id)) else {
+        return Ok(());
+    };
+    let recorded = Box::pin(state.client.record_view(subject, id)).await;
+    recorded.map_err(|error| {
+        let message = format!("this page is shown only with an audit record: {error}");
+        Error::new(error.reason(), message)
+    })?;
+    session.set_recorded(id);
+    Ok(())
+}
+
+pub(super) fn page(
+    state: &State,
+    current: &Current,
+    data: impl Serialize,
+) -> Result<Response, Error> {
+    let status = Status {
+        now_ms: current.snapshot.now_ms,
+        is_observed: current.snapshot.is_observed,
+        is_read_only: state.privileges.is_read_only(),
+        notices: &current.snapshot.notices,
+        stale: current.staleness(),
+        cluster_outage: state.privileges.outage(),
+    };
+    exchange::json(&Page { data, status })
+}
+
+/// Each download has an audit record of its own.
+pub(super) async fn record_download(state: &State, session: &Session) -> Result<(), Error> {
+    match session.subject() {
+        Some(subject) => Box::pin(state.client.record_view(subject, None)).await,
+        None => Ok(()),
+    }
+}
+
+/// Waits a limited time for what a page reads from the collector.
+pub(super) async fn from_collector<T>(
+    calls: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let answer = tokio::time::timeout(COLLECTOR_WAIT, calls).await;
+    answer.map_err(|_| Error::new(Reason::Deadline, "the collector is slow to answer"))?
+}
