@@ -28,7 +28,6 @@ pub(crate) struct Buttons {
     release: bool,
     edit: bool,
     decide: bool,
-    patch: bool,
 }
 
 impl Privileges {
@@ -101,7 +100,6 @@ impl Privileges {
             release: contain,
             edit: has_own_policy || self.has_any(&EDITING),
             decide: has_own_policy || self.has_any(&DECIDING),
-            patch: has_own_policy || self.has_any(&PATCHING),
         }
     }
 
@@ -142,9 +140,12 @@ const EDITING: [&str; 2] = [
     "ward:clinical-engineer-connects-devices",
 ];
 
-const DECIDING: [&str; 1] = ["ward:operator-maintains-the-inventory"];
-
-const PATCHING: [&str; 1] = ["ward:operator-maintains-the-inventory"];
+/// They permit decisions and patches.
+const DECIDING: [&str; 3] = [
+    "ward:operator-maintains-the-inventory",
+    "ward:clinical-engineer-writes-documents",
+    "ward:security-writes-decisions",
+];
 
 /// Of the roles that may also read policies.
 const READING_POLICIES: [&str; 2] = ["ward:operator-puts-policies", "ward:security-responds"];

@@ -38,13 +38,14 @@ const PRODUCTS_SHOWN = 6;
  * @returns {[action: string, label: string][]}
  */
 export function offeredActions({ finding, groups, buttons }) {
+  if (!buttons.decide) return [];
   /** @type {Record<string, boolean>} */
   const isOffered = {
-    affected: buttons.decide && finding.rule === QUESTION,
-    not_affected: buttons.decide && !!finding.advisory && finding.state !== "not_affected",
-    accepted: buttons.decide,
-    patch: buttons.patch && finding.rule === "advisory",
-    withdrawn: buttons.decide,
+    affected: finding.rule === QUESTION,
+    not_affected: !!finding.advisory && finding.state !== "not_affected",
+    accepted: true,
+    patch: finding.rule === "advisory",
+    withdrawn: true,
   };
   return Object.entries(ACTIONS)
     .filter(([action]) => isOffered[action] && targets(action, groups).length > 0)

@@ -186,7 +186,7 @@ interface Rows<T> {
   rows: T[];
 }
 
-type Buttons = Record<"contain" | "release" | "edit" | "decide" | "patch", boolean>;
+type Buttons = Record<"contain" | "release" | "edit" | "decide", boolean>;
 
 interface TableData extends Rows<DiagnosedRow> {
   status: Status;

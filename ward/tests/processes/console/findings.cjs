@@ -207,12 +207,27 @@ async function advisoriesLeadToTheirFindings({ page, id }) {
   await page.getByRole("heading", { name: "Evidence" }).waitFor();
 }
 
-async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
-  const identity = await support.operator("viewer", "viewer");
+/** The page of ACME-2 in the console of a new operator. */
+async function openAs(browser, role) {
+  const identity = await support.operator(role, role);
   const running = await support.startConsole("--no-browser", "--data-dir", identity);
   const page = await support.newPage(browser);
   await page.goto(running.url);
   await open(page, "ACME-2");
+  return { running, page };
+}
+
+async function securityAndEngineersMayDecide({ browser }) {
+  for (const role of ["security", "clinical-engineer"]) {
+    const { running, page } = await openAs(browser, role);
+    await page.getByRole("button", { name: "Accept…" }).waitFor();
+    await page.close();
+    running.child.kill();
+  }
+}
+
+async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
+  const { running, page } = await openAs(browser, "viewer");
   assert.equal(await page.locator("main button, main input").count(), 0);
   const headers = await credentialsOf(page);
   const call = async (path, body) =>
@@ -284,6 +299,7 @@ support.run(
   aPatchIsPlannedAndADecisionWithdrawn,
   anAnsweredQuestionIsAFindingOnTheDevicesPage,
   advisoriesLeadToTheirFindings,
+  securityAndEngineersMayDecide,
   aViewerHasNoButtonsAndIsRefused,
   aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged,
   theReportIsTheSameOnThePageInItsFilesAndFromTheTool,
