@@ -1,6 +1,6 @@
 //! The requests of the page. Each needs a session, except those that start one.
 
-mod advisories;
+mod advisory_list;
 mod changes;
 mod decisions;
 mod finding;
@@ -44,7 +44,9 @@ pub(crate) async fn respond(state: &State, request: &Request) -> Result<Response
         ("GET", "/api/device") => Box::pin(views::device(state, &session, request)).await,
         ("GET", "/api/findings") => finding_list::table(state, &session, request).await,
         ("GET", "/api/finding") => Box::pin(finding::describe(state, &session, request)).await,
-        ("GET", "/api/advisories") => Box::pin(advisories::table(state, &session, request)).await,
+        ("GET", "/api/advisories") => {
+            Box::pin(advisory_list::table(state, &session, request)).await
+        }
         ("GET", "/api/report") => Box::pin(report::respond(state, &session, request)).await,
         ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
         ("POST", _) if state.oidc.is_some() => {
