@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use crate::entry::{Entry, EntrySummary, Mentions};
+use crate::name::Term;
+
 /// The content of one file. Cheap to clone.
 #[derive(Debug, Clone)]
 pub enum Document {
@@ -20,6 +23,12 @@ pub enum Document {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ParseError(pub(crate) String);
+
+impl ParseError {
+    pub(crate) fn new(sentence: impl Into<String>) -> Self {
+        Self(sentence.into())
+    }
+}
 
 /// One advisory. Its texts have no control characters, and are bounded.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -38,6 +47,36 @@ pub struct Advisory {
     pub withdrawn: bool,
     /// In the order of the file.
     pub vulnerabilities: Vec<Vulnerability>,
+    /// Its products and remediations, prepared for matching.
+    #[serde(skip)]
+    pub content: Content,
+}
+
+impl Advisory {
+    /// How many product entries it has.
+    #[must_use]
+    pub fn entry_count(&self) -> usize {
+        self.content.entries.len()
+    }
+
+    /// Each product entry, and how it is read.
+    pub fn entries(&self) -> impl Iterator<Item = EntrySummary> {
+        self.content.entries.iter().map(Entry::summary)
+    }
+}
+
+/// What only this crate reads of an advisory.
+#[derive(Debug, Clone, Default)]
+pub struct Content {
+    pub(crate) entries: Vec<Entry>,
+    /// Each with the positions of its vulnerabilities.
+    pub(crate) remediations: Vec<(Remediation, Vec<usize>)>,
+    pub(crate) title: Vec<Term>,
+    pub(crate) mentions: Mentions,
+    /// Orders revisions that have one date.
+    pub(crate) revision: Vec<u64>,
+    /// Of the file; tells copies from different files with one id and revision.
+    pub(crate) checksum: u32,
 }
 
 /// One vulnerability of an advisory.
@@ -98,6 +137,29 @@ pub struct Epss {
     pub(crate) scores: HashMap<(u16, u32), f32>,
 }
 
+impl Epss {
+    /// How many vulnerabilities have a score.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.scores.len()
+    }
+
+    /// Whether none has.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.scores.is_empty()
+    }
+
+    /// The key of a CVE number in the scores.
+    pub(crate) fn key(id: &str) -> Option<(u16, u32)> {
+        let (prefix, rest) = id.split_once('-')?;
+        let (year, number) = rest
+            .split_once('-')
+            .filter(|_| prefix.eq_ignore_ascii_case("CVE"))?;
+        Some((year.parse().ok()?, number.parse().ok()?))
+    }
+}
+
 /// A device as an inventory describes it. Any part may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 pub struct Product {
@@ -121,6 +183,18 @@ pub enum Verdict {
     Ask,
 }
 
+impl Verdict {
+    /// Its name in JSON.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Affected => "affected",
+            Self::NotAffected => "not_affected",
+            Self::Ask => "ask",
+        }
+    }
+}
+
 /// What one advisory says about one product.
 #[derive(Debug, Clone)]
 pub struct Assessment {
@@ -128,7 +202,7 @@ pub struct Assessment {
     pub advisory: Arc<Advisory>,
     /// The answer.
     pub verdict: Verdict,
-    /// The text of the product entry that decided.
+    /// The text of the product entry that decided, or of the nearest one; `-` if there is none.
     pub entry: String,
     /// Why, in a few words, such as `Xhibit Telemetry Receiver 1.0.2 is named`.
     pub reason: String,

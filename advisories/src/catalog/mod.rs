@@ -1,0 +1,227 @@
+//! All documents together.
+
+mod index;
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use self::index::{Hit, Index};
+use crate::assess::{Candidate, assess, best_fit, severity};
+use crate::device::Device;
+use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
+
+/// The newest revision of each advisory, and the newest KEV catalog and EPSS scores.
+#[derive(Debug, Default)]
+pub struct Catalog {
+    advisories: Vec<Arc<Advisory>>,
+    /// The same, each followed by the other files that claim its id and revision.
+    revisions: Vec<Arc<Advisory>>,
+    index: Index,
+    kev: Option<Arc<Kev>>,
+    /// The newest first: a file from the API has only some scores.
+    epss: Vec<Arc<Epss>>,
+}
+
+/// On which advisories [`Catalog::check`] answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    /// Those that name the product or may mean it, and are not withdrawn.
+    Product,
+    /// Also those that name its vendor.
+    Vendor,
+    /// All.
+    All,
+}
+
+impl Catalog {
+    /// The order of the documents does not matter.
+    pub fn new(documents: impl IntoIterator<Item = Document>) -> Self {
+        let (mut all, mut kevs, mut epss) = (Vec::new(), Vec::new(), Vec::new());
+        for document in documents {
+            match document {
+                Document::Advisory(advisory) => all.push(advisory),
+                Document::Kev(kev) => kevs.push(kev),
+                Document::Epss(scores) => epss.push(scores),
+            }
+        }
+        epss.sort_by_key(|it| Reverse((it.updated_ms, it.len())));
+        let revisions = newest(all);
+        let groups = revisions.chunk_by(|one, other| has_same_id(one, other));
+        Self {
+            advisories: groups.map(|group| Arc::clone(&group[0])).collect(),
+            index: Index::new(&revisions),
+            revisions,
+            kev: kevs
+                .into_iter()
+                .max_by_key(|it| (it.updated_ms, it.ids.len())),
+            epss,
+        }
+    }
+
+    /// By id, withdrawn ones too.
+    #[must_use]
+    pub fn advisories(&self) -> &[Arc<Advisory>] {
+        &self.advisories
+    }
+
+    /// One assessment for each advisory that names the product or may mean it, by id. All other
+    /// advisories do not affect it.
+    #[must_use]
+    pub fn assess(&self, product: &Product) -> Vec<Assessment> {
+        self.check(product, Scope::Product)
+    }
+
+    /// As [`assess`](Self::assess), and for the other advisories of the scope why they do not
+    /// affect the product.
+    #[must_use]
+    pub fn check(&self, product: &Product, scope: Scope) -> Vec<Assessment> {
+        let device = Device::read(&product.vendor, &product.model, &product.version);
+        let phrase = device.model.phrase();
+        let mut hits = self.index.search(&device);
+        if scope == Scope::All {
+            (0..self.revisions.len()).for_each(|at| _ = hits.entry(at).or_default());
+        }
+        let answer = |(at, hit): (usize, Hit)| {
+            let advisory = &self.revisions[at];
+            let is_in_scope = scope == Scope::All || (scope == Scope::Vendor && hit.has_vendor);
+            let named = named(advisory, &hit, &device, phrase.as_deref());
+            named.or_else(|| is_in_scope.then(|| unnamed(advisory, &hit, &device)))
+        };
+        let answers: Vec<Assessment> = hits.into_iter().filter_map(answer).collect();
+        match self.revisions.len() == self.advisories.len() {
+            true => answers,
+            false => self.reconcile(&answers),
+        }
+    }
+
+    /// Whether the KEV catalog lists a CVE.
+    #[must_use]
+    pub fn is_known_exploited(&self, id: &str) -> bool {
+        self.kev.as_ref().is_some_and(|kev| kev.ids.contains(id))
+    }
+
+    /// The probability that a CVE is exploited within 30 days.
+    #[must_use]
+    pub fn epss(&self, id: &str) -> Option<f64> {
+        let key = Epss::key(id)?;
+        let score = self.epss.iter().find_map(|epss| epss.scores.get(&key))?;
+        // Scores are stored in single precision; FIRST publishes at most nine places.
+        score.to_string().parse().ok()
+    }
+
+    /// When the KEV catalog was released, if there is one.
+    #[must_use]
+    pub fn kev_updated_ms(&self) -> Option<u64> {
+        self.kev.as_ref().map(|kev| kev.updated_ms)
+    }
+
+    /// The day of the newest EPSS scores, if there are any.
+    #[must_use]
+    pub fn epss_updated_ms(&self) -> Option<u64> {
+        self.epss.first().map(|epss| epss.updated_ms)
+    }
+
+    /// One answer for each id. Where files with one id and revision differ, a person decides.
+    fn reconcile(&self, answers: &[Assessment]) -> Vec<Assessment> {
+        let groups = answers.chunk_by(|one, other| has_same_id(&one.advisory, &other.advisory));
+        let merge = |group: &[Assessment]| {
+            let mut worst = group
+                .iter()
+                .rev()
+                .max_by_key(|it| severity(it.verdict))?
+                .clone();
+            let files = self
+                .revisions
+                .iter()
+                .filter(|it| has_same_id(it, &worst.advisory));
+            // A file without an answer does not affect the product.
+            let agreeing = group.iter().filter(|it| it.verdict == worst.verdict);
+            if worst.verdict == Verdict::Affected && agreeing.count() < files.count() {
+                worst.verdict = Verdict::Ask;
+                worst.reason = "two files with this id and revision disagree".to_owned();
+            }
+            Some(worst)
+        };
+        groups.filter_map(merge).collect()
+    }
+}
+
+fn has_same_id(one: &Advisory, other: &Advisory) -> bool {
+    one.id.eq_ignore_ascii_case(&other.id)
+}
+
+/// By id; of each id the different files that have its newest revision.
+fn newest(mut all: Vec<Arc<Advisory>>) -> Vec<Arc<Advisory>> {
+    let age = |it: &Advisory| Reverse((it.updated_ms, it.content.revision.clone()));
+    all.sort_by_cached_key(|it| {
+        (
+            it.id.to_ascii_uppercase(),
+            age(it),
+            it.withdrawn,
+            it.content.checksum,
+        )
+    });
+    all.dedup_by(|later, first| {
+        let is_copy = later.content.checksum == first.content.checksum;
+        has_same_id(later, first) && (is_copy || age(later) != age(first))
+    });
+    all
+}
+
+/// The assessment by an entry, or else by a mention in the prose.
+fn named(
+    advisory: &Arc<Advisory>,
+    hit: &Hit,
+    device: &Device,
+    phrase: Option<&str>,
+) -> Option<Assessment> {
+    if advisory.withdrawn {
+        return None;
+    }
+    let content = &advisory.content;
+    let candidate = |&(at, is_related): &(usize, bool)| {
+        Candidate::new(&content.entries[at], &content.title, device, is_related)
+    };
+    let candidates: Vec<Candidate<'_>> = hit.entries.iter().filter_map(candidate).collect();
+    if !candidates.is_empty() {
+        return assess(advisory, &candidates, device);
+    }
+    let is_mentioned = hit.has_vendor && content.mentions.contains(phrase?);
+    is_mentioned.then(|| Assessment {
+        advisory: Arc::clone(advisory),
+        verdict: Verdict::Ask,
+        entry: "-".to_owned(),
+        reason: "no entry names this model, but the advisory's text mentions it".to_owned(),
+        vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
+        remediations: Vec::new(),
+    })
+}
+
+/// Why an advisory does not affect a product, with its nearest entry.
+fn unnamed(advisory: &Arc<Advisory>, hit: &Hit, device: &Device) -> Assessment {
+    let content = &advisory.content;
+    let subjects = hit
+        .entries
+        .iter()
+        .map(|(at, _)| &content.entries[*at].subject);
+    let fits = subjects.filter_map(|it| Some((best_fit(it, &content.title, device)?, it)));
+    let nearest = fits
+        .min_by_key(|(fit, _)| fit.rank())
+        .map(|(_, it)| it.text.as_str());
+    let reason = match (
+        advisory.withdrawn,
+        hit.has_vendor || device.vendor.is_empty(),
+    ) {
+        (true, _) => "the advisory is withdrawn",
+        (false, true) => "no entry names this model",
+        (false, false) => "no entry names this vendor",
+    };
+    Assessment {
+        advisory: Arc::clone(advisory),
+        verdict: Verdict::NotAffected,
+        entry: nearest.unwrap_or("-").to_owned(),
+        reason: reason.to_owned(),
+        vulnerabilities: Vec::new(),
+        remediations: Vec::new(),
+    }
+}

@@ -1,0 +1,159 @@
+//! What an entry demands besides model and version: an operating system, an option, a date of
+//! shipment, a serial number.
+
+mod date;
+mod system;
+
+use std::fmt;
+
+use self::date::Period;
+pub(crate) use self::system::without_system;
+use crate::name::{Role, Term, split};
+use crate::text::{fold, is_among, split_once, split_parentheses, tokens};
+
+/// One demand of an entry.
+#[derive(Debug, Clone)]
+pub(crate) enum Condition {
+    /// An edition of Windows. `is_example` after "such as".
+    System { edition: String, is_example: bool },
+    /// An option or a module, with the terms that name it.
+    Option { text: String, terms: Vec<String> },
+    /// When the device was made or shipped.
+    Shipped(Period),
+    /// Serial numbers, both ends included.
+    Serial(u64, u64),
+}
+
+/// What the fields of a device state about those.
+#[derive(Debug)]
+pub(crate) struct Circumstances {
+    edition: Option<String>,
+    terms: Vec<Term>,
+    shipped: Option<Period>,
+    serial: Option<u64>,
+}
+
+/// In an option, these name nothing.
+const UNSPECIFIC: &str = "option options installed enabled battery windows server";
+
+impl Condition {
+    /// The conditions in the name and text of an entry.
+    pub(crate) fn find(text: &str) -> Vec<Self> {
+        let folded = fold(text);
+        let mut found = Vec::new();
+        if let Some(edition) = system::edition(&folded).filter(|_| !is_windows(&folded)) {
+            let is_example = folded.contains("such as");
+            found.push(Self::System {
+                edition,
+                is_example,
+            });
+        }
+        found.extend(Period::of_entry(&folded).map(Self::Shipped));
+        if let Some(serial) = serial_number(&folded) {
+            let has = |list| tokens(&folded).any(|token| is_among(token, list));
+            found.push(match has("lower below earlier") {
+                true => Self::Serial(0, serial),
+                false => Self::Serial(serial, u64::MAX),
+            });
+        }
+        found.extend(option_text(text).and_then(Self::option));
+        found
+    }
+
+    /// The condition that a device has what `text` names.
+    pub(crate) fn option(text: &str) -> Option<Self> {
+        let is_specific = |term: &Term| {
+            term.has_letters(3)
+                && (term.role != Role::Filler || term.text == "wifi")
+                && !is_among(&term.text, UNSPECIFIC)
+        };
+        let terms = split(text).into_iter().filter(is_specific);
+        let terms: Vec<String> = terms.map(|term| term.text).collect();
+        let text = text.trim().to_owned();
+        (!terms.is_empty()).then_some(Self::Option { text, terms })
+    }
+
+    /// `None` if the device's fields do not state it.
+    pub(crate) fn holds(&self, device: &Circumstances) -> Option<bool> {
+        match self {
+            Self::System {
+                edition,
+                is_example,
+            } => {
+                let is_same = device.edition.as_ref()? == edition;
+                (is_same || !is_example).then_some(is_same)
+            }
+            Self::Option { terms, .. } => {
+                let at = device
+                    .terms
+                    .iter()
+                    .position(|it| terms.contains(&it.text))?;
+                let before = device.terms[..at].last();
+                Some(!before.is_some_and(|it| is_among(&it.text, "no non without")))
+            }
+            Self::Shipped(period) => period.contains(device.shipped?),
+            Self::Serial(low, high) => Some((*low..=*high).contains(&device.serial?)),
+        }
+    }
+}
+
+impl Circumstances {
+    /// Reads the model and version fields.
+    pub(crate) fn read(fields: &str) -> Self {
+        let folded = fold(fields);
+        Self {
+            edition: system::edition(&folded),
+            terms: split(fields),
+            shipped: Period::of_device(&folded),
+            serial: serial_number(&folded),
+        }
+    }
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::System { edition, .. } => write!(out, "on Windows {}", edition.to_uppercase()),
+            Self::Option { text, .. } => write!(out, "with {text}"),
+            Self::Shipped(period) => write!(out, "if shipped {period}"),
+            Self::Serial(0, high) => write!(out, "up to serial number {high}"),
+            Self::Serial(low, _) => write!(out, "from serial number {low}"),
+        }
+    }
+}
+
+/// Whether the product is Windows itself.
+fn is_windows(folded: &str) -> bool {
+    tokens(folded).find(|token| *token != "microsoft") == Some("windows")
+}
+
+/// What follows "with", or stands before "only" in parentheses.
+fn option_text(text: &str) -> Option<&str> {
+    let (_, remarks) = split_parentheses(text);
+    let only = remarks
+        .iter()
+        .find_map(|remark| remark.strip_suffix(" only"));
+    only.or_else(|| {
+        let (before, after) = split_once(text, " with ")?;
+        let verb = tokens(before).last().unwrap_or_default();
+        let option = after.split([':', '(', ')', ',']).next()?;
+        // The versions of a module are not those of the device.
+        let is_numbered = |at: &usize| {
+            let next = option[at + 1..].trim_start_matches('v');
+            next.starts_with(|it: char| it.is_ascii_digit() || it == '>' || it == '<')
+        };
+        let end = option
+            .match_indices(' ')
+            .map(|(at, _)| at)
+            .find(is_numbered);
+        let option = &option[..end.unwrap_or(option.len())];
+        let is_system = system::edition(&fold(after)).is_some() || option.starts_with("IIS");
+        (!is_system && !is_among(verb, "shipped bundled sold")).then_some(option)
+    })
+}
+
+fn serial_number(folded: &str) -> Option<u64> {
+    let folded = folded.replace("s/n", "sn");
+    let mut after = tokens(&folded).skip_while(|token| !is_among(token, "sn serial"));
+    after.by_ref().take(3).find_map(|token| token.parse().ok())
+}

@@ -1,0 +1,156 @@
+//! The versions that remediations name: those with the fix, and those that are still vulnerable.
+
+use super::subject::Subject;
+use crate::limits::FIXES_MAX;
+use crate::name::{Term, split};
+use crate::text::{has_digit, is_among, sentences, tokens};
+use crate::version::{Token, Version, lex};
+
+/// What the remediations of an entry add to its range.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Fixes {
+    /// Versions that are named as the fix.
+    pub(crate) fixed: Vec<Version>,
+    /// The latest version that is named as still vulnerable, with the CVE numbers if any.
+    pub(crate) remaining: Option<(Version, Vec<String>)>,
+}
+
+/// A sentence of a remediation that names versions.
+#[derive(Debug)]
+pub(crate) struct Statement {
+    versions: Vec<Version>,
+    terms: Vec<Term>,
+    effect: Effect,
+}
+
+#[derive(Debug)]
+enum Effect {
+    /// They fix all vulnerabilities.
+    Fixed,
+    /// They fix some; the text does not state what is left.
+    Partial,
+    /// These vulnerabilities are left, or some that it does not name.
+    Remaining(Vec<String>),
+}
+
+const FIX_STEMS: &str = "updat upgrad fix remediat mitigat address resolv releas patch correct";
+const REMAINING: [&str; 9] = [
+    "still present",
+    "still vulnerable",
+    "still affect",
+    "remains vulnerable",
+    " except ",
+    "partially",
+    "does not fix",
+    "not fixed",
+    "does not address",
+];
+/// A number after one of these is not the version of a fix.
+const NO_VERSION_AFTER: &str = "section chapter score from than before ios android windows tls ssl \
+                                cvss fips ieee rev supporting";
+
+/// The sentences of a remediation that name versions. A vendor fix may have no verb, as in
+/// "Service Tool: v1.10". It is listed for `vulnerability_count` vulnerabilities.
+pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -> Vec<Statement> {
+    let statement = |sentence: &str| {
+        let lower = sentence.to_ascii_lowercase();
+        let versions = versions_in(sentence);
+        let is_stem = |stem: &str| tokens(&lower).any(|token| token.starts_with(stem));
+        let named = cve_numbers(&lower).len() + lower.matches("cwe-").count();
+        let effect = if let Some(at) = REMAINING.iter().find_map(|cue| lower.find(cue)) {
+            Effect::Remaining(cve_numbers(&lower[at..]))
+        } else if (1..vulnerability_count).contains(&named) {
+            Effect::Partial
+        } else {
+            Effect::Fixed
+        };
+        let has_verb = FIX_STEMS.split(' ').any(is_stem) || matches!(effect, Effect::Remaining(_));
+        (!versions.is_empty() && (is_fix || has_verb)).then(|| Statement {
+            versions,
+            terms: split(sentence),
+            effect,
+        })
+    };
+    let numbered = sentences(text).into_iter().filter(|it| has_digit(it));
+    numbered.filter_map(statement).collect()
+}
+
+impl Statement {
+    /// Whether it names a version with a fix for anything.
+    pub(crate) fn has_fix(&self) -> bool {
+        !matches!(self.effect, Effect::Remaining(_))
+    }
+
+    /// Without the fixes that are among the `affected` versions.
+    pub(crate) fn without(mut self, affected: &[Version]) -> Self {
+        if self.has_fix() {
+            self.versions
+                .retain(|fix| !affected.iter().any(|it| it.is(fix)));
+        }
+        self
+    }
+
+    /// Whether it has a key of the subject's names other than those that all entries share.
+    pub(crate) fn is_about(&self, subject: &Subject, shared: &[&str]) -> bool {
+        let keys = subject.names.iter().flat_map(|name| &name.terms);
+        let mut own = keys.filter(|it| it.is_key() && !shared.contains(&it.text.as_str()));
+        own.any(|key| key.text.len() > 1 && self.terms.iter().any(|it| it.text == key.text))
+    }
+}
+
+impl Fixes {
+    /// Adds the versions of a statement.
+    pub(crate) fn add(&mut self, statement: &Statement) {
+        for version in &statement.versions {
+            match &statement.effect {
+                Effect::Fixed => self.add_fixed(version),
+                Effect::Partial => {}
+                Effect::Remaining(ids) => {
+                    if self
+                        .remaining
+                        .as_ref()
+                        .is_none_or(|(it, _)| version.reaches(it))
+                    {
+                        self.remaining = Some((version.clone(), ids.clone()));
+                    }
+                }
+            }
+        }
+    }
+
+    pub(crate) fn add_fixed(&mut self, version: &Version) {
+        if self.fixed.len() < FIXES_MAX && !self.fixed.iter().any(|it| it.is(version)) {
+            self.fixed.push(version.clone());
+        }
+    }
+}
+
+fn versions_in(sentence: &str) -> Vec<Version> {
+    let is_prose = |piece: &&str| !piece.contains("://") && !piece.contains('@');
+    let prose: Vec<&str> = sentence.split(' ').filter(is_prose).collect();
+    let lexed = lex(&prose.join(" "));
+    let other = |at: usize| lexed.get(at).map_or("", Token::other);
+    let versions = lexed.iter().enumerate().filter_map(|(at, token)| {
+        let Token::Version(version) = token else {
+            return None;
+        };
+        let is_named = is_among(other(at.wrapping_sub(1)), "version versions");
+        let introduction = other(at.wrapping_sub(if is_named { 2 } else { 1 }));
+        let is_affected = is_among(other(at + 1), "and or")
+            && is_among(other(at + 2), "prior earlier below lower older");
+        let is_fix = (version.is_unmistakable() || is_named)
+            && !version.is_series()
+            && !is_affected
+            && !is_among(introduction, NO_VERSION_AFTER);
+        is_fix.then(|| version.clone())
+    });
+    versions.take(FIXES_MAX).collect()
+}
+
+fn cve_numbers(lower: &str) -> Vec<String> {
+    let number = |rest: &str| {
+        let end = rest.find(|it: char| !it.is_ascii_digit() && it != '-');
+        format!("CVE-{}", &rest[..end.unwrap_or(rest.len())])
+    };
+    lower.split("cve-").skip(1).map(number).collect()
+}

@@ -1,0 +1,188 @@
+//! A product as a file lists it, and which of its texts has the versions.
+
+use crate::condition::without_system;
+use crate::name::{Term, split};
+use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
+use crate::version::{Token, Version, Versions, head, is_grammar, lex};
+
+/// The texts of a product, cleaned.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Listing {
+    /// The entry as people read it.
+    pub(crate) text: String,
+    pub(crate) vendor: String,
+    /// The product family above the name, or empty.
+    pub(crate) family: String,
+    pub(crate) name: String,
+    /// The version or range field, or empty.
+    pub(crate) field: String,
+    /// Model numbers and stock keeping units.
+    pub(crate) identifiers: Vec<String>,
+    /// Another product without which the entry does not apply.
+    pub(crate) requires: Option<String>,
+    /// The text is that of a relationship, and so about two products: it is only shown.
+    pub(crate) is_related: bool,
+}
+
+/// An entry with more tokens is a narrative, of which the version field has only a part.
+const NARRATIVE_TOKENS_MIN: usize = 16;
+const VERSION_KEYWORDS: &str = "version versions release releases revision revisions";
+const NO_MODELS: &str = "unknown unspecified latest various multiple some certain older legacy \
+                         current none tbd see contact please refer unpatched supported";
+
+impl Listing {
+    /// The name without its versions, and the versions.
+    pub(super) fn name_and_versions(&self, title: &[Term]) -> (String, Versions) {
+        let name = without_system(&self.name, true);
+        if self.field.is_empty() {
+            return split_at_versions(&name);
+        }
+        let of_field = Versions::parse(&self.field);
+        let is_for_programs = matches!(&of_field, Versions::Some(range) if range.is_complete);
+        let Some(prose) = self
+            .prose()
+            .filter(|_| !is_for_programs && !self.is_related)
+        else {
+            let rest = self
+                .text
+                .replacen(&self.name, "", 1)
+                .replacen(&self.field, "", 1);
+            let is_narrative = tokens(&rest).count() >= NARRATIVE_TOKENS_MIN && !is_for_programs;
+            let versions = of_field.with(|range| range.is_approximate |= is_narrative);
+            return with_versions_of_name(name, versions);
+        };
+        let (rest_of_name, prose) = split_rest_of_name(prose, title);
+        match Versions::parse(&without_system(prose, false)) {
+            Versions::Unreadable if self.field.ends_with('*') && !has_digit(prose) => {
+                with_versions_of_name(name, of_field)
+            }
+            Versions::Unreadable if self.field.ends_with('*') => (name, Versions::Unreadable),
+            Versions::Unreadable => (name, of_field.with(|range| range.is_approximate = true)),
+            // "All versions" with a range in the field: a limit in the text was not understood.
+            Versions::All
+                if matches!(&of_field, Versions::Some(_)) && !prose.contains("released") =>
+            {
+                (name, of_field.with(|range| range.is_approximate = true))
+            }
+            versions @ (Versions::All | Versions::Some(_)) => {
+                with_versions_of_name(format!("{name} {rest_of_name}"), versions)
+            }
+        }
+    }
+
+    /// The models in the version field, if it has no versions.
+    pub(super) fn models(&self) -> Option<Vec<&str>> {
+        let field = self.field.as_str();
+        let leading = head(&split_parentheses(field).0);
+        let is_labelled = tokens(field)
+            .next()
+            .is_some_and(|it| is_among(it, "model models"));
+        let is_versions = field.contains(['<', '>', '*'])
+            || field.starts_with("vers:")
+            || leading.iter().any(is_version_token);
+        if (is_versions || !leading.iter().any(is_model_token)) && !is_labelled {
+            return None;
+        }
+        let items = field.split(['|', ',']).flat_map(|item| item.split(" and "));
+        let items = items.map(|item| {
+            let labels = ["number ", "models ", "model "].into_iter();
+            let mut unlabelled = labels.filter_map(|label| split_once(item, label));
+            unlabelled.next().map_or(item, |(_, number)| number).trim()
+        });
+        Some(items.filter(|item| !item.is_empty()).collect())
+    }
+
+    /// The end of the text, if it states the versions in prose. The field is derived from that
+    /// prose, and often wrongly: `2.20` becomes `2.2`, and "through" becomes `<`.
+    fn prose(&self) -> Option<&str> {
+        let after_name = split_once(&self.text, &self.name.to_ascii_lowercase());
+        let rest = match after_name {
+            Some((_, rest)) if rest.trim_start().starts_with(':') => rest.split_once(':')?.1,
+            Some(("", rest)) if !rest.contains(':') => rest,
+            Some(_) | None => self.text.split_once(':')?.1,
+        };
+        let rest = rest.trim();
+        let is_symbolic = rest.starts_with(['<', '>', '=', '*']) || rest.starts_with("all/");
+        (!is_symbolic && !rest.is_empty() && !rest.contains("vers:")).then_some(rest)
+    }
+}
+
+fn is_version_token(token: &Token) -> bool {
+    match token {
+        Token::Version(version) => version.is_unmistakable(),
+        Token::Other(text) => is_among(text, NO_MODELS) || is_among(text, "all prior earlier"),
+    }
+}
+
+/// A name, or a number of three digits that is neither a year nor padded.
+fn is_model_token(token: &Token) -> bool {
+    match token {
+        Token::Version(version) => {
+            let text = version.to_string();
+            let mut numbers = text.split(|letter: char| !letter.is_ascii_digit());
+            let is_year = |it: &str| {
+                it.parse()
+                    .is_ok_and(|year: u32| (1990..2050).contains(&year))
+            };
+            let first = numbers
+                .find(|number| !number.is_empty())
+                .unwrap_or_default();
+            first.len() >= 3 && !first.starts_with('0') && !is_year(first)
+        }
+        Token::Other(text) => text.len() >= 3 && !is_grammar(text),
+    }
+}
+
+/// The first token, if it belongs to the name: "SP Versions 3.2" or "VS4 A.07 and prior".
+fn split_rest_of_name<'a>(prose: &'a str, title: &[Term]) -> (&'a str, &'a str) {
+    let Some((first, rest)) = prose.split_once(' ') else {
+        return ("", prose);
+    };
+    let is_in_title = |term: &Term| title.iter().any(|it| it.text == term.text);
+    let terms = split(first);
+    let is_name = terms.first().is_some_and(|term| term.has_letters(2))
+        && !is_grammar(first.trim_start_matches('('))
+        && !first.contains('.')
+        && (terms.iter().all(is_in_title)
+            || tokens(rest)
+                .next()
+                .is_some_and(|it| is_among(it, VERSION_KEYWORDS)));
+    if is_name { (first, rest) } else { ("", prose) }
+}
+
+/// For a product without a version field: "Pump 3.1", "Pump < 3.1", "Pump all versions".
+fn split_at_versions(text: &str) -> (String, Versions) {
+    let is_start = |piece: &str| {
+        piece.starts_with(['<', '>'])
+            || is_among(piece, VERSION_KEYWORDS)
+            || is_among(piece, "all prior before")
+            || piece.starts_with("vers:")
+            || is_dotted(piece)
+    };
+    let mut starts = text.match_indices(' ').map(|(at, _)| at + 1);
+    match starts.find(|at| text[*at..].split(' ').next().is_some_and(is_start)) {
+        Some(at) => (
+            text[..at].trim_end_matches([' ', ':']).to_owned(),
+            Versions::parse(&text[at..]),
+        ),
+        None => (text.to_owned(), Versions::All),
+    }
+}
+
+/// "Portal 8.0.x" in all versions is "Portal" in the versions 8.0.x.
+fn with_versions_of_name(name: String, versions: Versions) -> (String, Versions) {
+    let (outside, _) = split_parentheses(&name);
+    let is_versions = |piece: &&str| piece.split('/').all(is_dotted);
+    let found: Vec<&str> = outside.split(' ').filter(is_versions).collect();
+    if found.is_empty() || !matches!(versions, Versions::All) {
+        return (name, versions);
+    }
+    let rest: Vec<&str> = name.split(' ').filter(|it| !is_versions(it)).collect();
+    (rest.join(" "), Versions::parse(&found.join(" ")))
+}
+
+/// `3.1` and `v8.x`, but not `1.5T`.
+fn is_dotted(piece: &str) -> bool {
+    let is_version = |it: &Version| it.is_unmistakable() && !piece.ends_with('T');
+    matches!(lex(piece).as_slice(), [Token::Version(version)] if is_version(version))
+}

@@ -1,0 +1,126 @@
+//! What an entry is about: its vendor, names, versions and conditions.
+
+use std::sync::Arc;
+
+use super::listing::Listing;
+use crate::condition::Condition;
+use crate::limits::NAMES_MAX;
+use crate::name::{Form, Name, Role, Term, Vendor, expand, split};
+use crate::text::{is_among, split_once, split_parentheses, tokens};
+use crate::version::Versions;
+
+/// A product of an advisory, whatever its status.
+#[derive(Debug)]
+pub(crate) struct Subject {
+    /// The entry as people read it.
+    pub(crate) text: String,
+    /// Its name, for reasons.
+    pub(crate) name: String,
+    pub(crate) vendor: Vendor,
+    pub(crate) names: Vec<Name>,
+    pub(crate) versions: Arc<Versions>,
+    /// The version field, if it lists models.
+    pub(crate) models: Option<String>,
+    pub(crate) conditions: Vec<Condition>,
+}
+
+impl Subject {
+    /// `title` has the terms of the advisory's title.
+    pub(crate) fn read(listing: &Listing, title: &[Term]) -> Self {
+        let vendor = Vendor::parse(&listing.vendor);
+        let models = listing.models();
+        let (name, versions) = match &models {
+            Some(_) => (listing.name.clone(), Versions::All),
+            None => listing.name_and_versions(title),
+        };
+        let mut names = match &models {
+            Some(models) => names_of_models(&name, models, &vendor),
+            None => names_of(&name, &listing.family, &vendor),
+        };
+        let identifiers = listing.identifiers.iter();
+        names.extend(identifiers.map(|it| Name::new(it, &name, &vendor, Form::Alias)));
+        names.retain(|name| name.terms.iter().any(Term::is_key));
+        names.truncate(NAMES_MAX);
+        let mut conditions = match listing.text.contains(&listing.name) {
+            _ if listing.is_related => Condition::find(&listing.name),
+            true => Condition::find(&listing.text),
+            false => Condition::find(&format!("{}: {}", listing.name, listing.text)),
+        };
+        conditions.extend(listing.requires.as_deref().and_then(Condition::option));
+        let (short, _) = split_parentheses(&name);
+        Self {
+            text: listing.text.clone(),
+            name: short.split_whitespace().collect::<Vec<_>>().join(" "),
+            vendor,
+            names,
+            versions: Arc::new(versions),
+            models: models.map(|models| models.join(", ")),
+            conditions,
+        }
+    }
+
+    /// A package of OSV. It has no vendor, and a model must be its name or the last part of that.
+    pub(crate) fn package(name: &str, text: String, versions: Versions) -> Self {
+        let vendor = Vendor::default();
+        let last = name.rsplit(['/', ':']).next().unwrap_or(name);
+        let mut package = Name::new(last, name, &vendor, Form::Package);
+        let own = package.terms.iter_mut().take(split(last).len());
+        own.for_each(|term| term.role = Role::Key);
+        Self {
+            text,
+            name: name.to_owned(),
+            vendor,
+            names: vec![package],
+            versions: Arc::new(versions),
+            models: None,
+            conditions: Vec::new(),
+        }
+    }
+}
+
+/// "Station with Module" is the station, under a condition, and the module.
+fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
+    let is_outside =
+        |(before, _): &(&str, &str)| before.matches('(').count() <= before.matches(')').count();
+    let Some((host, module)) = split_once(name, " with ").filter(is_outside) else {
+        return expand(name, context, vendor);
+    };
+    let mut names = expand(host, &format!("{module} {context}"), vendor);
+    let is_integration = tokens(host)
+        .last()
+        .is_some_and(|it| is_among(it, "integration"));
+    if !is_integration && !module.starts_with("Windows") {
+        let module = module.strip_prefix("installed ").unwrap_or(module);
+        let modules = expand(module, host, vendor).into_iter();
+        names.extend(modules.filter(|it| it.form != Form::Generic));
+    }
+    names
+}
+
+/// A model with a name of its own stands alone; a number is added to the name of the line.
+fn names_of_models(line: &str, models: &[&str], vendor: &Vendor) -> Vec<Name> {
+    let of_line = names_of(line, "", vendor);
+    let mut names = Vec::new();
+    for model in models.iter().take(NAMES_MAX) {
+        let (number, _) = split_parentheses(model);
+        if split(&number).iter().any(|term| term.has_letters(4)) {
+            let own = split_once(model, " with ").map_or(*model, |(own, _)| own);
+            names.extend(expand(own, line, vendor));
+        } else {
+            names.extend(of_line.iter().map(|name| name.clone().with_number(&number)));
+        }
+    }
+    names.truncate(NAMES_MAX.saturating_sub(of_line.len()));
+    for mut name in of_line {
+        // "MMT-503 Remote Controller" is a model itself, whatever it is listed with.
+        let is_model = name
+            .terms
+            .iter()
+            .any(|it| it.is_key() && it.is_long_number());
+        if !is_model {
+            name.form = Form::Family;
+        }
+        names.push(name);
+    }
+    names
+}

@@ -1,0 +1,184 @@
+//! Reads the remediations (section 3.2.3.12), and attaches them and their versions to entries.
+
+use std::collections::{BTreeSet, HashMap};
+
+use serde_json::Value;
+
+use super::tree::Tree;
+use crate::entry::{Entry, Statement, Status, statements};
+use crate::formats::json::{items, raw, text, too_many};
+use crate::limits::{COMPARED_MAX, LINKS_MAX, STATEMENT_LINKS_MAX, TEXT_CHARS_MAX};
+use crate::model::{Content, ParseError, Remediation, RemediationKind};
+use crate::text::{is_among, tokens};
+use crate::version::{Version, Versions};
+
+/// One text, with all that the file lists it for.
+struct Merged {
+    remediation: Remediation,
+    products: BTreeSet<usize>,
+    vulnerabilities: Vec<usize>,
+}
+
+/// `products` has the position in the tree for each entry.
+pub(super) fn attach(
+    content: &mut Content,
+    root: &Value,
+    tree: &Tree<'_>,
+    products: &[usize],
+) -> Result<(), ParseError> {
+    let mut entries_of: HashMap<usize, Vec<usize>> = HashMap::new();
+    for (entry, product) in products.iter().enumerate() {
+        entries_of.entry(*product).or_default().push(entry);
+    }
+    let listed = listed_versions(&content.entries);
+    let (mut links, mut statement_links) = (0, 0);
+    for merged in merge(items(&root["vulnerabilities"]), tree)? {
+        let Merged {
+            mut remediation,
+            products,
+            vulnerabilities,
+        } = merged;
+        let entries = products
+            .iter()
+            .filter_map(|product| entries_of.get(product));
+        let entries: Vec<usize> = entries.flatten().copied().collect();
+        let is_fix = remediation.kind == RemediationKind::VendorFix;
+        let statements = statements(&remediation.details, is_fix, vulnerabilities.len());
+        links += entries.len();
+        statement_links += entries.len() * statements.len();
+        if links > LINKS_MAX {
+            return Err(too_many("pairs of remediation and product", LINKS_MAX));
+        } else if statement_links > STATEMENT_LINKS_MAX {
+            return Err(too_many("pairs of fix and product", STATEMENT_LINKS_MAX));
+        }
+        remediation.kind = corrected_kind(&remediation, &statements);
+        for at in &entries {
+            content.entries[*at]
+                .remediations
+                .push(content.remediations.len());
+        }
+        for statement in statements {
+            apply(&statement.without(&listed), &mut content.entries, &entries);
+        }
+        content.remediations.push((remediation, vulnerabilities));
+    }
+    Ok(())
+}
+
+/// Publishers repeat each text for each vulnerability.
+fn merge<'a>(vulnerabilities: &'a [Value], tree: &Tree<'a>) -> Result<Vec<Merged>, ParseError> {
+    let mut merged: Vec<Merged> = Vec::new();
+    let mut known: HashMap<(&str, &str), usize> = HashMap::new();
+    let mut links = 0;
+    for (position, vulnerability) in vulnerabilities.iter().enumerate() {
+        for item in items(&vulnerability["remediations"]) {
+            let key = (raw(&item["category"]), raw(&item["details"]));
+            let at = *known.entry(key).or_insert(merged.len());
+            if at == merged.len() {
+                let details = text(&item["details"], TEXT_CHARS_MAX);
+                merged.push(Merged {
+                    remediation: Remediation {
+                        kind: kind(key.0),
+                        details,
+                    },
+                    products: BTreeSet::new(),
+                    vulnerabilities: Vec::new(),
+                });
+            }
+            let mut products: Vec<usize> =
+                tree.resolve_with_groups(item).take(LINKS_MAX + 1).collect();
+            if item["product_ids"].is_null() && item["group_ids"].is_null() {
+                products.extend(0..tree.products.len());
+            }
+            links += products.len();
+            if links > LINKS_MAX {
+                return Err(too_many("pairs of remediation and product", LINKS_MAX));
+            }
+            merged[at].products.extend(products);
+            let own = &mut merged[at].vulnerabilities;
+            own.extend((own.last() != Some(&position)).then_some(position));
+        }
+    }
+    merged.retain(|it| !it.remediation.details.is_empty());
+    Ok(merged)
+}
+
+fn kind(category: &str) -> RemediationKind {
+    match category {
+        "vendor_fix" => RemediationKind::VendorFix,
+        "workaround" => RemediationKind::Workaround,
+        "none_available" => RemediationKind::NoneAvailable,
+        "no_fix_planned" => RemediationKind::NoFixPlanned,
+        _ => RemediationKind::Mitigation,
+    }
+}
+
+/// CISA files updates as mitigations, and all advice of a vendor as its fix.
+fn corrected_kind(remediation: &Remediation, statements: &[Statement]) -> RemediationKind {
+    const REFUSALS: [&str; 4] = [
+        "not be issuing",
+        "no plans to",
+        "not be patched",
+        "no fix is planned",
+    ];
+    const FIX_STEMS: &str = "updat upgrad fix hotfix remediate patch releas download";
+    let lower = remediation.details.to_ascii_lowercase();
+    let is_cue =
+        |token: &str| token == "install" || FIX_STEMS.split(' ').any(|it| token.starts_with(it));
+    let is_english = tokens(&lower)
+        .filter(|it| is_among(it, "the to and of"))
+        .count()
+        >= 2;
+    let has_version = statements.iter().any(Statement::has_fix);
+    match remediation.kind {
+        RemediationKind::VendorFix | RemediationKind::Mitigation
+            if !has_version && REFUSALS.iter().any(|refusal| lower.contains(refusal)) =>
+        {
+            RemediationKind::NoFixPlanned
+        }
+        RemediationKind::Mitigation if has_version => RemediationKind::VendorFix,
+        RemediationKind::VendorFix if is_english && !has_version && !tokens(&lower).any(is_cue) => {
+            RemediationKind::Mitigation
+        }
+        kind @ (RemediationKind::VendorFix
+        | RemediationKind::Workaround
+        | RemediationKind::Mitigation
+        | RemediationKind::NoneAvailable
+        | RemediationKind::NoFixPlanned) => kind,
+    }
+}
+
+/// A sentence that names some of the remediation's products is about those only.
+fn apply(statement: &Statement, entries: &mut [Entry], positions: &[usize]) {
+    let keys = |at: &usize| {
+        let terms = entries[*at]
+            .subject
+            .names
+            .iter()
+            .flat_map(|name| &name.terms);
+        terms
+            .filter(|term| term.is_key())
+            .map(|term| term.text.as_str())
+    };
+    let compared = &positions[..positions.len().min(COMPARED_MAX)];
+    let is_shared = |key: &&str| compared.iter().all(|at| keys(at).any(|it| it == *key));
+    let first = compared.iter().take(1).flat_map(keys).take(COMPARED_MAX);
+    let shared: Vec<&str> = first.filter(is_shared).collect();
+    let is_named = |at: &usize| statement.is_about(&entries[*at].subject, &shared);
+    let named: Vec<usize> = positions.iter().copied().filter(is_named).collect();
+    for at in if named.is_empty() { positions } else { &named } {
+        entries[*at].fixes.add(statement);
+    }
+}
+
+/// The single versions that are affected. A remediation that names one does not offer it as a fix.
+fn listed_versions(entries: &[Entry]) -> Vec<Version> {
+    let affected = entries
+        .iter()
+        .filter(|entry| entry.status == Status::Affected);
+    let listed = affected.flat_map(|entry| match &*entry.versions {
+        Versions::Some(range) => range.listed.as_slice(),
+        Versions::All | Versions::Unreadable => &[],
+    });
+    listed.take(COMPARED_MAX).cloned().collect()
+}

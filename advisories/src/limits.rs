@@ -1,0 +1,39 @@
+//! The limits on what a file may contain.
+
+/// The largest file that [`parse`](crate::parse) reads, also after it was inflated.
+pub const FILE_BYTES_MAX: usize = 32 << 20;
+
+/// The longest id of an advisory or a vulnerability.
+pub(crate) const ID_CHARS_MAX: usize = 128;
+/// Longer names, versions and titles are cut.
+pub(crate) const NAME_CHARS_MAX: usize = 300;
+/// Longer entries, addresses and reasons are cut.
+pub(crate) const LINE_CHARS_MAX: usize = 600;
+/// Longer remediations and notes are cut.
+pub(crate) const TEXT_CHARS_MAX: usize = 4_000;
+
+/// Most product entries of an advisory.
+pub(crate) const ENTRIES_MAX: usize = 20_000;
+/// Most vulnerabilities of an advisory.
+pub(crate) const VULNERABILITIES_MAX: usize = 5_000;
+/// Most pairs of a product and a vulnerability or remediation; groups multiply them.
+pub(crate) const LINKS_MAX: usize = 2_000_000;
+/// Most remediations of one assessment.
+pub(crate) const REMEDIATIONS_MAX: usize = 32;
+/// Most versions that remediations add to one entry.
+pub(crate) const FIXES_MAX: usize = 32;
+/// Most pairs of a product and a sentence that names a fix.
+pub(crate) const STATEMENT_LINKS_MAX: usize = 200_000;
+/// Most entries and versions with which such a sentence is compared to find its product.
+pub(crate) const COMPARED_MAX: usize = 256;
+/// Most entries of one name that are compared with each other.
+pub(crate) const SIBLINGS_MAX: usize = 64;
+/// Most bytes of an advisory's prose that are searched for a model.
+pub(crate) const MENTIONS_BYTES_MAX: usize = 64 << 10;
+
+/// Most names that one entry is expanded to.
+pub(crate) const NAMES_MAX: usize = 48;
+/// Most terms of a name or a model: each is a bit of a `u64`.
+pub(crate) const TERMS_MAX: usize = 64;
+
+const _: () = assert!(TERMS_MAX <= u64::BITS as usize);

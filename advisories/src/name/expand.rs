@@ -1,0 +1,173 @@
+//! Expands the name in an entry to the names that it stands for: `EPIQ/Affiniti`,
+//! `MX800/700/600`, `Enterprise (IBE)`.
+
+use super::terms::{Term, append_optional, split};
+use super::vendor::Vendor;
+use super::vocabulary::Role;
+use crate::limits::{NAMES_MAX, TERMS_MAX};
+use crate::text::{has_digit, is_among, split_parentheses};
+
+/// One name of a product.
+#[derive(Debug, Clone)]
+pub(crate) struct Name {
+    pub(crate) terms: Vec<Term>,
+    pub(crate) form: Form,
+}
+
+/// How far a model may differ from a name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// An ordinary name; a model may be longer or shorter.
+    Full,
+    /// Only descriptive terms, such as `Web Viewer`.
+    Generic,
+    /// An abbreviation or a part number; a model has all of it.
+    Alias,
+    /// A software package; a model is exactly that.
+    Package,
+    /// The line whose models the entry lists; it raises a question at most.
+    Family,
+}
+
+impl Name {
+    /// `context` has the terms that a model may have besides.
+    pub(crate) fn new(text: &str, context: &str, vendor: &Vendor, mut form: Form) -> Self {
+        let mut terms = split(text);
+        terms.truncate(TERMS_MAX / 2);
+        if form != Form::Alias {
+            vendor.mark_in(&mut terms);
+        }
+        if !terms.iter().any(Term::is_key) {
+            let is_vendor = terms.iter().all(|term| term.role == Role::Optional);
+            for term in terms
+                .iter_mut()
+                .filter(|it| is_vendor || it.role != Role::Optional)
+            {
+                term.role = Role::Key;
+            }
+            if form == Form::Full && !is_vendor {
+                form = Form::Generic;
+            }
+        }
+        append_optional(&mut terms, context);
+        Self { terms, form }
+    }
+
+    /// Adds the terms of a model number, all of which a model must have.
+    pub(crate) fn with_number(mut self, number: &str) -> Self {
+        let at = self
+            .terms
+            .iter()
+            .rposition(Term::is_key)
+            .map_or(0, |at| at + 1);
+        self.terms.splice(at..at, split(number));
+        self.terms.truncate(TERMS_MAX);
+        self
+    }
+
+    /// Marks `Model 8015`, and numbers of five digits, where other keys name the product too.
+    fn with_catalog_numbers(mut self) -> Self {
+        let has_letters = |term: &Term| term.role == Role::Key && term.has_letters(3);
+        if !self.terms.iter().any(has_letters) {
+            return self;
+        }
+        let mut is_announced = false;
+        for term in &mut self.terms {
+            let is_long = term.is_long_number() && (is_announced || term.text.len() >= 5);
+            if term.role == Role::Key && is_long && !term.is_joined {
+                term.role = Role::Catalog;
+            }
+            is_announced = is_among(&term.text, "model number");
+        }
+        self
+    }
+}
+
+/// The names in `text`.
+pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
+    let (outside, remarks) = split_parentheses(text);
+    let (outside, addition) = outside.split_once(" w/ ").unwrap_or((&outside, ""));
+    let optional = format!("{} {addition} {context}", remarks.join(" "));
+    let mut names: Vec<Name> = alternatives(outside)
+        .iter()
+        .map(|it| Name::new(it, &optional, vendor, Form::Full).with_catalog_numbers())
+        .collect();
+    let whole = format!("{text} {context}");
+    let aliases = remarks.iter().flat_map(|remark| aliases(remark));
+    names.extend(aliases.map(|alias| Name::new(alias, &whole, vendor, Form::Alias)));
+    names.retain(|name| name.terms.iter().any(Term::is_key));
+    names.truncate(NAMES_MAX);
+    names
+}
+
+/// The abbreviation or the part numbers in a remark.
+fn aliases(remark: &str) -> Vec<&str> {
+    let capitals = remark.chars().filter(char::is_ascii_uppercase).count();
+    let is_short = remark.split([' ', '/', ',']).count() <= 2;
+    let has_filler = || split(remark).iter().any(|term| term.role == Role::Filler);
+    if is_short && (capitals >= 2 || has_digit(remark)) && !has_filler() {
+        return vec![remark];
+    }
+    let is_part_number = |it: &&str| it.bytes().filter(u8::is_ascii_digit).count() >= 4;
+    let pieces = remark.split([' ', '/', ',']).filter(is_part_number);
+    pieces
+        .filter(|it| !it.contains('.') && it.len() >= 5)
+        .collect()
+}
+
+fn alternatives(text: &str) -> Vec<String> {
+    let segments = segments(text);
+    let Some((first, others)) = segments.split_first() else {
+        return Vec::new();
+    };
+    let (stem, last) = first.rsplit_once(' ').unwrap_or(("", first));
+    let letters = last
+        .split(|it: char| it.is_ascii_digit())
+        .next()
+        .unwrap_or_default();
+    let mut names = vec![first.clone()];
+    for other in others.iter().take(NAMES_MAX) {
+        let start = other.split(' ').next().unwrap_or_default();
+        names.push(if !has_digit(last) || !has_digit(start) {
+            other.clone()
+        } else if start.starts_with(|it: char| it.is_ascii_digit()) {
+            format!("{stem} {letters}{other}")
+        } else {
+            format!("{stem} {other}")
+        });
+    }
+    if !others.is_empty() {
+        names.push(text.to_owned());
+    }
+    names
+}
+
+/// Splits at slashes, commas and "and", except within `PET/CT` and between descriptive terms.
+fn segments(text: &str) -> Vec<String> {
+    let mut segments: Vec<String> = Vec::new();
+    let slashed = text.replace(" and ", " / ").replace(" or ", " / ");
+    for piece in slashed
+        .split(['/', ','])
+        .map(str::trim)
+        .filter(|it| !it.is_empty())
+    {
+        match segments.last_mut() {
+            Some(last) if belong_together(last, piece) => *last = format!("{last} {piece}"),
+            Some(_) | None => segments.push(piece.to_owned()),
+        }
+    }
+    segments
+}
+
+fn belong_together(left: &str, right: &str) -> bool {
+    let (left, right) = (split(left), split(right));
+    let (Some(before), Some(after)) = (left.last(), right.first()) else {
+        return true;
+    };
+    let ends_in_number = before.is_number() || before.is_joined;
+    let is_short = |term: &Term| !term.is_number() && term.text.len() <= 2;
+    !right.iter().any(Term::is_key)
+        || (before.role != Role::Key && after.role != Role::Key && right.len() == 1)
+        || (!ends_in_number && is_short(after))
+        || (before.role == Role::Filler && after.role == Role::Filler)
+}

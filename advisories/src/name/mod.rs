@@ -1,0 +1,16 @@
+//! Names of vendors and products: how they are split, and whether two mean the same.
+
+mod align;
+mod compare;
+mod expand;
+mod model;
+mod terms;
+mod vendor;
+mod vocabulary;
+
+pub(crate) use compare::{Fit, Level, compare};
+pub(crate) use expand::{Form, Name, expand};
+pub(crate) use model::Model;
+pub(crate) use terms::{Term, split, stems};
+pub(crate) use vendor::Vendor;
+pub(crate) use vocabulary::Role;

@@ -1,0 +1,139 @@
+//! Whether two vendor names mean one company: renamed, bought, abbreviated or misspelt.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::LazyLock;
+
+use super::terms::Term;
+use super::vocabulary::Role;
+use crate::text::{fold, is_among, tokens};
+
+/// The name of a vendor, or of several.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Vendor {
+    /// All its tokens.
+    tokens: Vec<String>,
+    /// For each company in the name: its first token, and all its tokens joined.
+    keys: Vec<String>,
+    /// A bit for each line of `vendors.txt` that has it.
+    lines: u128,
+}
+
+const NOISE: &str = "\
+    the and of inc incorporated corp corporation co company ltd limited llc gmbh ag kg kgaa se sa \
+    nv bv ab oy plc spa srl pty medical medizintechnik healthcare health care systems system \
+    technologies technology tech international group holding holdings diagnostics laboratories \
+    instrument instruments electronics products software solutions usa america europe";
+/// What people type where they do not know.
+const PLACEHOLDERS: &str = "unknown na none other tbd various unbekannt";
+/// Most tokens of one name of the table.
+const RUN_MAX: usize = 3;
+
+static NOISE_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| NOISE.split(' ').collect());
+static TABLE: LazyLock<HashMap<String, u128>> = LazyLock::new(|| {
+    let mut table = HashMap::new();
+    let lines = include_str!("vendors.txt").lines();
+    for (line, bit) in lines.filter(|it| !it.starts_with('#')).zip(0..u128::BITS) {
+        for name in line.split(',') {
+            *table.entry(significant(&fold(name)).concat()).or_default() |= 1 << bit;
+        }
+    }
+    table
+});
+
+impl Vendor {
+    pub(crate) fn parse(name: &str) -> Self {
+        let folded = fold(name);
+        let mut vendor = Self::default();
+        if is_among(&tokens(&folded).collect::<String>(), PLACEHOLDERS) {
+            return vendor;
+        }
+        vendor.tokens = tokens(&folded).map(str::to_owned).collect();
+        for company in folded.replace(" and ", ",").split([',', '/', '(', ';']) {
+            let tokens = significant(company);
+            let first = tokens.first().filter(|first| first.len() >= 3);
+            vendor.keys.extend(first.cloned());
+            vendor.keys.push(tokens.concat());
+            for count in 1..=RUN_MAX {
+                let runs = tokens.windows(count).map(<[String]>::concat);
+                vendor.lines |= runs.fold(0, |lines, run| lines | lines_of(&run));
+            }
+        }
+        vendor.keys.retain(|key| key.len() >= 2);
+        vendor.keys.dedup();
+        if vendor.lines == 0 {
+            let near = TABLE.iter().filter(|(it, _)| vendor.resembles(it));
+            vendor.lines = near.fold(0, |lines, (_, line)| lines | line);
+        }
+        vendor
+    }
+
+    /// The known company with which a model begins, for a device without a vendor.
+    pub(crate) fn leading(terms: &[Term]) -> Self {
+        let run = known_run(terms, u128::MAX).unwrap_or(0);
+        let texts: Vec<&str> = terms[..run].iter().map(|it| it.text.as_str()).collect();
+        Self::parse(&texts.join(" "))
+    }
+
+    /// Whether no company is named.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Whether products of one may be listed under the other.
+    pub(crate) fn is_related(&self, other: &Self) -> bool {
+        self.lines & other.lines != 0 || other.keys.iter().any(|key| self.resembles(key))
+    }
+
+    /// Makes optional the terms at the start of a name that are this vendor, or a related one.
+    pub(super) fn mark_in(&self, mut terms: &mut [Term]) {
+        loop {
+            let is_own = terms
+                .first()
+                .is_some_and(|it| self.tokens.contains(&it.text));
+            let Some(count) = known_run(terms, self.lines).or(is_own.then_some(1)) else {
+                return;
+            };
+            let (own, rest) = terms.split_at_mut(count);
+            own.iter_mut().for_each(|term| term.role = Role::Optional);
+            terms = rest;
+        }
+    }
+
+    fn resembles(&self, other: &str) -> bool {
+        self.keys.iter().any(|key| {
+            let slips_max = match key.len().min(other.len()) {
+                0..5 => return key == other,
+                5..9 => 1,
+                _ => 2,
+            };
+            key.len().abs_diff(other.len()) <= slips_max
+                && key.bytes().next() == other.bytes().next()
+                && strsim::osa_distance(key, other) <= slips_max
+        })
+    }
+}
+
+fn lines_of(key: &str) -> u128 {
+    TABLE.get(key).copied().unwrap_or(0)
+}
+
+/// How many terms at the start are a name on one of these lines of the table.
+fn known_run(terms: &[Term], lines: u128) -> Option<usize> {
+    (1..=RUN_MAX.min(terms.len())).rev().find(|count| {
+        let run: String = terms[..*count].iter().map(|it| it.text.as_str()).collect();
+        lines_of(&without_umlauts(&run)) & lines != 0
+    })
+}
+
+fn significant(folded: &str) -> Vec<String> {
+    let significant = tokens(folded).filter(|token| !NOISE_SET.contains(token));
+    significant.map(without_umlauts).collect()
+}
+
+/// `Dräger` is folded to `drager`, and typed as `Draeger`.
+fn without_umlauts(token: &str) -> String {
+    token
+        .replace("ae", "a")
+        .replace("oe", "o")
+        .replace("ue", "u")
+}

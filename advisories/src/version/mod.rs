@@ -1,0 +1,13 @@
+//! The version grammar: single versions, ranges in symbols or prose, and where a version lies.
+
+mod lexer;
+mod position;
+mod range;
+mod typed;
+mod value;
+
+pub(crate) use lexer::{Token, lex};
+pub(crate) use position::Position;
+pub(crate) use range::{Bound, Inclusion, Interval, Range, Versions, head, is_grammar};
+pub(crate) use typed::Typed;
+pub(crate) use value::Version;

@@ -1,0 +1,121 @@
+//! Where a version lies relative to a range.
+
+use std::cmp::Ordering;
+
+use super::range::{Bound, Inclusion, Interval, Range};
+use super::value::Version;
+
+/// The answer of a range. Of the answers of its parts the greatest counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Position {
+    /// Before an interval.
+    Below,
+    /// After an interval or a series.
+    Above,
+    /// After single versions, which do not say where the vulnerability ends.
+    AfterList,
+    /// Before a single version or a series, and not named.
+    Unlisted,
+    /// At a bound, where the text or the version is not exact enough.
+    Unclear,
+    /// A service pack or a later part of a version that is named.
+    Extends,
+    /// In an interval or a series.
+    Inside,
+    /// Named itself.
+    Listed,
+}
+
+impl Range {
+    /// The position, and the version of the range that decides it. `None` if the range is numbered
+    /// in another scheme.
+    pub(crate) fn position<'a>(&'a self, version: &'a Version) -> Option<(Position, &'a Version)> {
+        if let Some(excluded) = self.excluded.iter().find(|it| version.is(it)) {
+            return Some((Position::Below, excluded));
+        }
+        if self.intervals.is_empty() && self.listed.is_empty() {
+            return Some((Position::Inside, version));
+        }
+        let intervals = self.intervals.iter();
+        let intervals = intervals.map(|it| self.in_interval(it, version));
+        let listed = self.listed.iter();
+        let listed = listed.map(|it| Some((self.at_listed(it, version)?, it)));
+        let (mut best, mut has_unknown) = (None::<(Position, &Version)>, false);
+        for found in intervals.chain(listed) {
+            has_unknown |= found.is_none();
+            best = best.into_iter().chain(found).max_by_key(|it| it.0);
+        }
+        // A range for programs has one scheme, so a part that cannot be compared may contain it.
+        best.filter(|(it, _)| !(has_unknown && self.is_complete && *it < Position::Inside))
+    }
+
+    fn at_listed(&self, listed: &Version, version: &Version) -> Option<Position> {
+        let order = version.compare(listed)?;
+        let is_coarse = version.is_series() || (version.depth() == 1 && !listed.is_series());
+        Some(match order {
+            Ordering::Equal if is_coarse && version.depth() < listed.depth() => Position::Unclear,
+            Ordering::Equal if listed.is_series() => Position::Inside,
+            Ordering::Equal => Position::Listed,
+            Ordering::Less if version.may_abbreviate(listed) && !self.has_interval() => {
+                Position::Unclear
+            }
+            Ordering::Less if self.is_complete => Position::Below,
+            Ordering::Less => Position::Unlisted,
+            Ordering::Greater if self.is_complete || listed.is_series() => Position::Above,
+            Ordering::Greater if version.extends(listed) => Position::Extends,
+            Ordering::Greater => Position::AfterList,
+        })
+    }
+
+    /// Whether it has more than single versions.
+    pub(crate) fn has_interval(&self) -> bool {
+        !self.intervals.is_empty()
+    }
+
+    fn in_interval<'a>(
+        &self,
+        interval: &'a Interval,
+        version: &'a Version,
+    ) -> Option<(Position, &'a Version)> {
+        if let Some(low) = &interval.low
+            && let position @ (Position::Below | Position::Unclear) = at_low(low, version)?
+        {
+            return Some((position, &low.version));
+        }
+        match &interval.high {
+            Some(high) => Some((self.at_high(high, version)?, &high.version)),
+            None => Some((Position::Inside, version)),
+        }
+    }
+
+    fn at_high(&self, high: &Bound, version: &Version) -> Option<Position> {
+        let bound = &high.version;
+        let is_coarse = version.is_series() && version.depth() < bound.depth();
+        Some(match (version.compare(bound)?, high.inclusion) {
+            (Ordering::Less, _) => Position::Inside,
+            (Ordering::Equal, _) if is_coarse => Position::Unclear,
+            (Ordering::Equal, Inclusion::Included) => Position::Inside,
+            (Ordering::Equal, Inclusion::Unclear) => Position::Unclear,
+            (_, Inclusion::Excluded) => Position::Above,
+            (Ordering::Greater, _) if self.is_complete || !version.extends(bound) => {
+                Position::Above
+            }
+            // A service pack of 4.1 is still 4.1; whether "4.1 and prior" means 4.1.3 is open.
+            (Ordering::Greater, Inclusion::Included) if version.depth() <= bound.depth() => {
+                Position::Extends
+            }
+            (Ordering::Greater, _) => Position::Unclear,
+        })
+    }
+}
+
+fn at_low(low: &Bound, version: &Version) -> Option<Position> {
+    let is_coarse = version.is_series() && version.depth() < low.version.depth();
+    Some(match version.compare(&low.version)? {
+        Ordering::Less if version.may_abbreviate(&low.version) => Position::Unclear,
+        Ordering::Less => Position::Below,
+        Ordering::Equal if is_coarse => Position::Unclear,
+        Ordering::Equal if low.inclusion == Inclusion::Excluded => Position::Below,
+        Ordering::Equal | Ordering::Greater => Position::Inside,
+    })
+}
