@@ -2,8 +2,9 @@
 
 use std::error::Error;
 
-const FILES: [&str; 5] = [
+const FILES: [&str; 6] = [
     "ward/collector/v1/events.proto",
+    "ward/collector/v1/siem.proto",
     "ward/collector/v1/queries.proto",
     "ward/collector/v1/discovery.proto",
     "ward/collector/v1/findings.proto",

@@ -8,6 +8,7 @@ use common::reason::Reason;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::STORE_MIB_DEFAULT;
+use crate::siem::{self, DestinationConfig, SiemSection};
 
 /// The file as it is written. Relative paths start at its folder.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -28,6 +29,9 @@ pub struct ConfigFile {
     pub oui_file: Option<PathBuf>,
     /// `/metrics`, `/live` and `/ready`; none without it.
     pub ops: Option<OpsSection>,
+    /// The tables `[[siem]]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub siem: Vec<SiemSection>,
 }
 
 /// The table `[ops]`.
@@ -48,6 +52,8 @@ pub struct Config {
     pub listen: SocketAddr,
     /// Where the pages are served.
     pub ops: Option<SocketAddr>,
+    /// Where events, findings and audit logs are sent.
+    pub siem: Vec<DestinationConfig>,
     /// The folder of its identity.
     pub identity_dir: PathBuf,
     /// The folder of its store.
@@ -106,16 +112,18 @@ impl Config {
     /// `INVALID_ARGUMENT`, with all its problems.
     pub fn load(path: &Path) -> Result<Self, Error> {
         let file = ConfigFile::load(path)?;
-        let problems = file.problems();
+        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        let folder = absolute.parent().unwrap_or(Path::new("."));
+        let mut problems = file.problems();
+        let siem = siem::destinations(&file.siem, folder, &mut problems);
         if !problems.is_empty() {
             return Err(invalid(path, &problems.join("; ")));
         }
-        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-        let folder = absolute.parent().unwrap_or(Path::new("."));
         let dir = |dir: Option<PathBuf>| dir.map_or(folder.to_owned(), |dir| folder.join(dir));
         Ok(Self {
             listen: file.listen,
             ops: file.ops.map(|ops| ops.listen),
+            siem,
             identity_dir: dir(file.identity_dir),
             data_dir: dir(file.data_dir),
             store_bytes_max: file.store_max_mib.unwrap_or(STORE_MIB_DEFAULT) << 20,

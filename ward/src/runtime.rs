@@ -1,6 +1,7 @@
 //! The tokio runtime of a command.
 
 use std::future::Future;
+use std::time::Duration;
 
 use crate::error::{Failure, Reason};
 
@@ -15,6 +16,17 @@ pub(crate) fn block_on_threads<T>(
     work: impl Future<Output = Result<T, Failure>>,
 ) -> Result<T, Failure> {
     runtime(&mut tokio::runtime::Builder::new_multi_thread())?.block_on(work)
+}
+
+/// As [`block_on_threads`], but afterwards waits only for `timeout` for threads that still block.
+pub(crate) fn block_on_threads_within<T>(
+    timeout: Duration,
+    work: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let runtime = runtime(&mut tokio::runtime::Builder::new_multi_thread())?;
+    let outcome = runtime.block_on(work);
+    runtime.shutdown_timeout(timeout);
+    outcome
 }
 
 fn runtime(builder: &mut tokio::runtime::Builder) -> Result<tokio::runtime::Runtime, Failure> {

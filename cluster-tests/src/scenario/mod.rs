@@ -22,6 +22,7 @@ pub mod operator_week;
 pub mod recovery;
 pub mod reporting;
 pub mod routes;
+pub mod siem;
 pub mod tls;
 pub mod unaccounted;
 pub mod wire;

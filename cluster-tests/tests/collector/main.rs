@@ -4,6 +4,7 @@ mod access;
 mod facts;
 mod hospital;
 mod numbering;
+mod siem;
 mod silent;
 mod site;
 mod space;

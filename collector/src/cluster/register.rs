@@ -18,21 +18,31 @@ pub struct Registration {
     pub endpoint: CollectorEndpoint,
     /// The id of its policy.
     pub policy: &'static str,
+    /// Whether the policy lets it read the audit logs.
+    pub audit: bool,
     /// False if everything was like this before.
     pub changed: bool,
 }
 
 /// Puts the collector's policy, and the document by which the tool and the console find it. It
 /// replaces the collector that was registered before; what is already so is not written again.
+/// With `audit` it may read the audit logs, which it needs only to send them to a SIEM.
 ///
 /// # Errors
 ///
 /// `INVALID_ARGUMENT` for a malformed id or address; otherwise what the cluster answers.
-pub async fn register(client: &Client, endpoint: CollectorEndpoint) -> Result<Registration, Error> {
+pub async fn register(
+    client: &Client,
+    endpoint: CollectorEndpoint,
+    audit: bool,
+) -> Result<Registration, Error> {
     check(&endpoint)?;
     let (kind, name) = (DocumentKind::Collector, CollectorEndpoint::NAME);
     let document = client.document(kind, name).await?;
-    let text = policy(&endpoint.id);
+    let mut text = policy(&endpoint.id);
+    if audit {
+        text += &audit_policy(&endpoint.id);
+    }
     let has_policy = match client.describe_policy(POLICY_ID).await {
         Ok(stored) => stored.text == text,
         Err(error) if error.reason() == Reason::InvalidArgument => false,
@@ -52,6 +62,7 @@ pub async fn register(client: &Client, endpoint: CollectorEndpoint) -> Result<Re
     Ok(Registration {
         endpoint,
         policy: POLICY_ID,
+        audit,
         changed: !(has_policy && has_document),
     })
 }
@@ -89,6 +100,19 @@ permit (
   action == Ward::Action::"ReadDocuments",
   resource
 ) when {{ ["absence", "class", "decision", "patch"].contains(context.kind) }};
+"#
+    )
+}
+
+fn audit_policy(id: &str) -> String {
+    format!(
+        r#"
+@id("collector-reads-audit-logs")
+permit (
+  principal == Ward::App::"{id}",
+  action == Ward::Action::"ReadAudit",
+  resource
+);
 "#
     )
 }

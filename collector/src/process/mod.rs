@@ -64,6 +64,7 @@ pub async fn run(config: Config, stop: impl Future<Output = ()>) -> Result<(), E
         never = Box::pin(collector.client.renewal_loop()) => match never {},
         never = Box::pin(collector.directory.follow()) => match never {},
         never = Box::pin(collector.follow_feeds()) => match never {},
+        never = Box::pin(collector.send_to_siem()) => match never {},
         never = Box::pin(collector.maintain()) => match never {},
         never = Box::pin(collector.follow_findings()) => match never {},
     };

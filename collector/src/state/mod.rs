@@ -5,6 +5,7 @@ mod feeds;
 mod imports;
 mod maintenance;
 mod reports;
+mod siem;
 mod status;
 mod writer;
 
@@ -21,6 +22,7 @@ use crate::cluster::directory::Directory;
 use crate::config::Config;
 use crate::feeds::Feeds;
 use crate::model::Observations;
+use crate::siem::Siem;
 use crate::store::{Reader, Store};
 use crate::vendors::Vendors;
 
@@ -38,6 +40,8 @@ pub(crate) struct Collector {
     observations: RwLock<Observations>,
     /// Dropped before the writer, which then folds the write-ahead log into the file.
     reader: Mutex<Reader>,
+    /// It has readers too.
+    siem: Siem,
     writer: Mutex<Writer>,
     health: Mutex<Health>,
 }
@@ -58,6 +62,7 @@ impl Collector {
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),
             reader: Mutex::new(store.reader()?),
+            siem: Siem::open(&config.siem, &store)?,
             health: Mutex::new(Health {
                 usage: store.usage()?,
                 problem: None,

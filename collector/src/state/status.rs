@@ -6,7 +6,7 @@ use metrics::gauge;
 use super::{Collector, locked};
 use crate::limits::{CLOCK_WRONG_MS, DAY_MS, DELETION_WARNING_MS};
 use crate::model::{Reporter, duration_text};
-use crate::silent;
+use crate::{siem, silent};
 
 impl Collector {
     /// The store, and the gateways that have reported and are not revoked.
@@ -14,6 +14,9 @@ impl Collector {
         let (now_ms, view) = (sys::clock::wall_ms(), self.directory.view());
         let mut warnings = self.faults();
         warnings.extend(self.directory.problem().filter(|_| view.is_some()));
+        let siem = self.siem.status();
+        let failing = siem.iter().filter(|it| !it.error.is_empty());
+        warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
         let observations = self.observations();
         let meta = &observations.meta;
         if now_ms.saturating_sub(meta.deleted_early_ms) < DELETION_WARNING_MS {
@@ -30,6 +33,7 @@ impl Collector {
             store_bytes: locked(&self.health).usage.bytes,
             store_bytes_max: self.store_bytes_max,
             warnings,
+            siem,
             reporters: reporters.map(|it| reporter(it, now_ms)).collect(),
         }
     }
@@ -50,6 +54,7 @@ impl Collector {
     pub(crate) fn update_gauges(&self) {
         let (status, view) = (self.status(), self.directory.view().unwrap_or_default());
         self.feeds.update_gauges(status.now_ms);
+        status.siem.iter().for_each(siem::update_metrics);
         let observations = self.observations();
         let devices = observations.devices.iter();
         let since =

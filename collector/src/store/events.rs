@@ -31,6 +31,16 @@ impl Reader {
         events.truncate(limit);
         Ok(ListEventsResponse { events, more })
     }
+
+    /// The events that follow one, the oldest first.
+    pub(crate) fn events_after(&mut self, id: u64, limit: usize) -> Result<Vec<Event>, Error> {
+        self.read(|transaction| {
+            let select = "SELECT * FROM events WHERE id > ? ORDER BY id LIMIT ?";
+            let mut select = transaction.prepare_cached(select)?;
+            let values = [int(id), int(limit as u64)];
+            select.query_map(values, read)?.collect()
+        })
+    }
 }
 
 /// Stores an event. Refusals pass here once each, in the transaction of their report.

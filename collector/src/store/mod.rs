@@ -5,6 +5,7 @@
 
 mod backup;
 mod counters;
+mod cursors;
 mod devices;
 mod events;
 mod feeds;
@@ -23,6 +24,7 @@ use std::path::{Path, PathBuf};
 pub use backup::{Backup, backup};
 use common::error::Error;
 use common::reason::Reason;
+pub(crate) use cursors::{Cursor, Cursors, LinePosition};
 pub(crate) use retention::Usage;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Transaction, params};
 use sys::file::Lock;

@@ -20,7 +20,7 @@ pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::
 pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
 
 /// Each entry raises the version by one. A released entry never changes.
-pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS];
+pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS, SIEM_CURSORS];
 
 /// Times are milliseconds, `hour` and `day` are counted since 1970-01-01 UTC.
 ///
@@ -197,4 +197,17 @@ CREATE TABLE feed_files (
     content BLOB NOT NULL,
     PRIMARY KEY (feed, key)
 );
+";
+
+/// They are in the store so that a restored backup has the cursors that fit its records.
+const SIEM_CURSORS: &str = "
+CREATE TABLE siem_cursors (
+    destination TEXT NOT NULL,
+    stream TEXT NOT NULL,
+    number INTEGER NOT NULL,
+    missing INTEGER NOT NULL,
+    delivered_ms INTEGER NOT NULL,
+    line TEXT NOT NULL, -- JSON
+    PRIMARY KEY (destination, stream)
+) WITHOUT ROWID;
 ";

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use collector::DestinationConfig;
 use common::backoff::Backoff;
 use common::identity::{IdentityDir, Role};
 use kms_client::Client;
@@ -42,9 +43,11 @@ pub(crate) async fn start(stack: &mut Stack, client: &Client) {
         id: NAME.to_string(),
         address: local(ports.api).to_string(),
     };
+    let settings = collector::Config::load(&plan.layout().config(NAME));
+    let audit = settings.is_ok_and(|it| it.siem.iter().any(DestinationConfig::has_audit));
     let client = client.clone();
     let mut registration = AbortOnDrop(sys::task::spawn("registration", async move {
-        if let Err(failure) = repeat(|| register(&client, &endpoint)).await {
+        if let Err(failure) = repeat(|| register(&client, &endpoint, audit)).await {
             print_note(format_args!("The collector is not registered: {failure}"));
         }
     }));
@@ -82,8 +85,12 @@ async fn enroll(plan: &Plan, status: &StartupStatus, client: &Client) -> Result<
     join::enroll(plan, status, client, NAME).await
 }
 
-async fn register(client: &Client, endpoint: &CollectorEndpoint) -> Result<(), Failure> {
-    collector::register(client, endpoint.clone()).await?;
+async fn register(
+    client: &Client,
+    endpoint: &CollectorEndpoint,
+    audit: bool,
+) -> Result<(), Failure> {
+    collector::register(client, endpoint.clone(), audit).await?;
     Ok(())
 }
 

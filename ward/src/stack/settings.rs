@@ -189,6 +189,7 @@ impl Settings<'_> {
             any_address: false,
             identity_dir: Some(self.layout.identity(name)),
             data_dir: Some(self.layout.home(name)),
+            siem: written.iter().flat_map(|it| it.siem.clone()).collect(),
             store_max_mib: written.as_ref().and_then(|it| it.store_max_mib),
             oui_file: written.and_then(|it| it.oui_file),
             ops: Some(collector::OpsSection {
@@ -320,7 +321,8 @@ fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
 const RULES_STAY: &str =
     "# Only the rules in [archive] are yours to edit: all but mode and dir stay.\n";
 
-const LIMITS_STAY: &str = "# Only store_max_mib and oui_file are yours to add here: they stay.\n";
+const LIMITS_STAY: &str =
+    "# Only store_max_mib, oui_file and [[siem]] are yours to add here: they stay.\n";
 
 fn to_toml(value: &impl Serialize) -> Result<String, Failure> {
     toml::to_string(value).map_err(|error| not_written(&error))

@@ -10,6 +10,7 @@ mod hospital;
 mod recovery;
 mod reporting;
 mod routes;
+mod siem;
 mod stack;
 
 use std::path::PathBuf;
@@ -174,6 +175,8 @@ enum Scenario {
     },
     /// A generated hospital reports its history to the collector: times, memory and disk.
     Hospital(hospital::Arguments),
+    /// SIGKILL of rsyslog while the collector sends to it: missing records, duplicates, rate.
+    Siem(siem::Arguments),
     #[command(flatten)]
     Routes(routes::Routes),
     #[command(flatten)]
@@ -245,6 +248,7 @@ fn main() {
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
+        Scenario::Siem(arguments) => siem::run(&ward, dir.path(), &arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
         Scenario::Reporting(scenario) => reporting::run(&ward, dir.path(), scenario),
         Scenario::Recovery(scenario) => recovery::run(&ward, dir.path(), scenario),

@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::path::Path;
 
-use collector::{Config, LOCK_FILE, Vendors, check_store};
+use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
 use common::identity::{IdentityDir, Role};
 
 use crate::host::checks;
@@ -31,6 +31,13 @@ pub(crate) fn report(path: &Path) -> Report {
         ),
         Ok(_) => report.ok("oui_file", "IEEE's list of makers is read"),
         Err(error) => report.error("oui_file", &error),
+    }
+    for destination in &config.siem {
+        let (subject, address) = (format!("siem {}", destination.name), destination.address());
+        match check_destination(destination) {
+            Ok(()) => report.ok(subject, format!("the files for {address} can be used")),
+            Err(error) => report.error(subject, &error),
+        }
     }
     let runs = sys::file::Lock::is_held(&config.data_dir.join(LOCK_FILE));
     for (name, address) in [("listen", Some(config.listen)), ("ops.listen", config.ops)] {

@@ -2,7 +2,10 @@
 
 mod backup;
 mod events;
+mod export;
 mod status;
+
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use collector::{Config, Registration};
@@ -11,6 +14,7 @@ use kms_client::model::CollectorEndpoint;
 
 use self::backup::BackupArguments;
 use self::events::EventsArguments;
+use self::export::ExportArguments;
 use super::checks;
 use super::serve::{ServeArguments, ServeOrManage};
 use crate::arguments::GlobalOptions;
@@ -26,10 +30,12 @@ pub(crate) enum CollectorVerb {
     Run(ServeArguments),
     /// Permit a collector to read devices and routes, and record where it is.
     Register(RegisterArguments),
-    /// Show its store and the gateways that report.
+    /// Show its store, the gateways that report, and the SIEMs that it sends to.
     Status,
     /// List what gateways and the collector have observed, the newest first.
     Events(EventsArguments),
+    /// Print events, findings or the audit logs as a SIEM gets them: OCSF, CEF or ATNA.
+    Export(ExportArguments),
     /// Copy its store into one file, on its host; it may be running.
     Backup(BackupArguments),
 }
@@ -43,6 +49,9 @@ pub(crate) struct RegisterArguments {
     /// The id of its identity, which is an application's.
     #[arg(long, value_name = "ID", default_value = "collector")]
     id: String,
+    /// Also permit it to read the audit logs, to send them to a SIEM.
+    #[arg(long)]
+    audit: bool,
 }
 
 /// Runs the process or a verb.
@@ -67,6 +76,9 @@ pub(crate) fn run(
         CollectorVerb::Events(arguments) => call_kms(global, async {
             events::run(global, &connect(global).await?, arguments).await
         }),
+        CollectorVerb::Export(arguments) => {
+            call_kms(global, export::run(global, connect(global), arguments))
+        }
         CollectorVerb::Backup(arguments) => backup::run(global, &arguments),
     }
 }
@@ -77,7 +89,8 @@ fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure>
     if let Err(error) = sys::harden::raise_open_files() {
         tracing::warn!(%error, "cannot raise the limit of open files");
     }
-    runtime::block_on_threads(async {
+    // A name server or a SIEM's disk that does not answer must not delay the end.
+    runtime::block_on_threads_within(BLOCKED_THREADS_TIMEOUT, async {
         let requested = sys::shutdown::requested(arguments.supervised);
         let stop = async {
             if let Err(error) = requested.await {
@@ -89,9 +102,9 @@ fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure>
 }
 
 async fn register(global: &GlobalOptions, arguments: RegisterArguments) -> Result<(), Failure> {
-    let RegisterArguments { address, id } = arguments;
+    let RegisterArguments { address, id, audit } = arguments;
     let registration =
-        collector::register(&client(global)?, CollectorEndpoint { id, address }).await?;
+        collector::register(&client(global)?, CollectorEndpoint { id, address }, audit).await?;
     print(global.format(), &registration)
 }
 
@@ -103,9 +116,14 @@ impl Output for Registration {
         } else {
             "was already"
         };
+        let audit = match self.audit {
+            true => "It may read the audit logs",
+            false => "It may not read the audit logs; for a SIEM, add --audit",
+        };
         format!(
-            "app:{id} {state} registered at {address}, with the policy `{}`.\nA gateway reports to \
-             it with this in its gateway.toml:\n\n[collector]\naddress = {address:?}\nid = {id:?}\n",
+            "app:{id} {state} registered at {address}, with the policy `{}`.\n{audit}.\nA gateway \
+             reports to it with this in its gateway.toml:\n\n[collector]\naddress = {address:?}\n\
+             id = {id:?}\n",
             self.policy
         )
     }
@@ -120,3 +138,6 @@ pub(super) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, F
     };
     Ok(inventory::collector_client(&client, &endpoint)?)
 }
+
+/// With the time for running requests, it stays below `collector::STOP_MAX`.
+const BLOCKED_THREADS_TIMEOUT: Duration = Duration::from_secs(4);

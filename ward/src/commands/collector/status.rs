@@ -1,4 +1,4 @@
-//! `ward collector status`: the store, and the gateways that report.
+//! `ward collector status`: the store, the gateways that report, and the SIEMs.
 
 use std::time::Duration;
 
@@ -66,9 +66,46 @@ impl Output for StatusView<'_> {
             true => "No gateway has reported; each needs [collector] in its gateway.toml.\n".into(),
             false => table.text(),
         };
+        if !status.siem.is_empty() {
+            text += &siem_table(status);
+        }
         for warning in &status.warnings {
             text += &format!("warning: {warning}\n");
         }
         text
     }
+}
+
+fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
+    let heading = [
+        "SIEM",
+        "TO",
+        "FORMAT",
+        "STATE",
+        "LAST DELIVERY",
+        "BACKLOG",
+        "MISSING",
+    ];
+    let mut table = Table::new(&heading);
+    for siem in &status.siem {
+        let age = Duration::from_millis(status.now_ms.saturating_sub(siem.last_delivery_ms));
+        let state = if siem.error.is_empty() {
+            "ok"
+        } else {
+            "failing"
+        };
+        table.row([
+            siem.name.clone(),
+            siem.address.clone(),
+            siem.format.clone(),
+            state.to_owned(),
+            match siem.last_delivery_ms {
+                0 => "never".to_owned(),
+                _ => format!("{} ago", approximate(age)),
+            },
+            grouped(siem.backlog),
+            grouped(siem.missing),
+        ]);
+    }
+    format!("\n{}", table.text())
 }

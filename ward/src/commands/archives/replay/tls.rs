@@ -5,14 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::server::ParsedCertificate;
-use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
-};
+use collector::ServerVerifier;
+use rustls::{ClientConfig, Error};
 use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -31,12 +27,17 @@ impl TlsClient {
         let name = arguments.server_name.as_deref();
         let name = ServerName::try_from(name.unwrap_or(arguments.to.host()).to_owned());
         let name = name.map_err(|error| invalid("--server-name", error))?;
-        let verifier = Arc::new(Verifier::new(arguments.ca.as_deref())?);
+        let named = arguments.ca.as_deref().map(certificates).transpose()?;
+        let system = || rustls_native_certs::load_native_certs().certs;
+        let verifier = ServerVerifier::new(named, system).ok_or_else(|| {
+            let sentence = "there is no usable authority: name the receiver's with --ca";
+            Failure::new(Reason::INVALID_ARGUMENT, sentence)
+        })?;
         let builder = ClientConfig::builder_with_provider(common::crypto_provider::provider())
             .with_safe_default_protocol_versions()
             .expect("the provider has cipher suites for the default versions")
             .dangerous()
-            .with_custom_certificate_verifier(verifier);
+            .with_custom_certificate_verifier(Arc::new(verifier));
         let config = match arguments.cert.as_ref().zip(arguments.key.as_ref()) {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
@@ -72,80 +73,6 @@ impl TlsClient {
                 format!("no TLS with the receiver: {error}; {remedy}"),
             )
         })
-    }
-}
-
-/// The usual verification, which also accepts a self-signed certificate that is itself trusted:
-/// OpenSSL marks those as authorities, and webpki lets no authority be a server.
-#[derive(Debug)]
-struct Verifier {
-    webpki: Arc<WebPkiServerVerifier>,
-    /// Those of `--ca`.
-    named: Vec<CertificateDer<'static>>,
-}
-
-impl Verifier {
-    fn new(ca: Option<&Path>) -> Result<Self, Failure> {
-        let named = ca.map(certificates).transpose()?;
-        let system = || rustls_native_certs::load_native_certs().certs;
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(named.clone().unwrap_or_else(system));
-        let provider = common::crypto_provider::provider();
-        let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
-        let sentence = "there is no usable authority: name the receiver's with --ca";
-        Ok(Self {
-            webpki: webpki.map_err(|_| Failure::new(Reason::INVALID_ARGUMENT, sentence))?,
-            named: named.unwrap_or_default(),
-        })
-    }
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        server: &CertificateDer<'_>,
-        issuers: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        match self
-            .webpki
-            .verify_server_cert(server, issuers, name, ocsp, now)
-        {
-            // Its dates were checked before that, and have errors of their own.
-            Err(Error::InvalidCertificate(CertificateError::Other(_)))
-                if self.named.contains(server) =>
-            {
-                verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
-                Ok(ServerCertVerified::assertion())
-            }
-            verified => verified,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        server: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki
-            .verify_tls12_signature(message, server, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        server: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki
-            .verify_tls13_signature(message, server, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.webpki.supported_verify_schemes()
     }
 }
 

@@ -1,0 +1,46 @@
+//! What is printed of the delivery to rsyslog.
+
+use std::path::Path;
+
+use clap::{Args, value_parser};
+use cluster_tests::scenario::siem::{self, Size};
+
+#[derive(Args)]
+pub(super) struct Arguments {
+    /// Kills of rsyslog.
+    #[arg(default_value_t = 20)]
+    kills: usize,
+    /// Events that wait for its first start; the rate is measured with them.
+    #[arg(long, default_value_t = 100_000)]
+    backlog: usize,
+    /// Events a second while it is killed.
+    #[arg(long, default_value_t = 2_000)]
+    rate: usize,
+    /// The setting `confirm_seconds`.
+    #[arg(long, default_value_t = 5, value_parser = value_parser!(u64).range(1..=20))]
+    confirm_seconds: u64,
+    /// Decides when the kills come; random by default.
+    #[arg(long)]
+    seed: Option<u64>,
+}
+
+pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
+    let size = Size {
+        kills: arguments.kills,
+        backlog: arguments.backlog,
+        events_per_second: arguments.rate,
+        confirm_seconds: arguments.confirm_seconds,
+        seed: arguments.seed.unwrap_or_else(|| fastrand::u64(..1_000_000)),
+    };
+    println!("{size:?}");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let report = runtime.block_on(Box::pin(siem::run(ward, dir, size)));
+    let report = report.expect("the packages rsyslog and rsyslog-gnutls are installed");
+    println!(
+        "{} kills: {} records received, {} missing, {} duplicates, {} out of order",
+        size.kills, report.received, report.missing, report.duplicates, report.out_of_order
+    );
+    let (backlog, rate) = (size.backlog, report.events_per_second);
+    println!("a backlog of {backlog} events arrived at {rate:.0} events/s");
+    assert_eq!(report.missing, 0, "records are missing");
+}

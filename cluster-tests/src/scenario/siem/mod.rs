@@ -1,0 +1,201 @@
+//! The collector sends to rsyslog, which is killed again and again while a gateway reports. The
+//! collector is killed once. Afterwards rsyslog's file must have every number of every stream.
+
+pub mod rsyslog;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::time::Duration;
+
+use collector_api::v1;
+use kms_client::Client;
+use kms_client::model::GatewayRole;
+use tokio::time::sleep;
+
+use self::rsyslog::Rsyslog;
+use super::hospital::gateway::{SimulatedGateway, connect};
+use crate::process::wait::DEADLINE;
+use crate::stack::{Plan, Stack};
+
+/// How large a run is.
+#[derive(Clone, Copy, Debug)]
+pub struct Size {
+    /// Of rsyslog.
+    pub kills: usize,
+    /// Events that wait for rsyslog's first start; the rate is measured with them.
+    pub backlog: usize,
+    /// While it is killed.
+    pub events_per_second: usize,
+    /// The setting of that name. Each kill comes within twice that time after records arrive.
+    pub confirm_seconds: u64,
+    /// Decides when the kills come.
+    pub seed: u64,
+}
+
+/// What rsyslog has written.
+#[derive(Debug, Default)]
+pub struct Report {
+    /// Distinct records of all streams.
+    pub received: usize,
+    /// Numbers that count as delivered and are not there.
+    pub missing: usize,
+    /// Further copies of records.
+    pub duplicates: usize,
+    /// Records that first appear after one with a greater number.
+    pub out_of_order: usize,
+    /// How fast the backlog arrived.
+    pub events_per_second: f64,
+}
+
+/// Runs it; none without rsyslog.
+///
+/// # Panics
+/// When records stop arriving.
+pub async fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
+    let mut rsyslog = Rsyslog::prepare(&dir.join("rsyslog"), "gtls")?;
+    let (table, confirm) = (rsyslog.table("soc"), size.confirm_seconds);
+    let settings = format!("listen = \"127.0.0.1:1\"\n{table}confirm_seconds = {confirm}\n");
+    let home = dir.join("data/collector");
+    std::fs::create_dir_all(&home).expect("a folder of ours");
+    std::fs::write(home.join("collector.toml"), settings).expect("a folder of ours");
+    let stack = Plan::new(ward, dir.join("data")).nodes(1).start();
+    let operator = Client::open(stack.dir()).expect("the operator's identity");
+    until("the registration", async || {
+        operator.collector_endpoint().await.ok()?
+    })
+    .await;
+    let home = dir.join("edge-1");
+    let mut edge = SimulatedGateway::join(&operator, &home, "edge-1", GatewayRole::Edge).await;
+
+    report_refusals(&mut edge, size.backlog).await;
+    let events_per_second = measure_rate(&mut rsyslog, size.backlog).await;
+    let load = async {
+        let mut ticks = tokio::time::interval(Duration::from_millis(100));
+        loop {
+            ticks.tick().await;
+            report_refusals(&mut edge, size.events_per_second / 10).await;
+        }
+    };
+    tokio::select! {
+        () = load => {}
+        () = kill(&mut rsyslog, &stack, size) => {}
+    }
+    let collector = connect(&operator, &operator).await;
+    let streams = until("the end of the backlog", async || {
+        let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
+        let streams = status.await.ok()?.siem.pop()?.streams;
+        // The audit log never stops growing.
+        let is_done = |it: &v1::SiemStream| match it.name.starts_with("audit") {
+            true => it.delivered > 0,
+            false => it.backlog == 0,
+        };
+        (streams.len() == 3 && streams.iter().all(is_done)).then_some(streams)
+    })
+    .await;
+    rsyslog.kill();
+    stack.stop();
+    Some(Report {
+        events_per_second,
+        ..count(&rsyslog.output(), &streams)
+    })
+}
+
+/// Makes `count` events.
+///
+/// # Panics
+/// When the collector refuses them.
+pub async fn report_refusals(edge: &mut SimulatedGateway, count: usize) {
+    for _ in 0..count {
+        let refused = v1::Refused {
+            reason: collector_api::refusal::NO_PROXY_HEADER.to_owned(),
+            count: 1,
+            source: "192.0.2.7".to_owned(),
+            listen: "192.0.2.1:2575".to_owned(),
+            ..Default::default()
+        };
+        let refused = v1::record::Event::Refused(refused);
+        edge.log(sys::clock::wall_ms(), "", refused);
+    }
+    edge.send_all().await;
+}
+
+/// From the first line that rsyslog writes to the last one of the backlog.
+async fn measure_rate(rsyslog: &mut Rsyslog, backlog: usize) -> f64 {
+    rsyslog.start();
+    let output = std::fs::File::open(rsyslog.output()).expect("a file of ours");
+    let (mut output, mut line) = (BufReader::new(output), Vec::new());
+    let (mut events, mut begun) = (0, None);
+    until("the backlog", async || {
+        while output.read_until(b'\n', &mut line).is_ok() && line.ends_with(b"\n") {
+            begun.get_or_insert_with(sys::clock::monotonic);
+            events += usize::from(line.split(|byte| *byte == b' ').nth(1) == Some(b"events"));
+            line.clear();
+        }
+        (events >= backlog).then_some(())
+    })
+    .await;
+    begun.map_or(0.0, |begun| backlog as f64 / begun.elapsed().as_secs_f64())
+}
+
+async fn kill(rsyslog: &mut Rsyslog, stack: &Stack, size: Size) {
+    let mut random = fastrand::Rng::with_seed(size.seed);
+    let output = rsyslog.output();
+    let bytes = || output.metadata().expect("a file of ours").len();
+    for round in 0..size.kills {
+        let before = bytes();
+        until("records", async || (bytes() > before).then_some(())).await;
+        sleep(Duration::from_millis(
+            random.u64(..2_000 * size.confirm_seconds),
+        ))
+        .await;
+        if round == size.kills / 2 {
+            stack.kill("collector");
+        }
+        rsyslog.kill();
+        rsyslog.start();
+    }
+}
+
+fn count(output: &Path, streams: &[v1::SiemStream]) -> Report {
+    let mut report = Report::default();
+    let mut numbers = BTreeMap::<String, BTreeSet<u64>>::new();
+    let output = BufReader::new(std::fs::File::open(output).expect("a file of ours"));
+    let lines = output.split(b'\n').map_while(Result::ok);
+    for (stream, number) in lines.filter_map(|line| position(&line)) {
+        let numbers = numbers.entry(stream).or_default();
+        let is_late = numbers.last() > Some(&number);
+        match numbers.insert(number) {
+            true => report.out_of_order += usize::from(is_late),
+            false => report.duplicates += 1,
+        }
+    }
+    for stream in streams {
+        let numbers = numbers.entry(stream.name.clone()).or_default();
+        report.received += numbers.len();
+        report.missing += (1..=stream.delivered)
+            .filter(|it| !numbers.contains(it))
+            .count();
+    }
+    report
+}
+
+/// The stream and the number in a line of rsyslog; none if a kill has cut the line.
+fn position(line: &[u8]) -> Option<(String, u64)> {
+    let message = line.splitn(3, |byte| *byte == b' ').nth(2)?;
+    let record: serde_json::Value = serde_json::from_slice(message).ok()?;
+    let metadata = &record["metadata"];
+    let stream = metadata["log_name"].as_str()?.to_owned();
+    Some((stream, metadata["sequence"].as_u64()?))
+}
+
+async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
+    let begun = sys::clock::monotonic();
+    loop {
+        if let Some(value) = condition().await {
+            return value;
+        }
+        assert!(begun.elapsed() < DEADLINE, "timed out: {what}");
+        sleep(Duration::from_millis(20)).await;
+    }
+}

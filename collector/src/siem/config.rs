@@ -1,0 +1,213 @@
+//! The tables `[[siem]]` of `collector.toml`: as they are written, and as they are checked.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use common::address::HostPort;
+use common::ids::is_id;
+use rustls::pki_types::ServerName;
+use serde::{Deserialize, Serialize};
+
+use super::format::Format;
+use super::limits::{
+    CONFIRM_SECONDS_DEFAULT, DESTINATIONS_MAX, FILE_MIB, FILE_MIB_DEFAULT, NAME_BYTES_MAX, SECONDS,
+    TIMEOUT_SECONDS_DEFAULT,
+};
+use super::record::StreamKind;
+
+/// One table as it is written.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SiemSection {
+    name: String,
+    syslog: Option<String>,
+    file: Option<PathBuf>,
+    format: Option<Format>,
+    streams: Option<Vec<StreamKind>>,
+    start: Option<Start>,
+    ca_file: Option<PathBuf>,
+    server_name: Option<String>,
+    certificate_file: Option<PathBuf>,
+    key_file: Option<PathBuf>,
+    confirm_seconds: Option<u64>,
+    timeout_seconds: Option<u64>,
+    file_max_mib: Option<u64>,
+}
+
+/// Where a new destination begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Start {
+    Beginning,
+    Now,
+}
+
+/// The checked settings of a destination.
+#[derive(Clone, Debug)]
+pub struct DestinationConfig {
+    /// Its cursors are stored under this name.
+    pub name: String,
+    pub(super) target: Target,
+    pub(super) format: Format,
+    pub(super) streams: Vec<StreamKind>,
+    pub(super) start: Start,
+}
+
+/// Where records go.
+#[derive(Clone, Debug)]
+pub(super) enum Target {
+    Syslog(SyslogConfig),
+    File(FileConfig),
+}
+
+/// A receiver of syslog over TLS.
+#[derive(Clone, Debug)]
+pub(super) struct SyslogConfig {
+    pub(super) address: HostPort,
+    pub(super) server_name: ServerName<'static>,
+    /// Without it, the authorities of the system.
+    pub(super) ca_file: Option<PathBuf>,
+    /// The files of the certificate chain and of its key.
+    pub(super) client: Option<(PathBuf, PathBuf)>,
+    /// How long the receiver must go on running after it has read a record.
+    pub(super) confirm: Duration,
+    /// For a connection with its handshake, for the writing of a batch, and for a close.
+    pub(super) timeout: Duration,
+}
+
+/// A file with one record a line.
+#[derive(Clone, Debug)]
+pub(super) struct FileConfig {
+    pub(super) path: PathBuf,
+    pub(super) bytes_max: u64,
+}
+
+/// Checks all tables; relative paths start at `folder`. Adds what is wrong to `problems`.
+pub(crate) fn destinations(
+    sections: &[SiemSection],
+    folder: &Path,
+    problems: &mut Vec<String>,
+) -> Vec<DestinationConfig> {
+    if sections.len() > DESTINATIONS_MAX {
+        problems.push(format!("`[[siem]]` may occur {DESTINATIONS_MAX} times"));
+    }
+    let mut checked: Vec<DestinationConfig> = Vec::new();
+    for section in sections {
+        let distinct = |it: DestinationConfig| match checked.iter().any(|to| to.collides(&it)) {
+            true => Err("another table has the same `name` or `file`".to_owned()),
+            false => Ok(it),
+        };
+        match section.checked(folder).and_then(distinct) {
+            Ok(destination) => checked.push(destination),
+            Err(problem) => problems.push(format!("[[siem]] {:?}: {problem}", section.name)),
+        }
+    }
+    checked
+}
+
+impl SiemSection {
+    fn checked(&self, folder: &Path) -> Result<DestinationConfig, String> {
+        if !is_id(&self.name, NAME_BYTES_MAX) {
+            return Err(format!("`name` is 1 to {NAME_BYTES_MAX} of a-z 0-9 - . _"));
+        }
+        if self.streams.as_ref().is_some_and(Vec::is_empty) {
+            return Err("`streams` needs one of \"events\", \"findings\", \"audit\"".to_owned());
+        }
+        let target = match (&self.syslog, &self.file) {
+            (Some(address), None) => Target::Syslog(self.syslog(address, folder)?),
+            (None, Some(path)) => Target::File(self.file(folder.join(path))?),
+            (Some(_), Some(_)) | (None, None) => {
+                return Err("write either `syslog = \"HOST:PORT\"` or `file = \"PATH\"`".to_owned());
+            }
+        };
+        Ok(DestinationConfig {
+            name: self.name.clone(),
+            target,
+            format: self.format.unwrap_or(Format::Ocsf),
+            streams: self.streams.as_deref().unwrap_or(&StreamKind::ALL).to_vec(),
+            start: self.start.unwrap_or(Start::Beginning),
+        })
+    }
+
+    fn syslog(&self, address: &str, folder: &Path) -> Result<SyslogConfig, String> {
+        if self.file_max_mib.is_some() {
+            return Err("`file_max_mib` belongs to `file`, not to `syslog`".to_owned());
+        }
+        let address: HostPort = (address.parse()).map_err(|error| format!("`syslog`: {error}"))?;
+        if address.port() == 0 {
+            return Err("`syslog` needs a port other than 0; the usual one is 6514".to_owned());
+        }
+        let name = self.server_name.as_deref().unwrap_or(address.host());
+        let server_name = ServerName::try_from(name.to_owned()).map_err(
+            |_| "set `server_name` to the DNS name or IP address in the receiver's certificate",
+        )?;
+        let client = match (&self.certificate_file, &self.key_file) {
+            (Some(chain), Some(key)) => Some((folder.join(chain), folder.join(key))),
+            (None, None) => None,
+            (Some(_), None) | (None, Some(_)) => {
+                return Err("write both `certificate_file` and `key_file`, or neither".to_owned());
+            }
+        };
+        let confirm = self.confirm_seconds.unwrap_or(CONFIRM_SECONDS_DEFAULT);
+        let timeout = self.timeout_seconds.unwrap_or(TIMEOUT_SECONDS_DEFAULT);
+        Ok(SyslogConfig {
+            address,
+            server_name,
+            ca_file: self.ca_file.as_ref().map(|file| folder.join(file)),
+            client,
+            confirm: seconds("confirm_seconds", confirm)?,
+            timeout: seconds("timeout_seconds", timeout)?,
+        })
+    }
+
+    fn file(&self, path: PathBuf) -> Result<FileConfig, String> {
+        let of_syslog = [
+            ("ca_file", self.ca_file.is_some()),
+            ("server_name", self.server_name.is_some()),
+            ("certificate_file", self.certificate_file.is_some()),
+            ("key_file", self.key_file.is_some()),
+            ("confirm_seconds", self.confirm_seconds.is_some()),
+            ("timeout_seconds", self.timeout_seconds.is_some()),
+        ];
+        if let Some((name, _)) = of_syslog.iter().find(|(_, is_set)| *is_set) {
+            return Err(format!("`{name}` belongs to `syslog`, not to `file`"));
+        }
+        let mib = self.file_max_mib.unwrap_or(FILE_MIB_DEFAULT);
+        if !FILE_MIB.contains(&mib) {
+            let max = FILE_MIB.end();
+            return Err(format!("`file_max_mib` must be from 1 to {max}"));
+        }
+        let bytes_max = mib << 20;
+        Ok(FileConfig { path, bytes_max })
+    }
+}
+
+impl DestinationConfig {
+    /// Whether it gets the audit logs, which the collector then must be permitted to read.
+    #[must_use]
+    pub fn has_audit(&self) -> bool {
+        self.streams.contains(&StreamKind::Audit)
+    }
+
+    /// The receiver's `HOST:PORT`, or the file's path.
+    #[must_use]
+    pub fn address(&self) -> String {
+        match &self.target {
+            Target::Syslog(syslog) => syslog.address.to_string(),
+            Target::File(file) => file.path.display().to_string(),
+        }
+    }
+
+    fn collides(&self, other: &Self) -> bool {
+        let targets = (&self.target, &other.target);
+        self.name == other.name
+            || matches!(targets, (Target::File(one), Target::File(two)) if one.path == two.path)
+    }
+}
+
+fn seconds(name: &str, seconds: u64) -> Result<Duration, String> {
+    match SECONDS.contains(&seconds) {
+        true => Ok(Duration::from_secs(seconds)),
+        false => Err(format!("`{name}` must be from 1 to {}", SECONDS.end())),
+    }
+}

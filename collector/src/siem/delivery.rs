@@ -1,0 +1,192 @@
+//! The task of a destination: reads its streams in turn, sends a batch of each, and stores the
+//! cursors that its sink confirms. After any failure it begins again at those cursors.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Instant;
+
+use common::backoff::Backoff;
+use common::error::Error;
+use tokio::time::sleep;
+
+use super::audit::{NodeLog, read_after};
+use super::blocking::blocking;
+use super::config::Start;
+use super::destination::{Destination, count_failures, count_sent};
+use super::entries::Entries;
+use super::limits::{AUDIT_PAUSE, BATCH_RECORDS, POLL, RETRY_FIRST, RETRY_MAX};
+use super::record::{Record, Stream};
+use super::sink::Sink;
+use crate::store::{Cursor, Cursors};
+
+/// Stores cursors of the destination with this name durably. It blocks.
+pub(crate) type SaveCursors = Arc<dyn Fn(&str, &Cursors) -> Result<(), Error> + Send + Sync>;
+
+/// The state of the task.
+pub(super) struct Delivery {
+    destination: Arc<Destination>,
+    save: SaveCursors,
+    backoff: Backoff,
+    /// The audit logs that could not be read, and when.
+    paused: BTreeMap<u64, Instant>,
+}
+
+impl Delivery {
+    pub(super) fn new(destination: Arc<Destination>, save: SaveCursors) -> Self {
+        Self {
+            destination,
+            save,
+            backoff: Backoff::new(RETRY_FIRST, RETRY_MAX),
+            paused: BTreeMap::new(),
+        }
+    }
+
+    /// Runs until it is dropped, which is safe at any time.
+    pub(super) async fn run(mut self) {
+        loop {
+            let Err(error) = Box::pin(self.deliver()).await;
+            let (destination, problem) = (&self.destination.config.name, error.to_string());
+            count_failures(destination, 1);
+            if (self.destination.progress().problem.replace(problem)).is_none() {
+                tracing::warn!(destination, "records are not delivered: {error}");
+            }
+            sleep(self.backoff.next_pause()).await;
+        }
+    }
+
+    async fn deliver(&mut self) -> Result<Infallible, Error> {
+        let mut sink = Sink::new(&self.destination.config);
+        let mut streams = BTreeMap::new();
+        loop {
+            let destination = Arc::clone(&self.destination);
+            let ends = blocking(move || destination.stream_ends()).await?;
+            self.start_new_streams(&ends).await?;
+            let mut is_idle = true;
+            for (stream, end) in ends {
+                let entries = streams.entry(stream).or_insert_with(|| {
+                    let progress = self.destination.progress();
+                    let cursor = progress.cursors.get(&stream.to_string());
+                    Entries::new(stream, cursor.copied().unwrap_or_default())
+                });
+                if entries.is_empty() && entries.cursor().number != end.number {
+                    self.read(stream, end.number, entries).await?;
+                }
+                if let Some((records, cursor)) = entries.take(BATCH_RECORDS) {
+                    is_idle = false;
+                    sink.send(&records, (stream.to_string(), cursor)).await?;
+                    count_sent(&self.destination.config.name, records.len());
+                    self.store_delivered(sink.confirm().await?).await?;
+                }
+            }
+            if is_idle {
+                self.store_delivered(sink.confirm().await?).await?;
+                sleep(POLL).await;
+            }
+        }
+    }
+
+    /// With `start = "now"`, stores a cursor at the end of each stream that has none. The logs of
+    /// nodes that join later are sent from their beginning.
+    async fn start_new_streams(&self, ends: &[(Stream, Cursor)]) -> Result<(), Error> {
+        if self.destination.config.start == Start::Beginning {
+            return Ok(());
+        }
+        let known = self.destination.progress().cursors.clone();
+        let newest = self.destination.audit_logs.all().into_keys().next_back();
+        let first_newest = known.get(NEWEST_NODE).map(|it| it.number).or(newest);
+        let existed = |stream: &Stream| match stream {
+            Stream::Audit(node) => Some(*node) <= first_newest,
+            Stream::Events | Stream::Findings => true,
+        };
+        let ends = ends.iter().filter(|(stream, _)| existed(stream));
+        let mut new: Cursors = ends.map(|(it, end)| (it.to_string(), *end)).collect();
+        if let Some(number) = first_newest.filter(|_| self.destination.config.has_audit()) {
+            let empty = Cursor::default();
+            new.insert(NEWEST_NODE.to_owned(), Cursor { number, ..empty });
+        }
+        new.retain(|name, _| !known.contains_key(name));
+        self.store(new).await
+    }
+
+    /// Reads the next records of a stream that ends with the number `last`.
+    async fn read(&mut self, stream: Stream, last: u64, to: &mut Entries) -> Result<(), Error> {
+        let (destination, after) = (Arc::clone(&self.destination), to.cursor().number);
+        let records: Vec<Record> = match stream {
+            Stream::Audit(node) => {
+                let log = destination.audit_logs.all().remove(&node);
+                self.read_audit(node, log.unwrap_or_default(), to).await;
+                return Ok(());
+            }
+            Stream::Events => {
+                let read = move || destination.reader().events_after(after, BATCH_RECORDS);
+                let events = blocking(read).await?;
+                events.into_iter().map(Record::event).collect()
+            }
+            Stream::Findings => {
+                let read =
+                    move || (destination.reader()).finding_changes_after(after, BATCH_RECORDS);
+                let changes = blocking(read).await?;
+                changes.into_iter().map(Record::change).collect()
+            }
+        };
+        // `last` was read before the records, so those up to it were deleted if there are none.
+        if records.is_empty() {
+            to.skip_to(last);
+        }
+        for record in records {
+            to.push(record, None);
+        }
+        Ok(())
+    }
+
+    /// A node's failure does not interrupt the other streams.
+    async fn read_audit(&mut self, node: u64, log: NodeLog, to: &mut Entries) {
+        self.paused.retain(|_, since| since.elapsed() < AUDIT_PAUSE);
+        let last = log.end.map_or(0, |end| end.number);
+        if log.problem.is_some() || self.paused.contains_key(&node) {
+            return;
+        }
+        let Some(client) = &log.client else {
+            // The node was removed.
+            return to.skip_to(last);
+        };
+        let read = read_after(client, (node, &log.files, last), to).await;
+        if to.is_empty() {
+            self.paused.insert(node, sys::clock::monotonic());
+        }
+        if read.is_err() || self.paused.is_empty() {
+            let problem = |error| format!("the audit log of node-{node} is not read: {error}");
+            self.destination.progress().audit_problem = read.err().map(problem);
+        }
+    }
+
+    async fn store_delivered(&mut self, mut cursors: Cursors) -> Result<(), Error> {
+        if cursors.is_empty() {
+            return Ok(());
+        }
+        for cursor in cursors.values_mut() {
+            cursor.delivered_ms = sys::clock::wall_ms();
+        }
+        self.store(cursors).await?;
+        self.backoff.reset();
+        if self.destination.progress().problem.take().is_some() {
+            let destination = &self.destination.config.name;
+            tracing::info!(destination, "records are delivered again");
+        }
+        Ok(())
+    }
+
+    async fn store(&self, cursors: Cursors) -> Result<(), Error> {
+        if cursors.is_empty() {
+            return Ok(());
+        }
+        // In memory first: on a full disk, records are then repeated only after a restart.
+        self.destination.progress().cursors.extend(cursors.clone());
+        let (save, name) = (Arc::clone(&self.save), self.destination.config.name.clone());
+        blocking(move || save(&name, &cursors)).await
+    }
+}
+
+/// Stored like a cursor: the greatest id of a node when a destination began with `start = "now"`.
+const NEWEST_NODE: &str = "audit";

@@ -1,0 +1,58 @@
+//! Turns a record into one line of OCSF, CEF or ATNA, of bounded size.
+
+mod atna;
+mod budget;
+mod cef;
+mod ocsf;
+mod ocsf_finding;
+mod summary;
+
+use serde::{Deserialize, Serialize};
+
+use self::budget::Budget;
+use self::summary::Summary;
+use super::limits::RECORD_BYTES_MAX;
+use super::record::Record;
+
+/// The formats of records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Format {
+    /// JSON by the Open Cybersecurity Schema Framework 1.8.
+    Ocsf,
+    /// ArcSight's Common Event Format, version 0.
+    Cef,
+    /// The XML of IHE's Audit Trail and Node Authentication (DICOM PS3.15 A.5).
+    Atna,
+}
+
+impl Format {
+    /// The record as one line without control characters, of at most 7 600 bytes. Texts and lists
+    /// are cut as far as that needs, and the line is then marked as truncated.
+    #[must_use]
+    pub fn render(self, record: &Record) -> String {
+        let summary = Summary::of(record);
+        let mut line = String::new();
+        for budget in Budget::descending() {
+            line = match self {
+                Self::Ocsf => ocsf::render(record, &summary, &budget),
+                Self::Cef => cef::render(record, &summary, &budget),
+                Self::Atna => atna::render(record, &summary, &budget),
+            };
+            if line.len() <= RECORD_BYTES_MAX {
+                break;
+            }
+        }
+        line
+    }
+
+    /// Its name in settings.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Ocsf => "ocsf",
+            Self::Cef => "cef",
+            Self::Atna => "atna",
+        }
+    }
+}

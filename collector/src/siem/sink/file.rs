@@ -1,0 +1,130 @@
+//! A file with one record a line. A record counts as delivered when the file is synced.
+//!
+//! The file is opened for each batch, so logrotate may move it away without a signal.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use common::error::Error;
+use common::reason::Reason;
+use rustix::fs::{Access, access};
+
+use crate::siem::blocking::blocking;
+use crate::siem::config::FileConfig;
+use crate::siem::format::Format;
+use crate::siem::limits::ROTATED_FILES;
+use crate::siem::record::Record;
+use crate::store::{Cursor, Cursors};
+
+/// The sink of a destination with `file`.
+pub(in crate::siem) struct FileSink {
+    config: FileConfig,
+    format: Format,
+    synced: Cursors,
+}
+
+impl FileSink {
+    pub(super) fn new(config: FileConfig, format: Format) -> Self {
+        Self {
+            config,
+            format,
+            synced: Cursors::new(),
+        }
+    }
+
+    pub(super) async fn send(
+        &mut self,
+        records: &[Record],
+        after: (String, Cursor),
+    ) -> Result<(), Error> {
+        let lines = records.iter().map(|it| self.format.render(it) + "\n");
+        let (lines, config): (String, _) = (lines.collect(), self.config.clone());
+        let write = move || append(&config, &lines).map_err(|it| failed(&config.path, &it));
+        blocking(write).await?;
+        self.synced.extend([after]);
+        Ok(())
+    }
+
+    pub(super) fn confirm(&mut self) -> Cursors {
+        std::mem::take(&mut self.synced)
+    }
+}
+
+/// Checks that the file can be written, created and renamed.
+pub(super) fn check(path: &Path) -> Result<(), Error> {
+    let checked = || -> io::Result<()> {
+        access(folder(path), Access::WRITE_OK | Access::EXEC_OK)?;
+        match path.exists() {
+            true => open(path).map(drop),
+            false => Ok(()),
+        }
+    };
+    checked().map_err(|error| failed(path, &error))
+}
+
+fn append(config: &FileConfig, lines: &str) -> io::Result<()> {
+    let (mut file, mut bytes) = open(&config.path)?;
+    if bytes >= config.bytes_max {
+        rotate(&config.path)?;
+        (file, bytes) = open(&config.path)?;
+    }
+    let mut last = [b'\n'];
+    match bytes.checked_sub(1) {
+        Some(offset) => file.read_exact_at(&mut last, offset)?,
+        None => sys::file::sync_dir(folder(&config.path))?,
+    }
+    // A crash may have left a part of a line; its record is sent again.
+    let separator = if last == [b'\n'] { "" } else { "\n" };
+    let written = file.write_all([separator, lines].concat().as_bytes());
+    let synced = written.and_then(|()| sys::durable::sync_data(&file));
+    if synced.is_err() && file.metadata().is_ok_and(|it| it.len() > bytes) {
+        // Otherwise each attempt on a full disk would leave a part of a line.
+        drop(file.set_len(bytes));
+    }
+    synced
+}
+
+/// The file and its size. Opened for reading too, a named pipe does not wait for a reader.
+fn open(path: &Path) -> io::Result<(File, u64)> {
+    let mut options = OpenOptions::new();
+    let options = options.read(true).append(true).create(true).mode(0o640);
+    let file = options.open(path)?;
+    let metadata = file.metadata()?;
+    match metadata.is_file() {
+        true => Ok((file, metadata.len())),
+        false => Err(io::Error::other("it is no regular file")),
+    }
+}
+
+/// `FILE` becomes `FILE.1`, that becomes `FILE.2`, and the oldest is replaced.
+fn rotate(path: &Path) -> io::Result<()> {
+    let numbered = |number: u32| {
+        let mut name = path.as_os_str().to_owned();
+        name.push(format!(".{number}"));
+        PathBuf::from(name)
+    };
+    for number in (1..ROTATED_FILES).rev() {
+        if numbered(number).exists() {
+            std::fs::rename(numbered(number), numbered(number + 1))?;
+        }
+    }
+    sys::file::rename(path, &numbered(1))
+}
+
+fn folder(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new("."))
+}
+
+fn failed(path: &Path, error: &io::Error) -> Error {
+    let (reason, remedy) = match sys::file::is_full(error) {
+        true => (Reason::StorageFull, "free some space"),
+        false => (
+            Reason::Storage,
+            "check the path, and that the collector may write to its folder",
+        ),
+    };
+    let message = format!("cannot write {} ({error}): {remedy}", path.display());
+    Error::new(reason, message)
+}

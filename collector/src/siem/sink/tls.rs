@@ -1,0 +1,58 @@
+//! TLS 1.2 or 1.3 to a syslog receiver, whose authority is the hospital's.
+
+use std::fmt::Display;
+use std::path::Path;
+use std::sync::Arc;
+
+use common::error::Error;
+use common::reason::Reason;
+use rustls::ClientConfig;
+use rustls::client::Resumption;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::TlsConnector;
+
+use super::verifier::ServerVerifier;
+use crate::siem::config::SyslogConfig;
+
+/// Reads the files that the settings name. It blocks.
+pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
+    let named = config.ca_file.as_deref().map(certificates).transpose()?;
+    let system = || rustls_native_certs::load_native_certs().certs;
+    let verifier = ServerVerifier::new(named, system).ok_or_else(|| {
+        let message = "there is no usable authority: name the receiver's with `ca_file`";
+        Error::new(Reason::InvalidArgument, message)
+    })?;
+    let builder = ClientConfig::builder_with_provider(common::crypto_provider::provider())
+        .with_safe_default_protocol_versions()
+        .expect("the provider has cipher suites for the default versions")
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier));
+    let mut tls = match &config.client {
+        None => builder.with_no_client_auth(),
+        Some((chain, key)) => {
+            // The parser's error may quote the file.
+            let secret = std::fs::read(key).map_err(|error| unusable(key, error))?;
+            let secret = PrivateKeyDer::from_pem_slice(&secret);
+            let secret = secret.map_err(|_| unusable(key, "it has no unencrypted key in PEM"))?;
+            let tls = builder.with_client_auth_cert(certificates(chain)?, secret);
+            tls.map_err(|error| unusable(key, error))?
+        }
+    };
+    // Each connection checks the receiver's certificate.
+    tls.resumption = Resumption::disabled();
+    Ok(Arc::new(tls).into())
+}
+
+fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let pem = std::fs::read(path).map_err(|error| unusable(path, error))?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem).collect();
+    let found = found.ok().filter(|found| !found.is_empty());
+    found.ok_or_else(|| unusable(path, "it has no certificate in PEM"))
+}
+
+fn unusable(path: &Path, why: impl Display) -> Error {
+    let path = path.display();
+    let message = format!("cannot use {path} ({why}): correct the file, or its name in [[siem]]");
+    Error::new(Reason::InvalidArgument, message)
+}
