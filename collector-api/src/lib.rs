@@ -2,11 +2,13 @@
 //!
 //! Gateways report through [`CollectorClient`]; the tool and the console query through it.
 
+pub mod alert;
 mod client;
 pub mod event;
 pub mod fact;
 pub mod finding;
 pub mod limits;
+pub mod password;
 pub mod refusal;
 mod status;
 

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use collector_api::{fact, v1};
 
 use crate::cluster::view::ClusterView;
-use crate::limits::DUPLICATES_SHOWN_MAX;
+use crate::limits::{DUPLICATES_SHOWN_MAX, UNUSED_MS};
 use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
 use crate::{fingerprint, silent};
@@ -97,6 +97,7 @@ impl<'a> Summaries<'a> {
         };
         let names = device.current_facts().filter(is_other);
         let conversations = device.conversations.iter();
+        let certificate = first_to_end(device).cloned().unwrap_or_default();
         v1::ObservedDevice {
             device_id: id.to_owned(),
             first_seen_ms: device.first_seen_ms,
@@ -119,7 +120,15 @@ impl<'a> Summaries<'a> {
             ),
             same_hardware_as: self.same_hardware(id, device),
             last_archive_gap_ms: device.last_archive_gap_ms,
-            certificate_ends_ms: certificate_ends_ms(device).unwrap_or(0),
+            certificate_ends_ms: certificate.not_after_ms,
+            certificate_usage: certificate.usage,
+            certificate_subject: certificate.subject,
+            ae_title: text(fact::DICOM_AE_TITLE),
+            called_ae_title: text(fact::DICOM_CALLED_AE_TITLE),
+            reported_silent_since_ms: match device.silent_since_ms >= device.last_seen_ms {
+                true => device.silent_since_ms,
+                false => 0,
+            },
         }
     }
 
@@ -139,6 +148,7 @@ impl<'a> Summaries<'a> {
             flows_24h: recent.flows,
             bytes_24h: recent.bytes_sent + recent.bytes_received,
             server_facts: Vec::new(),
+            passwords: stored.passwords.to_wire(),
         }
     }
 
@@ -172,22 +182,23 @@ fn open_refusal(device: &Device) -> Option<&v1::Event> {
     (!has_passed).then_some(event)
 }
 
-/// Current are the latest certificate of the device, of its listener, and of each server.
-fn certificate_ends_ms(device: &Device) -> Option<u64> {
+/// Current are the latest certificate of the device, of its listener, and of each server. One
+/// that the device has outlived by a month is no longer in use.
+fn first_to_end(device: &Device) -> Option<&v1::CertificateSeen> {
     let mut holders = HashSet::new();
-    let certificates = device
-        .certificates
-        .iter()
-        .filter_map(|it| it.certificate.as_ref());
+    let certificates = device.certificates.iter().filter_map(|it| {
+        let certificate = it.certificate.as_ref()?;
+        let last_ms = it.last_seen_ms.max(certificate.not_after_ms);
+        (device.last_seen_ms.saturating_sub(last_ms) < UNUSED_MS).then_some(certificate)
+    });
     let current = certificates.filter(|it| match it.usage.as_str() {
         "tunnel" => false,
         "server" => holders.insert(("server", it.subject.as_str())),
         usage => holders.insert((usage, "")),
     });
     current
-        .map(|it| it.not_after_ms)
-        .filter(|ms| *ms != 0)
-        .min()
+        .filter(|it| it.not_after_ms != 0)
+        .min_by_key(|it| it.not_after_ms)
 }
 
 /// Facts that have a field of their own, or do not name the device.

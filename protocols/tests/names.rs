@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use protocols::names::{Finding, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
 use protocols::protocol::Protocol;
 
-/// Each name, kind and version as a line.
+/// Each name, kind, version and mechanism of a password as a line.
 fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> Vec<String> {
     let (mut reader, mut lines) = (NameReader::new(protocol), Vec::new());
     for piece in pieces {
@@ -17,6 +17,7 @@ fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> V
                 }
             }
             Finding::MessageKind(text) | Finding::TlsVersion(text) => lines.push(text.to_owned()),
+            Finding::Password(mechanism) => lines.push(format!("{mechanism:?}")),
         });
     }
     lines
@@ -27,6 +28,10 @@ fn check(protocol: Protocol, stream: impl AsRef<[u8]>, expected: &[&str]) {
     let stream = stream.as_ref();
     assert_eq!(read(protocol, [stream]), expected);
     assert_eq!(read(protocol, stream.chunks(1)), expected, "byte by byte");
+    for at in 0..stream.len().min(512) {
+        let (first, second) = stream.split_at(at);
+        assert_eq!(read(protocol, [first, second]), expected, "split at {at}");
+    }
 }
 
 fn hl7(application: &str, rest: &str) -> String {
@@ -104,8 +109,14 @@ fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {
 }
 
 fn association(kind: u8) -> Vec<u8> {
+    association_of(kind, b"\x01\0\0\x05smith\0\0")
+}
+
+const PASSCODE: &[u8] = b"\x02\0\0\x05smith\0\x06secret";
+
+fn association_of(kind: u8, identity: &[u8]) -> Vec<u8> {
     let user = [
-        item(0x58, b"\x02\0\0\x05smith\0\x06secret"),
+        item(0x58, identity),
         item(0x52, b"1.2.276.0.7\0"),
         item(0x55, b"OFFIS_DCMTK_367 "),
     ];
@@ -127,7 +138,7 @@ fn dimse(field: u16) -> Vec<u8> {
     let first = [&b"\0\0\0\x01\x02\0\0\0"[..], &field.to_le_bytes()].concat();
     let rest = [
         fragment(3, b"\0\0\0\x08\x02\0\0\0\x01\0"),
-        fragment(2, &association(1)),
+        fragment(2, &association_of(1, PASSCODE)),
     ];
     [pdu(4, &fragment(1, &first)), pdu(4, &rest.concat())].concat()
 }
@@ -154,7 +165,7 @@ const ASTM: &str = "\x05\x021H|\\^&||secret|cobas^2.1^4711^^|||||||P|1\r\x0300\r
 
 #[test]
 fn astm_has_its_sender_in_the_first_frame_of_a_session() {
-    let expected = ["AstmSender=cobas", "AstmSenderDetail=2.1^4711"];
+    let expected = ["Astm", "AstmSender=cobas", "AstmSenderDetail=2.1^4711"];
     check(Protocol::Astm, ASTM.repeat(2), &expected.repeat(2));
     check(Protocol::Astm, "H||^&||secret|XN\r", &[]);
     let unframed = "H|\\^&|||XN\rP|1\rH|\\^&|||DOE\r";
@@ -182,6 +193,120 @@ fn http_has_known_methods() {
     check(Protocol::Http, HTTP, &["POST", "PATCH", "GET"]);
 }
 
+/// Checks only the passwords.
+#[track_caller]
+fn check_passwords(protocol: Protocol, stream: impl AsRef<[u8]>, expected: &[&str]) {
+    let all = read(protocol, [stream.as_ref()]);
+    let all: Vec<_> = all.iter().map(String::as_str).collect();
+    check(protocol, stream, &all);
+    assert!(!all.concat().contains("secret") && !all.concat().contains("smith"));
+    let is_mechanism = |line: &&str| !line.contains('=') && line.contains(char::is_lowercase);
+    let mechanisms: Vec<_> = all.into_iter().filter(is_mechanism).collect();
+    assert_eq!(mechanisms, expected);
+}
+
+fn post(media_type: &str, body: &str) -> String {
+    let length = body.len();
+    format!(
+        "POST / HTTP/1.1\r\nContent-Type: {media_type}\r\nContent-Length: {length}\r\n\r\n{body}"
+    )
+}
+
+const FORM: &str = "application/x-www-form-urlencoded; charset=utf-8";
+const BASIC: &str = "GET / HTTP/1.1\r\nAuthorization: Basic c21pdGg6c2VjcmV0\r\n\r\n";
+
+#[test]
+fn http_has_passwords_in_credentials_queries_and_forms() {
+    let field = |line: &str| format!("GET / HTTP/1.1\r\n{line}\r\n\r\n");
+    let target = |target: &str| format!("GET {target} HTTP/1.1\r\n\r\n");
+    let cases: [(String, &[&str]); 13] = [
+        (format!("{HTTP}{BASIC}"), &["HttpBasic"]),
+        (field("proxy-authorization:bASIC eDp5"), &["HttpBasic"]),
+        (field("Authorization: Bearer secret"), &["HttpBearer"]),
+        (target("/a?user=smith&Password=secret"), &["HttpQuery"]),
+        (
+            post(FORM, "a=1&pwd=secret") + BASIC,
+            &["HttpForm", "HttpBasic"],
+        ),
+        (post(FORM, &"x".repeat(9_000)) + BASIC, &["HttpBasic"]),
+        (field("Authorization: Digest username=\"smith\""), &[]),
+        (field("Authorization: Basic "), &[]),
+        (field("X-Note: Authorization: Basic eDp5"), &[]),
+        (target("/password=1?password=&pass=1&q=password=2"), &[]),
+        (post("text/plain", "password=secret"), &[]),
+        (post("text/plain", BASIC), &[]),
+        (post(FORM, &format!("USER smith\r\nPASS x\r\n{BASIC}")), &[]),
+    ];
+    for (stream, expected) in cases {
+        check_passwords(Protocol::Http, stream, expected);
+    }
+}
+
+fn connect(hello: &[u8], flags: u8, payload: &[u8]) -> Vec<u8> {
+    let body = [hello, &[flags, 0, 60], payload].concat();
+    [&[0x10, body.len() as u8], &body[..], b"\x30\x04\0\x01t!"].concat()
+}
+
+#[test]
+fn mqtt_has_a_password_in_each_version_unless_it_is_empty() {
+    let versions: [(&[u8], &[u8]); 3] = [
+        (b"\0\x06MQIsdp\x03", b""),
+        (b"\0\x04MQTT\x04", b""),
+        (b"\0\x04MQTT\x05", b"\0"),
+    ];
+    let cases: [(u8, &[u8], &[&str]); 4] = [
+        (0xc2, b"\0\x01c\0\x05smith\0\x06secret", &["Mqtt"]),
+        (0xc2, b"\0\x01c\0\x05smith\0\0", &[]),
+        (0x82, b"\0\x01c\0\x05smith", &[]),
+        (0x02, b"\0\x01c", &[]),
+    ];
+    for (hello, properties) in versions {
+        for (flags, payload, expected) in cases {
+            let stream = connect(hello, flags, &[properties, payload].concat());
+            check_passwords(Protocol::Mqtt, &stream, expected);
+            let last = read(Protocol::Mqtt, [&stream[..]]).pop();
+            assert_eq!(last.unwrap(), "PUBLISH");
+        }
+    }
+}
+
+#[test]
+fn dicom_has_a_password_only_in_a_request_with_a_passcode() {
+    check_passwords(Protocol::Dicom, association_of(1, PASSCODE), &["Dicom"]);
+    check_passwords(Protocol::Dicom, association_of(2, PASSCODE), &[]);
+    check_passwords(Protocol::Dicom, [association(1), dimse(1)].concat(), &[]);
+    for identity in [
+        &b"\x02\0\0\x05smith\0\0"[..],
+        b"\x02\0\xff\xffsmith",
+        b"\x02",
+    ] {
+        check_passwords(Protocol::Dicom, association_of(1, identity), &[]);
+    }
+}
+
+const FTP: &str = "AUTH TLS\r\nFEAT\r\nUSER smith\r\nPASS secret\r\nPWD\r\n";
+
+#[test]
+fn ftp_has_a_password_only_in_a_login_at_the_start_of_a_tcp_flow() {
+    let login = "USER smith\r\nPASS secret\r\n";
+    check(Protocol::Tcp, FTP, &["Ftp"]);
+    check(Protocol::Tcp, "user smith\npass a b\n", &["Ftp"]);
+    let second_attempt = format!("USER anonymous\r\nPASS a@b\r\n{login}");
+    check(Protocol::Tcp, second_attempt, &["Ftp"]);
+    for stream in [
+        "USER smith\r\nPASS \r\n".to_owned(),
+        "PASS secret\r\n".to_owned(),
+        format!("AUTH TLS\r\n\x16\x03\x01\n{login}"),
+        format!("QC RESULT\r\n{login}"),
+        hl7("MON", &format!("OBX|1|TX|||\n{login}")),
+        post("text/plain", login),
+    ] {
+        check(Protocol::Tcp, stream, &[]);
+    }
+    let message = hl7("MON", &format!("OBX|1|TX|||\n{login}{BASIC}"));
+    check(Protocol::Hl7, message, &MONITOR);
+}
+
 fn server_hello(minor: u8, extensions: &[u8]) -> Vec<u8> {
     let hello = [&[3, minor][..], &[7; 32], &[1, 9, 0, 1, 0], extensions].concat();
     let record = item(2, &hello);
@@ -201,7 +326,16 @@ fn tls_has_the_version_that_its_server_chose() {
 fn streams() -> Vec<(Protocol, Vec<u8>)> {
     vec![
         (Protocol::Hl7, hl7("MON", "SFT|A|1|B\rPID|1\r").into()),
-        (Protocol::Dicom, [association(1), dimse(1)].concat()),
+        (
+            Protocol::Dicom,
+            [association_of(1, PASSCODE), dimse(1)].concat(),
+        ),
+        (
+            Protocol::Mqtt,
+            connect(b"\0\x04MQTT\x04", 0xc2, b"\0\0\0\x01u\0\x01p"),
+        ),
+        (Protocol::Http, (post(FORM, "pwd=1") + BASIC).into()),
+        (Protocol::Tcp, FTP.into()),
         (Protocol::Astm, ASTM.into()),
         (Protocol::Mqtt, MQTT.into()),
         (Protocol::Http, HTTP.into()),

@@ -1,9 +1,11 @@
 //! What the collector knows of the cluster's devices, routes and gateways at one moment.
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
+use common::networks::parse_network;
 use kms_client::model::{ContainLevel, Containment, DeviceState, GatewayRole, RouteList};
 
 /// Cheap to clone.
@@ -37,6 +39,8 @@ pub(crate) struct Routes {
     cores: HashMap<String, Vec<String>>,
     /// The services of each device.
     services: HashMap<String, Vec<String>>,
+    /// The single addresses that the routes of each device permit.
+    addresses: HashMap<String, Vec<IpAddr>>,
 }
 
 /// The planned absences of each device, in milliseconds since 1970.
@@ -62,6 +66,11 @@ impl Enrolled {
 }
 
 impl Routes {
+    /// The single addresses that a device's routes permit, each once.
+    pub(crate) fn addresses_of(&self, device_id: &str) -> &[IpAddr] {
+        self.addresses.get(device_id).map_or(&[], Vec::as_slice)
+    }
+
     /// Whether a core may serve a service. One that the cluster does not have may be in the
     /// settings of any core.
     pub(crate) fn has_service_at(&self, service: &str, core: &str) -> bool {
@@ -79,7 +88,15 @@ impl Routes {
 impl From<RouteList> for Routes {
     fn from(list: RouteList) -> Self {
         let mut services = HashMap::<String, Vec<String>>::new();
+        let mut addresses = HashMap::<String, Vec<IpAddr>>::new();
         for (route, _) in list.routes {
+            let known = addresses.entry(route.device.clone()).or_default();
+            for network in route.from.iter().filter_map(|it| parse_network(it).ok()) {
+                let is_single = network.prefix_len() == network.max_prefix_len();
+                if is_single && !known.contains(&network.addr()) {
+                    known.push(network.addr());
+                }
+            }
             services
                 .entry(route.device)
                 .or_default()
@@ -91,6 +108,7 @@ impl From<RouteList> for Routes {
             roles: roles.collect(),
             cores: cores.collect(),
             services,
+            addresses,
         }
     }
 }

@@ -1,14 +1,16 @@
 //! Answers ListHosts.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
-use collector_api::{fact, v1};
+use collector_api::v1;
+use prost::Message;
 
-use super::matching::{Candidate, Confidence, Matcher};
+use super::matching::{self, Confidence, Matcher};
+use super::routed::Routed;
 use crate::cluster::view::ClusterView;
-use crate::model::{Host, Observations, Peer, Source};
+use crate::limits::LISTED_ALERTS_BYTES_MAX;
+use crate::model::{Host, Observations, Peer, Port, Source};
 use crate::vendors::Vendors;
 
 /// The hosts by address, without the traffic that passes Ward and without servers and gateways.
@@ -16,78 +18,48 @@ pub(crate) fn list(
     observations: &Observations,
     view: &ClusterView,
     vendors: &Vendors,
+    now_ms: u64,
 ) -> Vec<v1::Host> {
     if observations.hosts.is_empty() {
         return Vec::new();
     }
-    let devices = observations
-        .devices
-        .iter()
-        .filter(|(id, _)| view.is_in_service(id));
-    let devices = devices.map(|(device_id, device)| Candidate {
-        device_id,
-        address: device.fact(fact::ADDRESS).and_then(|it| it.parse().ok()),
-        mac: device.fact(fact::MAC),
-        last_seen_ms: device.last_seen_ms,
-    });
-    let devices: Vec<_> = devices.collect();
+    let devices = matching::candidates(observations, view);
     let list = List {
         matcher: Matcher::new(&devices, observations.hosts.iter()),
         routed: Routed::of(observations),
         vendors,
+        now_ms,
     };
     let hosts = observations.hosts.iter();
+    let hosts = hosts.filter_map(|(address, host)| list.host(*address, host));
+    let mut hosts: Vec<_> = hosts.collect();
+    limit_alerts(&mut hosts);
     hosts
-        .filter_map(|(address, host)| list.host(*address, host))
-        .collect()
+}
+
+/// These hosts with only their addresses and devices, whether the list has them or not.
+pub(crate) fn identify(
+    observations: &Observations,
+    view: &ClusterView,
+    addresses: impl Iterator<Item = IpAddr>,
+) -> Vec<v1::Host> {
+    let devices = matching::candidates(observations, view);
+    let matcher = Matcher::new(&devices, observations.hosts.iter());
+    let host = |address| {
+        Some(identity(
+            &matcher,
+            address,
+            observations.hosts.get(&address)?,
+        ))
+    };
+    addresses.filter_map(host).collect()
 }
 
 struct List<'a> {
     matcher: Matcher<'a>,
     routed: Routed,
     vendors: &'a Vendors,
-}
-
-/// The addresses of the conversations that pass Ward.
-#[derive(Default)]
-struct Routed {
-    /// Each device's address with where it connects to, and when it last did.
-    flows: HashMap<(IpAddr, SocketAddr), u64>,
-    /// Of listeners and servers.
-    infrastructure: HashSet<IpAddr>,
-}
-
-impl Routed {
-    fn of(observations: &Observations) -> Self {
-        let mut routed = Self::default();
-        for device in observations.devices.values() {
-            let addresses = device.facts.iter().filter(|it| it.name == fact::ADDRESS);
-            let addresses: Vec<IpAddr> = addresses.filter_map(|it| it.value.parse().ok()).collect();
-            for conversation in &device.conversations {
-                let [listen, server] = [&conversation.listen, &conversation.server]
-                    .map(|it| it.parse::<SocketAddr>().ok());
-                routed
-                    .infrastructure
-                    .extend(listen.into_iter().chain(server).map(|it| it.ip()));
-                let flows = addresses
-                    .iter()
-                    .filter_map(|address| Some((*address, listen?)));
-                routed
-                    .flows
-                    .extend(flows.map(|flow| (flow, conversation.last_seen_ms)));
-            }
-        }
-        routed
-    }
-
-    /// Whether a gateway forwards this connection; if it refused it, whether it has done so since.
-    fn forwards(&self, address: IpAddr, peer: &Peer) -> bool {
-        let on_every_address = [IpAddr::from([0; 4]), IpAddr::from([0; 16])];
-        let mut listeners = [peer.address.ip()].into_iter().chain(on_every_address);
-        let last_ms =
-            listeners.find_map(|ip| self.flows.get(&(address, (ip, peer.address.port()).into())));
-        last_ms.is_some_and(|last_ms| !peer.refused || *last_ms >= peer.first_seen_ms)
-    }
+    now_ms: u64,
 }
 
 impl List<'_> {
@@ -97,41 +69,86 @@ impl List<'_> {
             .iter()
             .filter(|peer| !self.routed.forwards(address, peer));
         let mut peers: Vec<_> = peers.map(peer).collect();
+        let alerts = host.alerts.iter().filter(|it| it.is_current(self.now_ms));
+        let alerts: Vec<_> = alerts.map(|it| it.to_wire()).collect();
         let is_refused = peers.iter().any(|peer| peer.refused);
         let is_scanned = host.sources.contains(&Source::Nmap) || !host.open_ports.is_empty();
-        let passes_ward = peers.is_empty() && !host.peers.is_empty() && !is_scanned;
-        if passes_ward || (self.routed.infrastructure.contains(&address) && !is_refused) {
+        let is_reported = is_scanned || !alerts.is_empty();
+        if peers.is_empty() && !host.peers.is_empty() && !is_reported {
             return None;
         }
+        let identity = identity(&self.matcher, address, host);
+        if self.routed.infrastructure.contains(&address) && !is_refused {
+            // A device may be a server too, and has the findings of its address.
+            if identity.confidence != "certain" || !is_reported {
+                return None;
+            }
+            peers.clear();
+        }
         peers.sort_by_key(|peer| Reverse(peer.last_seen_ms));
-        let mac = self.matcher.own_mac(host).unwrap_or_default();
-        let found = self.matcher.find(address, host);
-        let (device_id, confidence) = match found.device {
-            Some((id, Confidence::Certain)) => (id, "certain"),
-            Some((id, Confidence::Possible)) => (id, "possible"),
-            None => ("", ""),
-        };
-        let ports = host.open_ports.iter();
+        let ports = || host.open_ports.iter().filter(|it| it.is_open());
+        let name = |it: &Port| format!("{}/{}", it.transport.as_str(), it.number);
+        let sources = host.sources.iter().map(|it| it.as_str().to_owned());
+        let (logged_since_ms, logged_until_ms) = host.logged_ms.unwrap_or_default();
         Some(v1::Host {
-            address: address.to_string(),
-            mac: mac.to_owned(),
-            hardware_vendor: self.vendors.of(mac).unwrap_or_default().to_owned(),
+            hardware_vendor: self
+                .vendors
+                .of(&identity.mac)
+                .unwrap_or_default()
+                .to_owned(),
             hostname: host.hostname.clone().unwrap_or_default(),
-            sources: host
-                .sources
-                .iter()
-                .map(|it| it.as_str().to_owned())
-                .collect(),
+            sources: sources.collect(),
             first_seen_ms: host.first_seen_ms,
             last_seen_ms: host.last_seen_ms,
             peers,
-            open_ports: ports
-                .map(|(by, port)| format!("{}/{port}", by.as_str()))
-                .collect(),
-            device_id: device_id.to_owned(),
-            confidence: confidence.to_owned(),
-            evidence: found.evidence,
+            open_ports: ports().map(name).collect(),
+            scanned_ports: ports().filter(|it| it.is_scanned).map(scanned).collect(),
+            alerts,
+            logged_since_ms,
+            logged_until_ms,
+            ..identity
         })
+    }
+}
+
+fn identity(matcher: &Matcher<'_>, address: IpAddr, host: &Host) -> v1::Host {
+    let found = matcher.find(address, host);
+    let (device_id, confidence) = match found.device {
+        Some((id, Confidence::Certain)) => (id, "certain"),
+        Some((id, Confidence::Possible)) => (id, "possible"),
+        None => ("", ""),
+    };
+    v1::Host {
+        address: address.to_string(),
+        mac: matcher.own_mac(host).unwrap_or_default().to_owned(),
+        device_id: device_id.to_owned(),
+        confidence: confidence.to_owned(),
+        evidence: found.evidence,
+        ..v1::Host::default()
+    }
+}
+
+/// Leaves out the ports and alerts that do not fit into an answer, first those of unknown hosts.
+fn limit_alerts(hosts: &mut [v1::Host]) {
+    let mut hosts: Vec<_> = hosts.iter_mut().collect();
+    hosts.sort_by_key(|host| host.confidence != "certain");
+    let mut bytes = 0;
+    for host in hosts {
+        let alerts = host.alerts.iter().map(Message::encoded_len);
+        let ports = host.scanned_ports.iter().map(Message::encoded_len);
+        bytes += alerts.chain(ports).sum::<usize>();
+        if bytes > LISTED_ALERTS_BYTES_MAX {
+            (host.alerts, host.scanned_ports) = (Vec::new(), Vec::new());
+        }
+    }
+}
+
+fn scanned(port: &Port) -> v1::ScannedPort {
+    v1::ScannedPort {
+        transport: port.transport.as_str().to_owned(),
+        number: port.number.into(),
+        service: port.service.clone(),
+        used_ms: port.used_ms,
     }
 }
 

@@ -6,8 +6,11 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
+use collector_api::fact;
+
+use crate::cluster::view::ClusterView;
 use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
-use crate::model::Host;
+use crate::model::{Host, Observations};
 
 /// What an enrolled device can be recognised by.
 #[derive(Debug, Default)]
@@ -16,7 +19,32 @@ pub(crate) struct Candidate<'a> {
     /// Where its latest flow came from.
     pub(crate) address: Option<IpAddr>,
     pub(crate) mac: Option<&'a str>,
+    /// Since when it has `address`.
+    pub(crate) first_seen_ms: u64,
     pub(crate) last_seen_ms: u64,
+    /// The single addresses that its routes permit.
+    pub(crate) routed: &'a [IpAddr],
+}
+
+/// The devices in service, also those that no gateway has seen.
+pub(crate) fn candidates<'a>(
+    observations: &'a Observations,
+    view: &'a ClusterView,
+) -> Vec<Candidate<'a>> {
+    let in_service = view.devices.iter().filter(|(_, it)| !it.is_revoked);
+    let all = in_service.map(|(device_id, _)| {
+        let device = observations.devices.get(device_id);
+        let address = device.and_then(|it| it.facts.iter().find(|it| it.name == fact::ADDRESS));
+        Candidate {
+            device_id,
+            address: address.and_then(|it| it.value.parse().ok()),
+            mac: device.and_then(|it| it.fact(fact::MAC)),
+            first_seen_ms: address.map_or(0, |it| it.first_seen_ms),
+            last_seen_ms: device.map_or(0, |it| it.last_seen_ms),
+            routed: view.routes.addresses_of(device_id),
+        }
+    });
+    all.collect()
 }
 
 /// How sure a match is.
@@ -40,6 +68,7 @@ pub(crate) struct Match<'a> {
 pub(crate) struct Matcher<'a> {
     by_address: HashMap<IpAddr, Vec<&'a Candidate<'a>>>,
     by_mac: HashMap<&'a str, Vec<&'a Candidate<'a>>>,
+    by_route: HashMap<IpAddr, Vec<&'a Candidate<'a>>>,
     /// The periods in which IPv4 addresses had this MAC address. One interface has many of IPv6.
     periods: HashMap<&'a str, Vec<(u64, u64)>>,
 }
@@ -50,7 +79,11 @@ impl<'a> Matcher<'a> {
         hosts: impl Iterator<Item = (&'a IpAddr, &'a Host)>,
     ) -> Self {
         let (mut by_address, mut by_mac) = (HashMap::new(), HashMap::new());
+        let mut by_route = HashMap::<_, Vec<_>>::new();
         for device in devices {
+            for address in device.routed {
+                by_route.entry(*address).or_default().push(device);
+            }
             if let Some(address) = device.address {
                 by_address
                     .entry(address)
@@ -71,6 +104,7 @@ impl<'a> Matcher<'a> {
         Self {
             by_address,
             by_mac,
+            by_route,
             periods,
         }
     }
@@ -87,13 +121,24 @@ impl<'a> Matcher<'a> {
         (sharing.take(ROUTER_ADDRESSES_MIN).count() < ROUTER_ADDRESSES_MIN).then_some(mac)
     }
 
+    /// The devices that have or had an address, and whether only a route says so. What was observed
+    /// at the time counts more than a route, and a route more than what was at another time.
+    fn with_address(&self, address: IpAddr, host: &Host) -> (&[&'a Candidate<'a>], bool) {
+        let [observed, routed] = [&self.by_address, &self.by_route]
+            .map(|devices| devices.get(&address).map_or(&[][..], Vec::as_slice));
+        match routed.len() == 1 && !observed.iter().any(|it| is_at_the_same_time(it, host)) {
+            true => (routed, true),
+            false => (observed, false),
+        }
+    }
+
     pub(crate) fn find(&self, address: IpAddr, host: &Host) -> Match<'a> {
         use Confidence::{Certain, Possible};
         let mac = self.own_mac(host);
         let with_mac = mac
             .and_then(|mac| self.by_mac.get(mac))
             .map_or(&[][..], Vec::as_slice);
-        let with_address = self.by_address.get(&address).map_or(&[][..], Vec::as_slice);
+        let (with_address, is_routed) = self.with_address(address, host);
         let (device, confidence, evidence) = match (with_mac, with_address) {
             ([one], [other]) if one.device_id != other.device_id => {
                 let other = other.device_id;
@@ -113,6 +158,7 @@ impl<'a> Matcher<'a> {
                 Possible,
                 "it has its IP address, but another MAC address".to_owned(),
             ),
+            (_, [one]) if is_routed => (one, Certain, "its route names this address".to_owned()),
             (_, [one]) if is_at_the_same_time(one, host) => (
                 one,
                 Certain,
@@ -142,7 +188,9 @@ impl<'a> Matcher<'a> {
 }
 
 fn is_at_the_same_time(device: &Candidate<'_>, host: &Host) -> bool {
-    device.last_seen_ms.abs_diff(host.last_seen_ms) <= ADDRESS_MATCH_MS
+    let first_ms = device.first_seen_ms.min(device.last_seen_ms);
+    let last_ms = device.last_seen_ms.saturating_add(ADDRESS_MATCH_MS);
+    (first_ms.saturating_sub(ADDRESS_MATCH_MS)..=last_ms).contains(&host.last_seen_ms)
 }
 
 fn unknown(evidence: &str) -> Match<'static> {
@@ -168,7 +216,9 @@ mod tests {
             device_id,
             address: Some(ip(last)),
             mac,
+            first_seen_ms: NOW_MS - 10 * ADDRESS_MATCH_MS,
             last_seen_ms: NOW_MS,
+            routed: &[],
         }
     }
 
@@ -184,7 +234,13 @@ mod tests {
 
     #[test]
     fn a_host_counts_as_a_device_only_where_the_evidence_agrees() {
+        let (routed, last_week_ms) = ([ip(4)], NOW_MS - 7 * ADDRESS_MATCH_MS);
         let devices = [
+            Candidate {
+                device_id: "new-1",
+                routed: &routed,
+                ..Candidate::default()
+            },
             device("mon-1", 1, Some("a")),
             device("mon-2", 2, None),
             device("nat-1", 3, None),
@@ -197,6 +253,8 @@ mod tests {
             (vec![host(2, None, NOW_MS / 2)], Some(("mon-2", Possible))),
             (vec![host(1, Some("b"), NOW_MS)], Some(("mon-1", Possible))),
             (vec![host(2, Some("a"), NOW_MS)], Some(("mon-1", Possible))),
+            (vec![host(2, None, last_week_ms)], Some(("mon-2", Certain))),
+            (vec![host(4, None, NOW_MS)], Some(("new-1", Certain))),
             (vec![host(3, None, NOW_MS)], None),
             (vec![host(9, Some("b"), NOW_MS)], None),
             // A router's MAC address neither identifies nor contradicts.

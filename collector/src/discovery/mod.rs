@@ -1,7 +1,10 @@
 //! Hosts that do not pass Ward: `formats` reads the files of other tools, `import` makes hosts of
 //! them, and `list` shows those with the devices that `matching` finds.
 
-mod formats;
+pub(crate) mod formats;
 pub(crate) mod import;
 pub(crate) mod list;
 mod matching;
+mod routed;
+#[cfg(test)]
+mod tests;

@@ -10,7 +10,7 @@ mod product;
 mod rating;
 pub(crate) mod register;
 pub(crate) mod rule;
-mod rules;
+pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
 pub(crate) mod totals;

@@ -1,7 +1,7 @@
 //! Records of conversations and of their traffic.
 
 use collector_api::v1::{ConversationCounter, ConversationId, ConversationSeen, Counters, Fact};
-use collector_api::{event, fact};
+use collector_api::{event, fact, password};
 use kms_client::model::GatewayRole;
 
 use super::scope::Relation;
@@ -162,6 +162,11 @@ impl Ingest<'_> {
             self.push(event, [service, "", ""]);
         }
         stored.plaintext_fallback = seen.plaintext_fallback;
+        let passwords = seen.passwords.iter();
+        for used in passwords.filter(|it| password::label(&it.mechanism).is_some()) {
+            let time_ms = self.time.earlier(used.last_ms);
+            stored.passwords.mark_used(&used.mechanism, time_ms);
+        }
         if let Ok(listen) = seen.listen.parse::<std::net::SocketAddr>() {
             stored.listen = listen.to_string();
         }

@@ -219,6 +219,9 @@ impl Ingest<'_> {
         }
         reporter.gateway.clone_from(&report.gateway);
         self.scope.role.as_str().clone_into(&mut reporter.role);
+        if reporter.first_report_ms == 0 {
+            reporter.first_report_ms = now_ms;
+        }
         reporter.last_report_ms = now_ms;
         reporter.backlog = report.request.backlog.min(COUNT_MAX);
         if reporter.backlog == 0 {

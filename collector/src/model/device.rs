@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use collector_api::v1::{ConversationId, Event, ObservedCertificate, ObservedFact};
 
 use super::active_hours::ActiveHours;
+use super::passwords::Passwords;
 use crate::limits::{COUNT_MAX, HOUR_MS};
 
 /// One device. Times are 0 for never.
@@ -46,6 +47,7 @@ pub(crate) struct Conversation {
     pub(crate) plaintext_fallback: bool,
     pub(crate) message_kinds: Vec<String>,
     pub(crate) server_facts: BTreeMap<String, String>,
+    pub(crate) passwords: Passwords,
     /// Its traffic of the last day by hour since 1970, so that the list needs no query.
     pub(crate) recent: Vec<(u64, Traffic)>,
 }
@@ -83,6 +85,7 @@ impl Device {
         let conversation = &mut self.conversations[index];
         conversation.first_seen_ms = conversation.first_seen_ms.min(time_ms);
         conversation.last_seen_ms = conversation.last_seen_ms.max(time_ms);
+        conversation.passwords.mark_active(time_ms);
         self.first_seen_ms = self.first_seen_ms.min(time_ms);
         self.last_seen_ms = self.last_seen_ms.max(time_ms);
         self.active_hours.mark(time_ms / HOUR_MS);

@@ -5,8 +5,11 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::sighting::{Sighting, Source, Transport};
-use crate::limits::{HOST_PEERS_MAX, HOST_PORTS_MAX};
+use super::alert::Alert;
+use super::port::{Port, Transport};
+use super::scan::Scan;
+use super::sighting::{Sighting, Source};
+use crate::limits::{HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX, LOG_PAUSE_MAX_MS};
 
 /// A host. It is stored as JSON under these names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +22,13 @@ pub(crate) struct Host {
     pub(crate) mac: Option<String>,
     pub(crate) hostname: Option<String>,
     pub(crate) peers: Vec<Peer>,
-    pub(crate) open_ports: BTreeSet<(Transport, u16)>,
+    /// By transport and number; also those that a later scan found closed.
+    pub(crate) open_ports: Vec<Port>,
+    #[serde(default)]
+    pub(crate) alerts: Vec<Alert>,
+    /// The latest period in which a log has had all its connections.
+    #[serde(default)]
+    pub(crate) logged_ms: Option<(u64, u64)>,
 }
 
 /// Where a host connected to.
@@ -44,6 +53,17 @@ impl Host {
             last_seen_ms: time_ms,
             refused: sighting.source == Source::Route,
         });
+        let ports = sighting.open_ports.into_iter().map(|port| Port {
+            open_ms: time_ms,
+            used_ms: if sighting.has_data { time_ms } else { 0 },
+            ..port
+        });
+        let alerts = sighting.alerts.into_iter().map(|alert| Alert {
+            first_seen_ms: time_ms,
+            last_seen_ms: time_ms,
+            stored_ms: now_ms,
+            ..alert
+        });
         Self {
             first_seen_ms: time_ms,
             last_seen_ms: time_ms,
@@ -52,7 +72,9 @@ impl Host {
             mac: sighting.mac,
             hostname: sighting.hostname,
             peers: Vec::from_iter(peer),
-            open_ports: BTreeSet::from_iter(sighting.open_ports),
+            open_ports: ports.collect(),
+            alerts: alerts.collect(),
+            logged_ms: sighting.is_logged.then_some((time_ms, time_ms)),
         }
     }
 
@@ -75,13 +97,52 @@ impl Host {
             }
         }
         for port in other.open_ports {
-            if self.open_ports.len() < HOST_PORTS_MAX {
-                self.open_ports.insert(port);
-            }
+            self.add_port(port);
+        }
+        for alert in other.alerts {
+            self.add_alert(alert);
+        }
+        if let Some(period) = other.logged_ms {
+            self.logged_ms = Some(self.logged_ms.map_or(period, |it| joined(it, period)));
         }
         for peer in other.peers {
             self.add_peer(peer);
         }
+    }
+
+    /// Closes what a scan has looked for and not found. What it has found is merged before.
+    pub(crate) fn close_missing(&mut self, scan: &Scan, time_ms: u64) {
+        let mut closed = Vec::new();
+        for port in &mut self.open_ports {
+            if port.open_ms < time_ms && scan.has_tested(port.key()) {
+                port.closed_ms = port.closed_ms.max(time_ms);
+                closed.push(port.key());
+            }
+        }
+        for alert in self.alerts.iter_mut().filter(|it| it.is_of_scan()) {
+            let is_closed = alert.port.is_some_and(|port| closed.contains(&port));
+            if alert.last_seen_ms < time_ms && (is_closed || scan.has_repeated(alert)) {
+                alert.closed_ms = alert.closed_ms.max(time_ms);
+            }
+        }
+    }
+
+    fn add_port(&mut self, port: Port) {
+        let ports = &mut self.open_ports;
+        match ports.binary_search_by_key(&port.key(), Port::key) {
+            Ok(at) => ports[at].merge(port),
+            Err(at) => ports.insert(at, port),
+        }
+        limit(ports, HOST_PORTS_MAX, Port::rank);
+    }
+
+    fn add_alert(&mut self, alert: Alert) {
+        match self.alerts.iter_mut().find(|it| it.is_same(&alert)) {
+            Some(known) => known.merge(alert),
+            None => self.alerts.push(alert),
+        }
+        let now_ms = self.stored_ms;
+        limit(&mut self.alerts, HOST_ALERTS_MAX, |it| it.rank(now_ms));
     }
 
     fn add_peer(&mut self, peer: Peer) {
@@ -97,5 +158,23 @@ impl Host {
         {
             *oldest = peer;
         }
+    }
+}
+
+/// Deletes the item of the lowest rank if there is one too many; of equal ones, the last.
+fn limit<T, R: Ord>(items: &mut Vec<T>, max: usize, rank: impl Fn(&T) -> R) {
+    if items.len() > max
+        && let Some(lowest) = (0..items.len()).rev().min_by_key(|at| rank(&items[*at]))
+    {
+        items.remove(lowest);
+    }
+}
+
+/// Both periods as one, or the later one if there is a long pause between them.
+fn joined(one: (u64, u64), other: (u64, u64)) -> (u64, u64) {
+    let (earlier, later) = (one.min(other), one.max(other));
+    match later.0.saturating_sub(earlier.1) > LOG_PAUSE_MAX_MS {
+        true => later,
+        false => (earlier.0, earlier.1.max(later.1)),
     }
 }

@@ -4,24 +4,31 @@
 //! only then are they applied; so a failed write leaves no trace.
 
 mod active_hours;
+mod alert;
 mod device;
 mod feed;
 mod host;
+mod passwords;
+mod port;
 mod reporter;
+mod scan;
 mod sighting;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 
 pub(crate) use active_hours::ActiveHours;
+pub(crate) use alert::Alert;
 use collector_api::v1::Event;
 pub(crate) use device::{Conversation, Device, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
 };
 pub(crate) use host::{Host, Peer};
+pub(crate) use port::{Port, Transport};
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
-pub(crate) use sighting::{Sighting, Source, Transport};
+pub(crate) use scan::{Scan, ScanOptions};
+pub(crate) use sighting::{Sighting, Source};
 
 use crate::limits::{HOSTS_MAX, HOUR_MS};
 

@@ -9,6 +9,7 @@ use crate::limits::REPORT_OVERDUE_MS;
 pub(crate) struct Reporter {
     pub(crate) gateway: String,
     pub(crate) role: String,
+    pub(crate) first_report_ms: u64,
     pub(crate) last_report_ms: u64,
     /// When it last reported that it has no backlog.
     pub(crate) caught_up_ms: u64,

@@ -4,6 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+use super::alert::Alert;
+use super::port::{Port, Transport};
+use super::scan::Scan;
+
 /// Who saw a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -16,6 +20,7 @@ pub(crate) enum Source {
     Mirror,
     Nmap,
     Zeek,
+    Suricata,
 }
 
 impl Source {
@@ -26,32 +31,7 @@ impl Source {
             Self::Mirror => "mirror",
             Self::Nmap => "nmap",
             Self::Zeek => "zeek",
-        }
-    }
-}
-
-/// A transport protocol with ports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Transport {
-    Tcp,
-    Udp,
-}
-
-impl Transport {
-    /// From a name or a protocol number.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        match text {
-            "tcp" | "6" => Some(Self::Tcp),
-            "udp" | "17" => Some(Self::Udp),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Tcp => "tcp",
-            Self::Udp => "udp",
+            Self::Suricata => "suricata",
         }
     }
 }
@@ -67,7 +47,15 @@ pub(crate) struct Sighting {
     pub(crate) hostname: Option<String>,
     /// Where it connected to.
     pub(crate) peer: Option<(Transport, SocketAddr)>,
-    pub(crate) open_ports: Vec<(Transport, u16)>,
+    /// Without their times, like the alerts.
+    pub(crate) open_ports: Vec<Port>,
+    pub(crate) alerts: Vec<Alert>,
+    /// Whether its connection to the open port has carried data.
+    pub(crate) has_data: bool,
+    /// Whether it is from a log of all its connections.
+    pub(crate) is_logged: bool,
+    /// What a scan has tested.
+    pub(crate) scan: Option<Scan>,
 }
 
 impl Sighting {
@@ -80,6 +68,10 @@ impl Sighting {
             hostname: None,
             peer: None,
             open_ports: Vec::new(),
+            alerts: Vec::new(),
+            has_data: false,
+            is_logged: false,
+            scan: None,
         }
     }
 }

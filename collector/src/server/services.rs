@@ -101,15 +101,15 @@ impl DiscoveryService for Api {
         &self,
         request: Request<v1::ImportSightingsRequest>,
     ) -> Answer<v1::ImportSightingsResponse> {
-        let request = request.into_inner();
-        self.answer(move |collector| collector.import(&request))
-            .await
+        let result = Box::pin(self.0.import(request.into_inner())).await;
+        result.map(Response::new).map_err(|error| to_status(&error))
     }
 
     async fn list_hosts(&self, _: Request<v1::ListHostsRequest>) -> Answer<v1::ListHostsResponse> {
         self.answer(|collector| {
             let view = collector.directory.view().unwrap_or_default();
-            let hosts = discovery::list::list(&collector.observations(), &view, &collector.vendors);
+            let (observations, now_ms) = (collector.observations(), sys::clock::wall_ms());
+            let hosts = discovery::list::list(&observations, &view, &collector.vendors, now_ms);
             Ok(v1::ListHostsResponse { hosts })
         })
         .await

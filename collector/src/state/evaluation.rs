@@ -62,6 +62,12 @@ impl Evaluator {
         self.register.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// What findings were last evaluated from, unless they are out of date.
+    pub(super) fn current_declarations(&self) -> Option<Arc<Declarations>> {
+        let declarations = locked(&self.declarations).clone();
+        declarations.filter(|_| self.problems().is_empty())
+    }
+
     /// Why findings are out of date; sentences for people.
     pub(super) fn problems(&self) -> Vec<String> {
         let problems = [&self.read_problem, &self.problem].map(|it| locked(it).clone());
@@ -190,7 +196,7 @@ impl Collector {
             devices: Summaries::new(&observations, &view, &self.vendors, now_ms)
                 .list()
                 .devices,
-            hosts: discovery::list::list(&observations, &view, &self.vendors),
+            hosts: discovery::list::list(&observations, &view, &self.vendors, now_ms),
             status,
             notices: Vec::new(),
         };

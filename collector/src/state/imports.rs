@@ -1,30 +1,111 @@
-//! Stores the hosts of another tool's file.
+//! Stores the hosts of another tool's file, and counts the findings that they give.
 
-use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
+use std::collections::{HashMap, HashSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use collector_api::finding::state;
+use collector_api::v1::{
+    ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
+};
 use common::error::Error;
 
 use super::Collector;
-use crate::discovery::import;
+use crate::discovery::formats::Format;
+use crate::discovery::import::{Entries, Import, Known};
+use crate::discovery::list::identify;
+use crate::findings::rules;
 use crate::model::Changes;
 
 impl Collector {
-    /// Returns when the hosts are on disk. The file is read before reports have to wait.
-    pub(crate) fn import(
+    /// Returns when the hosts are on disk, and the findings are evaluated.
+    pub(crate) async fn import(
+        self: &Arc<Self>,
+        request: ImportSightingsRequest,
+    ) -> Result<ImportSightingsResponse, Error> {
+        let format = Format::of(&request.content)?;
+        let rules = match format {
+            // They come every two minutes, and each reading of the cluster is audited.
+            Format::Nftables => &[],
+            Format::Nmap => rules::OF_NMAP,
+            Format::Zeek => rules::OF_ZEEK,
+            Format::Suricata => rules::OF_SURICATA,
+        };
+        let is_counted = !rules.is_empty()
+            && self
+                .directory
+                .view_since(sys::clock::monotonic())
+                .await
+                .is_ok();
+        let stored = self.blocking(move |it| it.store_import(&request, format));
+        let (mut response, entries) = stored.await?;
+        if is_counted {
+            self.refresh_findings().await;
+            let counted = self.blocking(move |it| Ok(it.count_findings(rules, &entries)));
+            response.imported = counted.await?;
+        }
+        if !rules.is_empty() && response.imported.is_none() {
+            let warning = "it is stored, but findings are out of date: see `ward collector status`";
+            response.warnings.push(warning.to_owned());
+        }
+        Ok(response)
+    }
+
+    /// The file is read before reports have to wait.
+    fn store_import(
         &self,
         request: &ImportSightingsRequest,
-    ) -> Result<ImportSightingsResponse, Error> {
+        format: Format,
+    ) -> Result<(ImportSightingsResponse, Entries), Error> {
         let now_ms = sys::clock::wall_ms();
         self.check_clock(now_ms)?;
-        let (hosts, mut response) = import::read(request, now_ms)?;
+        let view = self.directory.view().unwrap_or_default();
+        let known = Known::new(&self.observations(), &view);
+        let import = Import::read(request, format, &known, now_ms)?;
         let mut writer = self.writer();
         let observations = self.observations();
         let mut changes = Changes::to(&observations);
-        for (address, host) in hosts {
-            response.new_hosts += u64::from(!observations.hosts.contains_key(&address));
-            changes.add_host(&observations, address, host);
-        }
+        let applied = import.apply(&observations, &mut changes);
         drop(observations);
         self.commit(&mut writer, changes, now_ms)?;
-        Ok(response)
+        Ok(applied)
+    }
+
+    /// `None` while findings are out of date.
+    fn count_findings(&self, rules: &[&str], entries: &Entries) -> Option<ImportedFindings> {
+        let declarations = self.evaluator.current_declarations()?;
+        let view = self.directory.view()?;
+        let addresses: HashSet<_> = entries.keys().flatten().copied().collect();
+        let mut hosts = identify(&self.observations(), &view, addresses.into_iter());
+        inventory::match_declared_macs(&mut hosts, &declarations.declared.devices);
+        let matched = hosts.iter().filter(|it| it.confidence == "certain");
+        let matched = matched.filter_map(|it| Some((it.address.parse().ok()?, &*it.device_id)));
+        let matched: HashMap<IpAddr, &str> = matched.collect();
+        let of_file: HashSet<&str> = matched.values().copied().collect();
+        let mut findings = self
+            .findings(&ListFindingsRequest {
+                rules: rules.iter().map(ToString::to_string).collect(),
+                states: vec![state::OPEN.to_owned(), state::ACCEPTED.to_owned()],
+                with_occurrences: true,
+                ..ListFindingsRequest::default()
+            })
+            .findings;
+        findings.retain_mut(|finding| {
+            finding
+                .occurrences
+                .retain(|it| of_file.contains(&*it.device_id));
+            !finding.occurrences.is_empty()
+        });
+        let devices = findings.iter().flat_map(|it| &it.occurrences);
+        let devices: HashSet<_> = devices.map(|it| &it.device_id).collect();
+        let unmatched = entries.iter();
+        let unmatched =
+            unmatched.filter(|(ends, _)| !ends.iter().any(|it| matched.contains_key(it)));
+        Some(ImportedFindings {
+            findings: findings.len() as u64,
+            devices: devices.len() as u64,
+            entries: entries.values().sum(),
+            unmatched_entries: unmatched.map(|(_, count)| count).sum(),
+        })
     }
 }

@@ -106,6 +106,7 @@ fn reporter(stored: &Reporter, now_ms: u64) -> v1::Reporter {
     v1::Reporter {
         gateway: stored.gateway.clone(),
         role: stored.role.clone(),
+        first_report_ms: stored.first_report_ms,
         last_report_ms: stored.last_report_ms,
         reporting: stored.is_reporting(now_ms),
         last_sequence: stored.logs.last().map_or(0, |log| log.last_sequence),

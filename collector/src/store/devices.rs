@@ -108,6 +108,7 @@ fn add_conversation(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> 
         message_kinds: from_json(row, 13)?,
         server_facts: from_json(row, 14)?,
         listen: row.get(15)?,
+        passwords: from_json(row, 16)?,
         recent: Vec::new(),
     });
     Ok(())
@@ -119,7 +120,7 @@ fn save_conversation(
     conversation: &Conversation,
 ) -> rusqlite::Result<()> {
     let replace =
-        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     transaction.prepare_cached(replace)?.execute(params![
         device_id,
         int(conversation.number),
@@ -137,6 +138,7 @@ fn save_conversation(
         json(&conversation.message_kinds)?,
         json(&conversation.server_facts)?,
         conversation.listen,
+        json(&conversation.passwords)?,
     ])?;
     Ok(())
 }

@@ -37,6 +37,7 @@ pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<S
             ignored: uint(row, 9)?,
             ignored_event_ms: uint(row, 10)?,
             logs: from_json(row, 11)?,
+            first_report_ms: uint(row, 12)?,
         };
         Ok((reporter.gateway.clone(), reporter))
     })?;
@@ -113,7 +114,7 @@ fn save_reporter(transaction: &Transaction<'_>, reporter: &Reporter) -> rusqlite
              EXCEPT SELECT value ->> 'number' FROM json_each(?))",
     )?;
     forget_logs.execute([&reporter.gateway, &logs])?;
-    let replace = "REPLACE INTO reporters VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    let replace = "REPLACE INTO reporters VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     transaction.prepare_cached(replace)?.execute(params![
         reporter.gateway,
         reporter.role,
@@ -127,6 +128,7 @@ fn save_reporter(transaction: &Transaction<'_>, reporter: &Reporter) -> rusqlite
         int(reporter.ignored),
         int(reporter.ignored_event_ms),
         logs,
+        int(reporter.first_report_ms),
     ])?;
     Ok(())
 }

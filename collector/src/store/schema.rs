@@ -20,7 +20,13 @@ pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::
 pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
 
 /// Each entry raises the version by one. A released entry never changes.
-pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS, SIEM_CURSORS];
+pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS, SIEM_CURSORS, HYGIENE];
+
+/// The mechanisms of a conversation's passwords, as JSON; and since when a gateway reports.
+const HYGIENE: &str = "
+ALTER TABLE conversations ADD COLUMN passwords TEXT NOT NULL DEFAULT '[]';
+ALTER TABLE reporters ADD COLUMN first_report_ms INTEGER NOT NULL DEFAULT 0;
+";
 
 /// Times are milliseconds, `hour` and `day` are counted since 1970-01-01 UTC.
 ///

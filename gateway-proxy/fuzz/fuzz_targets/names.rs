@@ -1,4 +1,4 @@
-//! Names are bounded text, and found alike in whatever pieces a stream arrives.
+//! Names are bounded text. They and passwords are found alike in whatever pieces a stream arrives.
 #![no_main]
 
 use protocols::names::{Finding, NAME_BYTES_MAX, NameReader};

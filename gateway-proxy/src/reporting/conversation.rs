@@ -1,4 +1,5 @@
-//! What is known of one conversation: its local connection, names, kinds of message and traffic.
+//! What is known of one conversation: its local connection, names, kinds of message, mechanisms
+//! of passwords, and traffic.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -7,12 +8,13 @@ use std::time::Instant;
 use collector_api::fact;
 use collector_api::v1::{self, record::Event};
 use common::address::HostPort;
-use protocols::names::{Name, NameKind};
+use protocols::names::{Name, NameKind, PasswordMechanism};
 
 use super::events::{Events, bounded_text, fact};
 use super::latest::Latest;
 use super::limits::{MESSAGE_KINDS_MAX, UNUSED_TIME};
 use super::observation::{ConversationKey, LocalPeer};
+use super::passwords::Passwords;
 
 /// See the module.
 pub(super) struct Conversation {
@@ -21,7 +23,8 @@ pub(super) struct Conversation {
     device_names: Latest<Names>,
     server_names: Latest<Names>,
     kinds: BTreeSet<String>,
-    /// Kinds or names of the server wait for a record.
+    passwords: Passwords,
+    /// Kinds, passwords or names of the server wait for a record.
     has_news: bool,
     /// What no record has counted yet.
     pub(super) traffic: Traffic,
@@ -56,6 +59,7 @@ impl Conversation {
             device_names: Latest::default(),
             server_names: Latest::default(),
             kinds: BTreeSet::new(),
+            passwords: Passwords::default(),
             has_news: false,
             traffic: Traffic::default(),
             active_at: now,
@@ -114,6 +118,13 @@ impl Conversation {
         is_new
     }
 
+    /// A flow that has sent a password was active. Returns whether that is news.
+    pub(super) fn add_password(&mut self, mechanism: PasswordMechanism, at: Instant) -> bool {
+        let is_new = self.passwords.mark_used(mechanism, at);
+        self.has_news |= is_new;
+        is_new
+    }
+
     /// Logs the news, if a flow has reached the server: they wait for the first one that does.
     pub(super) fn log_news(&mut self, events: &mut Events) {
         if self.has_news {
@@ -141,6 +152,7 @@ impl Conversation {
             let event = Event::Facts(v1::FactsSeen { facts });
             events.push(Some(&self.key.device), at, event);
         }
+        self.passwords.forget_unused(now);
         let is_link_due = self.link.due(now, is_forced).is_some();
         if self.server_names.due(now, is_forced).is_some() || is_link_due {
             self.log(events);
@@ -163,6 +175,7 @@ impl Conversation {
             plaintext_fallback: link.is_plaintext,
             message_kinds: self.kinds.iter().cloned().collect(),
             server_facts: self.server_names.get().map(facts).unwrap_or_default(),
+            passwords: self.passwords.to_wire(events),
         };
         events.push(
             Some(&self.key.device),

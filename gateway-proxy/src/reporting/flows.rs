@@ -2,8 +2,8 @@
 //! conversations.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{BTreeSet, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use archive::tap::Direction;
 use collector_api::v1::{self, record::Event};
-use protocols::names::{Finding, NameReader};
+use protocols::names::{Finding, NameReader, PasswordMechanism};
 use protocols::protocol::Protocol;
 
 use super::conversation::{Conversation, Traffic};
@@ -48,6 +48,8 @@ struct LiveFlow {
     /// What its conversation has of it.
     counted: Traffic,
     has_names: bool,
+    /// They are in use for as long as it is active.
+    passwords: BTreeSet<PasswordMechanism>,
     /// Towards the service and towards the device, from their first samples on.
     readers: [Reader; 2],
 }
@@ -94,6 +96,7 @@ impl Flows {
             counters: flow.counters,
             counted: counted.unwrap_or_default(),
             has_names: false,
+            passwords: BTreeSet::new(),
             readers: Default::default(),
         };
         self.unlinked.extend(tls.map(|_| number));
@@ -227,6 +230,10 @@ impl LiveFlow {
             Finding::Names(names) => has_news |= conversation.set_server_names(names, events.now),
             Finding::MessageKind(kind) => has_news |= conversation.add_kind(kind),
             Finding::TlsVersion(version) => self.tls = Some(version),
+            Finding::Password(mechanism) => {
+                self.passwords.insert(mechanism);
+                has_news |= conversation.add_password(mechanism, events.now);
+            }
         };
         // A bug in a parser costs the names of one flow.
         if catch_unwind(AssertUnwindSafe(|| reader.read(bytes, &mut found))).is_err() {
@@ -261,6 +268,9 @@ impl LiveFlow {
         self.counted = total;
         let mut conversation = self.conversation.borrow_mut();
         conversation.add_traffic(more, at, self.has_names);
+        for mechanism in &self.passwords {
+            conversation.add_password(*mechanism, at);
+        }
         true
     }
 

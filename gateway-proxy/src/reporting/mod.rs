@@ -19,6 +19,7 @@ mod log;
 mod neighbours;
 mod observation;
 mod observer;
+mod passwords;
 mod queue;
 mod sample;
 mod sender;

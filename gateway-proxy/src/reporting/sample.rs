@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use archive::tap::Direction;
-use protocols::names::{NameReader, SAMPLE_BYTES_MAX};
+use protocols::names::NameReader;
 use protocols::protocol::Protocol;
 
 use super::observation::{FlowCounters, Observation, ObservedFlow};
@@ -29,9 +29,10 @@ pub(crate) fn flow_opened(flow: impl FnOnce() -> ObservedFlow) -> [Option<Sample
     let is_read = flow.peer.is_device() || protocol == Protocol::Tls;
     let is_read = queue.push(Observation::Flow(Box::new(flow))) && is_read;
     [!is_reverse, is_reverse].map(|is_client| {
-        (is_read && NameReader::reads(protocol, is_client)).then(|| Sampler {
+        let left = NameReader::sample_bytes(protocol, is_client);
+        (is_read && left > 0).then(|| Sampler {
             queue: Arc::clone(queue),
-            left: SAMPLE_BYTES_MAX,
+            left,
         })
     })
 }

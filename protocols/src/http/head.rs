@@ -1,5 +1,5 @@
 //! Reads the head of a message: its method or status, and how long its body is (RFC 9112, 6.3).
-//! Nothing else is read: paths, queries and fields have names and credentials.
+//! Nothing else is returned: paths, queries and fields have names and credentials.
 
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 

@@ -1,9 +1,9 @@
-//! The sender in the header record of a session (LIS2-A2, 6.5). Only the first frame counts: a
-//! later one may begin in the middle of a record.
+//! The sender in the header record of a session (LIS2-A2, 6.5), and whether that has a password.
+//! Only the first frame counts: a later one may begin in the middle of a record.
 
 use memchr::memchr;
 
-use super::finding::{Finding, Grammar, NameKind, Step, report, text};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step, report, text};
 use crate::astm::{ENQ, ETB, ETX, STX};
 
 /// Where in the stream the next byte is.
@@ -55,10 +55,12 @@ fn describe(record: &[u8], is_whole: bool, found: &mut dyn FnMut(Finding<'_>)) -
     if !delimiters.iter().all(u8::is_ascii_punctuation) || delimiters[1..].contains(&field) {
         return None;
     }
-    // The field before it is a password.
     let mut fields = record.split(|byte| *byte == field);
+    if fields.nth(3)?.iter().any(u8::is_ascii_alphanumeric) {
+        found(Finding::Password(PasswordMechanism::Astm));
+    }
     let sender = fields
-        .nth(4)
+        .next()
         .filter(|_| is_whole || fields.next().is_some())?;
     let mut components = sender.splitn(2, |byte| *byte == component);
     let name = text(components.next()?);

@@ -1,9 +1,9 @@
-//! The titles and the implementation in an A-ASSOCIATE (PS3.8, 9.3.2; PS3.7, D.3.3.2), and the
-//! command field of each request.
+//! The titles and the implementation in an A-ASSOCIATE (PS3.8, 9.3.2; PS3.7, D.3.3.2), whether
+//! it has a passcode, and the command field of each request.
 
 use std::borrow::Cow;
 
-use super::finding::{Finding, Grammar, NameKind, Step, report, text};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step, report, text};
 use crate::dicom::headers::{
     A_ASSOCIATE_AC, A_ASSOCIATE_RQ, FragmentHeader, HEADER_BYTES, P_DATA, PduHeader,
 };
@@ -102,7 +102,19 @@ fn describe(is_request: bool, body: &[u8], found: &mut dyn FnMut(Finding<'_>)) -
         (NameKind::DicomImplementationVersion, version),
     ];
     report(names, found);
+    if is_request && item(user, USER_IDENTITY).is_some_and(has_passcode) {
+        found(Finding::Password(PasswordMechanism::Dicom));
+    }
     Some(())
+}
+
+/// Type, whether an answer is requested, and two fields with their lengths (PS3.7, D.3.3.7.1).
+fn has_passcode(identity: &[u8]) -> bool {
+    let [NAME_AND_PASSCODE, _, high, low, fields @ ..] = identity else {
+        return false;
+    };
+    let passcode = fields.get(usize::from(u16::from_be_bytes([*high, *low])) + 2..);
+    passcode.is_some_and(|passcode| !passcode.is_empty())
 }
 
 /// The value of the first item of this type.
@@ -128,3 +140,5 @@ const APPLICATION_CONTEXT: u8 = 0x10;
 const USER_INFORMATION: u8 = 0x50;
 const IMPLEMENTATION_CLASS: u8 = 0x52;
 const IMPLEMENTATION_VERSION: u8 = 0x55;
+const USER_IDENTITY: u8 = 0x58;
+const NAME_AND_PASSCODE: u8 = 2;

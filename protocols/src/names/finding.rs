@@ -13,6 +13,29 @@ pub enum Finding<'a> {
     MessageKind(&'a str),
     /// What a server of TLS has chosen, such as `TLS 1.2`; `none` if it speaks something else.
     TlsVersion(&'static str),
+    /// A password that is not empty. Nothing of it or of its user is passed on (ADR 0060).
+    Password(PasswordMechanism),
+}
+
+/// How a password was sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PasswordMechanism {
+    /// The scheme `Basic` in `Authorization` or `Proxy-Authorization`.
+    HttpBasic,
+    /// The scheme `Bearer` there: a token that serves whoever has read it.
+    HttpBearer,
+    /// A field of a request's query.
+    HttpQuery,
+    /// A field of a URL-encoded body.
+    HttpForm,
+    /// The password of a CONNECT.
+    Mqtt,
+    /// The passcode of a user identity.
+    Dicom,
+    /// The access password of a header record.
+    Astm,
+    /// The command `PASS`.
+    Ftp,
 }
 
 /// A name: at most [`NAME_BYTES_MAX`] bytes, not empty, without control characters.

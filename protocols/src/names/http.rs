@@ -1,8 +1,9 @@
-//! The methods of a client's requests.
+//! The methods of a client's requests, and whether they have passwords.
 
 use memchr::memchr_iter;
 
-use super::finding::{Finding, Grammar, Step};
+use super::finding::{Finding, Grammar, PasswordMechanism, Step};
+use super::http_passwords::{has_password_field, read_head};
 use crate::http::head::Head;
 use crate::http::{Body, Chunked, HEAD_BYTES_MAX};
 
@@ -13,6 +14,8 @@ pub(super) struct Http {
     chunked: Option<Chunked>,
     /// So many bytes of the head were searched for its end.
     searched: usize,
+    /// The length of the form that comes next.
+    form_bytes: Option<usize>,
 }
 
 impl Grammar for Http {
@@ -23,6 +26,16 @@ impl Grammar for Http {
             };
             self.chunked.take_if(|_| has_ended);
             return Step::pass(used);
+        }
+        if let Some(length) = self.form_bytes {
+            let Some(form) = bytes.get(..length) else {
+                return Step::Short;
+            };
+            if has_password_field(form) {
+                found(Finding::Password(PasswordMechanism::HttpForm));
+            }
+            self.form_bytes = None;
+            return Step::pass(length);
         }
         if matches!(bytes[0], b'\r' | b'\n') {
             return Step::Pass(1);
@@ -49,7 +62,12 @@ impl Http {
         if let Some(name) = method.name() {
             found(Finding::MessageKind(name));
         }
+        let is_form = read_head(head, found);
         match body? {
+            Body::Length(length @ 1..=FORM_BYTES_MAX) if is_form => {
+                self.form_bytes = Some(length as usize);
+                Some(Step::pass(head.len()))
+            }
             Body::Length(length) => Some(Step::Pass(length.checked_add(head.len() as u64)?)),
             Body::Chunked => {
                 self.chunked = Some(Chunked::default());
@@ -59,3 +77,6 @@ impl Http {
         }
     }
 }
+
+/// A longer form is no login, and is skipped like any other body.
+const FORM_BYTES_MAX: u64 = 8 * 1024;

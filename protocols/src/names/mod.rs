@@ -1,30 +1,37 @@
-//! Finds the names that a peer gives itself, and the kinds of its messages, in the first bytes of
-//! one direction of a flow. Called by a gateway's observer, after the bytes were forwarded.
+//! Finds the names that a peer gives itself, the kinds of its messages, and whether it sends a
+//! password, in the first bytes of one direction of a flow. Called by a gateway's observer, after
+//! the bytes were forwarded.
 //!
 //! | Protocol | What is read | What is skipped |
 //! |---|---|---|
 //! | HL7 | MSH, and an SFT right behind it | everything up to the end of the frame |
-//! | DICOM | titles and implementation of an association; command fields | data sets, passwords |
+//! | DICOM | titles and implementation of an association; command fields | data sets |
 //! | ASTM | the sender in the header record of a session | everything up to the next session |
 //! | MQTT | the version in CONNECT; packet types | topics, client ids, payloads |
-//! | HTTP | methods | paths, fields, bodies |
+//! | HTTP | methods; schemes of credentials; names in queries and forms | paths, other bodies |
+//! | TCP | the commands of an FTP client up to its login | everything else |
 //! | TLS | the version in the server's hello | everything else |
 
 mod astm;
 mod dicom;
 mod finding;
+mod ftp;
 mod hl7;
 mod http;
+mod http_passwords;
 mod mqtt;
 mod tls;
 
-pub use finding::{Finding, NAME_BYTES_MAX, Name, NameKind};
+pub use finding::{Finding, NAME_BYTES_MAX, Name, NameKind, PasswordMechanism};
 use finding::{Grammar, Step};
 
 use crate::protocol::Protocol;
 
 /// So much of each direction is read at most.
 pub const SAMPLE_BYTES_MAX: usize = 64 * 1024;
+
+/// The same for a `tcp` route, where only a login is looked for.
+const TCP_SAMPLE_BYTES_MAX: usize = 1024;
 
 /// Reads one direction of a flow. No `Debug`: it may hold bytes of messages.
 pub struct NameReader {
@@ -39,32 +46,33 @@ pub struct NameReader {
 }
 
 impl NameReader {
-    /// Whether anything can be found in the bytes of the peer that has connected (`is_client`), or
-    /// of the other one.
+    /// How many bytes are read of the peer that has connected (`is_client`), or of the other one; 0
+    /// if nothing can be found in them.
     #[must_use]
-    pub fn reads(protocol: Protocol, is_client: bool) -> bool {
-        match protocol {
-            Protocol::Hl7 | Protocol::Dicom | Protocol::Astm | Protocol::Mqtt => true,
-            Protocol::Http => is_client,
-            Protocol::Tls => !is_client,
-            Protocol::Tcp => false,
+    pub fn sample_bytes(protocol: Protocol, is_client: bool) -> usize {
+        match (protocol, is_client) {
+            (Protocol::Hl7 | Protocol::Dicom | Protocol::Astm | Protocol::Mqtt, _)
+            | (Protocol::Http, true)
+            | (Protocol::Tls, false) => SAMPLE_BYTES_MAX,
+            (Protocol::Tcp, true) => TCP_SAMPLE_BYTES_MAX,
+            (Protocol::Http | Protocol::Tcp, false) | (Protocol::Tls, true) => 0,
         }
     }
 
     /// Starts before the first byte.
     #[must_use]
     pub fn new(protocol: Protocol) -> Self {
-        let grammar: Option<Box<dyn Grammar>> = match protocol {
-            Protocol::Hl7 => Some(Box::<hl7::Hl7>::default()),
-            Protocol::Dicom => Some(Box::<dicom::Dicom>::default()),
-            Protocol::Astm => Some(Box::<astm::Astm>::default()),
-            Protocol::Mqtt => Some(Box::<mqtt::Mqtt>::default()),
-            Protocol::Http => Some(Box::<http::Http>::default()),
-            Protocol::Tls => Some(Box::new(tls::Tls)),
-            Protocol::Tcp => None,
+        let grammar: Box<dyn Grammar> = match protocol {
+            Protocol::Hl7 => Box::<hl7::Hl7>::default(),
+            Protocol::Dicom => Box::<dicom::Dicom>::default(),
+            Protocol::Astm => Box::<astm::Astm>::default(),
+            Protocol::Mqtt => Box::<mqtt::Mqtt>::default(),
+            Protocol::Http => Box::<http::Http>::default(),
+            Protocol::Tls => Box::new(tls::Tls),
+            Protocol::Tcp => Box::<ftp::Ftp>::default(),
         };
         Self {
-            grammar,
+            grammar: Some(grammar),
             held: Vec::new(),
             skip: 0,
             left: SAMPLE_BYTES_MAX,

@@ -1,16 +1,22 @@
-//! The version in a CONNECT, and whether messages are published or subscribed to.
+//! The version in a CONNECT and whether it has a password, and whether messages are published or
+//! subscribed to.
 
-use super::finding::{Finding, Grammar, NameKind, Step};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step};
 use crate::mqtt::{name_of, remaining_length};
 
 /// The packets of one direction.
 #[derive(Default)]
 pub(super) struct Mqtt {
     is_connected: bool,
+    /// The next two bytes are the last of a CONNECT with the password flag.
+    is_at_password_end: bool,
 }
 
 impl Grammar for Mqtt {
     fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+        if self.is_at_password_end {
+            return self.password_end(bytes, found);
+        }
         let Some(name) = name_of(bytes[0]) else {
             return Step::End;
         };
@@ -27,10 +33,11 @@ impl Grammar for Mqtt {
                 let Some(hello) = bytes[header_bytes..].first_chunk() else {
                     return Step::Short;
                 };
-                let Some(version) = version(hello) else {
+                let Some((version, flags)) = version_and_flags(hello) else {
                     return Step::End;
                 };
                 found(Finding::Names(&[(NameKind::MqttVersion, version.into())]));
+                self.is_at_password_end = flags & PASSWORD_FLAG != 0;
             }
             ("CONNACK" | "AUTH", false) => {}
             (_, false) => return Step::End,
@@ -38,20 +45,40 @@ impl Grammar for Mqtt {
             (_, true) => {}
         }
         self.is_connected = true;
-        Step::Pass(header_bytes as u64 + u64::from(length))
+        let unread = if self.is_at_password_end { 2 } else { 0 };
+        Step::Pass(header_bytes as u64 + u64::from(length) - unread)
+    }
+}
+
+impl Mqtt {
+    /// The password is the last field. Some clients set the flag for an empty one, whose length is
+    /// then the end of the packet.
+    fn password_end(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+        match bytes.first_chunk() {
+            None => return Step::Short,
+            Some([0, 0]) => {}
+            Some([_, _]) => found(Finding::Password(PasswordMechanism::Mqtt)),
+        }
+        self.is_at_password_end = false;
+        Step::Pass(2)
     }
 }
 
 /// Bridges set the highest bit of the level.
-fn version(hello: &[u8; 9]) -> Option<&'static str> {
-    let level = |name: &[u8]| Some(hello.strip_prefix(name)?.first()? & 0x7f);
-    match (level(b"\0\x04MQTT"), level(b"\0\x06MQIsdp")) {
-        (Some(4), _) => Some("3.1.1"),
-        (Some(5), _) => Some("5"),
-        (_, Some(3)) => Some("3.1"),
+fn version_and_flags(hello: &[u8; 10]) -> Option<(&'static str, u8)> {
+    let behind = |name: &[u8]| {
+        let [level, flags] = *hello.strip_prefix(name)?.first_chunk()?;
+        Some((level & 0x7f, flags))
+    };
+    match (behind(b"\0\x04MQTT"), behind(b"\0\x06MQIsdp")) {
+        (Some((4, flags)), _) => Some(("3.1.1", flags)),
+        (Some((5, flags)), _) => Some(("5", flags)),
+        (_, Some((3, flags))) => Some(("3.1", flags)),
         _ => None,
     }
 }
+
+const PASSWORD_FLAG: u8 = 0x40;
 
 /// Type and flags, and a length of at most four bytes.
 const HEADER_BYTES_MAX: usize = 5;

@@ -143,6 +143,7 @@ fn edge_events(device: &Device, now_ms: u64) -> Vec<Scheduled> {
                 .map(ToString::to_string)
                 .collect(),
             server_facts: Vec::new(),
+            passwords: Vec::new(),
             listen: route.map(|it| it.listen.to_string()).unwrap_or_default(),
         })
     };

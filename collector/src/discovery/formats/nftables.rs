@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::values::{Problems, unicast_mac};
+use super::values::{Found, Problems, unicast_mac};
 use crate::model::{Sighting, Source, Transport};
 
 #[derive(Deserialize)]
@@ -32,7 +32,7 @@ struct Set {
 pub(super) fn read(
     content: &[u8],
     now_ms: u64,
-    found: &mut dyn FnMut(Sighting),
+    found: Found<'_>,
     problems: &mut Problems,
 ) -> Result<(), &'static str> {
     // Parsed, a value takes many times its size.
@@ -58,7 +58,7 @@ pub(super) fn read(
         }
         for (at, element) in set.elem.iter().enumerate() {
             match sighting(source, &element["elem"], set.timeout, now_ms) {
-                Some(sighting) => found(sighting),
+                Some(sighting) => found(vec![sighting]),
                 None => problems.unreadable(format!("element {} of {name} is unreadable", at + 1)),
             }
         }

@@ -1,0 +1,55 @@
+//! The alerts in Zeek's logs: notices, and connections without encryption. Of a notice only the
+//! type is read: `msg` and `sub` quote the traffic.
+
+use collector_api::alert;
+
+use super::values::{cves, is_identifier};
+use crate::model::Alert;
+
+/// The alert for a type of notice. Zeek rates none, so the name decides.
+pub(super) fn notice(note: &str) -> Option<Alert> {
+    let lower_case = note.to_ascii_lowercase();
+    let has = |parts: &[&str]| parts.iter().any(|part| lower_case.contains(part));
+    let severity = match (has(&ATTACKS), has(&MAINTENANCE)) {
+        (true, _) => "high",
+        (false, true) => "low",
+        (false, false) => "medium",
+    };
+    is_identifier(note).then(|| Alert {
+        cves: cves(note),
+        ..Alert::new(alert::NOTICE, note, severity)
+    })
+}
+
+/// The alert for the services that Zeek has recognised in a connection, such as `smtp,ssl`.
+pub(super) fn clear_text(services: &str) -> Option<Alert> {
+    let has = |name: &str| services.split(',').any(|it| it.trim() == name);
+    let mut known = CLEAR_TEXT
+        .into_iter()
+        .filter(|_| !has("ssl") && !has("tls"));
+    let (service, severity) = known.find(|(service, _)| has(service))?;
+    Some(Alert::new(alert::CLEAR_TEXT, service, severity))
+}
+
+const ATTACKS: [&str; 6] = [
+    "cve",
+    "exploit",
+    "heartbleed",
+    "injection",
+    "intel::",
+    "malware",
+];
+const MAINTENANCE: [&str; 4] = ["ssl::", "software::", "weird::", "conn::"];
+
+/// Those that are mostly used with a login are medium.
+const CLEAR_TEXT: [(&str, &str); 9] = [
+    ("ftp", "medium"),
+    ("telnet", "medium"),
+    ("pop3", "medium"),
+    ("imap", "medium"),
+    ("http", "low"),
+    ("mqtt", "low"),
+    ("smtp", "low"),
+    ("snmp", "low"),
+    ("tftp", "low"),
+];

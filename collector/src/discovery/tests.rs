@@ -1,0 +1,155 @@
+//! What later files do to the ports and alerts of a host.
+
+use collector_api::v1::{self, ImportSightingsRequest};
+
+use super::formats::Format;
+use super::import::{Import, Known};
+use crate::cluster::view::ClusterView;
+use crate::limits::{DAY_MS, HOST_ALERTS_MAX};
+use crate::model::{Changes, Host, Observations};
+use crate::vendors::Vendors;
+
+/// The hosts of a collector, and its clock.
+struct Site {
+    observations: Observations,
+    today: u64,
+}
+
+impl Site {
+    fn new() -> Self {
+        Self {
+            observations: Observations::default(),
+            today: 100,
+        }
+    }
+
+    fn import(&mut self, content: &str) -> v1::Host {
+        let request = ImportSightingsRequest {
+            content: content.into(),
+            networks: Vec::new(),
+        };
+        let (format, now_ms) = (Format::of(&request.content).unwrap(), self.today * DAY_MS);
+        let import = Import::read(&request, format, &Known::default(), now_ms).unwrap();
+        let mut changes = Changes::to(&self.observations);
+        let (response, _) = import.apply(&self.observations, &mut changes);
+        assert_eq!(response.warnings, [""; 0]);
+        self.observations.apply(changes);
+        let (view, vendors) = (ClusterView::default(), Vendors::default());
+        super::list::list(&self.observations, &view, &vendors, now_ms).remove(0)
+    }
+
+    /// Imports a file, and returns the open ports and the alerts.
+    fn results(&mut self, content: &str) -> Vec<String> {
+        let host = self.import(content);
+        let alerts = host.alerts.into_iter().map(|it| it.id);
+        host.open_ports.into_iter().chain(alerts).collect()
+    }
+}
+
+fn scan(day: u64, options: &str, tested: &str, open: &[u16], script: Option<&str>) -> String {
+    let port = |it| format!(r#"<port protocol="tcp" portid="{it}"><state state="open"/></port>"#);
+    let ports: String = open.iter().map(port).collect();
+    let script = script.map(|it| format!(r#"<script id="smb-vuln-x" output="{it}"/>"#));
+    format!(
+        r#"<nmaprun start="{}" args="nmap {options} 10.7.0.9">
+        <scaninfo type="syn" protocol="tcp" services="{tested}"/><host><status state="up"/>
+        <address addr="10.7.0.9"/><ports>{ports}</ports>
+        <hostscript>{}</hostscript></host></nmaprun>"#,
+        day * DAY_MS / 1000,
+        script.unwrap_or_default()
+    )
+}
+
+#[test]
+fn a_port_is_closed_only_by_a_later_scan_of_it_and_an_older_one_does_not_open_it() {
+    let (mut site, first) = (Site::new(), scan(1, "", "1-1000", &[23, 104], None));
+    assert_eq!(site.import(&first), site.import(&first));
+    let both = ["tcp/23", "tcp/104"];
+    assert_eq!(site.results(&scan(2, "", "80,104", &[104], None)), both);
+    assert_eq!(site.results(&scan(3, "", "21-23", &[], None)), ["tcp/104"]);
+    assert_eq!(site.results(&first), ["tcp/104"]);
+    assert_eq!(site.results(&scan(4, "", "23", &[23], None)), both);
+}
+
+#[test]
+fn a_vulnerability_ends_when_its_script_runs_again_or_its_port_is_closed() {
+    let vulnerable = scan(1, "--script vuln", "445", &[445], Some("State: VULNERABLE"));
+    for (options, tested, open, output, remains) in [
+        ("", "445", &[445][..], None, true),
+        ("--script banner", "445", &[445], None, true),
+        ("--script vuln", "80", &[], None, true),
+        ("--script vuln", "445", &[445], Some("ERROR: failed"), true),
+        ("--script vuln", "445", &[445], None, false),
+        ("--script=a,smb-vuln-x", "445", &[445], None, false),
+        (
+            "--script all",
+            "445",
+            &[445],
+            Some("State: NOT VULNERABLE"),
+            false,
+        ),
+        ("", "445", &[], None, false),
+    ] {
+        let mut site = Site::new();
+        assert_eq!(site.results(&vulnerable), ["tcp/445", "smb-vuln-x"]);
+        site.import(&scan(2, options, tested, open, output));
+        let alerts = site.import(&vulnerable).alerts;
+        assert_eq!(!alerts.is_empty(), remains, "{options} {tested} {output:?}");
+    }
+}
+
+fn alert(day: u64, id: usize, severity: u8) -> String {
+    let event = serde_json::json!({"timestamp": format!("1970-01-{day:02}T00:00:00+0000"),
+        "event_type": "alert", "src_ip": "10.7.0.9", "dest_ip": "192.0.2.7",
+        "alert": {"signature_id": id, "severity": severity}});
+    format!("{event}\n")
+}
+
+#[test]
+fn an_alert_lasts_thirty_days_from_its_import_and_only_a_new_entry_brings_it_back() {
+    let mut site = Site::new();
+    assert_eq!(site.results(&alert(2, 7, 1)), ["1:7"]);
+    site.today += 29;
+    assert_eq!(site.results(&alert(2, 7, 1)), ["1:7"]);
+    site.today += 1;
+    assert_eq!(site.results(&alert(2, 7, 1)), [""; 0]);
+    assert_eq!(site.results(&alert(3, 7, 1)), ["1:7"]);
+}
+
+#[test]
+fn a_flood_of_alerts_displaces_no_worse_one() {
+    let mut site = Site::new();
+    site.import(&alert(2, 7, 1));
+    let flood: String = (100..1_000).map(|id| alert(3, id, 3)).collect();
+    let alerts = site.results(&flood);
+    assert_eq!((alerts.len(), &*alerts[0]), (HOST_ALERTS_MAX, "1:7"));
+    assert_eq!(site.results(&flood), alerts);
+}
+
+#[test]
+fn a_port_is_used_by_connections_with_data_and_a_long_pause_restarts_the_log() {
+    let connection = |day: u64, bytes: u64| {
+        let line = serde_json::json!({"ts": day * DAY_MS / 1000, "id.orig_h": "192.0.2.7",
+            "id.resp_h": "10.7.0.9", "id.resp_p": 104, "proto": "tcp", "conn_state": "SF",
+            "orig_bytes": bytes, "resp_bytes": 0});
+        line.to_string()
+    };
+    let mut site = Site::new();
+    site.import(&scan(1, "", "104", &[104], None));
+    let mut days = |day, bytes| {
+        let host = site.import(&connection(day, bytes));
+        let used_ms = host.scanned_ports[0].used_ms;
+        [used_ms, host.logged_since_ms, host.logged_until_ms].map(|it| it / DAY_MS)
+    };
+    assert_eq!(days(2, 9), [2, 2, 2]);
+    assert_eq!(days(8, 0), [2, 2, 8]);
+    assert_eq!(days(20, 0), [2, 20, 20]);
+}
+
+#[test]
+fn a_host_that_was_stored_with_ports_as_pairs_is_read() {
+    let stored = r#"{"first_seen_ms":1,"last_seen_ms":1,"stored_ms":1,"sources":["nmap"],
+        "mac":null,"hostname":null,"peers":[],"open_ports":[["tcp",104]]}"#;
+    let host: Host = serde_json::from_str(stored).unwrap();
+    assert!(host.open_ports[0].is_open() && host.open_ports[0].number == 104);
+}
