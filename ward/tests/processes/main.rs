@@ -34,6 +34,7 @@ mod full_disk;
 mod gateways;
 mod harness;
 mod hosts;
+mod hygiene;
 mod identities;
 mod imports;
 mod incarnations;

@@ -25,10 +25,11 @@ use crate::text::{counted, grouped};
 /// Which file.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
-    /// The output of `nft -j list table inet ward_discovery` or `nmap -oX`, or a conn.log; `-` is
-    /// standard input.
+    /// The output of `nft -j list table inet ward_discovery` or `nmap -oX`, Zeek's conn.log or
+    /// notice.log, or Suricata's eve.json; `-` is standard input.
     file: PathBuf,
-    /// Store only hosts of this network; may be repeated [default: all; of Zeek, private ones].
+    /// Store only hosts of this network; may be repeated [default: all; of logs, private ones
+    /// and devices].
     #[arg(long, value_name = "NETWORK", value_parser = parse_network)]
     network: Vec<IpNet>,
     /// Send it under the identity of the gateway with these settings, to its collector.
@@ -38,13 +39,21 @@ pub(crate) struct ImportArguments {
 
 pub(super) fn run(global: &GlobalOptions, arguments: &ImportArguments) -> Result<(), Failure> {
     match &arguments.config {
-        Some(config) => {
-            runtime::block_on(async { send(global, &of_gateway(config)?, arguments).await })
-        }
-        None => call_kms(global, async {
-            send(global, &connect(global).await?, arguments).await
-        }),
+        Some(_) => runtime::block_on(send_file(global, arguments)),
+        None => call_kms(global, send_file(global, arguments)),
     }
+}
+
+/// Sends the file, and prints what it has given.
+pub(crate) async fn send_file(
+    global: &GlobalOptions,
+    arguments: &ImportArguments,
+) -> Result<(), Failure> {
+    let collector = match &arguments.config {
+        Some(config) => of_gateway(config)?,
+        None => connect(global).await?,
+    };
+    send(global, &collector, arguments).await
 }
 
 /// The gateway's identity is only read: the gateway renews it.
@@ -109,15 +118,30 @@ fn next_part(input: &mut impl BufRead, header: &mut Vec<u8>, bytes: u64) -> io::
     Ok(part)
 }
 
-/// Whether it is Zeek's log, which can be divided.
+/// Whether it is a log of Zeek or Suricata, which can be divided.
 fn is_lines(content: &[u8]) -> bool {
-    content.ends_with(b"\n") && memchr::memmem::find(content, b"id.orig_h").is_some()
+    let has = |key: &str| memchr::memmem::find(content, key.as_bytes()).is_some();
+    content.ends_with(b"\n")
+        && ["id.orig_h", "\"note\"", "\"event_type\""]
+            .into_iter()
+            .any(has)
 }
 
 impl Output for ImportSightingsResponse {
     fn text(&self) -> String {
         let (hosts, new) = (counted(self.hosts, "host"), grouped(self.new_hosts));
         let mut text = format!("{}: {hosts}, {new} new", self.format);
+        if let Some(it) = &self.imported {
+            let (findings, devices) = (
+                counted(it.findings, "finding"),
+                counted(it.devices, "device"),
+            );
+            text += &format!("; {findings} on {devices}");
+            if it.unmatched_entries > 0 {
+                let [unmatched, all] = [it.unmatched_entries, it.entries].map(grouped);
+                text += &format!("; entries that match no device: {unmatched} of {all}");
+            }
+        }
         if self.unreadable > 0 {
             text += &format!("; {} unreadable", grouped(self.unreadable));
         }
@@ -126,7 +150,8 @@ impl Output for ImportSightingsResponse {
     }
 }
 
-const LINE_BYTES_MAX: u64 = 64 << 10;
+/// An alert of Suricata may have a packet and its payload.
+const LINE_BYTES_MAX: u64 = 1 << 20;
 const PART_BYTES: u64 = IMPORT_BYTES_MAX as u64 - 2 * LINE_BYTES_MAX;
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! `ward discovery …`: hosts whose traffic does not pass Ward.
 
-mod import;
+pub(super) mod import;
 mod list;
 
 use clap::{Args, Subcommand};
@@ -20,7 +20,7 @@ use crate::output;
 pub(crate) enum DiscoveryVerb {
     /// List the hosts that were seen, with the devices that they are or may be.
     List(ListArguments),
-    /// Send the collector a file: the sets of nftables, nmap's XML, or Zeek's conn.log.
+    /// Send the collector a file: the sets of nftables, nmap's XML, or a log of Zeek or Suricata.
     Import(ImportArguments),
     /// Print the commands that make a host's kernel note connections. Changes nothing.
     Rules(RulesArguments),

@@ -16,6 +16,7 @@ use self::history::HistoryArguments;
 use self::list::ListArguments;
 use self::values::FindingNumber;
 use super::devices::notices::print_notices;
+use super::discovery::import::{self, ImportArguments};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -39,6 +40,8 @@ pub(crate) enum FindingVerb {
     History(HistoryArguments),
     /// List every decision that the cluster has, the newest first; needs no collector.
     Decisions(DecisionsArguments),
+    /// Add the findings of nmap, Zeek or Suricata; the same as `ward discovery import`.
+    Import(ImportArguments),
 }
 
 /// Does what was typed after `ward finding`.
@@ -59,5 +62,6 @@ pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(),
             history::run(&collector().await?, format, arguments).await
         }
         FindingVerb::Decisions(arguments) => decisions::run(client, format, &arguments).await,
+        FindingVerb::Import(arguments) => import::send_file(global, &arguments).await,
     }
 }
