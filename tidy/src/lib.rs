@@ -11,6 +11,7 @@ pub mod headers;
 pub mod imports;
 pub mod lines;
 pub mod links;
+pub mod metrics;
 pub mod modules;
 pub mod shared_crate;
 pub mod sizes;

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use tidy::sizes::{self, FILE_LINES_P95, FUNCTION_LINES_P95, Size};
 use tidy::tree::{self, File};
 use tidy::{
-    Finding, cycles, dependencies, glossary, headers, imports, lines, links, shared_crate, terms,
-    unfinished,
+    Finding, cycles, dependencies, glossary, headers, imports, lines, links, metrics, shared_crate,
+    terms, unfinished,
 };
 
 /// The files of the repository, read once for all tests.
@@ -51,6 +51,11 @@ fn modules_import_each_other_without_cycles() {
 #[test]
 fn nothing_is_unfinished() {
     check(unfinished::check);
+}
+
+#[test]
+fn metrics_have_help_texts_and_alarms_have_rules() {
+    check(metrics::check);
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn enroll(stack: &Stack, home: &Path, id: &str) {
     stack.json(&enroll);
 }
 
-fn page(address: SocketAddr, path: &str) -> Option<String> {
+pub(crate) fn page(address: SocketAddr, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect(address).ok()?;
     write!(stream, "GET {path} HTTP/1.0\r\n\r\n").ok()?;
     let mut page = String::new();

@@ -46,6 +46,7 @@ mod lifecycle;
 mod membership;
 mod memory;
 mod mistyped;
+mod monitoring;
 mod nodes;
 mod policies;
 mod quotas;

@@ -1,0 +1,211 @@
+# Tests of the alert rules: promtool test rules ward.rules.test.yml
+rule_files: [ward.rules.yml]
+evaluation_interval: 1m
+tests:
+  # Each alert fires for the instance "bad", and none for "good".
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ward-node",instance="good"}', values: 1+0x120}
+      - {series: 'up{job="ward-node",instance="bad"}', values: 0+0x120}
+      - {series: 'ward_cluster_failure_tolerance{instance="good"}', values: 0+0x120}
+      - {series: 'ward_cluster_failure_tolerance{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_cluster_voters{instance="good"}', values: 1+0x120}
+      - {series: 'ward_cluster_voters{instance="bad"}', values: 3+0x120}
+      - {series: 'ward_cluster_healthy{instance="good"}', values: 1+0x120}
+      - {series: 'ward_cluster_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_audit_available{instance="good"}', values: 1+0x120}
+      - {series: 'ward_audit_available{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_audit_unanchored_lines{instance="good"}', values: 5+0x120}
+      - {series: 'ward_audit_unanchored_lines{instance="bad"}', values: 5+0x120}
+      - {series: 'ward_audit_anchored_age_seconds{instance="good"}', values: 3+0x120}
+      - {series: 'ward_audit_anchored_age_seconds{instance="bad"}', values: 0+60x120}
+      - {series: 'ward_key_rotations_overdue{instance="good"}', values: 0+0x120}
+      - {series: 'ward_key_rotations_overdue{instance="bad"}', values: 2+0x120}
+      - {series: 'ward_key_rotations_total{outcome="failed",instance="good"}', values: 3+0x120}
+      - {series: 'ward_key_rotations_total{outcome="failed",instance="bad"}', values: 0+1x120}
+      - {series: 'ward_quota_refused_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_quota_refused_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_policies_unreadable{instance="good"}', values: 0+0x120}
+      - {series: 'ward_policies_unreadable{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_sealed{instance="good"}', values: 0+0x120}
+      - {series: 'ward_sealed{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_backup_verified_age_seconds{instance="good"}', values: 90000+0x120}
+      - {series: 'ward_backup_verified_age_seconds{instance="bad"}', values: 95000+0x120}
+      - {series: 'ward_backup_unsaved_changes{instance="good"}', values: 0+0x120}
+      - {series: 'ward_backup_unsaved_changes{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_backup_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_backup_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_backup_audit_failures_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_backup_audit_failures_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_cluster_generation{instance="good"}', values: 1+0x60}
+      - {series: 'ward_cluster_generation{instance="bad"}', values: _x60 2+0x60}
+      - {series: 'ward_ready{instance="good"}', values: 1+0x120}
+      - {series: 'ward_ready{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_devices_with_fault{instance="good"}', values: 0+0x120}
+      - {series: 'ward_devices_with_fault{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_core_up{instance="good"}', values: 1+0x120}
+      - {series: 'ward_core_up{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_lease_seconds{instance="good"}', values: 5+0x120}
+      - {series: 'ward_lease_seconds{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_flows_refused_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_flows_refused_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_plain_flows{instance="good"}', values: 0+0x120}
+      - {series: 'ward_plain_flows{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_certificate_expires_seconds{instance="good"}', values: 30000+0x120}
+      - {series: 'ward_certificate_expires_seconds{instance="bad"}', values: 25000+0x120}
+      - {series: 'ward_tls_profile_certificate_expires_seconds{instance="good"}', values: 1300000+0x120}
+      - {series: 'ward_tls_profile_certificate_expires_seconds{instance="bad"}', values: 1200000+0x120}
+      - {series: 'ward_reload_refused{instance="good"}', values: 0+0x120}
+      - {series: 'ward_reload_refused{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_route_errors{instance="good"}', values: 0+0x120}
+      - {series: 'ward_route_errors{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_connects_out_of_bounds_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_connects_out_of_bounds_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_flow_policies_unreadable{instance="good"}', values: 0+0x120}
+      - {series: 'ward_flow_policies_unreadable{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_report_last_answer_timestamp_seconds{instance="good"}', values: 0+60x120}
+      - {series: 'ward_report_last_answer_timestamp_seconds{instance="bad"}', values: 60+0x120}
+      - {series: 'ward_event_log_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_event_log_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_stalled{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_stalled{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_blocked_flows{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_blocked_flows{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_gaps_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_archive_gaps_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_archive_capacity_used{instance="good"}', values: 0.89+0x120}
+      - {series: 'ward_archive_capacity_used{instance="bad"}', values: 0.9+0x120}
+      - {series: 'ward_archive_retention_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_retention_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_store_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_store_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_store_oldest_waiting_seconds{instance="good"}', values: 10000+0x120}
+      - {series: 'ward_archive_store_oldest_waiting_seconds{instance="bad"}', values: 11000+0x120}
+      - {series: 'ward_archive_ledger_diverged{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_ledger_diverged{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_unanchored_seconds{instance="good"}', values: 3000+0x120}
+      - {series: 'ward_archive_unanchored_seconds{instance="bad"}', values: 4000+0x120}
+      - {series: 'ward_archive_unledgered_segments{instance="good"}', values: 0+0x120}
+      - {series: 'ward_archive_unledgered_segments{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_archive_unsigned_segments{instance="good"}', values: 1+0x120}
+      - {series: 'ward_archive_unsigned_segments{instance="bad"}', values: 2+0x120}
+      - {series: 'ward_collector_ready{instance="good"}', values: 1+0x120}
+      - {series: 'ward_collector_ready{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_collector_write_failures_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_write_failures_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_devices_silent{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_devices_silent{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_gateways_not_reporting{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_gateways_not_reporting{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_backlog_records{instance="good"}', values: 20000-100x120}
+      - {series: 'ward_collector_backlog_records{instance="bad"}', values: 0+100x120}
+      - {series: 'ward_collector_records_total{outcome="lost",instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_records_total{outcome="lost",instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_records_total{outcome="ignored",instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_records_total{outcome="ignored",instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_store_bytes{instance="good"}', values: 79+0x120}
+      - {series: 'ward_collector_store_bytes{instance="bad"}', values: 80+0x120}
+      - {series: 'ward_collector_store_capacity_bytes{instance="good"}', values: 100+0x120}
+      - {series: 'ward_collector_store_capacity_bytes{instance="bad"}', values: 100+0x120}
+      - {series: 'ward_collector_early_deletions_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_early_deletions_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_requests_refused_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_requests_refused_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_connections_refused_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_connections_refused_total{instance="bad"}', values: 0+1x120}
+      - {series: 'ward_collector_findings_open{worst="KEV",instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_findings_open{worst="KEV",instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_acceptances_ending{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_acceptances_ending{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_findings_evaluated_timestamp_seconds{instance="good"}', values: 0+60x120}
+      - {series: 'ward_collector_findings_evaluated_timestamp_seconds{instance="bad"}', values: 60+0x120}
+      - {series: 'ward_collector_feeds_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_feeds_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_feed_age_seconds{instance="good"}', values: 170000+0x120}
+      - {series: 'ward_collector_feed_age_seconds{instance="bad"}', values: 180000+0x120}
+      - {series: 'ward_collector_kev_age_seconds{instance="good"}', values: 2500000+0x120}
+      - {series: 'ward_collector_kev_age_seconds{instance="bad"}', values: 2600000+0x120}
+      - {series: 'ward_collector_siem_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_collector_siem_failing{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_collector_siem_backlog_records{instance="good"}', values: 20000-100x120}
+      - {series: 'ward_collector_siem_backlog_records{instance="bad"}', values: 0+100x120}
+      - {series: 'ward_collector_siem_missing_total{instance="good"}', values: 3+0x120}
+      - {series: 'ward_collector_siem_missing_total{instance="bad"}', values: 0+1x120}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="WardProcessDown",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardClusterToleratesNoFailure",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardAuditUnavailable",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardAuditNotAnchored",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardKeyRotationsOverdue",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardKeyRotationFailed",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardQuotaExceeded",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardPolicyUnreadable",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSealed",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardBackupTooOld",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardChangesNotBackedUp",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardBackupFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardAuditBackupFailed",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardClusterRestored"}', value: 1}
+          - {labels: '{alertname="WardGatewayNotReady",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDevicesWithFault",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCoreGatewayDown",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardLeaseExpired",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFlowsRefused",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardPlaintextFlows",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCertificateExpiring",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardTlsProfileCertificateExpiring",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardReloadRefused",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardRoutesNotApplied",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardConnectOutOfBounds",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFlowPoliciesUnreadable",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardGatewayCannotReport",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardEventLogFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveStalled",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveBlocksFlows",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveGap",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveNearlyFull",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveRetentionFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveUploadFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveUploadOverdue",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveLedgerDiverged",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveNotAnchored",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveSegmentsNotInLedger",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardArchiveSegmentsUnsigned",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorNotReady",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorWriteFailed",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDevicesSilent",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardGatewaysNotReporting",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorBacklogGrowing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardEventsLost",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardEventsIgnored",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorStoreNearlyFull",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorDeletedEarly",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorRefusedRequests",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardCollectorRefusedConnections",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardKnownExploitedFinding",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardAcceptancesEnding",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFindingsNotEvaluated",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFeedFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFeedTooOld",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardKevCatalogTooOld",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSiemFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSiemBacklogGrowing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSiemRecordsMissing",instance="bad"}', value: 1}
+
+  # The first increment of a counter fires; a counter that returns after failed scrapes does not.
+  - interval: 1m
+    input_series:
+      - {series: 'ward_archive_gaps_total{instance="first"}', values: _x25 1+0x10}
+      - {series: 'ward_archive_gaps_total{instance="returned"}', values: 1+0x10 stale _x13 1+0x10}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="WardArchiveGap",instance="first"}', value: 1}
+      - expr: ALERTS
+        eval_time: 36m
+        exp_samples: []

@@ -1,0 +1,164 @@
+//! Code, HELP texts, manual, alert rules and dashboard name the same metrics.
+
+use std::collections::BTreeSet;
+
+use crate::Finding;
+use crate::tree::File;
+
+/// The HELP texts of each kind of process, with the crates whose metrics it serves.
+const TEXTS: [(&str, &[&str]); 3] = [
+    ("kms-server/src/node/pages/metrics.txt", &["kms-server"]),
+    (
+        "gateway-proxy/src/process/metrics.txt",
+        &["gateway-proxy", "archive"],
+    ),
+    ("collector/src/process/metrics.txt", &["collector"]),
+];
+
+const RULES: &str = "deploy/monitoring/ward.rules.yml";
+const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";
+const MANUAL: &str = "docs/monitoring.md";
+
+/// Finds metrics without a text, names without a metric, and alarms without a tested rule.
+pub fn check(files: &[File]) -> Vec<Finding> {
+    let (mut findings, mut known) = (Vec::new(), BTreeSet::new());
+    for (path, crates) in TEXTS {
+        let described = lines(files, path).filter_map(|(at, line)| {
+            let name = line.split_once(' ')?.0;
+            name.starts_with(PREFIX).then_some((at, name))
+        });
+        let described: Vec<_> = described.collect();
+        let mut recorded = BTreeSet::new();
+        let sources = files.iter().filter(|it| crates.contains(&it.folder()));
+        for file in sources.filter(|it| it.is_rust() && !it.is_test()) {
+            for (at, name) in literals(&file.text) {
+                if recorded.insert(name) && !described.iter().any(|(_, it)| *it == name) {
+                    let message = format!("give {name} a HELP text in {path}");
+                    findings.push(Finding::new(&file.path, at, message));
+                }
+            }
+        }
+        for (at, name) in described.iter().filter(|(_, it)| !recorded.contains(it)) {
+            let message = format!("no code records {name}; remove its line");
+            findings.push(Finding::new(path, *at, message));
+        }
+        known.extend(recorded);
+    }
+    findings.extend(unknown_names(files, &known));
+    findings.extend(missing_rules(files));
+    findings
+}
+
+fn unknown_names(files: &[File], known: &BTreeSet<&str>) -> Vec<Finding> {
+    let is_known = |name: &str| {
+        let suffixes = ["", "_bucket", "_sum", "_count"].into_iter();
+        let mut bare = suffixes.filter_map(|suffix| name.strip_suffix(suffix));
+        bare.any(|name| known.contains(name))
+    };
+    let mut findings = Vec::new();
+    for file in files
+        .iter()
+        .filter(|it| it.path.starts_with("deploy/monitoring/"))
+    {
+        for (at, line) in (1..).zip(file.text.lines()) {
+            for name in names(line).filter(|name| !is_known(name)) {
+                findings.push(Finding::new(
+                    &file.path,
+                    at,
+                    format!("no code records {name}"),
+                ));
+            }
+        }
+    }
+    findings
+}
+
+/// An alarm is the first cell of a row in the manual's table of alarms, or what follows "an alarm"
+/// on a line of any page.
+fn missing_rules(files: &[File]) -> Vec<Finding> {
+    let in_rules = lines(files, RULES).flat_map(|(_, line)| names(line));
+    let in_rules: BTreeSet<_> = in_rules.collect();
+    let table = lines(files, MANUAL).skip_while(|(_, line)| !line.starts_with("| Alarm when"));
+    let table = table.map_while(|(at, line)| Some((MANUAL, at, line.split('|').nth(1)?)));
+    let pages = files.iter().filter(|file| file.path.starts_with("docs/"));
+    let sentences = pages.flat_map(|file| {
+        let lines = (1..).zip(file.text.lines());
+        lines.filter_map(|(at, line)| Some((&*file.path, at, line.split_once("an alarm ")?.1)))
+    });
+    let mut findings = Vec::new();
+    for (path, at, alarm) in table.chain(sentences) {
+        for name in names(alarm).filter(|name| !in_rules.contains(name)) {
+            findings.push(Finding::new(
+                path,
+                at,
+                format!("give {name} an alert in {RULES}"),
+            ));
+        }
+    }
+    for (at, line) in lines(files, RULES) {
+        if let Some((_, alert)) = line.split_once("- alert: ")
+            && !lines(files, RULE_TESTS).any(|(_, it)| it.contains(&format!("\"{alert}\"")))
+        {
+            findings.push(Finding::new(
+                RULES,
+                at,
+                format!("let {alert} fire in {RULE_TESTS}"),
+            ));
+        }
+    }
+    findings
+}
+
+/// The string literals that are names of metrics, with their lines.
+fn literals(source: &str) -> impl Iterator<Item = (usize, &str)> {
+    let lines = (1..).zip(source.lines());
+    lines.flat_map(|(at, line)| {
+        // With a colon it is a key of JSON.
+        let is_literal = move |name: &&str| {
+            line.contains(&format!("\"{name}\"")) && !line.contains(&format!("\"{name}\":"))
+        };
+        names(line).filter(is_literal).map(move |name| (at, name))
+    })
+}
+
+fn names(line: &str) -> impl Iterator<Item = &str> {
+    let terms = line.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
+    terms.filter(|term| term.starts_with(PREFIX) && !term.ends_with('_'))
+}
+
+fn lines<'a>(files: &'a [File], path: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
+    let found = files.iter().filter(move |file| file.path == path);
+    found.flat_map(|file| (1..).zip(file.text.lines()))
+}
+
+const PREFIX: &str = "ward_";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_disagreement_is_found() {
+        let files = [
+            File::new(
+                "archive/src/a.rs",
+                "gauge!(\"ward_a\");\ngauge!(\"ward_b\");",
+            ),
+            File::new(TEXTS[1].0, "ward_a Text.\nward_c Text."),
+            File::new(RULES, "- alert: A\n  expr: ward_a_count > ward_d"),
+            File::new(MANUAL, "| Alarm when |\n| `ward_b` is 1 | `ward_a` |"),
+        ];
+        let found = check(&files);
+        let expected = [
+            "give ward_b a HELP text",
+            "no code records ward_c",
+            "no code records ward_d",
+            "give ward_b an alert",
+            "let A fire",
+        ];
+        assert_eq!(found.len(), expected.len(), "{found:?}");
+        for (finding, message) in found.iter().zip(expected) {
+            assert!(finding.message.starts_with(message), "{finding}");
+        }
+    }
+}
