@@ -33,7 +33,3 @@ pub const CACHE_LIMITS: CacheLimits = CacheLimits {
 
 /// Candidates for one generated password. The narrowest valid rules accept one of about 2 000.
 pub(super) const PASSWORD_ATTEMPTS_MAX: usize = 200_000;
-
-/// The value of a secret is padded to a multiple of this, so that its record does not show the
-/// length of a password.
-pub(super) const SECRET_BLOCK_BYTES: usize = 64;

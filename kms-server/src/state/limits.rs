@@ -10,7 +10,7 @@ pub(crate) const SEALED_DOCUMENT_BYTES_MAX: usize = common::document::DOCUMENT_B
 /// All documents together; each node has them in memory.
 pub(crate) const DOCUMENTS_BYTES_MAX: u64 = 256 << 20;
 
-/// The sealed value of a secret, with its padding and the record's header.
+/// The sealed value of a secret, with the record's header.
 pub(crate) const SEALED_SECRET_BYTES_MAX: usize = common::secret::SECRET_BYTES_MAX + 1_024;
 
 /// All secrets together; each node has them in memory.

@@ -187,7 +187,7 @@ fn new_version(
     Ok(Command::PutSecret(Box::new(PutSecret {
         name: name.to_owned(),
         expected_revision: former.revision,
-        sealed: call.node.crypto.seal_secret(&path, now_ms, value)?,
+        sealed: call.node.crypto.seal_record(&path, 1, now_ms, value)?,
         rules,
         owner: owner.to_owned(),
         author: call.caller.id.id().to_owned(),
