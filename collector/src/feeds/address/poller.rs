@@ -41,16 +41,24 @@ impl Poller {
     /// Knows the files that a feed has stored.
     pub(crate) fn new(entry: &Entry) -> Self {
         let mut poller = Self::default();
-        poller.remember(entry.documents.values().map(|it| it.validators.clone()));
+        let remarks = &entry.feed.status.remarks;
+        for parsed in entry.documents.values() {
+            let is_refused = remarks.get(&parsed.name).is_some_and(|it| it.refused);
+            poller.remember(parsed.validators.clone(), is_refused);
+        }
         poller
     }
 
-    /// Notes files that were read.
-    pub(crate) fn remember(&mut self, files: impl Iterator<Item = Validators>) {
+    /// Notes a file that was received. One that is refused is requested without conditions next
+    /// time, so that its refusal also ends if the server restores the former content.
+    pub(crate) fn remember(&mut self, file: Validators, is_refused: bool) {
         if self.known.len() > 2 * DOCUMENTS_MAX {
             self.known.clear();
         }
-        self.known.extend(files.map(|it| (it.url.clone(), it)));
+        match is_refused {
+            true => self.known.remove(&file.url),
+            false => self.known.insert(file.url.clone(), file),
+        };
     }
 
     /// Begins an attempt: requests the address, and the indexes that it names.
@@ -77,13 +85,19 @@ impl Poller {
         if known.is_some_and(|it| !link.listed.is_empty() && it.listed == link.listed) {
             return Ok(None);
         }
-        let name = shown(&link.url);
         match self.http()?.get(&link.url, known).await {
             Ok(received) => Ok(received.map(|(mut validators, content)| {
                 validators.listed.clone_from(&link.listed);
                 file(&link.url, validators, content)
             })),
-            Err(error) if error.is_permanent => Ok(Some(NewFile::local(name, Err(error.message)))),
+            Err(error) if error.is_permanent => Ok(Some(NewFile {
+                name: shown(&link.url),
+                validators: Validators {
+                    url: link.url.to_string(),
+                    ..Validators::default()
+                },
+                content: Err(error.message),
+            })),
             Err(error) => Err(error.at(&link.url)),
         }
     }

@@ -98,7 +98,6 @@ impl Follower {
         failure.map_or_else(|| Ok(links.iter().map(|it| shown(&it.url)).collect()), Err)
     }
 
-    /// Files that are refused are requested again by the next attempt.
     async fn store(&mut self, files: Vec<NewFile>) -> Result<Vec<FileRemark>, FetchError> {
         if files.is_empty() {
             return Ok(Vec::new());
@@ -106,12 +105,14 @@ impl Follower {
         let received = files
             .iter()
             .map(|it| (it.name.clone(), it.validators.clone()));
-        let mut received: Vec<_> = received.collect();
+        let received: Vec<_> = received.collect();
         let feed = Arc::clone(&self.feed);
         let stored = (self.collector).blocking(move |it| it.add_followed_files(&feed, files));
         let remarks = stored.await?;
-        received.retain(|(name, _)| !remarks.iter().any(|it| it.refused && it.file == *name));
-        self.poller.remember(received.into_iter().map(|it| it.1));
+        for (name, validators) in received {
+            let is_refused = remarks.iter().any(|it| it.refused && it.file == name);
+            self.poller.remember(validators, is_refused);
+        }
         Ok(remarks)
     }
 

@@ -22,9 +22,9 @@ type Scanned = HashMap<String, (FileVersion, bool)>;
 
 /// Scans the folder until the task is ended.
 pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infallible {
-    let mut scanned = Scanned::new();
+    let mut scanned = Arc::new(Scanned::new());
     loop {
-        let (own, former) = (Arc::clone(&feed), std::mem::take(&mut scanned));
+        let (own, former) = (Arc::clone(&feed), Arc::clone(&scanned));
         let mut scanning = Box::pin(collector.blocking(move |it| scan(it, &own, &former)));
         let outcome = match timeout(SCAN_TIMEOUT, &mut scanning).await {
             Ok(outcome) => outcome,
@@ -36,7 +36,7 @@ pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infall
             }
         };
         match outcome {
-            Ok(current) => scanned = current,
+            Ok(current) => scanned = Arc::new(current),
             Err(error) => report(&collector, &feed, error.to_string()).await,
         }
         sleep(SCAN_INTERVAL).await;

@@ -1,5 +1,6 @@
 //! `ward patch set` and `import`.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
@@ -79,19 +80,16 @@ pub(super) async fn set(
     arguments: &SetArguments,
 ) -> Result<(), Failure> {
     let advisory = &arguments.advisory;
-    let affected: Vec<_> = list
-        .items
-        .iter()
-        .filter(|it| it.is_named(advisory))
-        .collect();
+    let affected = list.items.iter().filter(|it| it.is_named(advisory));
+    let versions: BTreeMap<_, _> = affected.map(|it| (&*it.device, &it.version)).collect();
     let devices: Vec<_> = match arguments.all {
-        true => affected.iter().map(|it| &*it.device).collect(),
+        true => versions.keys().copied().collect(),
         false => arguments.device.iter().map(DeviceName::as_str).collect(),
     };
     let answers = devices.iter().map(|id| Answer {
         device: (*id).to_owned(),
         advisory: advisory.clone(),
-        version: (affected.iter().find(|it| it.device == *id)).map(|it| it.version.clone()),
+        version: versions.get(id).copied().cloned(),
         state: Some(arguments.state.clone()),
         due: arguments.due.clone(),
         work_order: arguments.work_order.clone(),

@@ -116,6 +116,10 @@ fn a_provider_is_read_once_and_then_only_what_changes(site: &Site) {
     assert_eq!(site.requests(200, "/p/1.json").len(), 1);
     assert_eq!(site.requests(304, "/p/1.json").len(), 0);
 
+    site.put("p/missing.json", simple("ACME-2", "Infusor"));
+    list(&["1.json", "missing.json"]);
+    feed(&site.stack, "acme", |it| it["remarks"] == json!([]));
+
     site.put("p/feed.json.answer", "429\nRetry-After: 7200");
     let state = feed(&site.stack, "acme", |it| it["failures"] == 1);
     let [last, next] = ["last_attempt_ms", "next_attempt_ms"].map(|it| state[it].as_u64().unwrap());
