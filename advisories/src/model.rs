@@ -59,6 +59,12 @@ impl Advisory {
         self.content.entries.len()
     }
 
+    /// The numbers of its version, which order revisions that have one date.
+    #[must_use]
+    pub fn revision(&self) -> &[u64] {
+        &self.content.revision
+    }
+
     /// Each product entry, and how it is read.
     pub fn entries(&self) -> impl Iterator<Item = EntrySummary> {
         self.content.entries.iter().map(Entry::summary)

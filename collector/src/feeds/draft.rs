@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use advisories::Document;
 use collector_api::v1::{FeedContent, FileRemark, UploadFeedFilesResponse};
 use common::error::Error;
 use common::reason::Reason;
 
-use super::entry::{Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day};
+use super::entry::{
+    Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, revision, variant_key,
+};
 use super::limits::{DATE_AHEAD_MAX_MS, DOCUMENTS_MAX, FEEDS_MAX, NAME_BYTES_MAX, REMARKS_MAX};
 use crate::model::{Feed, FeedChange, FeedFile, FeedSource, FeedStatus, Remark};
 
@@ -144,10 +147,10 @@ impl Draft {
             self.entry = None;
             return Ok(content);
         };
-        let removed = entry.documents.remove(&key).ok_or_else(|| {
+        self.delete(&variant_key(&key));
+        let removed = self.delete(&key).ok_or_else(|| {
             invalid("the feed has no advisory with this id; `ward advisory list` shows them")
         })?;
-        self.removed_keys.push(key);
         let mut content = FeedContent::default();
         count(&mut content, &removed.document);
         Ok(content)
@@ -177,18 +180,17 @@ impl Draft {
     /// Returns a note if the file does not simply apply, or why it is refused.
     fn add_file(
         &mut self,
-        file: FeedFile,
+        mut file: FeedFile,
         new: Parsed,
         usage: &mut Usage,
     ) -> Result<Option<String>, String> {
-        let Some(entry) = &mut self.entry else {
-            return Ok(None);
-        };
+        let stored = self.entry.as_ref().map(|it| &it.documents);
+        let second_key = variant_key(&file.key);
+        let [former, second] = [&file.key, &second_key].map(|key| stored?.get(key).cloned());
         let (new_ms, latest_ms) = (date_ms(&new.document), self.now_ms + DATE_AHEAD_MAX_MS);
-        let former = entry.documents.get(&file.key);
-        let is_newer = |it: &&Arc<Parsed>| date_ms(&it.document) > new_ms;
+        let is_newer = |it: &&Arc<Parsed>| revision(&it.document) > revision(&new.document);
         let is_plausible = |it: &&Arc<Parsed>| date_ms(&it.document) <= latest_ms;
-        if let Some(newer) = former.filter(is_newer).filter(is_plausible) {
+        if let Some(newer) = former.as_ref().filter(is_newer).filter(is_plausible) {
             return Ok(Some(superseded(&new, newer, &self.name)));
         }
         let mut others = self.before.iter().filter(|(name, _)| **name != self.name);
@@ -196,14 +198,41 @@ impl Draft {
             let newer = other.documents.get(&file.key).filter(is_newer)?;
             Some(superseded(&new, newer, name))
         });
-        let note = note.or_else(|| contradiction(&new, former?));
         let ahead = || format!("it is dated {}, which is in the future", day(new_ms));
-        let note = note.or_else(|| (new_ms > latest_ms).then(ahead));
-        let is_same = former.is_some_and(|it| it.sha256 == new.sha256);
-        if is_same
-            && former.is_some_and(|it| it.name == new.name && it.validators == new.validators)
-        {
+        let mut note = note.or_else(|| (new_ms > latest_ms).then(ahead));
+        let Some(former) = former.filter(|it| revision(&it.document) == revision(&new.document))
+        else {
+            self.put(file, new, usage)?;
+            self.delete(&second_key);
             return Ok(note);
+        };
+        // The order in which two files are read must not decide which of them applies.
+        let is_second = second.as_ref().is_some_and(|it| it.name == new.name);
+        let is_advisory = matches!(new.document, Document::Advisory(_));
+        if is_advisory && former.name != new.name && former.sha256 != new.sha256 {
+            let claim = format!(
+                "{} has the same id and revision with other content",
+                former.name
+            );
+            if !is_second && second.is_some_and(|it| it.sha256 != new.sha256) {
+                return Err(format!("{claim}, and so has a third file: correct them"));
+            }
+            note = Some(format!("{claim}; where they disagree, a person is asked"));
+            file.key = second_key;
+        } else if is_second {
+            self.delete(&second_key);
+        }
+        self.put(file, new, usage).map(|()| note)
+    }
+
+    fn put(&mut self, file: FeedFile, new: Parsed, usage: &mut Usage) -> Result<(), String> {
+        let Some(entry) = &mut self.entry else {
+            return Ok(());
+        };
+        let former = entry.documents.get(&file.key);
+        let same = former.filter(|it| it.sha256 == new.sha256);
+        if same.is_some_and(|it| it.name == new.name && it.validators == new.validators) {
+            return Ok(());
         }
         let after = Usage {
             documents: usage.documents + usize::from(former.is_none()),
@@ -217,10 +246,18 @@ impl Draft {
             ));
         }
         *usage = after;
-        self.changes_catalog |= !is_same;
+        self.changes_catalog |= same.is_none();
         entry.documents.insert(file.key.clone(), Arc::new(new));
+        self.removed_keys.retain(|it| *it != file.key);
         self.files.push(file);
-        Ok(note)
+        Ok(())
+    }
+
+    fn delete(&mut self, key: &str) -> Option<Arc<Parsed>> {
+        let removed = self.entry.as_mut()?.documents.remove(key)?;
+        self.removed_keys.push(key.to_owned());
+        self.changes_catalog = true;
+        Some(removed)
     }
 
     /// Whoever uploads a copy gets the remarks in the answer; nothing would clear stored ones.
@@ -254,14 +291,6 @@ fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
          {newer_day} ({})",
         newer.name
     )
-}
-
-fn contradiction(new: &Parsed, former: &Parsed) -> Option<String> {
-    let differs = date_ms(&new.document) == date_ms(&former.document)
-        && new.sha256 != former.sha256
-        && new.name != former.name;
-    let name = &former.name;
-    differs.then(|| format!("it replaces {name}, which has the same id and date but other content"))
 }
 
 fn invalid(message: impl Into<String>) -> Error {

@@ -8,6 +8,7 @@ use advisories::Document;
 use collector_api::v1::FeedContent;
 use ring::digest::{SHA256, digest};
 
+use super::limits::EPSS_COMPLETE_MIN;
 use crate::model::{Feed, FeedFile, Validators};
 
 /// What is in memory of one feed.
@@ -106,12 +107,26 @@ pub(super) fn key_of(document: &Document) -> String {
     match document {
         Document::Advisory(advisory) => advisory_key(&advisory.id),
         Document::Kev(_) => "kev".to_owned(),
+        Document::Epss(epss) if epss.len() < EPSS_COMPLETE_MIN => "epss-part".to_owned(),
         Document::Epss(_) => "epss".to_owned(),
     }
 }
 
 pub(super) fn advisory_key(id: &str) -> String {
     format!("advisory/{}", id.to_lowercase())
+}
+
+/// The key of a second file that claims the same revision with other content.
+pub(super) fn variant_key(key: &str) -> String {
+    format!("variant/{key}")
+}
+
+/// Greater for a newer revision.
+pub(super) fn revision(document: &Document) -> (u64, &[u64]) {
+    match document {
+        Document::Advisory(advisory) => (advisory.updated_ms, advisory.revision()),
+        Document::Kev(_) | Document::Epss(_) => (date_ms(document), &[]),
+    }
 }
 
 pub(super) fn date_ms(document: &Document) -> u64 {

@@ -11,6 +11,8 @@ pub(crate) const FEEDS_MAX: usize = 256;
 pub(crate) const DOCUMENTS_MAX: usize = 50_000;
 /// Of all feeds together, and at most a quarter of the store.
 pub(crate) const STORED_BYTES_MAX: u64 = 512 << 20;
+/// A file with fewer scores, as from FIRST's API, does not replace a complete one.
+pub(crate) const EPSS_COMPLETE_MIN: usize = 50_000;
 pub(crate) const REMARKS_MAX: usize = 1_000;
 pub(crate) const NAME_BYTES_MAX: usize = 64;
 /// A path, a file's name, an address, an `ETag`.

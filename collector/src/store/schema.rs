@@ -197,7 +197,7 @@ CREATE TABLE feeds (
 );
 CREATE TABLE feed_files (
     feed TEXT NOT NULL,
-    key TEXT NOT NULL, -- kev, epss, or advisory/ID
+    key TEXT NOT NULL, -- such as kev or advisory/ID
     name TEXT NOT NULL,
     validators TEXT NOT NULL, -- JSON
     content BLOB NOT NULL,

@@ -66,6 +66,7 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     assert_eq!(events[0], "operator:operator has removed the feed csaf.");
 
     bad_files_are_refused_by_name(&stack);
+    files_that_contradict_each_other_make_a_question(&stack);
     an_older_catalog_replaces_no_newer_one(&stack);
     a_folder_that_the_collector_does_not_have_is_a_copy(&stack);
     viewers_and_gateways_change_no_feed(&stack, &folder);
@@ -93,6 +94,24 @@ fn bad_files_are_refused_by_name(stack: &Stack) {
     let output = run(stack, &format!("advisory add {}", empty.display()));
     assert_refused(&output, "INVALID_ARGUMENT", "1 file refused");
     assert_eq!(json_of(stack, "advisory feeds")["feeds"], json!([]));
+}
+
+fn files_that_contradict_each_other_make_a_question(stack: &Stack) {
+    let add = |name: &str, content: String| {
+        let file = write(&stack.dir(), name, content);
+        run(
+            stack,
+            &format!("advisory add {} --name two", file.display()),
+        )
+    };
+    let first = simple("ACME-6", "Infusor");
+    assert_prints(add("a.json", first.clone()), &["1 of your devices"]);
+    let texts = ["a.json has the same id", "0 of your devices", "2 more need"];
+    assert_prints(add("b.json", simple("ACME-6", "Other")), &texts);
+    let second = first.replace("\"version\":\"1\"", "\"version\":\"2\"");
+    assert_prints(add("c.json", second), &["1 of your devices"]);
+    assert_prints(add("a.json", first), &["does not apply"]);
+    assert_prints(run(stack, "advisory remove two"), &["with 1 advisory"]);
 }
 
 fn an_older_catalog_replaces_no_newer_one(stack: &Stack) {
