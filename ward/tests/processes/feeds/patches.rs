@@ -44,16 +44,20 @@ fn status(stack: &Stack, device: &str) -> Value {
     json!([item["state"], item["due"], item["work_order"]])
 }
 
+fn add_six_affected_pumps(stack: &Stack) {
+    for number in 1..=6 {
+        let more = format!("--software-version 1.10 --asset-number 00{number} --location ICU-2");
+        enroll(stack, &format!("pump-{number}"), "Infusor", &more);
+    }
+    let file = write(&stack.dir(), "a.json", simple("ACME-1", "Infusor"));
+    json_of(stack, &format!("advisory add {}", file.display()));
+}
+
 #[test]
 fn answers_are_read_back_and_only_for_the_version_that_was_exported() {
     let stack = Stack::up(&["--nodes", "1"]);
     wait_for_collector(&stack);
-    for number in 1..=6 {
-        let more = format!("--software-version 1.10 --asset-number 00{number} --location ICU-2");
-        enroll(&stack, &format!("pump-{number}"), "Infusor", &more);
-    }
-    let file = write(&stack.dir(), "a.json", simple("ACME-1", "Infusor"));
-    json_of(&stack, &format!("advisory add {}", file.display()));
+    add_six_affected_pumps(&stack);
     let mut sheet = Sheet::export(&stack);
     assert_eq!(sheet.0[1][..5], ["high", "pump-1", "001", "", "ICU-2"]);
     assert_prints(
