@@ -39,8 +39,8 @@ pub(super) const RETRY_MAX: Duration = Duration::from_secs(5);
 
 pub(super) const AUDIT_POLL: Duration = Duration::from_secs(1);
 pub(super) const AUDIT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A refused reading is an audit record, so it is repeated rarely.
-pub(super) const AUDIT_RETRY_MAX: Duration = Duration::from_secs(60);
+/// A refused or failed reading is an audit record, so it is repeated rarely.
+pub(super) const AUDIT_RETRY_MAX: Duration = Duration::from_secs(30);
 /// A log that could not be read is left out for this long, so that other streams continue.
 pub(super) const AUDIT_PAUSE: Duration = Duration::from_secs(20);
 pub(super) const MEMBERS_TTL: Duration = Duration::from_secs(10);

@@ -151,7 +151,7 @@ impl Follower {
             let mut log = locked(&logs.logs).get(&node).cloned().unwrap_or_default();
             let failure = self.update(&mut log).await.err();
             let is_denied = (failure.as_ref()).is_some_and(|it| it.reason() == Reason::Denied);
-            if !is_denied {
+            if failure.is_none() {
                 self.backoff.reset();
             }
             self.due = tokio::time::Instant::now() + self.backoff.next_pause();

@@ -150,7 +150,7 @@ impl SyslogSink {
     async fn connect(&self, connector: &TlsConnector) -> Result<TlsStream<TcpStream>, Error> {
         let address = self.config.address.to_string();
         let tcp = sys::connect::tcp(&address);
-        let tcp = self.in_time("cannot be reached", tcp).await?;
+        let tcp = self.in_time(UNREACHABLE, tcp).await?;
         drop(tcp.set_nodelay(true));
         let handshake = connector.connect(self.config.server_name.clone(), tcp);
         self.in_time("does not complete TLS", handshake).await
@@ -183,6 +183,7 @@ impl SyslogSink {
                  `server_name`"
             }
             Some(rustls::Error::InvalidMessage(_)) => "check that this port has TLS",
+            None if failure == UNREACHABLE => "check that it runs, its address, and firewalls",
             Some(_) | None => "see its log, and whether it needs `certificate_file`",
         };
         let cause = match error.kind() == io::ErrorKind::UnexpectedEof {
@@ -232,3 +233,5 @@ async fn close(
         None => Ok(connection.into_inner().0),
     }
 }
+
+const UNREACHABLE: &str = "cannot be reached";
