@@ -352,10 +352,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Doctor(arguments) => {
             checks::doctor::report(&arguments, warnings).finish(global.format())
         }
-        Verb::Init(arguments) => match arguments.as_restore() {
-            Some(arguments) => runtime::block_on(backups::restore::run(&global, arguments)),
-            None => runtime::block_on(join::init::run(&global, arguments)),
-        },
+        Verb::Init(arguments) => run_init(&global, arguments),
         Verb::Token(TokenVerb::Create(arguments)) => {
             call_kms(&global, join::token::create(&global, arguments))
         }
@@ -435,5 +432,12 @@ fn run_backup(global: &GlobalOptions, verb: BackupVerb) -> Result<(), Failure> {
         BackupVerb::Restore(arguments) => {
             runtime::block_on(backups::restore::run(global, arguments))
         }
+    }
+}
+
+fn run_init(global: &GlobalOptions, arguments: InitArguments) -> Result<(), Failure> {
+    match arguments.as_restore() {
+        Some(arguments) => runtime::block_on(backups::restore::run(global, arguments)),
+        None => runtime::block_on(join::init::run(global, arguments)),
     }
 }
