@@ -1,70 +1,20 @@
 //! The verdict of one advisory on one device, from the entries that may mean it.
 //!
-//! The entries whose names fit best decide. One that fits less well can raise a question, but
-//! never clear a device. Each vulnerability is decided by itself, and the worst verdict counts.
+//! Each vulnerability is decided by itself, and the worst verdict counts.
 
+mod candidates;
 mod outcome;
 
 use std::sync::Arc;
 
+use self::candidates::outcomes;
+pub(crate) use self::candidates::{Candidate, best_fit};
 use self::outcome::{Outcome, Strength};
 use crate::device::Device;
-use crate::entry::{Entry, Subject};
+use crate::entry::Entry;
 use crate::limits::{LINE_CHARS_MAX, REMEDIATIONS_MAX};
 use crate::model::{Advisory, Assessment, Remediation, Verdict};
-use crate::name::{Fit, Level, Term, compare};
 use crate::text::clean;
-use crate::version::Versions;
-
-/// An entry whose name fits the device.
-pub(crate) struct Candidate<'a> {
-    pub(crate) entry: &'a Entry,
-    level: Level,
-}
-
-/// The shared characters with which a model counts although its vendor is missing.
-const NO_VENDOR_WEIGHT_MIN: usize = 4;
-/// Those with which it raises a question although its vendor is another.
-const OTHER_VENDOR_WEIGHT_MIN: usize = 7;
-
-impl<'a> Candidate<'a> {
-    /// `None` if the entry is about another product. `is_related` is about their vendors.
-    pub(crate) fn new(
-        entry: &'a Entry,
-        title: &[Term],
-        device: &Device,
-        is_related: bool,
-    ) -> Option<Self> {
-        let fit = best_fit(&entry.subject, title, device)?;
-        let lacks_vendor = device.vendor.is_empty() || entry.subject.vendor.is_empty();
-        let is_distinctive = fit.weight >= OTHER_VENDOR_WEIGHT_MIN;
-        let level = match fit.level {
-            Level::Sibling => return None,
-            level if is_related || fit.has_brand => level,
-            level if lacks_vendor && is_distinctive => level,
-            Level::Exact if lacks_vendor && fit.weight >= NO_VENDOR_WEIGHT_MIN => Level::Exact,
-            Level::Covered | Level::Shortened
-                if lacks_vendor && fit.weight >= NO_VENDOR_WEIGHT_MIN =>
-            {
-                fit.level.max(Level::Possible)
-            }
-            Level::Exact | Level::Shortened if is_distinctive => Level::Possible,
-            Level::Exact | Level::Covered | Level::Shortened | Level::Possible | Level::Suffix => {
-                return None;
-            }
-        };
-        Some(Self { entry, level })
-    }
-}
-
-/// The fit of the name that fits best.
-pub(crate) fn best_fit(subject: &Subject, title: &[Term], device: &Device) -> Option<Fit> {
-    let fits = subject
-        .names
-        .iter()
-        .filter_map(|name| compare(name, &device.model, title));
-    fits.min_by_key(Fit::rank)
-}
 
 /// `None` without candidates.
 pub(crate) fn assess(
@@ -126,66 +76,13 @@ struct Decision {
     is_contradicted: bool,
 }
 
+/// Orders verdicts, the worst last.
 pub(crate) fn severity(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::NotAffected => 0,
         Verdict::Ask => 1,
         Verdict::Affected => 2,
     }
-}
-
-fn outcomes<'a>(candidates: &[Candidate<'a>], device: &Device) -> Vec<(&'a Entry, Outcome<'a>)> {
-    let Some(best) = candidates.iter().min_by_key(|it| it.level) else {
-        return Vec::new();
-    };
-    // A short model that fits several products names none of them.
-    let is_rival = |it: &Candidate<'_>| {
-        it.level <= Level::Possible && it.entry.subject.name != best.entry.subject.name
-    };
-    let is_ambiguous = best.level == Level::Shortened && candidates.iter().any(is_rival);
-    let is_named = best.level <= Level::Shortened && !is_ambiguous;
-    let is_primary = |level| level == best.level || !is_named;
-    let all = candidates
-        .iter()
-        .map(|it| (it, outcome::of_entry(it.entry, device)));
-    let all: Vec<_> = all.collect();
-    let is_outside = all.iter().any(|(it, outcome)| {
-        is_primary(it.level) && outcome.strength.verdict() == Verdict::NotAffected
-    });
-    let adjust = |(candidate, outcome): (&Candidate<'a>, Outcome<'a>)| {
-        let Candidate { entry, level } = *candidate;
-        let is_inside = outcome.strength.is_inside();
-        let has_range = !matches!(*entry.versions, Versions::All);
-        let is_certain = match level {
-            _ if is_primary(level) => {
-                is_named || (!is_inside && outcome.strength != Strength::Cleared)
-            }
-            Level::Covered if is_inside => !is_outside,
-            Level::Shortened | Level::Possible if is_inside && has_range => false,
-            Level::Exact
-            | Level::Covered
-            | Level::Shortened
-            | Level::Possible
-            | Level::Suffix
-            | Level::Sibling => return None,
-        };
-        let name = &entry.subject.name;
-        Some((
-            entry,
-            match (is_certain, is_inside) {
-                (true, _) => outcome,
-                (false, true) => Outcome::new(
-                    Strength::Open,
-                    format!("the advisory names {name}, which may be this model"),
-                ),
-                (false, false) => Outcome {
-                    strength: Strength::Excluded,
-                    ..outcome
-                },
-            },
-        ))
-    };
-    all.into_iter().filter_map(adjust).collect()
 }
 
 fn decide_each(advisory: &Advisory, outcomes: &[(&Entry, Outcome<'_>)]) -> Vec<Option<Decision>> {

@@ -1,5 +1,7 @@
 //! What one entry means for a device whose model it names.
 
+use std::cmp::Ordering;
+
 use crate::device::Device;
 use crate::entry::{Entry, Status};
 use crate::model::Verdict;
@@ -22,7 +24,7 @@ pub(super) enum Strength {
     Implied,
     /// The entry names it as not affected or fixed.
     Cleared,
-    /// The entry covers it, under a condition or an investigation.
+    /// The entry covers it, but under a condition, an investigation, or against its remediation.
     Possible,
     /// The entry covers it.
     Covered,
@@ -141,9 +143,11 @@ fn of_versions<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
                 entry.fixes.fixed.iter().find(reached),
                 &entry.subject.models,
             ) {
-                (Some(fix), _) => Outcome::new(Strength::Open, contradiction("all versions", fix)),
+                (Some(fix), _) => {
+                    Outcome::new(Strength::Possible, contradiction("all versions", fix))
+                }
                 (None, Some(_)) => {
-                    Outcome::new(Strength::Covered, format!("this model of {name} is named"))
+                    Outcome::new(Strength::Covered, "the entry lists this model".to_owned())
                 }
                 (None, None) => Outcome::new(
                     Strength::Covered,
@@ -177,60 +181,80 @@ fn of_version<'a>(entry: &'a Entry, range: &Range, version: &Version) -> Option<
         return Some(outcome);
     }
     let name = &entry.subject.name;
-    let reached = || entry.fixes.fixed.iter().filter(|fix| version.reaches(fix));
-    // The fixes that lie where the range ends, or later.
-    let later = || {
-        let is_later = |fix: &&Version| match range.position(fix) {
-            Some((Position::Above | Position::AfterList, _)) => true,
-            Some((Position::Unclear | Position::Extends, end)) => {
-                end.is(anchor) && fix.reaches(end)
-            }
-            Some(_) | None => false,
-        };
-        entry.fixes.fixed.iter().filter(is_later)
-    };
-    let fixed = |fix| (Strength::Outside, format!("{version} has the fix of {fix}"));
-    let (strength, reason) = match position {
-        Position::Listed => (Strength::Covered, format!("{name} {version} is named")),
-        Position::Inside => {
-            let is_at_end =
-                |fix: &&Version| !fix.is(anchor) && (fix.extends(anchor) || version.is(fix));
-            match reached().find(is_at_end) {
-                Some(fix) => (Strength::Open, contradiction(range, fix)),
-                None => (
-                    Strength::Covered,
-                    format!("{name} {version} is within {range}"),
-                ),
-            }
-        }
-        Position::Extends => reached().find(|fix| fix.extends(anchor)).map_or_else(
-            || {
-                (
-                    Strength::Implied,
-                    format!("{name} {anchor} is named, and {version} is part of it"),
-                )
-            },
-            fixed,
-        ),
-        Position::Below => (Strength::Outside, format!("{version} is outside {range}")),
-        Position::Unlisted if reached().any(|fix| version.is(fix)) => fixed(version),
-        Position::Unlisted => (Strength::Open, unsettled(range, version)),
+    let mut reached = entry.fixes.fixed.iter().filter(|fix| version.reaches(fix));
+    let is_at_end = |fix: &&Version| !fix.is(anchor) && (fix.extends(anchor) || version.is(fix));
+    let affected =
+        |strength, how: String| Outcome::new(strength, format!("{name} {version} {how}"));
+    Some(match position {
+        Position::Listed => affected(Strength::Covered, "is named".to_owned()),
+        Position::Inside => match reached.find(is_at_end) {
+            Some(fix) => Outcome::new(Strength::Possible, contradiction(range, fix)),
+            None => affected(Strength::Covered, format!("is named ({range})")),
+        },
+        Position::Extends => match reached.find(|fix| fix.extends(anchor)) {
+            Some(fix) => fixed(version, fix),
+            None => affected(
+                Strength::Implied,
+                format!("is part of {anchor}, which is named"),
+            ),
+        },
+        Position::Below => outside(range, version),
+        Position::Unlisted if reached.any(|fix| version.is(fix)) => fixed(version, version),
+        Position::Unlisted => Outcome::new(Strength::Open, unsettled(range, version)),
         Position::Unclear | Position::AfterList | Position::Above => {
-            let pending = later().find(|fix| version.compare(fix).is_some());
-            match (later().find(|fix| version.reaches(fix)), pending) {
-                (Some(fix), _) if !version.is_series() || position == Position::Above => fixed(fix),
-                (None, Some(fix)) => (
-                    Strength::Open,
-                    format!("{}, and the fix is {fix}", unsettled(range, version)),
-                ),
-                _ if position == Position::Above => {
-                    (Strength::Outside, format!("{version} is outside {range}"))
-                }
-                _ => (Strength::Open, unsettled(range, version)),
-            }
+            after_range(entry, range, version, (position, anchor))
         }
+    })
+}
+
+/// A version at or after the end of the range is clear once it has the fix. Without a fix, only
+/// an interval or a series states where the vulnerability ends.
+fn after_range<'a>(
+    entry: &Entry,
+    range: &Range,
+    version: &Version,
+    (position, anchor): (Position, &Version),
+) -> Outcome<'a> {
+    let is_after_range = |fix: &&Version| match range.position(fix) {
+        Some((Position::Above | Position::AfterList, _)) => true,
+        Some((Position::Unclear | Position::Extends, end)) => end.is(anchor) && fix.reaches(end),
+        Some(_) | None => false,
     };
-    Some(Outcome::new(strength, reason))
+    let fixes = entry.fixes.fixed.iter().filter(is_after_range);
+    let pending = fixes
+        .clone()
+        .find(|fix| version.compare(fix).is_some_and(Ordering::is_lt));
+    // With the fixes 2.4.3 and 2.6, the first is a backport, and 2.5 may lack it.
+    let is_backport =
+        |fix: &Version| pending.is_some() && fix.extends(anchor) && !version.extends(anchor);
+    let reached = fixes
+        .clone()
+        .find(|fix| version.reaches(fix) && !is_backport(fix));
+    let is_above = position == Position::Above;
+    match (reached, pending) {
+        (Some(fix), _) if is_above || !version.is_series() => fixed(version, fix),
+        (None, Some(fix)) => {
+            let reason = format!("{}, and the fix is {fix}", unsettled(range, version));
+            Outcome::new(Strength::Open, reason)
+        }
+        _ if is_above => outside(range, version),
+        _ => Outcome::new(Strength::Open, unsettled(range, version)),
+    }
+}
+
+fn fixed<'a>(version: &Version, fix: &Version) -> Outcome<'a> {
+    let reason = match version.is(fix) {
+        true => format!("{fix} is named as the fix"),
+        false => format!("{version} is later than the fix, {fix}"),
+    };
+    Outcome::new(Strength::Outside, reason)
+}
+
+fn outside<'a>(range: &Range, version: &Version) -> Outcome<'a> {
+    Outcome::new(
+        Strength::Outside,
+        format!("the advisory names {range}, not {version}"),
+    )
 }
 
 /// A remediation may state that a version after the range has some vulnerabilities still.

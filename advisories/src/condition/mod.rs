@@ -34,7 +34,7 @@ pub(crate) struct Circumstances {
 }
 
 /// In an option, these name nothing.
-const UNSPECIFIC: &str = "option options installed enabled battery windows server";
+const UNSPECIFIC: &str = "option options installed enabled battery windows server plus";
 
 impl Condition {
     /// The conditions in the name and text of an entry.

@@ -1,8 +1,9 @@
 //! The versions that remediations name: those with the fix, and those that are still vulnerable.
 
-use super::subject::Subject;
+use std::collections::HashSet;
+
 use crate::limits::FIXES_MAX;
-use crate::name::{Term, split};
+use crate::name::split;
 use crate::text::{has_digit, is_among, sentences, tokens};
 use crate::version::{Token, Version, lex};
 
@@ -19,7 +20,7 @@ pub(crate) struct Fixes {
 #[derive(Debug)]
 pub(crate) struct Statement {
     versions: Vec<Version>,
-    terms: Vec<Term>,
+    terms: HashSet<String>,
     effect: Effect,
 }
 
@@ -50,7 +51,7 @@ const NO_VERSION_AFTER: &str = "section chapter score from than before ios andro
                                 cvss fips ieee rev supporting";
 
 /// The sentences of a remediation that name versions. A vendor fix may have no verb, as in
-/// "Service Tool: v1.10". It is listed for `vulnerability_count` vulnerabilities.
+/// "Service Tool: v1.10". The advisory has `vulnerability_count` vulnerabilities.
 pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -> Vec<Statement> {
     let statement = |sentence: &str| {
         let lower = sentence.to_ascii_lowercase();
@@ -67,7 +68,7 @@ pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -
         let has_verb = FIX_STEMS.split(' ').any(is_stem) || matches!(effect, Effect::Remaining(_));
         (!versions.is_empty() && (is_fix || has_verb)).then(|| Statement {
             versions,
-            terms: split(sentence),
+            terms: split(sentence).into_iter().map(|term| term.text).collect(),
             effect,
         })
     };
@@ -90,11 +91,9 @@ impl Statement {
         self
     }
 
-    /// Whether it has a key of the subject's names other than those that all entries share.
-    pub(crate) fn is_about(&self, subject: &Subject, shared: &[&str]) -> bool {
-        let keys = subject.names.iter().flat_map(|name| &name.terms);
-        let mut own = keys.filter(|it| it.is_key() && !shared.contains(&it.text.as_str()));
-        own.any(|key| key.text.len() > 1 && self.terms.iter().any(|it| it.text == key.text))
+    /// Whether it has this term of a name.
+    pub(crate) fn has_term(&self, term: &str) -> bool {
+        term.len() > 1 && self.terms.contains(term)
     }
 }
 

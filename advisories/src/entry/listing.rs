@@ -1,6 +1,6 @@
 //! A product as a file lists it, and which of its texts has the versions.
 
-use crate::condition::without_system;
+use crate::condition::{Condition, without_system};
 use crate::name::{Term, split};
 use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
 use crate::version::{Token, Version, Versions, head, is_grammar, lex};
@@ -52,6 +52,11 @@ impl Listing {
             return with_versions_of_name(name, versions);
         };
         let (rest_of_name, prose) = split_rest_of_name(prose, title);
+        let has_date = || {
+            Condition::find(prose)
+                .iter()
+                .any(|it| matches!(it, Condition::Shipped(_)))
+        };
         match Versions::parse(&without_system(prose, false)) {
             Versions::Unreadable if self.field.ends_with('*') && !has_digit(prose) => {
                 with_versions_of_name(name, of_field)
@@ -59,9 +64,7 @@ impl Listing {
             Versions::Unreadable if self.field.ends_with('*') => (name, Versions::Unreadable),
             Versions::Unreadable => (name, of_field.with(|range| range.is_approximate = true)),
             // "All versions" with a range in the field: a limit in the text was not understood.
-            Versions::All
-                if matches!(&of_field, Versions::Some(_)) && !prose.contains("released") =>
-            {
+            Versions::All if matches!(&of_field, Versions::Some(_)) && !has_date() => {
                 (name, of_field.with(|range| range.is_approximate = true))
             }
             versions @ (Versions::All | Versions::Some(_)) => {

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::limits::MENTIONS_BYTES_MAX;
-use crate::name::{Role, split};
+use crate::name::{Role, Term, split};
 use crate::text::{has_digit, is_among, sentences};
 
 /// The keys of the proper names in the prose, separated by spaces; `|` separates names.
@@ -69,9 +69,7 @@ fn push_names(names: &mut String, sentence: &str) {
     for piece in first.into_iter().chain(pieces).chain(["and"]) {
         let is_key = || split(piece).iter().any(|term| term.role == Role::Key);
         if is_proper(piece) {
-            let keys = split(piece)
-                .into_iter()
-                .filter(|term| term.role == Role::Key);
+            let keys = split(piece).into_iter().filter(Term::is_named);
             keys.for_each(|key| names.extend([" ", &key.text]));
         } else if !names.ends_with('|') && (is_among(piece, "and or") || is_key()) {
             names.push_str(" |");

@@ -107,7 +107,8 @@ fn names_of_models(line: &str, models: &[&str], vendor: &Vendor) -> Vec<Name> {
             let own = split_once(model, " with ").map_or(*model, |(own, _)| own);
             names.extend(expand(own, line, vendor));
         } else {
-            names.extend(of_line.iter().map(|name| name.clone().with_number(&number)));
+            let own = of_line.iter().filter(|name| name.form != Form::Family);
+            names.extend(own.map(|name| name.clone().with_number(&number)));
         }
     }
     names.truncate(NAMES_MAX.saturating_sub(of_line.len()));

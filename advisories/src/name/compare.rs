@@ -6,7 +6,7 @@ use super::align::align;
 use super::expand::{Form, Name};
 use super::model::Model;
 use super::terms::Term;
-use super::vocabulary::{Role, are_exclusive};
+use super::vocabulary::{Role, are_exclusive, is_modality};
 
 /// How well a name fits a model, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,6 +100,13 @@ impl<'a> Side<'a> {
     fn own(self, role: Role) -> impl Iterator<Item = &'a Term> + Clone {
         let own = self.select(false).map(|(_, term)| term);
         own.filter(move |term| term.role == role)
+    }
+
+    /// Whether letters that the other side lacks precede a shared number.
+    fn has_own_prefix(self) -> bool {
+        self.select(true).any(|(at, term)| {
+            term.is_key() && term.is_number() && term.is_joined && !self.has(at - 1)
+        })
     }
 
     /// Whether letters that the other side lacks follow a shared number.
@@ -196,8 +203,18 @@ impl Comparison<'_> {
 
     /// The model lacks a key of the name.
     fn of_other_model(&self) -> Level {
+        let long_keys = self
+            .name
+            .shared()
+            .filter(|it| it.is_key() && it.has_letters(4))
+            .count();
+        let is_rebranded = self.lacks_only_start() && long_keys >= 2;
         if self.missing().any(Term::is_number) && self.extra().any(Term::is_number) {
-            return Level::Sibling;
+            return if is_rebranded {
+                Level::Possible
+            } else {
+                Level::Sibling
+            };
         }
         if self.has_model_number() {
             return self.of_same_number();
@@ -205,13 +222,9 @@ impl Comparison<'_> {
         if self.extra().next().is_none() {
             return self.of_shorter_model();
         }
-        let long_keys = self
-            .name
-            .shared()
-            .filter(|it| it.is_key() && it.has_letters(4));
         // The advisory may know by a name what the inventory knows by a number.
-        let is_numbered = self.extra().all(Term::is_long_number) && long_keys.clone().count() > 0;
-        let is_rebranded = self.lacks_only_start() && long_keys.count() >= 2;
+        let lacks_name = long_keys == 1 || self.missing().any(|term| term.has_letters(3));
+        let is_numbered = self.extra().all(Term::is_long_number) && long_keys > 0 && lacks_name;
         match self.is_implied || is_numbered || is_rebranded {
             true => Level::Possible,
             false => Level::Sibling,
@@ -223,9 +236,8 @@ impl Comparison<'_> {
         let has_own_name = self.extra().any(|term| term.has_letters(4));
         // Product lines of one vendor share numbers such as 2000, but hardly 723.
         let is_round = !self.shares(|it| it.is_number() && !it.text.ends_with("00"));
-        let lacks_prefix = self.name.select(true).any(|(at, term)| {
-            term.is_key() && term.is_number() && term.is_joined && !self.name.has(at - 1)
-        });
+        let differs_in_prefix =
+            self.name.has_own_prefix() || (has_own_name && self.model.has_own_prefix());
         if self.extra().next().is_none() || (shares_letters && !has_own_name) {
             let mut own = self.missing().chain(self.extra());
             return if own.any(|it| it.is_variant) {
@@ -236,7 +248,7 @@ impl Comparison<'_> {
         }
         if shares_letters && self.lacks_only_start() && self.shares(|it| it.has_letters(4)) {
             Level::Covered
-        } else if is_round || (lacks_prefix && !shares_letters) {
+        } else if is_round || (differs_in_prefix && !shares_letters) {
             Level::Sibling
         } else {
             Level::Possible
@@ -259,14 +271,14 @@ impl Comparison<'_> {
         }
         let lacks_one = self.missing().filter(|term| !term.is_joined).count() == 1;
         let is_clear = if self.lacks_only_start() {
-            count >= 2 || self.shares(|term| term.has_letters(5))
+            self.name.shared().count() >= 2 || self.shares(|term| term.has_letters(5))
+        } else if self.name.has_own_prefix() || self.missing().any(|term| term.is_variant) {
+            false
         } else {
-            let is_mark = |it: &Term| it.is_variant || (it.is_number() && !it.is_joined);
-            let lacks_prefix = self
-                .name
-                .select(true)
-                .any(|(at, it)| it.is_joined && !self.name.has(at - 1));
-            !self.missing().any(is_mark) && !lacks_prefix && (has_ends || (lacks_one && count >= 4))
+            let lacks_number = self.missing().any(|it| it.is_number() && !it.is_joined);
+            has_ends
+                || (count >= 2 && self.missing().all(|term| is_modality(&term.text)))
+                || (count >= 4 && lacks_one && !lacks_number)
         };
         if is_clear {
             Level::Shortened

@@ -25,7 +25,7 @@ pub(crate) enum Form {
     Alias,
     /// A software package; a model is exactly that.
     Package,
-    /// The line whose models the entry lists; it raises a question at most.
+    /// The line whose models the entry lists, or initials; it raises a question at most.
     Family,
 }
 
@@ -95,9 +95,18 @@ pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     let whole = format!("{text} {context}");
     let aliases = remarks.iter().flat_map(|remark| aliases(remark));
     names.extend(aliases.map(|alias| Name::new(alias, &whole, vendor, Form::Alias)));
+    names.extend(initials(outside).map(|it| Name::new(&it, "", vendor, Form::Family)));
     names.retain(|name| name.terms.iter().any(Term::is_key));
     names.truncate(NAMES_MAX);
     names
+}
+
+/// The capitals of a name without numbers, by which people may abbreviate it.
+fn initials(name: &str) -> Option<String> {
+    let letters = name.chars().zip(name.chars().skip(1));
+    let starts = letters.filter(|(one, next)| one.is_ascii_uppercase() && next.is_lowercase());
+    let initials: String = starts.map(|(initial, _)| initial).collect();
+    ((3..=5).contains(&initials.len()) && !has_digit(name)).then_some(initials)
 }
 
 /// The abbreviation or the part numbers in a remark.

@@ -49,12 +49,13 @@ impl Model {
         &self.terms[..self.implied_end]
     }
 
-    /// The keys of the model field, each between spaces, if they can be searched for in prose.
+    /// The keys and kinds of the model field between spaces, if prose can be searched for them.
     pub(crate) fn phrase(&self) -> Option<String> {
         let keys = || self.terms.iter().filter(|term| term.role == Role::Key);
+        let named = self.terms.iter().filter(|term| term.is_named());
         let is_distinctive = keys().any(|it| it.has_letters(5) || it.is_long_number())
             || (keys().count() >= 2 && keys().any(|it| it.has_letters(2)));
-        let texts: Vec<&str> = keys().map(|term| term.text.as_str()).collect();
+        let texts: Vec<&str> = named.map(|term| term.text.as_str()).collect();
         is_distinctive.then(|| format!(" {} ", texts.join(" ")))
     }
 }

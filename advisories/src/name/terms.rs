@@ -37,6 +37,11 @@ impl Term {
         matches!(self.role, Role::Key | Role::Catalog)
     }
 
+    /// Whether it is searched for in prose.
+    pub(crate) fn is_named(&self) -> bool {
+        matches!(self.role, Role::Key | Role::Kind)
+    }
+
     fn new(written: &str, is_joined: bool) -> Self {
         let text = canonical(written);
         let text = text.strip_suffix(".0").unwrap_or(text);
@@ -52,7 +57,10 @@ impl Term {
 
 /// The terms of a name or a sentence.
 pub(crate) fn split(text: &str) -> Vec<Term> {
-    let folded = fold(text).replace('\'', "").replace('+', " plus ");
+    let folded = fold(text)
+        .replace('\'', "")
+        .replace(" + ", " ")
+        .replace('+', " plus ");
     let mut terms = Vec::new();
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '.';
     for compound in folded.split(|letter| !is_part(letter)) {

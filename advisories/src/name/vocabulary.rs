@@ -21,7 +21,8 @@ pub(crate) enum Role {
 const FILLERS: &str = "\
     the and or of for with by in on only including model models number no part series family \
     system systems device devices product products software firmware hardware platform solution \
-    solutions medical health healthcare patient clinical hospital unit units module modules machine \
+    solutions medical health healthcare patient clinical hospital unit units module modules \
+    machine \
     monitor monitors monitoring pump pumps infusion insulin lvp programmer recorder reader hub bed \
     beds icu medsurg ultrasound imaging scanner slice icd crtd cpap emr wifi worn home bedside \
     portable handheld removable resting electrocardiograph ecg ekg holter cardiac stress testing \
@@ -40,16 +41,18 @@ const EXCLUSIVE: [(&str, &str); 5] = [
     ("crtd", "pacemaker"),
     ("icd", "pacemaker"),
 ];
-/// Product lines, with the terms by which advisories name their whole class.
-const LINES: [(&str, &str); 6] = [
-    ("biograph", "pet ct"),
-    ("symbia ecam", "spect"),
-    ("ingenia achieva intera multiva prodiva panorama", "mri"),
-    ("mmt revel veo", "minimed paradigm"),
-    ("senographe", "seno"),
-    ("piic", "pic"),
-];
+/// Kinds of imaging, which people leave out of a longer name.
+const MODALITIES: &str = "ct mr mri nm pet spect";
 
+static LINES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
+    let lines = include_str!("product_lines.txt")
+        .lines()
+        .filter(|it| !it.starts_with('#'));
+    let pairs = lines.filter_map(|line| line.split_once(": "));
+    pairs
+        .flat_map(|(names, implied)| names.split(' ').map(move |name| (name, implied)))
+        .collect()
+});
 static ROLES: LazyLock<HashMap<&str, Role>> = LazyLock::new(|| {
     let fillers = FILLERS.split(' ').map(|it| (it, Role::Filler));
     let kinds = KINDS.split(' ').map(|it| (it, Role::Kind));
@@ -78,13 +81,15 @@ pub(super) fn is_variant(term: &str) -> bool {
     VARIANTS.split(' ').any(|variant| variant == term)
 }
 
+pub(super) fn is_modality(term: &str) -> bool {
+    MODALITIES.split(' ').any(|modality| modality == term)
+}
+
 pub(super) fn are_exclusive(one: &str, other: &str) -> bool {
     EXCLUSIVE.contains(&(one, other)) || EXCLUSIVE.contains(&(other, one))
 }
 
 /// The terms that a product line implies.
 pub(super) fn implied_by(term: &str) -> Option<&'static str> {
-    let mut lines = LINES.iter();
-    let line = lines.find(|(names, _)| names.split(' ').any(|name| name == term));
-    line.map(|(_, implied)| *implied)
+    LINES.get(term).copied()
 }

@@ -56,7 +56,7 @@ fn pieces(text: &str) -> Vec<String> {
     for sign in ["<", ">", "!", "|"] {
         spaced = spaced.replace(sign, &format!(" {sign}"));
     }
-    let spaced = spaced.replace("n/a", "unknown").replace('|', "| ");
+    let spaced = with_dots(&spaced.replace("n/a", "unknown").replace('|', "| "));
     let is_gap = |letter: char| letter.is_whitespace() || ",;:_/()[]\"".contains(letter);
     let mut pieces = Vec::new();
     for piece in spaced.split(is_gap) {
@@ -77,6 +77,16 @@ fn pieces(text: &str) -> Vec<String> {
     }
     pieces.retain(|piece| !piece.is_empty());
     pieces.into_iter().map(str::to_owned).collect()
+}
+
+/// An underscore between digits is a dot; elsewhere it stands for a space.
+fn with_dots(text: &str) -> String {
+    let is_digit = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
+    let letter = |(at, letter): (usize, char)| match letter {
+        '_' if is_digit(at.wrapping_sub(1)) && is_digit(at + 1) => '.',
+        other => other,
+    };
+    text.char_indices().map(letter).collect()
 }
 
 fn is_addition(piece: &str) -> bool {

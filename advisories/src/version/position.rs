@@ -56,7 +56,9 @@ impl Range {
             Ordering::Equal if is_coarse && version.depth() < listed.depth() => Position::Unclear,
             Ordering::Equal if listed.is_series() => Position::Inside,
             Ordering::Equal => Position::Listed,
-            Ordering::Less if version.may_abbreviate(listed) && !self.has_interval() => {
+            Ordering::Less
+                if version.depth() < listed.depth() && version.may_abbreviate(listed) =>
+            {
                 Position::Unclear
             }
             Ordering::Less if self.is_complete => Position::Below,
@@ -78,7 +80,7 @@ impl Range {
         version: &'a Version,
     ) -> Option<(Position, &'a Version)> {
         if let Some(low) = &interval.low
-            && let position @ (Position::Below | Position::Unclear) = at_low(low, version)?
+            && let position @ (Position::Below | Position::Unclear) = self.at_low(low, version)?
         {
             return Some((position, &low.version));
         }
@@ -97,6 +99,9 @@ impl Range {
             (Ordering::Equal, Inclusion::Included) => Position::Inside,
             (Ordering::Equal, Inclusion::Unclear) => Position::Unclear,
             (_, Inclusion::Excluded) => Position::Above,
+            (Ordering::Greater, _) if !self.is_complete && version.may_pad(bound) => {
+                Position::Unclear
+            }
             (Ordering::Greater, _) if self.is_complete || !version.extends(bound) => {
                 Position::Above
             }
@@ -107,15 +112,18 @@ impl Range {
             (Ordering::Greater, _) => Position::Unclear,
         })
     }
-}
 
-fn at_low(low: &Bound, version: &Version) -> Option<Position> {
-    let is_coarse = version.is_series() && version.depth() < low.version.depth();
-    Some(match version.compare(&low.version)? {
-        Ordering::Less if version.may_abbreviate(&low.version) => Position::Unclear,
-        Ordering::Less => Position::Below,
-        Ordering::Equal if is_coarse => Position::Unclear,
-        Ordering::Equal if low.inclusion == Inclusion::Excluded => Position::Below,
-        Ordering::Equal | Ordering::Greater => Position::Inside,
-    })
+    fn at_low(&self, low: &Bound, version: &Version) -> Option<Position> {
+        let is_coarse = version.is_series() && version.depth() < low.version.depth();
+        let is_shorter = version.depth() < low.version.depth();
+        let may_be_bound =
+            (is_shorter || !self.is_complete) && version.may_abbreviate(&low.version);
+        Some(match version.compare(&low.version)? {
+            Ordering::Less if may_be_bound => Position::Unclear,
+            Ordering::Less => Position::Below,
+            Ordering::Equal if is_coarse => Position::Unclear,
+            Ordering::Equal if low.inclusion == Inclusion::Excluded => Position::Below,
+            Ordering::Equal | Ordering::Greater => Position::Inside,
+        })
+    }
 }

@@ -75,6 +75,9 @@ const CONNECTIVES: &str = "to through thru - up until from since between < <= > 
 /// Tokens with which the versions end, and conditions or remarks begin.
 const CLAUSES: &str = "with that which running on model part sn previously shipped released \
                        manufactured produced built sold delivered integrated installed when if";
+/// The numbers after one of these are a date.
+const MONTHS: &str = "january february march april june july august september october november \
+                      december";
 const NEGATIONS: &str = "except excluding not but without unless";
 
 impl Versions {
@@ -113,7 +116,7 @@ impl Versions {
 
     fn of_tokens(tokens: &[Token]) -> Self {
         let has = |list| tokens.iter().any(|it| is_among(it.other(), list));
-        if has(NEGATIONS) {
+        if has(NEGATIONS) || has(MONTHS) {
             return Self::Unreadable;
         }
         let is_version = |token: &Token| token.other().is_empty();
@@ -156,7 +159,7 @@ pub(crate) fn is_grammar(token: &str) -> bool {
 impl Range {
     fn read(&mut self, tokens: &[Token]) {
         let mut before: Vec<&str> = Vec::new();
-        let mut rest = tokens;
+        let (mut rest, mut is_after_listed) = (tokens, false);
         while let [token, after @ ..] = rest {
             rest = after;
             let Token::Version(version) = token else {
@@ -168,6 +171,17 @@ impl Range {
                 relation = trailing;
                 rest = &after[count..];
             }
+            // "6.x prior to 6.6" and "2.0 up to 2.6" begin with the version before.
+            let has_start = matches!(relation, Relation::High(_))
+                && is_after_listed
+                && before.first().is_some_and(|it| !is_among(it, "and or | &"))
+                && self.listed.last().is_some_and(|start| {
+                    (start.is_series() && version.extends(start)) || before.contains(&"up")
+                });
+            if has_start && let Some(start) = self.listed.pop() {
+                self.add(Relation::Low(Inclusion::Included), start);
+            }
+            is_after_listed = matches!(relation, Relation::Equal);
             self.add(relation, version.clone());
             before.clear();
         }
@@ -263,7 +277,10 @@ fn leading_relation(before: &[&str]) -> Relation {
 /// "And prior" or "or later" after a version, and how many tokens it has.
 fn trailing_relation(after: &[Token]) -> Option<(Relation, usize)> {
     let at = |at: usize| after.get(at).map_or("", Token::other);
-    let count = if at(1) == "all" { 3 } else { 2 };
+    let count = 2
+        + (1..3)
+            .take_while(|it| is_among(at(*it), "all any versions"))
+            .count();
     // In "1.0 and prior to 2.0" it belongs to the next version.
     if !is_among(at(0), "and or &") || is_among(at(count), "to than") {
         None

@@ -14,7 +14,7 @@ pub(crate) struct Typed {
     pub(crate) is_qualified: bool,
 }
 
-const INTRODUCTIONS: &str = "v ver version rev revision rel release sw software fw firmware build";
+const INTRODUCTIONS: &str = "v ver version rev revision rel release sw software fw firmware";
 const VERSIONS_MAX: usize = 8;
 
 impl Typed {

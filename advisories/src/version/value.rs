@@ -103,13 +103,24 @@ impl Version {
 
     /// Whether it is `other` with more detail: `9.33.1` and `9.33 SP1` extend `9.33`.
     pub(crate) fn extends(&self, other: &Self) -> bool {
-        let has_more = self.numbers.len() > other.numbers.len() || !self.tail.is_empty();
-        let mut numbers = other.numbers.iter().enumerate();
+        let count = match other.tail.is_empty() {
+            true => other.numbers.len(),
+            false => other.numbers.len().max(self.numbers.len()),
+        };
+        let has_more = self.numbers.len() > count || self.tail.len() > other.tail.len();
         has_more
-            && other.tail.is_empty()
+            && self.tail.starts_with(&other.tail)
             && self.reaches(other)
             && self.compare_prefix(other) == Some(Ordering::Equal)
-            && numbers.all(|(at, number)| self.number(at) == *number)
+            && (0..count).all(|at| self.number(at) == other.number(at))
+    }
+
+    /// Whether it could be `other` with a zero that a spreadsheet added: `2.70` for `2.7`.
+    pub(super) fn may_pad(&self, other: &Self) -> bool {
+        matches!(
+            (self.numbers.as_slice(), other.numbers.as_slice()),
+            ([major, minor], [named, short @ 1..10]) if major == named && *minor == short * 10
+        )
     }
 
     /// Whether it could be `other`, typed with fewer parts or without a last zero.
@@ -118,7 +129,7 @@ impl Version {
         let lost_zero = matches!(
             (self.numbers.as_slice(), other.numbers.as_slice()),
             ([major, minor], [named, full, ..])
-                if major == named && *full >= 10 && minor.saturating_mul(10) >= *full
+                if major == named && *full >= 10 && minor.saturating_mul(10) == *full
         );
         self.compare_prefix(other) == Some(Ordering::Equal)
             && ((is_shorter && other.numbers.starts_with(&self.numbers)) || lost_zero)

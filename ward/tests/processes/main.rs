@@ -9,6 +9,7 @@
     reason = "a test that panics has failed, and says why"
 )]
 
+mod advisory_check;
 mod anchors;
 mod approvals;
 mod archive;

@@ -32,7 +32,8 @@ pub(super) fn attach(
     }
     let listed = listed_versions(&content.entries);
     let (mut links, mut statement_links) = (0, 0);
-    for merged in merge(items(&root["vulnerabilities"]), tree)? {
+    let all = items(&root["vulnerabilities"]);
+    for merged in merge(all, tree)? {
         let Merged {
             mut remediation,
             products,
@@ -43,7 +44,7 @@ pub(super) fn attach(
             .filter_map(|product| entries_of.get(product));
         let entries: Vec<usize> = entries.flatten().copied().collect();
         let is_fix = remediation.kind == RemediationKind::VendorFix;
-        let statements = statements(&remediation.details, is_fix, vulnerabilities.len());
+        let statements = statements(&remediation.details, is_fix, all.len());
         links += entries.len();
         statement_links += entries.len() * statements.len();
         if links > LINKS_MAX {
@@ -58,7 +59,15 @@ pub(super) fn attach(
                 .push(content.remediations.len());
         }
         for statement in statements {
-            apply(&statement.without(&listed), &mut content.entries, &entries);
+            let statement = statement.without(&listed);
+            for at in addressed(&statement, &content.entries, &entries) {
+                let entry = &mut content.entries[at];
+                // A fix for some of its vulnerabilities does not clear a version.
+                let is_listed = |it| vulnerabilities.binary_search(it).is_ok();
+                if !statement.has_fix() || entry.vulnerabilities.iter().all(is_listed) {
+                    entry.fixes.add(&statement);
+                }
+            }
         }
         content.remediations.push((remediation, vulnerabilities));
     }
@@ -148,8 +157,9 @@ fn corrected_kind(remediation: &Remediation, statements: &[Statement]) -> Remedi
     }
 }
 
-/// A sentence that names some of the remediation's products is about those only.
-fn apply(statement: &Statement, entries: &mut [Entry], positions: &[usize]) {
+/// The entries that a sentence is about: those that it names, or else those that have versions,
+/// or else all.
+fn addressed(statement: &Statement, entries: &[Entry], positions: &[usize]) -> Vec<usize> {
     let keys = |at: &usize| {
         let terms = entries[*at]
             .subject
@@ -161,14 +171,27 @@ fn apply(statement: &Statement, entries: &mut [Entry], positions: &[usize]) {
             .map(|term| term.text.as_str())
     };
     let compared = &positions[..positions.len().min(COMPARED_MAX)];
-    let is_shared = |key: &&str| compared.iter().all(|at| keys(at).any(|it| it == *key));
-    let first = compared.iter().take(1).flat_map(keys).take(COMPARED_MAX);
-    let shared: Vec<&str> = first.filter(is_shared).collect();
-    let is_named = |at: &usize| statement.is_about(&entries[*at].subject, &shared);
-    let named: Vec<usize> = positions.iter().copied().filter(is_named).collect();
-    for at in if named.is_empty() { positions } else { &named } {
-        entries[*at].fixes.add(statement);
+    let mut counts: HashMap<&str, usize> = HashMap::new();
+    for key in compared
+        .iter()
+        .flat_map(|at| keys(at).collect::<BTreeSet<_>>())
+    {
+        *counts.entry(key).or_default() += 1;
     }
+    // What most entries have is the name of their line.
+    let is_own = |key: &&str| {
+        counts
+            .get(key)
+            .is_none_or(|count| count * 2 <= compared.len())
+    };
+    let is_named = |at: &usize| keys(at).filter(is_own).any(|key| statement.has_term(key));
+    let has_versions = |at: &usize| !matches!(*entries[*at].versions, Versions::All);
+    let select = |test: &dyn Fn(&usize) -> bool| {
+        let selected: Vec<usize> = positions.iter().copied().filter(test).collect();
+        (!selected.is_empty()).then_some(selected)
+    };
+    let selected = select(&is_named).or_else(|| select(&has_versions));
+    selected.unwrap_or_else(|| positions.to_vec())
 }
 
 /// The single versions that are affected. A remediation that names one does not offer it as a fix.

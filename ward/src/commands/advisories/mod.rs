@@ -2,6 +2,7 @@
 
 mod add;
 mod address;
+mod check;
 mod feeds;
 mod list;
 mod summary;
@@ -10,6 +11,7 @@ mod upload;
 use clap::Subcommand;
 
 use self::add::AddArguments;
+use self::check::CheckArguments;
 use self::feeds::RemoveArguments;
 use self::list::ListArguments;
 use super::collector::connect;
@@ -26,6 +28,12 @@ pub(crate) enum AdvisoryVerb {
     /// again at intervals, and follows a folder that is on its own host. Unreadable files are left
     /// out, and the exit status is then 1.
     Add(AddArguments),
+    /// Check a product against advisories in files, as before a purchase; needs no cluster.
+    ///
+    /// Each answer is affected, not_affected or ask, with the entry that decided. Without --model
+    /// it lists every product entry with how it is read. The exit status is 0 whatever the answers.
+    #[command(disable_version_flag = true)]
+    Check(CheckArguments),
     /// List advisories, first those that concern devices.
     List(ListArguments),
     /// Show one advisory, or those of one vulnerability, with the devices that are concerned.
@@ -47,6 +55,7 @@ pub(crate) fn run(global: &GlobalOptions, verb: AdvisoryVerb) -> Result<(), Fail
         AdvisoryVerb::Add(arguments) => call_kms(global, async {
             add::run(format, &connect(global).await?, &arguments).await
         }),
+        AdvisoryVerb::Check(arguments) => check::run(format, arguments),
         AdvisoryVerb::List(arguments) => call_kms(global, async {
             list::run(format, &connect(global).await?, &arguments).await
         }),

@@ -67,7 +67,8 @@ pub(super) async fn send(
     Ok(summary)
 }
 
-fn list(folder: &Path) -> Result<Vec<FolderFile>, Failure> {
+/// The files of a folder that can be advisories; none is an error.
+pub(super) fn list(folder: &Path) -> Result<Vec<FolderFile>, Failure> {
     let shown = folder.display();
     let files = FolderFile::list(folder);
     let files = files.map_err(|error| Failure::io(format!("cannot read {shown}"), &error))?;

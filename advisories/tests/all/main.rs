@@ -1,0 +1,13 @@
+//! The crate as its callers use it, on advisories of invented vendors.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+mod csaf;
+mod files;
+mod mutations;
+mod names;
+mod osv;
+mod revisions;
+mod scale;
+mod support;
+mod versions;

@@ -1,0 +1,156 @@
+//! The version grammar, conditions, and what remediations add to a range.
+
+use crate::support::{VENDOR, advisory, answer, catalog, check_table};
+
+/// The input is `versions` or `versions ~ remediation`.
+fn check(table: &str) {
+    check_table(table, |input, version| {
+        let (versions, remediation) = input.split_once(" ~ ").unwrap_or((input, ""));
+        let file = advisory(VENDOR, &[("Lumera", versions)], remediation);
+        answer(&catalog(&[&file]), "Lumera", version)
+    });
+}
+
+#[test]
+fn ranges_in_symbols() {
+    check(
+        "
+        vers:all/*                          | 1; _; unknown      |            |
+        <= 1.11                             | 1.8; 1.11; 1.11.0  | _; 1.11.2  | 1.12; 2
+        <2024.2                             | 2024.1; 3.8        | latest     | 2024.2
+        >= 4.0 | <= 4.6                     | 4; 4.6             |            | 3.9; 4.7
+        <=2023.3_Build_93                   | 2023.3 (Build 93)  | Build 9342 | 2023.3 build 94
+        vers:generic/>=1.0|<2.0|>=3.0|<=3.4 | 1.9; 3.4           |            | 2.0; 3.4.1; 0.9
+        vers:semver/>=1.0.0|!=1.2.0|<2.0.0  | 1.1.0; 2.0.0-rc1   |            | 1.2.0; 2.0.0
+        vers:generic/1.2|1.4                | 1.4                |            | 1.3; 1.5
+    ",
+    );
+}
+
+#[test]
+fn ranges_in_prose() {
+    check(
+        "
+        Versions 3.06.1803 and prior           | 3.06; 3.6.1803 | 3.06.x      | 3.06.1804
+        all versions prior to v2.2             | 2.1.4          |             | 2.2; 2.10
+        Version 3.01 and all versions prior    | 2.0            |             | 3.02
+        all versions up to 7.6.2               | 7.6.1          | 7.6.2       | 7.6.3
+        2.0 up to and including 2.6            | 2.6            |             | 1.9; 2.7
+        Versions 2.5 through 3.11              | 3.9            | 2           | 2.4; 3.12
+        versions 1.1-1.3.2, sold abroad        | 1.2            |             | 1.0; 1.4
+        Versions 6.x prior to 6.6              | 6.5            |             | 5.0; 6.6
+        2.20 and later                         | 2.21; 30       | 2.2         | 2.19
+        11.x and earlier                       | 11.9; 2        |             | 12.0
+        Revisions A.01 to C.0x and 4.0         | B.2; C.09; 4.0 | 4; 4.1      | D.01
+        all versions except 2.0                |                | 1.0; 2.0    |
+        prior to January 31 2014               |                | 1.0; 40     |
+        2.1 onwards                            | 2.1            | 2.0; 3.0    |
+        see the manual                         |                | 1.0; _      |
+    ",
+    );
+}
+
+#[test]
+fn a_list_clears_nothing_that_it_does_not_name() {
+    check(
+        "
+        Versions 9.13 9.19 and 12.1  | 9.19; 9.19.1; 12.1.0 | 9.7; 10; 13; 12 |
+        (Release 1.10 1.11)          | 1.10                 | 1.1             |
+        Versions 4.X and 5.X         | 4.2; 5               | 3.0             | 6.0
+        HD 16 | HD23                 | HD16; hd 23          | HD20; SV16      |
+        1.4.2-9d9eff4                | 1.4.2                | 1.4             |
+    ",
+    );
+}
+
+#[test]
+fn letters_and_service_packs() {
+    check(
+        "
+        B.12 and prior                     | B.9; Rev. A; b12; A.30 | Rev. B; 13 | B.13; C
+        Revision N and prior               | M.04; N.01             | 7          | P.01
+        2.4A or lower                      | 2.4; 2.4 a; 2.3B       |            | 2.4B; 2.5A
+        R4.1L1 and prior                   | R3.3L1; 4.1L1 SP2      |            | R4.1L2; 5.1
+        VM5.0 and prior                    | VM4; 3.0.1             | XY9.0      | VM6.0; 6.0
+        prior to 1.8.4 Service Pack 01     | 1.8.4; 1.8.4 (no SP)   |            | 1.8.4 SP1; 1.9
+        prior to 012U000040                | U39; 012U000012        | L50        | U40; 028U00093
+        U61 and earlier, L81 and earlier   | U61; L70               | F90        | U70; L82
+    ",
+    );
+}
+
+#[test]
+fn versions_as_people_type_them() {
+    check(
+        "
+        2.1 and prior | v2.1; V 2.1; 2,1; Version 2.1; SW 2.1; ２.１; 2.0 or 2.1 | | v2.2; 2,2
+        2.1 and prior | | n/a; ?; 2-Jan; 44228; 2.10; 2.x; 2.0 or 3.0; before 3; module 9.0 |
+        8.x           | 8.00.01 (35700BAX2) | 22D28 |
+    ",
+    );
+}
+
+#[test]
+fn the_text_counts_where_the_field_differs() {
+    check(
+        "
+        Versions 1.3 through 1.5 # >= 1.3 | < 1.5  | 1.5  |     | 1.6
+        2.20 # 2.2                                 | 2.20 | 2.2 |
+        all old versions # < 2.0                   | 1.0  | 3.0 |
+    ",
+    );
+}
+
+#[test]
+fn remediations_close_and_open_questions() {
+    check(
+        "
+        5.89 ~ Upgrade to Version 5.170.5 or later.         | 5.89     | 5.117      | 5.170.5; 6.0
+        4.20 and 4.30 ~ v4.20 SR2 will fix it.              | 4.30 SR3 | 4.40       | 4.20 SR2
+        prior to 1.7.15 ~ Update to 1.7.15b.                | 1.7.14   | 1.7.15     | 1.7.15b
+        all versions ~ Release VF10.1 has the fix.          | VF9.1; _ | VF10.1     |
+        <=N ~ Versions N.00 and N.01                        | M.04     | N.01       | P.0
+        <=9.33 ~ Versions less than 9.19 are end of life.   | 9.19     |            | 10.1
+        all versions ~ See section 4.2 and iOS 10.1.        | 11.0     |            |
+        1.0 ~ Version 1.5 fixes CVE-2024-0001.              |          | 1.5        |
+        <2.0 ~ Version 2.0 fixes all except CVE-2024-0002.  | 2.0      | 2.1        |
+        <=1.3 ~ CVE-2024-0001 is still present in 3.1.      | 2.0; 3.1 | 3.2        |
+    ",
+    );
+}
+
+#[test]
+fn a_partial_fix_leaves_only_the_vulnerabilities_that_it_names() {
+    let remediation = "Version 2.0 fixes all vulnerabilities except CVE-2024-0002.";
+    let catalog = catalog(&[&advisory(VENDOR, &[("Lumera", "<2.0")], remediation)]);
+    assert_eq!(answer(&catalog, "Lumera", "1.0").vulnerabilities, [0, 1]);
+    assert_eq!(answer(&catalog, "Lumera", "2.0").vulnerabilities, [1]);
+}
+
+#[test]
+fn a_fix_belongs_to_the_product_that_its_sentence_names() {
+    let entries = [
+        ("Lumera", "1.0"),
+        ("Orbis", "1.0"),
+        ("Tessel", "all versions"),
+    ];
+    let catalog = catalog(&[&advisory(VENDOR, &entries, "Update Lumera to 2.0.")]);
+    check_table("2.0 | Tessel | Orbis | Lumera", |version, model| {
+        answer(&catalog, model, version)
+    });
+}
+
+#[test]
+fn conditions() {
+    check(
+        "
+        All Windows XP-based versions # *        | Windows XP SP3; WinXP | _; 2.0 | Windows 7
+        2.0 and prior on Windows 8.1             | 2.0 (Win 8.1) | 2.0 | 2.1; 1.0 on Windows 10
+        all versions on systems such as Windows 2000 | Windows 2000 | Windows NT |
+        all devices released prior to July 1 2017 | 2017-06-30 | _; built 2017 | released 02/2018
+        all shipped between 2016-August 2018     | March 2016; 05/06/2017 | 03/09/2018 | 13.09.2018
+        with wireless option                     | WLAN | _ | no Wi-Fi
+        1.0: SN 1388 and higher                  | 1.0 SN 2000 | 1.0 | 1.0, S/N 1000
+    ",
+    );
+}

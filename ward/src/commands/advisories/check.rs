@@ -1,0 +1,230 @@
+//! `ward advisory check`: matches a product with advisories in files, without a cluster.
+
+use std::path::{Path, PathBuf};
+
+use advisories::{Assessment, Catalog, EntrySummary, Product, Reading, Scope, Status, Verdict};
+use clap::Args;
+use collector::FolderFile;
+use serde::Serialize;
+
+use super::upload;
+use crate::error::{Failure, Reason};
+use crate::output::{self, Format, Output};
+
+/// Which files, and which product.
+#[derive(Args, Debug)]
+pub(crate) struct CheckArguments {
+    /// A folder or a file with CSAF or OSV advisories, or KEV; may be repeated.
+    #[arg(long, value_name = "PATH", required = true)]
+    from: Vec<PathBuf>,
+    /// The product's manufacturer, also by a former name.
+    #[arg(long, requires = "model")]
+    vendor: Option<String>,
+    /// The product's model.
+    #[arg(long, value_parser = model)]
+    model: Option<String>,
+    /// Its software version, such as 3.06 or "Rev. B".
+    #[arg(long = "version", value_name = "VERSION", requires = "model")]
+    software_version: Option<String>,
+    /// Answer for every advisory, also those of other vendors.
+    #[arg(long, requires = "model")]
+    all: bool,
+}
+
+/// The answer of one advisory.
+#[derive(Serialize)]
+struct Answer<'a> {
+    advisory: String,
+    verdict: Verdict,
+    /// The product entry that decided, the nearest one, or `-`.
+    branch: &'a str,
+    reason: &'a str,
+    title: &'a str,
+    /// Those that affect the product, or may.
+    vulnerabilities: Vec<&'a str>,
+    known_exploited: bool,
+}
+
+/// One product entry.
+#[derive(Serialize)]
+struct Entry {
+    advisory: String,
+    branch: String,
+    reading: Reading,
+    read_as: String,
+    status: Status,
+}
+
+pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failure> {
+    let (catalog, refused) = read(&arguments.from)?;
+    let count = catalog.advisories().len();
+    let noun = if count == 1 { "advisory" } else { "advisories" };
+    let files = format!("{count} {noun} read, {refused} refused");
+    let Some(model) = arguments.model else {
+        return list_entries(format, &catalog, &files);
+    };
+    let product = Product {
+        vendor: arguments.vendor.unwrap_or_default(),
+        model,
+        version: arguments.software_version.unwrap_or_default(),
+    };
+    let is_all = arguments.all || !arguments.from.iter().any(|path| path.is_dir());
+    let mut assessments = catalog.check(&product, if is_all { Scope::All } else { Scope::Vendor });
+    let order = [Verdict::Affected, Verdict::Ask, Verdict::NotAffected];
+    assessments.sort_by_key(|it| order.iter().position(|verdict| *verdict == it.verdict));
+    for assessment in &assessments {
+        output::print(format, &Answer::new(assessment, &catalog))?;
+    }
+    let [affected, open, cleared] = order.map(|verdict| {
+        assessments
+            .iter()
+            .filter(|it| it.verdict == verdict)
+            .count()
+    });
+    output::print_note(match assessments.is_empty() {
+        true => format!("{files}: none names this vendor or model; check their spelling"),
+        false => format!("{files}: {affected} affected, {open} ask, {cleared} not affected"),
+    });
+    Ok(())
+}
+
+/// The catalog, and how many files were refused. Without any advisory there is no answer.
+fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
+    let (mut documents, mut refused) = (Vec::new(), 0);
+    for path in paths {
+        for (shown, file) in files(path)? {
+            let parse = |content: Vec<u8>| advisories::parse(&content).map_err(|it| it.to_string());
+            match file.read().and_then(parse) {
+                Ok(document) => documents.push(document),
+                Err(problem) => {
+                    refused += 1;
+                    output::print_note(format!("refused {}: {problem}", shown.display()));
+                }
+            }
+        }
+    }
+    let catalog = Catalog::new(documents);
+    if catalog.advisories().is_empty() {
+        let sentence = "no advisory was read; name files in CSAF 2.0 or OSV with --from";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok((catalog, refused))
+}
+
+fn files(path: &Path) -> Result<Vec<(PathBuf, FolderFile)>, Failure> {
+    let failed = |error| Failure::io(format!("cannot read {}", path.display()), &error);
+    if !path.metadata().map_err(failed)?.is_dir() {
+        return Ok(vec![(path.to_owned(), FolderFile::single(path))]);
+    }
+    let files = upload::list(path)?.into_iter();
+    Ok(files.map(|file| (path.join(&file.name), file)).collect())
+}
+
+fn list_entries(format: Format, catalog: &Catalog, files: &str) -> Result<(), Failure> {
+    let (mut decided, mut by_model, mut open) = (0_usize, 0, 0);
+    for advisory in catalog.advisories().iter().filter(|it| !it.withdrawn) {
+        for EntrySummary {
+            entry,
+            status,
+            reading,
+            read_as,
+        } in advisory.entries()
+        {
+            *match reading {
+                Reading::Decided => &mut decided,
+                Reading::ByModel => &mut by_model,
+                Reading::Ask => &mut open,
+            } += 1;
+            let (advisory, branch) = (advisory.id.to_lowercase(), entry);
+            output::print(
+                format,
+                &Entry {
+                    advisory,
+                    branch,
+                    reading,
+                    read_as,
+                    status,
+                },
+            )?;
+        }
+    }
+    let total = decided + by_model + open;
+    let percent = (100 * (decided + by_model)).checked_div(total).unwrap_or(0);
+    output::print_note(format!(
+        "{files}: {total} product entries, {decided} decided, {by_model} by model, {open} ask; \
+         {percent} % need no person"
+    ));
+    Ok(())
+}
+
+impl<'a> Answer<'a> {
+    fn new(assessment: &'a Assessment, catalog: &Catalog) -> Self {
+        let advisory = &assessment.advisory;
+        let positions = assessment.vulnerabilities.iter();
+        let positions = positions.filter(|_| assessment.verdict != Verdict::NotAffected);
+        let ids: Vec<&str> = positions
+            .map(|at| &*advisory.vulnerabilities[*at].id)
+            .collect();
+        Self {
+            advisory: advisory.id.to_lowercase(),
+            verdict: assessment.verdict,
+            branch: &assessment.entry,
+            reason: &assessment.reason,
+            title: &advisory.title,
+            known_exploited: ids.iter().any(|id| catalog.is_known_exploited(id)),
+            vulnerabilities: ids,
+        }
+    }
+}
+
+impl Output for Answer<'_> {
+    fn text(&self) -> String {
+        let Self {
+            advisory, reason, ..
+        } = self;
+        let branch = match self.branch {
+            "-" => "-".to_owned(),
+            entry => format!("\"{entry}\""),
+        };
+        let exploited = if self.known_exploited {
+            "; known exploited"
+        } else {
+            ""
+        };
+        format!(
+            "{advisory}  {}  {branch}  {reason}{exploited}\n",
+            self.verdict.as_str()
+        )
+    }
+}
+
+impl Output for Entry {
+    fn text(&self) -> String {
+        let Self {
+            advisory,
+            branch,
+            read_as,
+            ..
+        } = self;
+        let reading = match self.reading {
+            Reading::Decided => "decided",
+            Reading::ByModel => "by model",
+            Reading::Ask => "ask",
+        };
+        let status = match self.status {
+            Status::Affected => "",
+            Status::UnderInvestigation => " (under investigation)",
+            Status::NotAffected => " (not affected)",
+            Status::Fixed => " (fixed)",
+        };
+        format!("{advisory}  {reading:8}  \"{branch}\"  {read_as}{status}\n")
+    }
+}
+
+/// An empty model, as from a script's unset variable, would be answered with "not affected".
+fn model(text: &str) -> Result<String, &'static str> {
+    match text.contains(char::is_alphanumeric) {
+        true => Ok(text.to_owned()),
+        false => Err("name the product's model"),
+    }
+}
