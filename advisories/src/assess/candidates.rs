@@ -31,7 +31,7 @@ impl<'a> Candidate<'a> {
     ) -> Option<Self> {
         let fit = best_fit(&entry.subject, title, device)?;
         let lacks_vendor = device.vendor.is_empty() || entry.subject.vendor.is_empty();
-        let is_distinctive = fit.weight >= OTHER_VENDOR_WEIGHT_MIN;
+        let is_distinctive = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
         let level = match fit.level {
             Level::Sibling => return None,
             level if is_related || fit.has_brand => level,
@@ -43,11 +43,28 @@ impl<'a> Candidate<'a> {
                 fit.level.max(Level::Possible)
             }
             Level::Exact | Level::Shortened if is_distinctive => Level::Possible,
+            Level::Covered if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
+                Level::Possible
+            }
             Level::Exact | Level::Covered | Level::Shortened | Level::Possible | Level::Suffix => {
                 return None;
             }
         };
         Some(Self { entry, level })
+    }
+
+    /// A small vendor's only product is often known by the vendor's name.
+    pub(crate) fn by_vendor(entries: &'a [Entry], device: &Device) -> Vec<Self> {
+        let is_single = || {
+            entries
+                .windows(2)
+                .all(|it| it[0].subject.name == it[1].subject.name)
+        };
+        if !device.model.is_vendor() || device.vendor.is_in_table() || !is_single() {
+            return Vec::new();
+        }
+        let level = Level::Possible;
+        entries.iter().map(|entry| Self { entry, level }).collect()
     }
 }
 

@@ -182,7 +182,10 @@ fn named(
     let candidate = |&(at, is_related): &(usize, bool)| {
         Candidate::new(&content.entries[at], &content.title, device, is_related)
     };
-    let candidates: Vec<Candidate<'_>> = hit.entries.iter().filter_map(candidate).collect();
+    let mut candidates: Vec<Candidate<'_>> = hit.entries.iter().filter_map(candidate).collect();
+    if candidates.is_empty() && hit.has_vendor {
+        candidates = Candidate::by_vendor(&content.entries, device);
+    }
     if !candidates.is_empty() {
         return assess(advisory, &candidates, device);
     }

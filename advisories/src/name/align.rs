@@ -62,9 +62,10 @@ fn text_before_last(terms: &[Term]) -> &str {
     terms.iter().rev().nth(1).map_or("", |term| &term.text)
 }
 
-/// One letter is wrong, missing or swapped, after the first three of a long term.
+/// One letter is wrong, missing or swapped after the first three of a long term, or a plural.
 fn is_misspelt(one: &str, other: &str) -> bool {
-    one.len().max(other.len()) >= 6
+    let is_plural = one.strip_suffix('s') == Some(other) || other.strip_suffix('s') == Some(one);
+    (one.len().max(other.len()) >= 6 || is_plural)
         && one.len().abs_diff(other.len()) <= 1
         && one.as_bytes().get(..3) == other.as_bytes().get(..3)
         && strsim::osa_distance(one, other) == 1

@@ -31,6 +31,8 @@ pub(crate) struct Fit {
     pub(crate) level: Level,
     /// How many characters the shared keys have: a measure of how unlikely a coincidence is.
     pub(crate) weight: usize,
+    /// They share letters and a long number, as `VC150`.
+    pub(crate) has_model_number: bool,
     /// The device's vendor field has the brand with which the name begins.
     pub(crate) has_brand: bool,
 }
@@ -67,6 +69,7 @@ pub(crate) fn compare(name: &Name, model: &Model, title: &[Term]) -> Option<Fit>
             Form::Package => usize::MAX,
             Form::Full | Form::Alias | Form::Family => keys().map(|it| it.text.len()).sum(),
         },
+        has_model_number: keys().any(Term::is_long_number) && keys().any(|it| it.has_letters(2)),
         has_brand: brand.is_some_and(|it| it.has_letters(4) && it.text == lead.text),
     })
 }
@@ -225,7 +228,11 @@ impl Comparison<'_> {
         // The advisory may know by a name what the inventory knows by a number.
         let lacks_name = long_keys == 1 || self.missing().any(|term| term.has_letters(3));
         let is_numbered = self.extra().all(Term::is_long_number) && long_keys > 0 && lacks_name;
-        match self.is_implied || is_numbered || is_rebranded {
+        // The line is left out, and a size or a variant added.
+        let is_sized = self.lacks_only_start()
+            && self.shares(|term| term.has_letters(3))
+            && !self.extra().any(|term| term.has_letters(1));
+        match self.is_implied || is_numbered || is_rebranded || is_sized {
             true => Level::Possible,
             false => Level::Sibling,
         }

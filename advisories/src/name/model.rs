@@ -49,6 +49,12 @@ impl Model {
         &self.terms[..self.implied_end]
     }
 
+    /// Whether the model field has the vendor's name and nothing else.
+    pub(crate) fn is_vendor(&self) -> bool {
+        let typed = &self.terms[..self.implied_start];
+        !typed.is_empty() && typed.iter().all(|term| term.role == Role::Optional)
+    }
+
     /// The keys and kinds of the model field between spaces, if prose can be searched for them.
     pub(crate) fn phrase(&self) -> Option<String> {
         let keys = || self.terms.iter().filter(|term| term.role == Role::Key);

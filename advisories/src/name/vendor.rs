@@ -79,6 +79,11 @@ impl Vendor {
         self.keys.is_empty()
     }
 
+    /// Whether `vendors.txt` has it, which is so for vendors with many products.
+    pub(crate) fn is_in_table(&self) -> bool {
+        self.lines != 0
+    }
+
     /// Whether products of one may be listed under the other.
     pub(crate) fn is_related(&self, other: &Self) -> bool {
         self.lines & other.lines != 0 || other.keys.iter().any(|key| self.resembles(key))

@@ -26,6 +26,7 @@ fn spelling_and_descriptive_terms_do_not_matter() {
         Norvane Lumera SupplyRoller | lumera supply roller; SupplyRoller; Lumerra SupplyRoller | |
         Orbis NM750b              | ORBIS NM 750 B; Orbis™ nm-750b; NM750b            | |
         H-Trace Holter Analysis System | HTrace; Norvane H Trace                      | | X-Trace
+        Orbis ACTs                | Orbis ACT                                         | |
         Orbis Pro II              | Orbis Pro 2                                       | Orbis Pro |
         Lumera EMR HTML5          | Lumera EMR; Lumera                                | |
         Orbis 2010 Plus           | Orbis 2010+                                       | Orbis 2010 |
@@ -39,7 +40,7 @@ fn siblings_are_other_products() {
         "
         Orbis MX40               | MX40; Orbis MX 40 Telemetry | Orbis | Orbis MX400; Orbis MP40
         Sonar 9                  | Sonar 9 Expert   | Sonar 9 Pro  | Sonar E9; Sonar 7
-        Lumera Portal            | Portal           | Lumera       | Lumera Archive
+        Lumera Portal            | Portal           | Lumera; Portal 256 | Lumera Archive
         Tessel 2000              | Tessel 2000      |              | Orbis 2000; Tessel 3000
         Tessel 754 & Tessel 523K | Tessel Neo 754   | Tessel 754CM; Tessel 523 | Tessel 523M
         Lumera XS Plus & Lumera XS Pro | Lumera XS Pro | Lumera XS | Lumera Guide
@@ -114,9 +115,14 @@ fn vendors_that_were_renamed_bought_or_misspelt() {
 
 #[test]
 fn a_distinctive_model_of_another_vendor_is_a_question() {
-    let entries = [("Lumera Navigator", "*"), ("Delta", "*")];
+    let entries = [
+        ("Lumera Navigator", "*"),
+        ("Delta", "*"),
+        ("VC150", "*"),
+        ("Orbis EM1200", "*"),
+    ];
     let catalog = catalog(&[&advisory(VENDOR, &entries, "")]);
-    let table = "Reseller | | Lumera Navigator | Delta; Lumera";
+    let table = "Reseller | | Lumera Navigator; VC 150; Orbis 1200 | Delta; Lumera";
     check_table(table, |vendor, model| {
         catalog
             .check(&device(vendor, model, ""), Scope::All)
@@ -139,6 +145,11 @@ fn a_device_without_a_model_raises_no_question() {
             );
         }
     }
+}
+
+#[test]
+fn the_only_product_of_a_small_vendor_may_be_known_by_its_name() {
+    check("Image Viewer: <2.0 | | Norvane @ 1.0 | Norvane @ 2.0");
 }
 
 #[test]
