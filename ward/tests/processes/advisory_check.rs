@@ -49,7 +49,7 @@ fn folder() -> TempDir {
         ),
         ("csaf/cut.json", r#"{"document": {"#.to_owned()),
         (
-            "csaf/schema.json",
+            "csaf/format.json",
             r#"{"$schema": "x", "type": "object"}"#.to_owned(),
         ),
         ("kev.json", kev.to_string()),
@@ -98,7 +98,7 @@ fn each_advisory_of_the_vendor_has_a_line_and_refused_files_stop_nothing() {
         "{messages}"
     );
     assert!(
-        messages.contains("refused csaf/schema.json: the file is no advisory"),
+        messages.contains("refused csaf/format.json: the file is no advisory"),
         "{messages}"
     );
     assert!(
