@@ -50,7 +50,7 @@ pub(super) fn section(report: &Report) -> Section {
 fn row(report: &Report, it: &Weakness) -> Vec<Text> {
     let (rating, tone) = rating(it);
     let update = match patch_parts(&it.patches).as_slice() {
-        [] => "Needs a change of settings or of the network.".to_owned(),
+        [] => "Other measures are needed.".to_owned(),
         parts => sentence(&parts.join("; ")),
     };
     vec![
@@ -100,7 +100,11 @@ fn describe(it: &Weakness) -> String {
 
 /// Of a finding that has no advisory.
 pub(super) fn plain_title(it: &Weakness) -> String {
-    sentence(&excerpt(&it.title, TEXT_CHARS_MAX))
+    let known = PLAIN_TITLES.iter().find(|(rule, _)| *rule == it.rule);
+    sentence(&excerpt(
+        known.map_or(&*it.title, |(_, title)| *title),
+        TEXT_CHARS_MAX,
+    ))
 }
 
 pub(super) fn reference(it: &Weakness) -> String {
@@ -159,3 +163,25 @@ fn patch_parts(it: &PatchCounts) -> Vec<String> {
     let part = |(value, state): (u64, &str)| format!("{state} for {}", number(value));
     parts.map(part).collect()
 }
+
+/// By rule. Findings of any other rule are printed with their own title.
+#[rustfmt::skip]
+const PLAIN_TITLES: &[(&str, &str)] = &[
+    ("archive-gap", "the record of what the device has sent is incomplete"),
+    ("certificate", "a digital certificate that secures its connections ends or has ended"),
+    ("clear-password", "it sends a password unencrypted, so others on its cable could read it"),
+    ("clear-text-service", "it uses a network service that has no encryption"),
+    ("default-name", "it still has its factory name, so it can be confused with others"),
+    ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
+    ("not-enrolled", "equipment that nobody has registered is on the devices' network"),
+    ("past-ward", "it also communicates outside the protected connections"),
+    ("plaintext", "its encryption was switched off, so its data can be read on the network"),
+    ("risky-port", "it offers a kind of remote access that attackers often use"),
+    ("scan-vulnerability", "a security scan has found a weakness in it"),
+    ("silent", "it has stopped sending data, and no reason is recorded"),
+    ("suricata-alert", "network monitoring has raised an alert about its traffic"),
+    ("unused-port", "it offers a network service that nobody uses"),
+    ("unused-route", "it is permitted a connection that it does not use"),
+    ("weak-tls", "it uses outdated encryption"),
+    ("zeek-notice", "network monitoring has noticed unusual traffic"),
+];
