@@ -48,7 +48,7 @@ fn the_pdf_has_two_pages_a_title_and_no_jargon() {
         "Dr Müller",
         "31 Mar 2031 soon",
         "Sources are out of date.",
-        "the newest of 1 June 2030",
+        "the newest dated 1 June 2030",
         "Page 2 of 2",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");

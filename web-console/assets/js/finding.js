@@ -91,7 +91,7 @@ export function findingPage(parameters, refresh) {
 /** @param {FindingData} data */
 function heading(data) {
   const { finding } = data;
-  const parts = [stateOf(finding), `since ${date(finding.since_ms)}`, `rule ${finding.rule}`];
+  const parts = [stateOf(finding), `found ${date(finding.since_ms)}`, `rule ${finding.rule}`];
   const buttons = offeredActions(data).map(([action, label]) =>
     h("button", { "data-action": "decide", "data-value": action, "data-key": action }, `${label}…`),
   );
@@ -189,7 +189,7 @@ function devices(data, selected) {
     const decided = decision && `${decision.owner}: ${decision.reason} (by ${decision.author})`;
     return [
       h("span", { class: "selectable" }, input, deviceLink(id)),
-      [modelOf(it), it.why !== data.finding.why && detail(it.why)],
+      [modelOf(it), !it.entry && detail(it.why)],
       it.version || "–",
       [
         it.location,

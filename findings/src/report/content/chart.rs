@@ -112,6 +112,6 @@ fn describe(point: &TrendPoint) -> String {
 const WIDTH: f32 = 499.0;
 const LEFT: f32 = 120.0;
 const PITCH_MAX: f32 = 76.0;
-const BAR_HEIGHT_MAX: f32 = 88.0;
+const BAR_HEIGHT_MAX: f32 = 58.0;
 const BASE: f32 = BAR_HEIGHT_MAX + 13.0;
 const SIZE: f32 = 8.3;

@@ -43,11 +43,8 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
 
 fn overlap(it: &Exposure) -> String {
     let parts = [
-        (it.accepted, "had a risk that staff accepted"),
-        (
-            it.questions,
-            "awaited a check of whether a manufacturer's warning applies",
-        ),
+        (it.accepted, "had an accepted risk"),
+        (it.questions, "awaited clarification of a warning"),
         (it.unmatched, "had no recorded model"),
     ];
     let parts = parts.into_iter().filter(|(value, _)| *value > 0);

@@ -1,10 +1,8 @@
 //! How far traffic is protected, and what the report cannot see.
 
 use super::phrases::{count, day, devices, number, today};
-use crate::limits::DAY_MS;
 use crate::report::document::{Block, Section, Text};
 use crate::report::figures::{Encryption, Report};
-use crate::report::limits::FEED_AGE_DAYS_MAX;
 
 pub(super) fn section(report: &Report) -> Section {
     let now = &report.today;
@@ -74,7 +72,7 @@ fn advisories(report: &Report) -> Text {
     }
     let mut text = format!(
         "The recorded model and software version of each device is compared with {}, the newest \
-         of {}",
+         dated {}",
         count(
             now.exposure.advisories,
             "security warning",
@@ -84,13 +82,12 @@ fn advisories(report: &Report) -> Text {
     );
     text += &match now.kev_ms {
         Some(ms) => format!(
-            ", and with the list of weaknesses used by attackers of {}.",
+            ", and with the list of weaknesses used by attackers, dated {}.",
             day(ms)
         ),
         None => ". The list of weaknesses used by attackers is not loaded.".to_owned(),
     };
-    let oldest_ms = now.newest_advisory_ms.min(now.kev_ms.unwrap_or(u64::MAX));
-    if report.created_ms.saturating_sub(oldest_ms) > FEED_AGE_DAYS_MAX * DAY_MS {
+    if report.has_old_feeds() {
         return Text::new(
             "Sources are out of date.",
             text + " Later weaknesses cannot show.",

@@ -1,6 +1,6 @@
 //! The conclusion, and what is asked of the board.
 
-use super::phrases::{count, day, devices, number, today};
+use super::phrases::{count, day, devices, join, number, today};
 use crate::report::document::{Block, Section, Text};
 use crate::report::figures::{Exposure, Report};
 use crate::report::limits::ENDING_DAYS;
@@ -27,7 +27,8 @@ pub(super) fn conclusion(report: &Report) -> Text {
     let sentences = [
         (exposure.serious() > 0).then(|| exploited(report, exposure)),
         Some(change(report, exposure)),
-        unchecked(exposure),
+        accepted(report, exposure),
+        unchecked(report, exposure),
         since_then(report, exposure),
         Some("These are weaknesses, not reports of attacks or of harm to patients.".to_owned())
             .filter(|_| exposure.serious() > 0),
@@ -68,36 +69,46 @@ fn exploited(report: &Report, exposure: &Exposure) -> String {
     }
 }
 
-/// An acceptance lowers the count as a fix does, so more of them are named.
 fn change(report: &Report, now: &Exposure) -> String {
-    let previous = report.trend.iter().rev().nth(1);
-    let Some((month, before)) = previous.and_then(|it| Some((it.month, it.exposure?))) else {
+    let Some((month, before)) = report.previous() else {
         return "There are no figures of the month before to compare with.".to_owned();
     };
     let (month, was, is) = (month.format("%B"), before.serious(), now.serious());
     if was == is {
-        return format!("The number with a serious weakness is the same as in {month}.");
+        return format!("The total is the same as in {month}.");
     }
     let direction = if is < was { "fallen" } else { "risen" };
     let (was, is) = (number(was), number(is));
-    let change = format!("The total has {direction} from {was} in {month} to {is}");
-    match now.accepted.saturating_sub(before.accepted) {
-        more if more > 0 && now.serious() < before.serious() => format!(
-            "{change}; in the same time, risks were accepted instead of fixed on {}.",
-            count(more, "more device", "more devices")
-        ),
-        _ => format!("{change}."),
-    }
+    format!("The total has {direction} from {was} in {month} to {is}.")
 }
 
-fn unchecked(exposure: &Exposure) -> Option<String> {
-    if exposure.advisories == 0 {
+/// An acceptance lowers the total as a fix does, so the conclusion names them.
+fn accepted(report: &Report, now: &Exposure) -> Option<String> {
+    let before = report
+        .previous()
+        .map_or(now.accepted, |(_, it)| it.accepted);
+    let growth = match now.accepted.saturating_sub(before) {
+        0 => String::new(),
+        more => format!(" ({} more than a month before)", number(more)),
+    };
+    let devices = devices(now.accepted);
+    (now.accepted > 0).then(|| {
+        format!("It omits risks that staff accepted instead of fixing them, on {devices}{growth}.")
+    })
+}
+
+fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
+    if it.advisories == 0 {
         let text = "No manufacturers' warnings had been loaded, so most weaknesses cannot show.";
         return Some(text.to_owned());
     }
-    let unmatched = devices(exposure.unmatched);
-    (exposure.unmatched > 0)
-        .then(|| format!("The true number may be higher: {unmatched} could not be fully checked."))
+    let causes = [
+        (it.unmatched + it.questions > 0).then_some("some devices are not fully checked"),
+        (report.has_old_feeds()).then_some("the lists of known weaknesses are out of date"),
+    ];
+    let causes: Vec<_> = causes.into_iter().flatten().collect();
+    (!causes.is_empty())
+        .then(|| format!("The true number may be higher: {}.", join(&causes, "and")))
 }
 
 fn since_then(report: &Report, then: &Exposure) -> Option<String> {
@@ -115,7 +126,7 @@ pub(super) fn requests(report: &Report) -> Section {
         deadline(now),
         updates(report),
         acceptances(report),
-        inventory(now),
+        gaps(report),
     ];
     let all: Vec<_> = all.into_iter().flatten().collect();
     let block = match all.is_empty() {
@@ -149,7 +160,8 @@ fn updates(report: &Report) -> Option<Text> {
     let patches = &report.today.patches;
     let waiting = patches.available + patches.overdue;
     let rest = format!(
-        "For {}, the manufacturer offers a security update that is not scheduled or is overdue.",
+        "For {} (accepted risks included), a security update exists but is not scheduled or is \
+         overdue.",
         devices(waiting)
     );
     (waiting > 0).then(|| Text::new("Provide staff and downtime.", rest))
@@ -161,7 +173,8 @@ fn acceptances(report: &Report) -> Option<Text> {
     let exploited = in_force.clone().filter(|it| it.weakness.is_exploited());
     let (exploited, all) = (exploited.count() as u64, in_force.count() as u64);
     let strong = format!("Confirm or reject the {}", count(all, "risk", "risks"));
-    let mut rest = "that staff have accepted for a limited time (listed below).".to_owned();
+    let accepted = devices(report.today.exposure.accepted);
+    let mut rest = format!("that staff have accepted on {accepted} (listed below).");
     if exploited > 0 {
         let exploited = count(exploited, "concerns", "concern");
         rest += &format!(" {exploited} a weakness that attackers have used.");
@@ -173,7 +186,8 @@ fn acceptances(report: &Report) -> Option<Text> {
     (all > 0).then(|| Text::new(strong, rest))
 }
 
-fn inventory(now: &Exposure) -> Option<Text> {
+fn gaps(report: &Report) -> Option<Text> {
+    let now = &report.today.exposure;
     if now.devices == 0 {
         let rest = "None is registered, so none can be checked.";
         return Some(Text::new("Have the medical devices registered.", rest));
@@ -182,9 +196,15 @@ fn inventory(now: &Exposure) -> Option<Text> {
         let rest = "Without them, devices cannot be checked for published weaknesses.";
         return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
     }
-    let rest = format!(
-        "For {}, nobody has recorded the model, so manufacturers' security warnings may be missed.",
-        devices(now.unmatched)
-    );
-    (now.unmatched > 0).then(|| Text::new("Have the list of devices completed.", rest))
+    let (unmatched, questions) = (devices(now.unmatched), devices(now.questions));
+    let tasks = [
+        (now.unmatched > 0).then(|| format!("record the model of {unmatched}")),
+        (now.questions > 0).then(|| {
+            format!("clarify for {questions} whether a manufacturer's security warning applies")
+        }),
+        (report.has_old_feeds()).then(|| "load current lists of known weaknesses".to_owned()),
+    ];
+    let tasks: Vec<_> = tasks.into_iter().flatten().collect();
+    let rest = format!("Staff should {}.", join(&tasks, "and"));
+    (!tasks.is_empty()).then(|| Text::new("Have the checks completed.", rest))
 }

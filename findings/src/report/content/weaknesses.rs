@@ -29,7 +29,7 @@ pub(super) fn section(report: &Report) -> Section {
                 count(more, "more weakness is", "more weaknesses are")
             ),
         };
-        let note = "A device can have several; the references are for the technical staff.";
+        let note = "A device can be in several rows. References are for the technical staff.";
         blocks.push(Block::Paragraph(Text::plain(shown + note)));
     }
     if now.patches.devices > 0 {

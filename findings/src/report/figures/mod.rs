@@ -10,9 +10,10 @@ use serde::Serialize;
 pub(super) use self::acceptances::{Acceptance, DecisionCounts};
 pub(super) use self::devices::{Encryption, Exposure};
 pub(super) use self::weaknesses::{PatchCounts, Weakness};
-use super::limits::{TREND_MONTHS_MAX, WORST_ROWS_MAX};
+use super::limits::{FEED_AGE_DAYS_MAX, TREND_MONTHS_MAX, WORST_ROWS_MAX};
 use super::month::Month;
 use super::sources::Sources;
+use crate::limits::DAY_MS;
 
 /// The figures of one month, and of the day on which they are made.
 #[derive(Debug, Clone, Serialize)]
@@ -96,6 +97,18 @@ impl Report {
     #[must_use]
     pub fn month(&self) -> Month {
         self.month
+    }
+
+    /// The month before, if it has totals.
+    pub(super) fn previous(&self) -> Option<(Month, Exposure)> {
+        let point = self.trend.iter().rev().nth(1)?;
+        Some((point.month, point.exposure?))
+    }
+
+    /// Whether later advisories or entries of the KEV catalog are probably missing today.
+    pub(super) fn has_old_feeds(&self) -> bool {
+        let oldest_ms = (self.today.newest_advisory_ms).min(self.today.kev_ms.unwrap_or(u64::MAX));
+        self.created_ms.saturating_sub(oldest_ms) > FEED_AGE_DAYS_MAX * DAY_MS
     }
 
     /// Whether that month is over.

@@ -74,7 +74,7 @@ fn top(document: &Document, width: f32) -> Vec<Strip> {
         lines.push(text, is_bold, tone);
         Strip::new(0.0).with_lines(lines, 0.0, 0.0)
     };
-    let lines = Lines::paragraph(&document.summary, width - 26.0, 11.0);
+    let lines = Lines::paragraph(&document.summary, width - 26.0, 10.5);
     let height = lines.height() + 18.0;
     let summary = Strip {
         shapes: vec![
@@ -94,7 +94,7 @@ fn top(document: &Document, width: f32) -> Vec<Strip> {
 fn heading(section: &Section, width: f32) -> Strip {
     let mut title = Lines::new(width, 12.0);
     title.push(&section.title, true, Tone::Accent);
-    let mut strip = Strip::new(13.0).with_lines(title, 0.0, 0.0);
+    let mut strip = Strip::new(11.0).with_lines(title, 0.0, 0.0);
     strip.shapes.push(Shape::Label(Label {
         x: width - font::width(&section.period, CELL_SIZE, false),
         y: 12.0,

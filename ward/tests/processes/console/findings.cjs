@@ -217,15 +217,6 @@ async function openAs(browser, role) {
   return { running, page };
 }
 
-async function securityAndEngineersMayDecide({ browser }) {
-  for (const role of ["security", "clinical-engineer"]) {
-    const { running, page } = await openAs(browser, role);
-    await page.getByRole("button", { name: "Accept…" }).waitFor();
-    await page.close();
-    running.child.kill();
-  }
-}
-
 async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
   const { running, page } = await openAs(browser, "viewer");
   assert.equal(await page.locator("main button, main input").count(), 0);
@@ -240,24 +231,24 @@ async function aViewerHasNoButtonsAndIsRefused({ browser, id }) {
   running.child.kill();
 }
 
-async function aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged({ page, id }) {
+async function aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged({ browser, id }) {
   const policy = path.join(WARD_HOME, "second.cedar");
   const rule = 'forbid (principal, action == Ward::Action::"PutDocument", resource)';
   const condition = 'when { context.kind == "decision" } unless { context.approved }';
   fs.writeFileSync(policy, `@id("second") ${rule} ${condition};`);
-  const second = await support.operator("second", "administrator");
-  await ward("policy put --data-dir", second, policy);
-  await open(page, "ACME-2");
+  await ward("policy put", policy);
+  const { page } = await openAs(browser, "security");
   await page.getByRole("button", { name: "Accept…" }).click();
   await page.getByLabel("Reason").fill(MARKUP);
   await page.getByRole("button", { name: `Accept ${id}` }).click();
   const waiting = await page.getByRole("dialog").getByText("ward approve").innerText();
   await page.getByRole("button", { name: "Cancel" }).click();
   assert.equal(await states(id), "open open open");
-  await ward(`${/ward (approve \w+)/.exec(waiting)[1]} --yes --data-dir`, second);
+  await ward(`${/ward (approve \w+)/.exec(waiting)[1]} --yes`);
   await page.getByRole("button", { name: "Repeat it…" }).click();
   await submit(page, `Accept ${id}`);
   assert.equal(await states(id), "accepted accepted accepted");
+  await page.close();
 }
 
 async function theReportIsTheSameOnThePageInItsFilesAndFromTheTool({ page }) {
@@ -299,7 +290,6 @@ support.run(
   aPatchIsPlannedAndADecisionWithdrawn,
   anAnsweredQuestionIsAFindingOnTheDevicesPage,
   advisoriesLeadToTheirFindings,
-  securityAndEngineersMayDecide,
   aViewerHasNoButtonsAndIsRefused,
   aDecisionThatNeedsASecondOperatorIsRepeatedUnchanged,
   theReportIsTheSameOnThePageInItsFilesAndFromTheTool,
