@@ -91,9 +91,13 @@ fn accepted(report: &Report, now: &Exposure) -> Option<String> {
         0 => String::new(),
         more => format!(" ({} more than a month before)", number(more)),
     };
+    let subject = report.previous().map_or("The total", |_| "It");
     let devices = devices(now.accepted);
     (now.accepted > 0).then(|| {
-        format!("It omits risks that staff accepted instead of fixing them, on {devices}{growth}.")
+        format!(
+            "{subject} omits risks that staff accepted instead of fixing them, on \
+             {devices}{growth}."
+        )
     })
 }
 
