@@ -127,7 +127,8 @@ fn use_services(stack: &Stack, device: &str, password: &str) {
 fn wait_for_collector(stack: &Stack) {
     wait_for("the collector", || {
         let output = run(stack, "finding list");
-        (output.status.success() && output.stderr.is_empty()).then_some(())
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.success() && !printed.contains("out of date")).then_some(())
     });
 }
 
