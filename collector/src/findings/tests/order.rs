@@ -87,7 +87,7 @@ fn another_rule_stands_behind_the_last_advisory_that_is_worse() {
     ];
     let findings = expected
         .into_iter()
-        .zip(1..8)
+        .zip([1, 2, 3, 4, 5, 6, 7])
         .rev()
         .map(|((advisory, severity), number)| {
             let severity = severity.to_owned();
