@@ -1,11 +1,14 @@
 //! The names that findings use: rules of advisories, states, and kinds of change.
 
-use crate::v1::Finding;
+use crate::v1::{Finding, Occurrence};
 
 /// The rule for devices that an advisory affects. Its subject is the advisory's id.
 pub const ADVISORY: &str = "advisory";
 /// The rule for devices of one model and version that an advisory may affect.
 pub const QUESTION: &str = "advisory-question";
+
+/// In `Occurrence::version`: between the declared version and another that the device states.
+pub const STATED_VERSION: &str = " (the device says ";
 
 /// The states of a finding on a device.
 pub mod state {
@@ -47,6 +50,15 @@ impl Finding {
     #[must_use]
     pub fn id(&self) -> String {
         format!("F-{}", self.number)
+    }
+
+    /// What to do on one of its devices. An advisory may have another fix for each product.
+    #[must_use]
+    pub fn remedy_on<'a>(&'a self, device: &'a Occurrence) -> &'a str {
+        match &*device.remedy {
+            "" => &self.remedy,
+            own => own,
+        }
     }
 
     /// The subject that decisions and patches name: of a question, too, the advisory's id.

@@ -37,8 +37,8 @@ pub enum Scope {
     /// An acceptance: the open devices, or else the accepted ones. An answer to a question: all
     /// devices of that model and version, later ones too. A withdrawal: all that have a decision.
     Finding,
-    /// Those of [`Scope::Finding`] and, now and later, all of their class: with their fingerprint,
-    /// or without one, of their model.
+    /// Those of [`Scope::Finding`] and, now and later, all of their class: of their model, or without
+    /// one, with their fingerprint.
     Class,
     /// These devices of the finding.
     Devices(Vec<String>),
@@ -146,7 +146,7 @@ fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
 
 fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrence>, Error> {
     let invalid = |message: String| Error::new(Reason::InvalidArgument, message);
-    let is_withdrawal = choice.outcome == Outcome::Withdrawn;
+    let is_withdrawal = choice.outcome == Outcome::Withdrawn && choice.scope != Scope::Class;
     let candidates = finding
         .occurrences
         .iter()
@@ -178,6 +178,11 @@ fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrenc
             state::ACCEPTED
         };
         candidates.retain(|it| it.state == chosen);
+    } else if choice.outcome == Outcome::Withdrawn
+        && candidates.iter().any(|it| it.state != state::OPEN)
+    {
+        // The answer `affected` is withdrawn only where there is nothing else to withdraw.
+        candidates.retain(|it| it.state != state::OPEN || it.decision.is_none());
     }
     match candidates.is_empty() {
         true => Err(invalid(format!(
@@ -198,18 +203,20 @@ fn rule<'a>(finding: &'a Finding, choice: &Choice, on: &Occurrence) -> &'a str {
 }
 
 fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
-    let is_answer = matches!(choice.outcome, Outcome::Affected | Outcome::NotAffected);
-    // Devices without a version may have any, so an answer about one says nothing of the next.
-    let is_for_model = choice.scope == Scope::Finding
-        && finding.rule == QUESTION
-        && is_answer
-        && !on.version.is_empty();
-    let is_for_class = choice.scope == Scope::Class;
-    if is_for_class && !on.fingerprint.is_empty() {
-        Who::Class(on.fingerprint.clone())
-    } else if (is_for_class || is_for_model) && !on.model.is_empty() {
+    let is_for_class = match (&choice.scope, choice.outcome) {
+        (Scope::Devices(_), _) | (Scope::Finding, Outcome::Accepted) => false,
+        // Devices without a version may have any, so an answer about one says nothing of the next.
+        (scope, Outcome::Affected | Outcome::NotAffected) => {
+            !on.version.is_empty() && (*scope == Scope::Class || finding.rule == QUESTION)
+        }
+        (Scope::Finding, Outcome::Withdrawn) => on.decision.iter().any(|it| it.is_for_class),
+        (Scope::Class, Outcome::Accepted | Outcome::Withdrawn) => true,
+    };
+    if is_for_class && !on.model.is_empty() {
         let (vendor, model) = (on.vendor.clone(), on.model.clone());
         Who::Model { vendor, model }
+    } else if is_for_class && !on.fingerprint.is_empty() {
+        Who::Class(on.fingerprint.clone())
     } else {
         Who::Devices(vec![on.device_id.clone()])
     }

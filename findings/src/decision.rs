@@ -58,7 +58,8 @@ pub struct Target {
 pub enum Who {
     /// These, if they were enrolled before the decision.
     Devices(Vec<String>),
-    /// All with this fingerprint, later ones too.
+    /// All with this fingerprint and without a model, later ones too. Several models may share a
+    /// fingerprint.
     Class(String),
     /// All of this model, later ones too.
     Model {

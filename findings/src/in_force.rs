@@ -57,9 +57,17 @@ impl Decisions {
         let find = |member| targets.get(&(member, normal_version(&on.version))).copied();
         let own = find(Member::Device(on.device_id.clone()));
         let own = own.filter(|at| self.all[*at].stored.written_ms >= on.enrolled_ms);
-        let class = find(Member::Class(on.fingerprint.clone()));
-        let model = find(Member::model(&on.vendor, &on.model));
-        let Named { name, stored } = &self.all[own.max(class).max(model)?];
+        let class = find(match &*on.model {
+            "" => Member::Class(on.fingerprint.clone()),
+            model => Member::model(&on.vendor, model),
+        });
+        // Whoever answers for the remaining devices of a question does not see this one.
+        let has = |at: Option<usize>, outcome| {
+            at.is_some_and(|at| self.all[at].stored.value.outcome == outcome)
+        };
+        let is_overruled = has(own, Outcome::Affected) && has(class, Outcome::NotAffected);
+        let latest = if is_overruled { own } else { own.max(class) };
+        let Named { name, stored } = &self.all[latest?];
         let decision = &stored.value;
         let mut ids = on.vulnerability_ids.iter();
         let applies = match decision.outcome {
@@ -77,6 +85,7 @@ impl Decisions {
             reason: decision.reason.clone(),
             author: stored.author.clone(),
             written_ms: stored.written_ms,
+            is_for_class: latest != own,
         })
     }
 }

@@ -44,7 +44,9 @@ pub(crate) fn assess(
             is_contradicted: false,
         })
     })?;
-    let is_worst = |at: &usize| by_vulnerability[*at].is_some_and(|it| it.verdict == worst.verdict);
+    // Nobody is asked about an affected device, so what is undecided counts as affected too.
+    let is_counted = |it: Decision| [worst.verdict, Verdict::Ask].contains(&it.verdict);
+    let is_worst = |at: &usize| by_vulnerability[*at].is_some_and(is_counted);
     let vulnerabilities: Vec<usize> = (0..by_vulnerability.len()).filter(is_worst).collect();
     let (entry, outcome) = &outcomes[worst.by];
     let reason = match worst.is_contradicted {

@@ -13,7 +13,7 @@ use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, resolve};
 use super::{product, rating};
-use crate::limits::{OCCURRENCES_MAX, RETENTION_MS};
+use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 
 /// The detections of one finding, by device id.
 type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
@@ -31,6 +31,11 @@ pub(crate) fn evaluate(register: &Register, input: &Input<'_>, patches: &Patches
             .iter()
             .map(|row| (&*row.id, row))
             .collect(),
+        retention_ms: if stored > OCCURRENCES_MAX / 10 * 9 {
+            DAY_MS
+        } else {
+            RETENTION_MS
+        },
         free: OCCURRENCES_MAX.saturating_sub(stored),
         last_number: register.last_number,
         update: Update::default(),
@@ -74,6 +79,8 @@ struct Evaluation<'a> {
     input: &'a Input<'a>,
     patches: &'a Patches,
     rows: HashMap<&'a str, &'a Row>,
+    /// Of resolved occurrences; short if they could displace new ones.
+    retention_ms: u64,
     /// How many more occurrences fit.
     free: usize,
     last_number: u64,
@@ -129,6 +136,9 @@ impl Evaluation<'_> {
         let mut device = Occurrence {
             since_ms: detection.since_ms,
             why: detection.why,
+            remedy: Some(detection.remedy)
+                .filter(|it| *it != finding.remedy)
+                .unwrap_or_default(),
             ..product::occurrence(detection.row)
         };
         let mut answer = None;
@@ -164,7 +174,7 @@ impl Evaluation<'_> {
             if former.state != state::RESOLVED {
                 let step = (change::RESOLVED, self.why_resolved(&entry.finding, former));
                 self.push(number, resolve(former, now_ms), vec![step]);
-            } else if now_ms.saturating_sub(former.changed_ms) > RETENTION_MS {
+            } else if now_ms.saturating_sub(former.changed_ms) > self.retention_ms {
                 self.update.expired.push((number, id.clone()));
             }
         }

@@ -2,6 +2,7 @@
 
 use advisories::Product;
 use collector_api::fact;
+use collector_api::finding::STATED_VERSION;
 use collector_api::v1::Occurrence;
 use findings::same_version;
 use inventory::{Field, Row};
@@ -37,7 +38,7 @@ pub(super) fn occurrence(row: &Row) -> Occurrence {
         model: model.to_owned(),
         version: match versions(row) {
             (first, None) => first.to_owned(),
-            (first, Some(stated)) => format!("{first} (the device says {stated})"),
+            (first, Some(stated)) => format!("{first}{STATED_VERSION}{stated})"),
         },
         fingerprint: row.fingerprint().to_owned(),
         criticality: row.criticality.clone(),

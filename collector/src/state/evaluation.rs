@@ -31,6 +31,8 @@ pub(super) struct Evaluator {
     reading: tokio::sync::Mutex<Option<Reading>>,
     /// Held during an evaluation: the totals that were last stored.
     evaluating: Mutex<v1::FindingTotals>,
+    /// When the last evaluation that succeeded began, and what it had of the cluster.
+    evaluated: Mutex<Option<(Instant, Arc<Declarations>)>>,
     /// Why the last evaluation failed.
     problem: Mutex<Option<String>>,
     /// Why the last reading failed.
@@ -52,6 +54,7 @@ impl Evaluator {
             evaluating: Mutex::new(register.totals.clone()),
             register: RwLock::new(register),
             declarations: Mutex::default(),
+            evaluated: Mutex::default(),
             reading: tokio::sync::Mutex::default(),
             problem: Mutex::default(),
             read_problem: Mutex::default(),
@@ -96,7 +99,7 @@ impl Collector {
             (catalog, event_id) = latest;
             if was_read || has_changed || began >= due {
                 due = began + EVALUATION_INTERVAL;
-                self.evaluate_findings().await;
+                self.evaluate_findings(sys::clock::monotonic()).await;
             }
             // However fast the inputs change, this takes a fifth of the time at most.
             let pause = (began.elapsed() * 4).clamp(EVALUATION_PAUSE_MIN, EVALUATION_INTERVAL);
@@ -109,7 +112,7 @@ impl Collector {
         let since = sys::clock::monotonic();
         self.read_declarations_if(|last| last.is_none_or(|it| it.began < since))
             .await;
-        self.evaluate_findings().await;
+        self.evaluate_findings(since).await;
     }
 
     /// Answers ListFindings.
@@ -176,15 +179,32 @@ impl Collector {
         true
     }
 
-    async fn evaluate_findings(self: &Arc<Self>) {
-        let result = self.blocking(Self::evaluate).await;
+    /// Evaluates, unless the latest declarations were evaluated after `since`.
+    async fn evaluate_findings(self: &Arc<Self>, since: Instant) {
+        let result = self.blocking(move |collector| {
+            let evaluator = &collector.evaluator;
+            let mut stored = locked(&evaluator.evaluating);
+            let began = sys::clock::monotonic();
+            let Some(declarations) = locked(&evaluator.declarations).clone() else {
+                return Ok(());
+            };
+            let last = locked(&evaluator.evaluated).clone();
+            if last.is_none_or(|(at, of)| at < since || !Arc::ptr_eq(&of, &declarations)) {
+                collector.evaluate(&declarations, &mut stored)?;
+                *locked(&evaluator.evaluated) = Some((began, declarations));
+            }
+            Ok(())
+        });
+        let result = result.await;
         note(&self.evaluator.problem, result.as_ref().err());
     }
 
-    fn evaluate(&self) -> Result<(), Error> {
-        let mut stored = locked(&self.evaluator.evaluating);
-        let declarations = locked(&self.evaluator.declarations).clone();
-        let (Some(declarations), Some(view)) = (declarations, self.directory.view()) else {
+    fn evaluate(
+        &self,
+        declarations: &Declarations,
+        stored: &mut v1::FindingTotals,
+    ) -> Result<(), Error> {
+        let Some(view) = self.directory.view() else {
             return Ok(());
         };
         let now_ms = sys::clock::wall_ms();

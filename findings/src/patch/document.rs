@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use collector_api::finding::STATED_VERSION;
 use collector_api::v1::{Occurrence, PatchStatus};
 use common::document::DocumentKind;
 use common::error::Error;
@@ -95,7 +96,7 @@ impl Patches {
                     author: stored.author.clone(),
                     written_ms: stored.written_ms,
                 };
-                let version = normal_version(&entry.version);
+                let version = declared_version(&entry.version);
                 latest.insert((entry.advisory, entry.device, version), status);
             }
         }
@@ -105,12 +106,17 @@ impl Patches {
     /// What people have recorded for this device and its version.
     #[must_use]
     pub fn status(&self, advisory: &str, on: &Occurrence) -> Option<&PatchStatus> {
-        let version = normal_version(&on.version);
+        let version = declared_version(&on.version);
         let found = self
             .0
             .get(&(advisory.to_owned(), on.device_id.clone(), version));
         found.filter(|it| it.written_ms >= on.enrolled_ms)
     }
+}
+
+/// Without the version that the device states, which may follow an installation only later.
+fn declared_version(version: &str) -> String {
+    normal_version(version.split(STATED_VERSION).next().unwrap_or(version))
 }
 
 impl PatchState {

@@ -138,7 +138,7 @@ impl WorkItem {
             advisory: finding.decision_subject().to_owned(),
             title: advisory.map(|it| it.title.clone()).unwrap_or_default(),
             url: advisory.map(|it| it.url.clone()).unwrap_or_default(),
-            what_to_do: finding.remedy.clone(),
+            what_to_do: finding.remedy_on(on).to_owned(),
             device: on.device_id.clone(),
             asset_number: field(Field::AssetNumber),
             serial: field(Field::Serial),

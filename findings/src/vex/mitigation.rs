@@ -57,7 +57,13 @@ fn check_traffic(subject: &Subject) -> Result<(), String> {
             None => format!("its traffic to {name} goes past Ward ({seen})"),
         });
     }
-    let mut decisions = subject.policies.iter().flat_map(|it| &it.services);
+    let Some(policies) = &subject.policies else {
+        return Err(
+            "the author may not read policies, so an order for plain text cannot be ruled out"
+                .to_owned(),
+        );
+    };
+    let mut decisions = policies.services.iter();
     if let Some(it) = decisions.find(|it| !it.plaintext_orders.is_empty()) {
         let service = &it.service;
         return Err(format!(
@@ -87,6 +93,7 @@ mod tests {
     use inventory::Peer;
 
     use super::*;
+    use crate::vex::subject::Policies;
 
     const NETWORK: &str = "CVSS:3.1/AV:N/AC:L";
 
@@ -102,6 +109,7 @@ mod tests {
         };
         let mut subject = Subject {
             now_ms: day * DAY_MS,
+            policies: Some(Policies::default()),
             ..Subject::default()
         };
         subject.row.peers = fallbacks.iter().map(peer).collect();

@@ -196,11 +196,11 @@ fn patch(finding: &Finding, on: &Occurrence) -> Value {
     };
     let mut text = summary.to_owned();
     for (label, value) in [
-        ("Due", &status.due),
+        ("Due", &*status.due),
         ("Work order", &status.work_order),
         ("Note", &status.note),
         ("Recorded by", &status.author),
-        (finding.decision_subject(), &finding.remedy),
+        (finding.decision_subject(), finding.remedy_on(on)),
     ] {
         if !value.is_empty() {
             text += &format!(" {label}: {}.", value.trim_end_matches('.'));

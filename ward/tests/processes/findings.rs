@@ -170,7 +170,9 @@ fn a_changed_version_reopens_its_acceptance_and_nothing_else() {
     assert_eq!(states(&stack), expected);
     assert_eq!(json_of(&stack, "finding history"), history);
     json_of(&stack, "finding reopen F-2 --reason mistake");
-    assert_eq!(states(&stack)[2], "F-2 mon-1 open");
+    json_of(&stack, "finding reopen F-3 --reason mistake");
+    enroll(&stack, "mon-4", "Vitalux", "autumn");
+    assert!(states(&stack)[2..].iter().all(|it| it.ends_with(" open")));
 }
 
 #[test]

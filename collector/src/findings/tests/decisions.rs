@@ -107,10 +107,12 @@ fn a_decision_for_devices_applies_to_no_later_one() {
 #[test]
 fn a_decision_for_a_class_applies_to_later_devices_with_its_version() {
     let mut site = accepted();
-    site.decide(1, Outcome::Accepted, Who::Class("f1".to_owned()), "2.1");
-    for (id, version, fingerprint) in [("c", "2.1", "f1"), ("d", "2.2", "f1"), ("e", "2.1", "f2")] {
+    site.decide(1, Outcome::Accepted, model("Dosimax"), "2.1");
+    site.evaluate();
+    site.decide(1, Outcome::Accepted, Who::Class("f1".to_owned()), "2.2");
+    for (id, version) in [("c", "2.1"), ("d", "2.2"), ("e", "2.0")] {
         site.enroll(id, "Dosimax", version).observed = Some(ObservedDevice {
-            fingerprint: fingerprint.to_owned(),
+            fingerprint: "f1".to_owned(),
             ..ObservedDevice::default()
         });
     }
@@ -155,6 +157,19 @@ fn a_question_is_answered_once_for_a_model_and_version() {
     );
     let totals = &site.register.totals;
     assert_eq!((totals.question_devices, totals.affected_devices), (0, 2));
+}
+
+#[test]
+fn an_answer_for_the_remaining_devices_leaves_an_affected_one_affected() {
+    let mut site = Site::default();
+    site.advise("NV-1", "Dosimax", &[("CVE-2024-1001", 7.5)]);
+    site.enroll("a", "Dosimax", "autumn");
+    site.enroll("b", "Dosimax", "autumn");
+    site.evaluate();
+    site.decide(1, Outcome::Affected, devices(&["a"]), "autumn");
+    assert_eq!(site.evaluate(), ["F-1 a resolved", "F-2 a opened"]);
+    site.decide(1, Outcome::NotAffected, model("Dosimax"), "autumn");
+    assert_eq!(site.evaluate(), ["F-1 b not_affected"]);
 }
 
 #[test]

@@ -37,7 +37,7 @@ pub(super) fn class(change: &v1::FindingChange, budget: &Budget) -> (u32, u32, V
         },
     });
     let Some(advisory) = finding.advisory.as_ref().filter(|it| !it.id.is_empty()) else {
-        attributes["remediation"] = json!({ "desc": finding.remedy });
+        attributes["remediation"] = json!({ "desc": finding.remedy_on(occurrence) });
         return (DETECTION_FINDING, activity, attributes);
     };
     let all = vulnerabilities(finding, occurrence);
@@ -47,7 +47,7 @@ pub(super) fn class(change: &v1::FindingChange, budget: &Budget) -> (u32, u32, V
         shown.push(json!({ "advisory": { "uid": advisory.id, "title": advisory.title } }));
     }
     // The remedy is that of all of them.
-    shown[0]["remediation"] = json!({ "desc": finding.remedy });
+    shown[0]["remediation"] = json!({ "desc": finding.remedy_on(occurrence) });
     attributes["vulnerabilities"] = shown.into();
     attributes["finding_info"]["desc"] = json!(advisory.title);
     attributes["finding_info"]["src_url"] = json!(advisory.url);

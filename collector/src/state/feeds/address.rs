@@ -75,7 +75,7 @@ impl Follower {
         let (mut failure, mut failed_in_a_row) = (None, 0);
         for link in links {
             match self.poller.fetch(link).await {
-                Ok(None) => {}
+                Ok(None) => failed_in_a_row = 0,
                 Ok(Some(file)) => {
                     failed_in_a_row = 0;
                     bytes += file.content.as_ref().map_or(0, Vec::len);

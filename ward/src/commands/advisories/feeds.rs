@@ -17,7 +17,7 @@ use crate::text::{Table, counted};
 pub(crate) struct RemoveArguments {
     /// The feed, as `ward advisory feeds` names it.
     name: String,
-    /// Remove only this advisory; it returns if a followed folder or address still has it.
+    /// Remove only this advisory; a followed folder or address that has it can bring it back.
     #[arg(long, value_name = "ID", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     advisory: Option<String>,
 }

@@ -33,7 +33,7 @@ pub(crate) struct ReopenArguments {
         conflicts_with = "class"
     )]
     device: Vec<String>,
-    /// Also for later devices of the same class (fingerprint, or else model) and version.
+    /// Also for later devices of the same class (model, or else fingerprint) and version.
     #[arg(long)]
     class: bool,
 }

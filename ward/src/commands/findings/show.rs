@@ -46,7 +46,12 @@ impl Output for FindingView {
                 .into_iter()
                 .map(|entry| ("Entry", format!("\"{entry}\""))),
         );
+        let remedies = finding.occurrences.iter().map(|it| match &*it.remedy {
+            "" => String::new(),
+            own => format!("On {} {}: {own}", it.model, it.version),
+        });
         lines.push(("To do", finding.remedy.clone()));
+        lines.extend(distinct(remedies).into_iter().map(|text| ("To do", text)));
         let decisions = finding
             .occurrences
             .iter()
