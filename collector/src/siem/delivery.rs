@@ -168,8 +168,12 @@ impl Delivery {
         for cursor in cursors.values_mut() {
             cursor.delivered_ms = sys::clock::wall_ms();
         }
-        self.store(cursors).await?;
         self.backoff.reset();
+        if let Err(error) = self.store(cursors).await {
+            // The sink works, and the next cursors include these.
+            self.destination.progress().problem = Some(error.to_string());
+            return Ok(());
+        }
         if self.destination.progress().problem.take().is_some() {
             let destination = &self.destination.config.name;
             tracing::info!(destination, "records are delivered again");

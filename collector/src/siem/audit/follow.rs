@@ -151,6 +151,7 @@ impl Follower {
             let mut log = locked(&logs.logs).get(&node).cloned().unwrap_or_default();
             let failure = self.update(&mut log).await.err();
             let is_denied = (failure.as_ref()).is_some_and(|it| it.reason() == Reason::Denied);
+            // A node without a quorum records each refused reading, too.
             if failure.is_none() {
                 self.backoff.reset();
             }

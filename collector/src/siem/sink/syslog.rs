@@ -45,6 +45,8 @@ pub(in crate::siem) struct SyslogSink {
 /// Connections of which each was opened before the one before it was closed.
 struct Chain {
     connector: TlsConnector,
+    /// `IP:PORT`. The name may have other addresses, with other receivers.
+    peer: String,
     connection: TlsStream<TcpStream>,
     /// After the records of `connection`.
     written: Cursors,
@@ -105,7 +107,7 @@ impl SyslogSink {
         }
         let next = match chain.written.is_empty() {
             true => None,
-            false => Some(self.connect(&chain.connector).await?),
+            false => Some(self.connect(&chain.connector, &chain.peer).await?),
         };
         self.check_open(&mut chain.connection)?;
         let closing = sys::clock::monotonic();
@@ -122,6 +124,7 @@ impl SyslogSink {
         };
         self.chain = next.map(|connection| Chain {
             connector: chain.connector,
+            peer: chain.peer,
             connection,
             written: Cursors::new(),
             records: 0,
@@ -136,8 +139,14 @@ impl SyslogSink {
     async fn begin_chain(&self) -> Result<Chain, Error> {
         let config = self.config.clone();
         let connector = blocking(move || tls::connector(&config)).await?;
+        let connection = self
+            .connect(&connector, &self.config.address.to_string())
+            .await?;
+        let peer = connection.get_ref().0.peer_addr();
+        let peer = peer.map_err(|error| self.failed("has closed the connection", &error))?;
         Ok(Chain {
-            connection: self.connect(&connector).await?,
+            connection,
+            peer: peer.to_string(),
             connector,
             written: Cursors::new(),
             records: 0,
@@ -147,9 +156,12 @@ impl SyslogSink {
         })
     }
 
-    async fn connect(&self, connector: &TlsConnector) -> Result<TlsStream<TcpStream>, Error> {
-        let address = self.config.address.to_string();
-        let tcp = sys::connect::tcp(&address);
+    async fn connect(
+        &self,
+        connector: &TlsConnector,
+        address: &str,
+    ) -> Result<TlsStream<TcpStream>, Error> {
+        let tcp = sys::connect::tcp(address);
         let tcp = self.in_time(UNREACHABLE, tcp).await?;
         drop(tcp.set_nodelay(true));
         let handshake = connector.connect(self.config.server_name.clone(), tcp);

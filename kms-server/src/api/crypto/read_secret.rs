@@ -66,6 +66,9 @@ async fn open(
     let facts = RequestAttributes::Secret { name, reason };
     let authorized = call.authorize_recorded(record, action, Resource::Cluster, facts);
     let authorized = authorized.map_err(|denied| with_remedy(call, denied))?;
+    if has_ended(call, &authorized) {
+        return Err(with_remedy(call, denial(DenialReason::NoPolicy)));
+    }
     charge_quota(call, action, facts)?;
     let (version, version_in_use, sealed) = call.node.replica.read(|index| {
         let secret = index.secret(name)?;
@@ -82,6 +85,21 @@ async fn open(
         version,
         version_in_use,
         authorized,
+    })
+}
+
+/// Whether each permit is in a policy whose time is over. Only the next entry of the log deletes
+/// such a policy, and an idle cluster writes none.
+fn has_ended(call: &RequestContext, authorized: &Authorized) -> bool {
+    let now_ms = call.now_ms();
+    call.node.replica.read(|index| {
+        authorized.policies().iter().all(|permit| {
+            let quoted = format!("\"{permit}\"");
+            let mut ended = index
+                .ended_policies(now_ms)
+                .filter_map(|(_, id)| index.policy(id));
+            ended.any(|policy| policy.text.contains(&quoted))
+        })
     })
 }
 
