@@ -53,12 +53,6 @@ pub struct Advisory {
 }
 
 impl Advisory {
-    /// The numbers of its revision; they order revisions that have one date.
-    #[must_use]
-    pub fn revision(&self) -> &[u64] {
-        &self.content.revision
-    }
-
     /// How many product entries it has.
     #[must_use]
     pub fn entry_count(&self) -> usize {

@@ -332,15 +332,9 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         #[cfg(feature = "demo")]
         Verb::Demo => demo::run(global.typed_data_dir()),
         Verb::Up(arguments) => stack::run(&global.data_dir, arguments),
-        Verb::Node(ServeOrManage::Serve(arguments)) if arguments.check => {
-            checks::node::report(&arguments.config).finish(global.format())
-        }
+        Verb::Node(command) => run_node(&global, command, warnings),
         Verb::Gateway(ServeOrManage::Serve(arguments)) if arguments.serve.check => {
             checks::gateway::report(&arguments.serve.config).finish(global.format())
-        }
-        Verb::Node(ServeOrManage::Serve(arguments)) => nodes::serve(&arguments, warnings),
-        Verb::Node(ServeOrManage::Verb(NodeVerb::Remove(which))) => {
-            call_kms(&global, nodes::remove(&global, which))
         }
         Verb::Gateway(ServeOrManage::Serve(arguments)) => {
             gateways::serve::run(&arguments, warnings)
@@ -393,6 +387,22 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Audit(verb) => audit::run(&global, verb),
         Verb::Completions(arguments) => manual::completions(&arguments),
         Verb::Man(arguments) => manual::man(&arguments),
+    }
+}
+
+fn run_node(
+    global: &GlobalOptions,
+    command: ServeOrManage<NodeVerb>,
+    warnings: &[String],
+) -> Result<(), Failure> {
+    match command {
+        ServeOrManage::Serve(arguments) if arguments.check => {
+            checks::node::report(&arguments.config).finish(global.format())
+        }
+        ServeOrManage::Serve(arguments) => nodes::serve(&arguments, warnings),
+        ServeOrManage::Verb(NodeVerb::Remove(which)) => {
+            call_kms(global, nodes::remove(global, which))
+        }
     }
 }
 
