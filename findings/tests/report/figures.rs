@@ -49,7 +49,7 @@ fn the_conclusion_does_not_present_acceptances_as_fixes() {
         "{summary}"
     );
     assert!(
-        summary.contains("fixing them, on 3 devices (2 more than a month before)"),
+        summary.contains("fixing them, on 3 devices (2 more than in the previous month)"),
         "{summary}"
     );
 }

@@ -99,7 +99,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
     };
     let (mut subject, mut title) = (advisory.id.clone(), String::new());
     let mut why = assessment.reason.clone();
-    let mut remedy = first.map_or(NO_REMEDY, |it| &it.details);
+    let mut remedy = remedy(assessment);
     if assessment.verdict == Verdict::Ask {
         let device = product::occurrence(row);
         let answer = input.decisions.latest(QUESTION, &advisory.id, &device);
@@ -114,7 +114,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
                 "" => format!("{model} without a version? ({})", advisory.id),
                 _ => format!("{model} \"{version}\"? ({})", advisory.id),
             };
-            remedy = ANSWER;
+            remedy = ANSWER.to_owned();
         }
     }
     Detection {
@@ -123,12 +123,26 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
         title,
         severity: Severity::of_cvss(Scores::of(&advisory.vulnerabilities).cvss),
         why,
-        remedy: remedy.to_owned(),
+        remedy,
         since_ms: 0,
         advisory: Some(matched),
     }
 }
 
+/// The first remediations together: publishers split one instruction into several.
+fn remedy(assessment: &Assessment) -> String {
+    let mut remediations = assessment.remediations.iter().map(|it| &*it.details);
+    let mut text = remediations.next().unwrap_or(NO_REMEDY).to_owned();
+    for next in remediations {
+        if text.len() + next.len() > REMEDY_BYTES_MAX {
+            return text + " The advisory has more.";
+        }
+        text.extend([" ", next]);
+    }
+    text
+}
+
+const REMEDY_BYTES_MAX: usize = 700;
 const NO_REMEDY: &str = "The advisory names no remedy. Ask the vendor for one.";
 const ANSWER: &str = "Compare the devices with the advisory's entry, or ask the vendor. Then \
                       answer whether they are affected, or correct their model and version.";

@@ -85,11 +85,8 @@ fn another_rule_stands_behind_the_last_advisory_that_is_worse() {
         (Some(advisory(0.01, 7.5)), ""),
         (None, "low"),
     ];
-    let findings = expected
-        .into_iter()
-        .zip([1, 2, 3, 4, 5, 6, 7])
-        .rev()
-        .map(|((advisory, severity), number)| {
+    let findings = expected.into_iter().zip([1, 2, 3, 4, 5, 6, 7]).rev().map(
+        |((advisory, severity), number)| {
             let severity = severity.to_owned();
             let mut finding = Finding {
                 number,
@@ -99,7 +96,8 @@ fn another_rule_stands_behind_the_last_advisory_that_is_worse() {
             };
             rate(&mut finding);
             (finding, 0)
-        });
+        },
+    );
     let ordered = worst_first(findings.collect());
     assert_eq!(
         Vec::from_iter(ordered.iter().map(|it| it.number)),

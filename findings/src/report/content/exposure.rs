@@ -16,7 +16,7 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
         row(it.exploited, EXPLOITED, EXPLOITED_MEANS),
         row(it.other_serious, SERIOUS, SERIOUS_MEANS),
         row(it.lesser, LESSER, LESSER_MEANS),
-        row(it.none_open, ("None known", Tone::Text), NONE_MEANS),
+        row(it.none_open, ("None open", Tone::Text), NONE_MEANS),
         row(
             it.devices,
             ("All devices in service", Tone::Text),

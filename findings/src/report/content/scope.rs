@@ -22,7 +22,7 @@ pub(super) fn section(report: &Report) -> Section {
     items.extend([advisories(report), Text::new("Not covered.", unseen)]);
     if !now.warnings.is_empty() {
         let notices = count(now.warnings.len() as u64, "notice", "notices");
-        let rest = format!("Ward shows the technical staff {notices} about missing or old data.");
+        let rest = format!("The technical staff have {notices} about missing or old data.");
         items.push(Text::new("Data quality.", rest));
     }
     Section {

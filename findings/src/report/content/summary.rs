@@ -89,7 +89,7 @@ fn accepted(report: &Report, now: &Exposure) -> Option<String> {
         .map_or(now.accepted, |(_, it)| it.accepted);
     let growth = match now.accepted.saturating_sub(before) {
         0 => String::new(),
-        more => format!(" ({} more than a month before)", number(more)),
+        more => format!(" ({} more than in the previous month)", number(more)),
     };
     let subject = report.previous().map_or("The total", |_| "It");
     let devices = devices(now.accepted);
@@ -178,7 +178,8 @@ fn acceptances(report: &Report) -> Option<Text> {
     let (exploited, all) = (exploited.count() as u64, in_force.count() as u64);
     let strong = format!("Confirm or reject the {}", count(all, "risk", "risks"));
     let accepted = devices(report.today.exposure.accepted);
-    let mut rest = format!("that staff have accepted on {accepted} (listed below).");
+    let mut rest =
+        format!("that staff have accepted on {accepted} (see \"Decisions and accepted risks\").");
     if exploited > 0 {
         let exploited = count(exploited, "concerns", "concern");
         rest += &format!(" {exploited} a weakness that attackers have used.");

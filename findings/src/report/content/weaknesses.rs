@@ -18,7 +18,7 @@ pub(super) fn section(report: &Report) -> Section {
             Column::new("Devices", 27),
             Column::new("Weakness", 42),
             Column::new("Update", 18),
-            Column::new("Known since", 13),
+            Column::new("Found on", 13),
         ];
         let rows = now.worst.iter().map(|it| row(report, it)).collect();
         blocks.push(Block::Table(Table { columns, rows }));
