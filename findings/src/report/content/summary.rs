@@ -91,12 +91,16 @@ fn accepted(report: &Report, now: &Exposure) -> Option<String> {
         0 => String::new(),
         more => format!(" ({} more than in the previous month)", number(more)),
     };
-    let subject = report.previous().map_or("The total", |_| "It");
+    let mut in_force = report.acceptances.iter().filter(|it| it.is_in_force);
+    let exploited = match in_force.any(|it| it.weakness.is_exploited()) {
+        true => " Attackers have also used a weakness that is accepted today.",
+        false => "",
+    };
     let devices = devices(now.accepted);
     (now.accepted > 0).then(|| {
         format!(
-            "{subject} omits risks that staff accepted instead of fixing them, on \
-             {devices}{growth}."
+            "These numbers omit risks that staff accepted instead of fixing them, on \
+             {devices}{growth}.{exploited}"
         )
     })
 }
