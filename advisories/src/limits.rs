@@ -14,6 +14,8 @@ pub(crate) const TEXT_CHARS_MAX: usize = 4_000;
 
 /// Most product entries of an advisory.
 pub(crate) const ENTRIES_MAX: usize = 20_000;
+/// Most terms in all names of its products.
+pub(crate) const TERMS_PER_FILE_MAX: usize = 2_000_000;
 /// Most vulnerabilities of an advisory.
 pub(crate) const VULNERABILITIES_MAX: usize = 5_000;
 /// Most pairs of a product and a vulnerability or remediation; groups multiply them.

@@ -62,6 +62,9 @@ pub(crate) const OCCURRENCES_MAX: usize = 200_000;
 pub(crate) const CHANGES_PAGE_MAX: u32 = 5_000;
 pub(crate) const CHANGES_PAGE_BYTES_MAX: usize = 16 << 20;
 
+/// The registered ports of DICOM and HL7.
+pub(crate) const MEDICAL_PORTS: [u16; 5] = [104, 2575, 2761, 2762, 11112];
+
 // What one record may contain.
 
 pub(crate) const SEQUENCE_MAX: u64 = 1 << 60;

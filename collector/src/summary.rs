@@ -97,7 +97,7 @@ impl<'a> Summaries<'a> {
         };
         let names = device.current_facts().filter(is_other);
         let conversations = device.conversations.iter();
-        let certificate = first_to_end(device).cloned().unwrap_or_default();
+        let certificates = current_certificates(device);
         v1::ObservedDevice {
             device_id: id.to_owned(),
             first_seen_ms: device.first_seen_ms,
@@ -120,9 +120,12 @@ impl<'a> Summaries<'a> {
             ),
             same_hardware_as: self.same_hardware(id, device),
             last_archive_gap_ms: device.last_archive_gap_ms,
-            certificate_ends_ms: certificate.not_after_ms,
-            certificate_usage: certificate.usage,
-            certificate_subject: certificate.subject,
+            certificate_ends_ms: certificates
+                .iter()
+                .map(|it| it.not_after_ms)
+                .min()
+                .unwrap_or(0),
+            certificates,
             ae_title: text(fact::DICOM_AE_TITLE),
             called_ae_title: text(fact::DICOM_CALLED_AE_TITLE),
             reported_silent_since_ms: match device.silent_since_ms >= device.last_seen_ms {
@@ -184,7 +187,7 @@ fn open_refusal(device: &Device) -> Option<&v1::Event> {
 
 /// Current are the latest certificate of the device, of its listener, and of each server. One
 /// that the device has outlived by a month is no longer in use.
-fn first_to_end(device: &Device) -> Option<&v1::CertificateSeen> {
+fn current_certificates(device: &Device) -> Vec<v1::CertificateSeen> {
     let mut holders = HashSet::new();
     let certificates = device.certificates.iter().filter_map(|it| {
         let certificate = it.certificate.as_ref()?;
@@ -196,9 +199,7 @@ fn first_to_end(device: &Device) -> Option<&v1::CertificateSeen> {
         "server" => holders.insert(("server", it.subject.as_str())),
         usage => holders.insert((usage, "")),
     });
-    current
-        .filter(|it| it.not_after_ms != 0)
-        .min_by_key(|it| it.not_after_ms)
+    current.filter(|it| it.not_after_ms != 0).cloned().collect()
 }
 
 /// Facts that have a field of their own, or do not name the device.

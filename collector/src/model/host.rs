@@ -9,7 +9,9 @@ use super::alert::Alert;
 use super::port::{Port, Transport};
 use super::scan::Scan;
 use super::sighting::{Sighting, Source};
-use crate::limits::{HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX, LOG_PAUSE_MAX_MS};
+use crate::limits::{
+    DAY_MS, HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX, LOG_PAUSE_MAX_MS, MEDICAL_PORTS,
+};
 
 /// A host. It is stored as JSON under these names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -146,6 +148,11 @@ impl Host {
     }
 
     fn add_peer(&mut self, peer: Peer) {
+        // Lookups and updates must not displace a connection to a PACS.
+        let rank = |it: &Peer| match MEDICAL_PORTS.contains(&it.address.port()) {
+            true => it.last_seen_ms.saturating_add(30 * DAY_MS),
+            false => it.last_seen_ms,
+        };
         let is_same = |it: &&mut Peer| (it.transport, it.address) == (peer.transport, peer.address);
         if let Some(known) = self.peers.iter_mut().find(is_same) {
             known.first_seen_ms = known.first_seen_ms.min(peer.first_seen_ms);
@@ -153,8 +160,8 @@ impl Host {
             known.refused |= peer.refused;
         } else if self.peers.len() < HOST_PEERS_MAX {
             self.peers.push(peer);
-        } else if let Some(oldest) = self.peers.iter_mut().min_by_key(|it| it.last_seen_ms)
-            && oldest.last_seen_ms < peer.last_seen_ms
+        } else if let Some(oldest) = self.peers.iter_mut().min_by_key(|it| rank(it))
+            && rank(oldest) < rank(&peer)
         {
             *oldest = peer;
         }

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use crate::entry::{Listing, Subject};
 use crate::formats::json::{items, raw, strings, text, too_many};
-use crate::limits::{ENTRIES_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, NAMES_MAX};
+use crate::limits::{
+    ENTRIES_MAX, LINE_CHARS_MAX, LINKS_MAX, NAME_CHARS_MAX, NAMES_MAX, TERMS_PER_FILE_MAX,
+};
 use crate::model::ParseError;
 use crate::name::Term;
 use crate::text::{clean, split_once};
@@ -19,7 +21,8 @@ pub(super) struct Tree<'a> {
     /// The ids that relationships refer to.
     pub(super) parts: HashSet<&'a str>,
     positions: HashMap<&'a str, Vec<usize>>,
-    groups: HashMap<&'a str, &'a Value>,
+    /// The positions of each group's products.
+    groups: HashMap<&'a str, Vec<usize>>,
 }
 
 type Listings<'a> = Vec<(&'a str, Listing)>;
@@ -41,15 +44,30 @@ impl<'a> Tree<'a> {
         for (at, (id, _)) in listings.iter().enumerate() {
             positions.entry(*id).or_default().push(at);
         }
-        let subject = |(id, listing): &(&'a str, _)| (*id, Arc::new(Subject::read(listing, title)));
         let groups = items(&tree["product_groups"]).iter();
+        let groups = groups.map(|group| {
+            let ids: HashSet<_> = strings(&group["product_ids"]).collect();
+            let found = ids.into_iter().filter_map(|id| positions.get(id)).flatten();
+            (raw(&group["group_id"]), found.copied().collect::<Vec<_>>())
+        });
+        let groups = bounded(
+            groups,
+            |(_, it)| it.len(),
+            ("products in groups", LINKS_MAX),
+        )?;
+        let products = listings
+            .iter()
+            .map(|(id, it)| (*id, Arc::new(Subject::read(it, title))));
+        let terms = |(_, it): &(_, Arc<Subject>)| it.names.iter().map(|it| it.terms.len()).sum();
         Ok(Self {
-            products: listings.iter().map(subject).collect(),
+            products: bounded(
+                products,
+                terms,
+                ("terms in names of products", TERMS_PER_FILE_MAX),
+            )?,
             parts,
             positions,
-            groups: groups
-                .map(|it| (raw(&it["group_id"]), &it["product_ids"]))
-                .collect(),
+            groups: groups.into_iter().collect(),
         })
     }
 
@@ -63,12 +81,26 @@ impl<'a> Tree<'a> {
 
     /// Those in the `product_ids` and `group_ids` of a remediation or a flag.
     pub(super) fn resolve_with_groups(&self, item: &'a Value) -> impl Iterator<Item = usize> {
-        let groups = strings(&item["group_ids"]).filter_map(|id| self.groups.get(id).copied());
-        [&item["product_ids"]]
-            .into_iter()
-            .chain(groups)
-            .flat_map(|ids| self.resolve(ids))
+        let groups = strings(&item["group_ids"]).filter_map(|id| self.groups.get(id));
+        self.resolve(&item["product_ids"])
+            .chain(groups.flatten().copied())
     }
+}
+
+/// Collects items until their sizes together exceed the limit of that name.
+fn bounded<T>(
+    items: impl Iterator<Item = T>,
+    size: impl Fn(&T) -> usize,
+    (name, max): (&str, usize),
+) -> Result<Vec<T>, ParseError> {
+    let mut total = 0;
+    let checked = items.map(|item| {
+        total += size(&item);
+        (total <= max)
+            .then_some(item)
+            .ok_or_else(|| too_many(name, max))
+    });
+    checked.collect()
 }
 
 /// The parser of JSON bounds the depth.

@@ -152,7 +152,9 @@ impl Host {
                 .into_iter()
                 .find(is_open);
             self.alerts.push(Alert {
-                port: self.port.or(smb.filter(|_| id.starts_with("smb"))),
+                port: self
+                    .port
+                    .or(smb.filter(|_| id.starts_with("smb") || id.starts_with("samba"))),
                 scripts: self.scan.options.scripts.clone(),
                 ..alert
             });

@@ -13,8 +13,9 @@ pub(super) const RULE: Rule = Rule {
 };
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
-    let ending = observed(input).filter_map(|(row, observed)| {
-        let ends_ms = Some(observed.certificate_ends_ms).filter(|it| *it != 0)?;
+    let all = observed(input).flat_map(|(row, it)| it.certificates.iter().map(move |it| (row, it)));
+    let ending = all.filter_map(|(row, certificate)| {
+        let ends_ms = certificate.not_after_ms;
         let (severity, title, verb) = match ends_ms.saturating_sub(input.now_ms) {
             0 => (Severity::High, "a certificate has expired", "ended"),
             1..URGENT_MS => (Severity::High, "a certificate ends soon", "ends"),
@@ -23,7 +24,7 @@ fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             }
             CERTIFICATE_WARNING_MS.. => return None,
         };
-        let (usage, name) = (&observed.certificate_usage, &observed.certificate_subject);
+        let (usage, name) = (&certificate.usage, &certificate.subject);
         let why = format!(
             "the {usage}'s certificate {name} {verb} on {}",
             date(ends_ms)
@@ -55,8 +56,16 @@ mod tests {
     fn a_certificate_counts_from_thirty_days_before_its_end() {
         let ending = |usage: &str, ends| {
             [device("ct-1", |it| {
-                it.certificate_ends_ms = day(ends);
-                (it.certificate_usage, it.certificate_subject) = (usage.into(), "CN=x".into());
+                let certificate = |usage: &str, ends| collector_api::v1::CertificateSeen {
+                    usage: usage.into(),
+                    subject: "CN=x".into(),
+                    not_after_ms: day(ends),
+                    ..Default::default()
+                };
+                it.certificates = vec![
+                    certificate("listener", TODAY + 90),
+                    certificate(usage, ends),
+                ];
             })]
         };
         let soon = "ct-1 server/CN=x medium: a certificate ends soon: \
@@ -68,6 +77,5 @@ mod tests {
             the device's certificate CN=x ended on 1970-04-11";
         check(&RULE, ending("device", TODAY), &[expired]);
         check(&RULE, ending("server", TODAY + 30), &[]);
-        check(&RULE, ending("", 0), &[]);
     }
 }

@@ -124,6 +124,3 @@ pub(super) fn date(time_ms: u64) -> String {
     let time = jiff::Timestamp::from_millisecond(time_ms.try_into().unwrap_or(0));
     time.unwrap_or_default().strftime("%Y-%m-%d").to_string()
 }
-
-/// The registered ports of DICOM and HL7.
-pub(super) const MEDICAL_PORTS: [u16; 5] = [104, 2575, 2761, 2762, 11112];

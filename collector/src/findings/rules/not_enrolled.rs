@@ -5,8 +5,9 @@ use std::collections::HashSet;
 
 use inventory::Row;
 
-use super::evidence::{MEDICAL_PORTS, detection, is_recent, port, recent_peers};
+use super::evidence::{detection, is_recent, port, recent_peers};
 use crate::findings::rule::{Detection, Input, Rule, Severity};
+use crate::limits::MEDICAL_PORTS;
 
 pub(super) const RULE: Rule = Rule {
     name: "not-enrolled",

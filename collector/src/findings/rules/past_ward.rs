@@ -4,8 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use inventory::{Peer, Row};
 
-use super::evidence::{MEDICAL_PORTS, detection, recent_peers};
+use super::evidence::{detection, recent_peers};
 use crate::findings::rule::{Detection, Input, Rule, Severity};
+use crate::limits::MEDICAL_PORTS;
 
 pub(super) const RULE: Rule = Rule {
     name: "past-ward",
