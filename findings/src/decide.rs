@@ -37,8 +37,8 @@ pub enum Scope {
     /// An acceptance: the open devices, or else the accepted ones. An answer to a question: all
     /// devices of that model and version, later ones too. A withdrawal: all that have a decision.
     Finding,
-    /// Those of [`Scope::Finding`] and, now and later, all of their class: of their model, or without
-    /// one, with their fingerprint.
+    /// Those of [`Scope::Finding`] and, now and later, all of their class: of their model, or
+    /// without one, with their fingerprint.
     Class,
     /// These devices of the finding.
     Devices(Vec<String>),
