@@ -186,7 +186,7 @@ fn a_decision_needs_a_role_and_two_people_where_a_policy_says_so() {
     assert_refused(&by(&viewer, accept), "DENIED", "");
 
     let policy = stack.dir().join("two.cedar");
-    let text = r#"forbid (principal, action == Ward::Action::"PutDocument", resource)
+    let text = r#"@id("two") forbid (principal, action == Ward::Action::"PutDocument", resource)
                   when { context.kind == "decision" } unless { context.approved };"#;
     std::fs::write(&policy, text).unwrap();
     assert_prints(by(&bob, &format!("policy put {}", policy.display())), &[]);
