@@ -61,6 +61,7 @@ async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
     assert_no_inventory_is_stored(&site);
 }
 
+/// Findings have vendor, model, version and criticality (ADR 0057), and no other field.
 fn assert_no_inventory_is_stored(site: &Site) {
     let files = [
         "collector/collector.db",
@@ -75,12 +76,7 @@ fn assert_no_inventory_is_stored(site: &Site) {
         stored.contains("MINDRAY_N_SERIES"),
         "what devices state is there"
     );
-    for declared in [
-        "SN4100000",
-        "Clinical engineering",
-        "life-support",
-        "Radiology",
-    ] {
+    for declared in ["SN4100000", "Clinical engineering", "Radiology"] {
         assert!(!stored.contains(declared), "{declared}");
     }
     assert!(!site.metrics().contains("ct-2"));
