@@ -10,6 +10,7 @@ use inventory::{Observed, Snapshot};
 use metrics::gauge;
 use tokio::time::sleep;
 
+use super::worker::Worker;
 use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
 use crate::discovery;
@@ -25,6 +26,7 @@ use crate::summary::Summaries;
 
 /// The findings, and what they are evaluated from.
 pub(super) struct Evaluator {
+    worker: Worker,
     register: RwLock<Register>,
     declarations: Mutex<Option<Arc<Declarations>>>,
     /// Held while the cluster is read.
@@ -49,8 +51,9 @@ struct Reading {
 
 impl Evaluator {
     /// With the stored findings.
-    pub(super) fn new(register: Register) -> Self {
-        Self {
+    pub(super) fn new(register: Register) -> Result<Self, Error> {
+        Ok(Self {
+            worker: Worker::start("findings")?,
             evaluating: Mutex::new(register.totals.clone()),
             register: RwLock::new(register),
             declarations: Mutex::default(),
@@ -58,7 +61,7 @@ impl Evaluator {
             reading: tokio::sync::Mutex::default(),
             problem: Mutex::default(),
             read_problem: Mutex::default(),
-        }
+        })
     }
 
     fn register(&self) -> RwLockReadGuard<'_, Register> {
@@ -181,7 +184,8 @@ impl Collector {
 
     /// Evaluates, unless the latest declarations were evaluated after `since`.
     async fn evaluate_findings(self: &Arc<Self>, since: Instant) {
-        let result = self.blocking(move |collector| {
+        let collector = Arc::clone(self);
+        let result = self.evaluator.worker.run(move || {
             let evaluator = &collector.evaluator;
             let mut stored = locked(&evaluator.evaluating);
             let began = sys::clock::monotonic();

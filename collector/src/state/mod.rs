@@ -7,6 +7,7 @@ mod maintenance;
 mod reports;
 mod siem;
 mod status;
+mod worker;
 mod writer;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
@@ -58,7 +59,7 @@ impl Collector {
             client,
             vendors,
             feeds: Feeds::load(&mut store.reader()?, config.store_bytes_max)?,
-            evaluator: Evaluator::new(store.load_findings()?),
+            evaluator: Evaluator::new(store.load_findings()?)?,
             store_bytes_max: config.store_bytes_max,
             observations: RwLock::new(observations),
             reader: Mutex::new(store.reader()?),
