@@ -330,7 +330,14 @@ fn a_drain_waits_for_flows_and_cuts_none() {
     let (mut edge, _core) = house.start_both();
     let (mut device, mut server) = house.connect();
     pass(&mut device, &mut server, b"before");
-    let flows: Vec<FlowState> = house.order("edge", &Request::Flows);
+    // Bytes are counted after they were forwarded.
+    let flows = until("the edge has counted the bytes", || {
+        let flows: Vec<FlowState> = house.order("edge", &Request::Flows);
+        flows
+            .iter()
+            .any(|flow| flow.to_service > 0)
+            .then_some(flows)
+    });
     assert_eq!(flows.len(), 1);
     assert_eq!(
         (flows[0].device.as_str(), flows[0].to_service),
