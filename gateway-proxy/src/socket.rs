@@ -176,8 +176,10 @@ pub fn poll_receive_vectored(
     let mut is_urgent = false;
     let mut read = || {
         is_urgent = marks && sys::tcp::is_at_mark(tcp);
-        let count = match buffers.first_mut() {
-            Some(first) if is_urgent => rustix::io::read(tcp, &mut first[..1])?,
+        let count = match &mut *buffers {
+            [first, ..] if is_urgent => rustix::io::read(tcp, &mut first[..1])?,
+            // Cheaper: it does not pass the kernel's layer for files.
+            [only] => rustix::net::recv(tcp, &mut **only, RecvFlags::empty())?.1,
             _ => rustix::io::readv(tcp, buffers)?,
         };
         let has_more = is_urgent || (count < capacity && sys::tcp::is_at_mark(tcp));

@@ -23,6 +23,22 @@ where
     tokio::spawn(future.instrument(tracing::info_span!("task", name)))
 }
 
+/// As [`spawn`], for a task that is woken for every message of a connection. Its log lines carry
+/// `name` only from the level `debug` on: a span that is enabled is entered and left at every poll.
+///
+/// # Panics
+///
+/// Outside a tokio runtime.
+#[track_caller]
+#[expect(clippy::disallowed_methods, reason = "the one home of spawning")]
+pub fn spawn_connection<F>(name: &'static str, future: F) -> JoinHandle<F::Output>
+where
+    F: Future + Send + 'static,
+    F::Output: Send + 'static,
+{
+    tokio::spawn(future.instrument(tracing::debug_span!("task", name)))
+}
+
 /// Starts `future` on the runtime that `runtime` names, from any thread.
 pub fn spawn_on<F>(runtime: &Handle, name: &'static str, future: F) -> JoinHandle<F::Output>
 where

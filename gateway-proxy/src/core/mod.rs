@@ -134,7 +134,7 @@ pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
         let handshakes = handshakes.clone();
         // The task's owner is the runtime: it ends with its tunnel, or when the runtime is dropped
         // at the end of a drain.
-        sys::task::spawn("tunnel", async move {
+        sys::task::spawn_connection("tunnel", async move {
             session::serve(shared, accepted, handshakes, drain).await;
             drop(permit);
         });

@@ -52,7 +52,7 @@ pub async fn listen(
         let (shared, reverse) = (shared.clone(), Arc::clone(&reverse));
         let (drain, task) = (drain.clone(), drain.track());
         // Owned by the runtime; ends when the connection is handed over or rejected.
-        sys::task::spawn("reverse flow", async move {
+        sys::task::spawn_connection("reverse flow", async move {
             open_flow(&shared, &reverse, accepted, task, &drain).await;
         });
     }
@@ -338,7 +338,7 @@ fn find_another(shared: &CoreContext, mut request: Box<ServerFlow>, drain: &Drai
     request.open.key = ResumeKey::random();
     let (shared, drain) = (shared.clone(), drain.clone());
     // Owned by the runtime; ends when the connection is handed over or refused.
-    sys::task::spawn("reverse flow", async move {
+    sys::task::spawn_connection("reverse flow", async move {
         dispatch(&shared, request, &drain).await;
     });
 }

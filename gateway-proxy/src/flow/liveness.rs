@@ -2,12 +2,11 @@
 //! core that does not answer, so that the flow can move to another tunnel. Part of [`super::Flow`].
 
 use std::io;
-use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use sys::tcp::Progress;
-use tokio::time::{Instant, Sleep};
 
+use super::rare_events::Timer;
 use super::{Flow, FlowEnd};
 use crate::limits::{FLOW_PING_INTERVAL, LIVENESS_CHECK_INTERVAL};
 use crate::socket::{self, DeliveryState};
@@ -19,7 +18,7 @@ use crate::tunnel::frame::{ControlFrame, FlowNumber};
 /// sides buffer what they send: such a core always reads, and answers, and nothing is lost with a
 /// tunnel. Any other flow would be reset by an interruption that TCP survives.
 pub(super) struct Heartbeat {
-    timer: Pin<Box<Sleep>>,
+    timer: Timer,
     sent_ping: Option<SentPing>,
 }
 
@@ -48,7 +47,7 @@ impl SentPing {
 impl Heartbeat {
     pub(super) fn new() -> Self {
         Self {
-            timer: Box::pin(tokio::time::sleep(FLOW_PING_INTERVAL)),
+            timer: Timer::after(FLOW_PING_INTERVAL),
             sent_ping: None,
         }
     }
@@ -57,11 +56,10 @@ impl Heartbeat {
 impl Flow<'_> {
     pub(super) fn poll_heartbeat(&mut self, context: &mut Context<'_>) -> Result<(), FlowEnd> {
         while let Some(heartbeat) = &mut self.heartbeat {
-            if heartbeat.timer.as_mut().poll(context).is_pending() {
+            if heartbeat.timer.poll(&mut self.events, context).is_pending() {
                 break;
             }
-            let next = Instant::now() + FLOW_PING_INTERVAL;
-            heartbeat.timer.as_mut().reset(next);
+            heartbeat.timer.restart(FLOW_PING_INTERVAL);
             // A core that is still connecting to its service answers nothing else, the answer of
             // one that is not read is not seen, and no other tunnel is better where bytes would be
             // lost with this one.
@@ -104,7 +102,7 @@ impl Flow<'_> {
     /// The core has not answered, and there is no other tunnel: TCP decides whether this one is
     /// alive, as for a flow without PINGs. Keepalive does not check one with a PING on its way.
     pub(super) fn rely_on_keepalive(&mut self) {
-        let timer = || Box::pin(tokio::time::sleep(LIVENESS_CHECK_INTERVAL));
+        let timer = || Timer::after(LIVENESS_CHECK_INTERVAL);
         self.liveness_timer.get_or_insert_with(timer);
     }
 
@@ -113,10 +111,10 @@ impl Flow<'_> {
     pub(super) fn poll_liveness(&mut self, context: &mut Context<'_>) -> Poll<FlowEnd> {
         let moved = self.outbound.sent() + self.inbound.delivered();
         if self.liveness_timer.is_none() && moved != self.watched {
-            self.liveness_timer = Some(Box::pin(tokio::time::sleep(LIVENESS_CHECK_INTERVAL)));
+            self.liveness_timer = Some(Timer::after(LIVENESS_CHECK_INTERVAL));
         }
         while let Some(timer) = &mut self.liveness_timer {
-            ready!(timer.as_mut().poll(context));
+            ready!(timer.poll(&mut self.events, context));
             let local = self.local.sent();
             let tunnel = socket::sent(self.tunnel.tcp(), self.tunnel_user_timeout);
             match (local, tunnel) {
@@ -133,10 +131,7 @@ impl Flow<'_> {
                     self.watched = moved;
                     self.liveness_timer = None;
                 }
-                (Ok(_), Ok(_)) => {
-                    let next = Instant::now() + LIVENESS_CHECK_INTERVAL;
-                    timer.as_mut().reset(next);
-                }
+                (Ok(_), Ok(_)) => timer.restart(LIVENESS_CHECK_INTERVAL),
             }
         }
         Poll::Pending

@@ -20,6 +20,7 @@ pub(crate) mod access_log;
 mod ending;
 mod linger;
 mod liveness;
+mod rare_events;
 mod receive;
 pub(crate) mod registry;
 pub(crate) mod reject;
@@ -30,7 +31,7 @@ pub(crate) mod serve;
 
 use std::future::Future;
 use std::io;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -42,9 +43,9 @@ pub(crate) use ending::{LocalSide, TunnelReuse};
 use replay::ReplayBuffer;
 pub(crate) use resume::{NextTunnel, ResumedTunnel, TunnelSource};
 use sys::tcp::Progress;
-use tokio::time::{Instant, Sleep};
 
 use self::liveness::Heartbeat;
+use self::rare_events::{PendingSince, RareEvents, Timer};
 use self::receive::ReceiveHalf;
 use self::send::SendHalf;
 use crate::admission::FlowGuard;
@@ -99,12 +100,14 @@ struct Flow<'a> {
     guard: &'a FlowGuard,
     outbound: SendHalf,
     inbound: ReceiveHalf,
+    /// Everything but bytes is polled through this.
+    events: RareEvents,
     /// Both sides keep what they send until it is delivered.
     replays: bool,
     /// It is not on the tunnel any more that it began on.
     moved: bool,
     /// Edge: until the core has answered.
-    unanswered: Option<Pin<Box<Sleep>>>,
+    unanswered: Option<Timer>,
     options: OpenOptions,
     /// Edge: checks whether an idle core is still reachable, where another tunnel may be better.
     heartbeat: Option<Heartbeat>,
@@ -113,13 +116,13 @@ struct Flow<'a> {
     /// How long it may take nothing of what a reset local connection has left.
     tunnel_stall_limit: StallLimit,
     /// Until the next check whether both peers have taken what was forwarded.
-    liveness_timer: Option<Pin<Box<Sleep>>>,
+    liveness_timer: Option<Timer>,
     /// Bytes moved when that was last decided.
     watched: u64,
     /// Something was not read for lack of memory.
     is_short: bool,
     /// Until memory is requested again.
-    memory: Option<Pin<Box<Sleep>>>,
+    memory: Option<Timer>,
     /// Writing to the local connection found it reset, so that the end of what is read from it is
     /// no FIN.
     local_reset: bool,
@@ -139,7 +142,7 @@ pub(crate) async fn run_opening(
         true => OPEN_CHECK_TIMEOUT,
         false => OPEN_TIMEOUT,
     };
-    flow.unanswered = Some(Box::pin(tokio::time::sleep(timeout)));
+    flow.unanswered = Some(Timer::after(timeout));
     flow.options = options;
     run(flow, next_tunnel).await
 }
@@ -196,6 +199,7 @@ impl<'a> Flow<'a> {
             guard: parts.guard,
             outbound: SendHalf::new(outbound, ReplayBuffer::new(replay_bytes), sending),
             inbound: ReceiveHalf::new(inbound, replay_bytes, waiting),
+            events: RareEvents::default(),
             replays: replay_bytes > 0,
             moved: false,
             unanswered: None,
@@ -230,13 +234,17 @@ impl Flow<'_> {
         // stalled.
         let mut local_fails = pin!(socket::failed(local_tcp));
         let mut tunnel_fails = pin!(socket::failed(&tunnel_tcp));
+        let [mut order, mut call, mut local, mut tunnel] = <[PendingSince; 4]>::default();
         std::future::poll_fn(|context| {
             // Before anything is forwarded: an order does not wait for a flow that is busy.
-            if let Poll::Ready(denied) = self.guard.poll_stopped(context) {
+            let stopped = |context: &mut Context<'_>| self.guard.poll_stopped(context);
+            if let Poll::Ready(denied) = self.events.poll(context, &mut order, stopped) {
                 return Poll::Ready(FlowEnd::Revoked(denied));
             }
-            let resumable = self.outbound.replay.resumable();
-            if next_tunnel.poll_called(context, &resumable).is_ready() {
+            let called = self.events.poll(context, &mut call, |context| {
+                next_tunnel.poll_called(context, &self.outbound.replay.resumable())
+            });
+            if called.is_ready() {
                 return Poll::Ready(self.tunnel_lost(context, TunnelError::Ended));
             }
             match self.poll(context) {
@@ -249,13 +257,15 @@ impl Flow<'_> {
             }
             // What could be moved was moved above, so that bytes sent just before a reset still
             // arrive, as they would on a direct connection.
+            let failed = |context: &mut Context<'_>| local_fails.as_mut().poll(context);
             if !self.local.is_over()
                 && !self.has_unread_before_answer()
-                && let Poll::Ready(error) = local_fails.as_mut().poll(context)
+                && let Poll::Ready(error) = self.events.poll(context, &mut local, failed)
             {
                 return Poll::Ready(FlowEnd::LocalLost(error));
             }
-            if let Poll::Ready(error) = tunnel_fails.as_mut().poll(context) {
+            let failed = |context: &mut Context<'_>| tunnel_fails.as_mut().poll(context);
+            if let Poll::Ready(error) = self.events.poll(context, &mut tunnel, failed) {
                 let lost = TunnelError::Connection(error);
                 return Poll::Ready(self.tunnel_lost(context, lost));
             }
@@ -306,9 +316,9 @@ impl Flow<'_> {
         }
         let timer = self.memory.get_or_insert_with(|| {
             telemetry::memory_short();
-            Box::pin(tokio::time::sleep(MEMORY_RETRY_INTERVAL))
+            Timer::after(MEMORY_RETRY_INTERVAL)
         });
-        if timer.as_mut().poll(context).is_ready() {
+        if timer.poll(&mut self.events, context).is_ready() {
             self.memory = None;
             context.waker().wake_by_ref();
         }
@@ -379,7 +389,7 @@ impl Flow<'_> {
         let Some(deadline) = &mut self.unanswered else {
             return Poll::Pending;
         };
-        while deadline.as_mut().poll(context).is_ready() {
+        while deadline.poll(&mut self.events, context).is_ready() {
             let is_last_check = !std::mem::take(&mut self.options.has_others);
             let progress = sys::tcp::progress(self.tunnel.tcp());
             let is_unreached = |it: Progress| it.in_flight && it.silent_for >= CORE_TIMEOUT;
@@ -387,8 +397,7 @@ impl Flow<'_> {
                 return Poll::Ready(FlowEnd::NoAnswer);
             }
             // It has received the OPEN, and may still be connecting to its service.
-            let next = Instant::now() + OPEN_TIMEOUT - OPEN_CHECK_TIMEOUT;
-            deadline.as_mut().reset(next);
+            deadline.restart(OPEN_TIMEOUT - OPEN_CHECK_TIMEOUT);
         }
         Poll::Pending
     }

@@ -1,11 +1,10 @@
 //! Forwards from the tunnel to the local connection: read, decrypt, write. Part of [`super::Flow`].
 
-use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use archive::tap::Tap;
-use tokio::time::Sleep;
 
+use super::rare_events::Timer;
 use super::{CopyState, Flow, FlowEnd};
 use crate::limits::{ACK_DELAY, POLL_STEPS_MAX, TUNNEL_READ_BYTES};
 use crate::memory::MemoryReservation;
@@ -32,7 +31,7 @@ pub(super) struct ReceiveHalf {
     /// Delivered bytes that were reported to the peer.
     reported: u64,
     /// Until they are reported without a message of ours that the report can go with.
-    receipt: Option<Pin<Box<Sleep>>>,
+    receipt: Option<Timer>,
 }
 
 impl ReceiveHalf {
@@ -274,9 +273,9 @@ impl Flow<'_> {
         if inbound.ahead_max == 0 || !is_due {
             return Ok(());
         }
-        let delay = || Box::pin(tokio::time::sleep(ACK_DELAY));
+        let delay = || Timer::after(ACK_DELAY);
         let timer = inbound.receipt.get_or_insert_with(delay);
-        if timer.as_mut().poll(context).is_ready() {
+        if timer.poll(&mut self.events, context).is_ready() {
             inbound.receipt = None;
             if inbound.is_paused {
                 // The next poll sets the next timer.

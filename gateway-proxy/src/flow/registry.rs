@@ -11,7 +11,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-use arc_swap::ArcSwapOption;
 use archive::tap::{Direction, FlowInfo, FlowTaps, PollReadable, Tap};
 use common::ids::GatewayId;
 
@@ -32,7 +31,7 @@ struct RegistryEntry {
     local_tls: Option<&'static str>,
     source: Option<SocketAddr>,
     /// Of an edge. Another one when the last did not take the flow.
-    core: ArcSwapOption<GatewayId>,
+    core: Mutex<Option<GatewayId>>,
     plain: AtomicBool,
     since: Instant,
     counters: Arc<FlowCounters>,
@@ -53,7 +52,7 @@ impl FlowRecord {
             peer,
             local_tls,
             source: open.source,
-            core: ArcSwapOption::empty(),
+            core: Mutex::default(),
             plain: AtomicBool::new(false),
             since: sys::clock::monotonic(),
             counters: Arc::new(FlowCounters {
@@ -73,7 +72,7 @@ impl FlowRecord {
     /// tunnel that is tried.
     pub(crate) fn open(&self, taps: FlowTaps, core: Option<&GatewayId>) -> FlowTaps {
         let live = &self.0;
-        live.core.store(core.cloned().map(Arc::new));
+        *live.core() = core.cloned();
         if live
             .due_s
             .swap(FLOW_RECORD_FIRST.as_secs(), Ordering::Relaxed)
@@ -127,6 +126,10 @@ impl Drop for FlowRecord {
 }
 
 impl RegistryEntry {
+    fn core(&self) -> MutexGuard<'_, Option<GatewayId>> {
+        self.core.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Whether it was listed until now.
     fn unlist(&self) -> bool {
         let number = self.counters.number;
@@ -157,7 +160,7 @@ impl RegistryEntry {
             device: self.info.device.to_string(),
             service: self.info.service.to_string(),
             protocol: self.info.protocol.to_string(),
-            core: self.core.load().as_ref().map(|core| core.to_string()),
+            core: self.core().as_ref().map(ToString::to_string),
             plain: self.plain.load(Ordering::Relaxed),
             local_tls: self.local_tls.map(str::to_owned),
             source: self.source,
