@@ -226,6 +226,10 @@ pub const HANDSHAKES_PER_ADDRESS_MAX: usize = 128;
 /// data threads, here and at the core, between two messages of everybody else.
 pub const DIALS_PER_DEVICE_MAX: usize = 64;
 
+/// Spare tunnels that are made to one core at a time. When all devices connect at once, the
+/// handshakes that they wait for come first.
+pub const SPARE_DIALS_MAX: usize = 8;
+
 /// Time a tunnel handshake may take, connecting included.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -15,11 +15,13 @@ use common::ids::{DeviceId, GatewayId};
 use metrics::gauge;
 use serde::{Deserialize, Serialize};
 
+use tokio::sync::Semaphore;
+
 use super::dial::DialError;
 use crate::config::Core;
 use crate::limits::{
     CORE_PROBE_INTERVAL, CORE_RETRY_INTERVAL, CORE_RETRY_MAX, CORE_RETURN_TIME, CORE_TIMEOUT,
-    PING_INTERVAL, PING_TIMEOUT,
+    PING_INTERVAL, PING_TIMEOUT, SPARE_DIALS_MAX,
 };
 use crate::telemetry;
 use crate::tunnel::frame::{ControlFrame, FlowNumber};
@@ -36,6 +38,8 @@ pub struct CoreHealth {
     failures: AtomicU64,
     probed_at: Mutex<Option<Instant>>,
     pings: AtomicU64,
+    /// Permits for the spare tunnels that are being made, of all devices.
+    pub(super) spare_dials: Semaphore,
 }
 
 /// A request to a core. One that is dropped without an answer counts against the core when there
@@ -75,6 +79,7 @@ impl CoreHealth {
             failures: AtomicU64::new(0),
             probed_at: Mutex::default(),
             pings: AtomicU64::new(0),
+            spare_dials: Semaphore::new(SPARE_DIALS_MAX),
         })
     }
 

@@ -2,6 +2,8 @@
 //! listener's route, or, where several routes share the listener, of the route that has its
 //! address.
 
+use std::collections::HashMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -58,10 +60,12 @@ fn dispatcher(
         Arc::new(ForwardToCore::new(shared, route, cores, acceptor))
     });
     let routes: Vec<_> = routes.collect();
+    let by_host = by_host(&routes);
     move |accepted, task| {
         // Routes that share a listener have no address in common.
         let source = accepted.source.ip();
-        let Some(forward) = routes.iter().find(|it| it.route().from.contains(source)) else {
+        let by_network = || routes.iter().find(|it| it.route().from.contains(source));
+        let Some(forward) = by_host.get(&source).or_else(by_network) else {
             report::source_not_permitted(routes.iter().map(|it| it.route()), &accepted);
             let only = match &routes[..] {
                 [only] => Some((&only.route().device, &only.route().service)),
@@ -72,9 +76,20 @@ fn dispatcher(
         let forward = Arc::clone(forward);
         // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
         // at the end of a drain, which resets the connection.
-        sys::task::spawn("flow", async move {
+        sys::task::spawn_connection("flow", async move {
             forward.serve(accepted).await;
             drop(task);
         });
     }
+}
+
+/// The routes by each single address that they name: thousands may share a listener.
+fn by_host(routes: &[Arc<ForwardToCore>]) -> HashMap<IpAddr, Arc<ForwardToCore>> {
+    let mut by_host = HashMap::new();
+    for forward in routes {
+        let networks = forward.route().from.iter();
+        let hosts = networks.filter(|it| it.prefix_len() == it.max_prefix_len());
+        by_host.extend(hosts.map(|host| (host.addr(), Arc::clone(forward))));
+    }
+    by_host
 }

@@ -175,6 +175,12 @@ impl CoreConnector {
     }
 }
 
+impl State {
+    fn needs_spare(&self) -> bool {
+        self.idle.is_empty() && !self.is_over
+    }
+}
+
 impl Drop for IdleSlot {
     fn drop(&mut self) {
         self.0.idle.fetch_sub(1, Ordering::AcqRel);
@@ -301,7 +307,7 @@ impl TunnelPool {
             }
             idle.tunnel.close();
         };
-        let needs_spare = state.idle.is_empty() && !state.is_over;
+        let needs_spare = state.needs_spare();
         drop(state);
         if needs_spare {
             self.prewarm();
@@ -317,16 +323,23 @@ impl TunnelPool {
             return;
         }
         let pool = Arc::clone(self);
-        // Owned by the runtime; ends with its one handshake, which has a timeout.
+        // Owned by the runtime; one for each pool, and each handshake has a timeout.
         sys::task::spawn("warm spare", async move {
-            match pool.connect_new().await {
-                Ok(spare) => pool.check_in(spare.tunnel, spare.made),
-                Err(error) => {
-                    tracing::debug!(error = %common::error::with_causes(&error), "no spare tunnel");
-                }
+            if let Err(error) = pool.make_spare().await {
+                tracing::debug!(error = %common::error::with_causes(&error), "no spare tunnel");
             }
             pool.warming.store(false, Ordering::Release);
         });
+    }
+
+    /// Waits behind the spares of other devices, and makes one if it is still needed then.
+    async fn make_spare(&self) -> Result<(), DialError> {
+        let _permit = self.connector.health.spare_dials.acquire().await;
+        if self.state().needs_spare() && self.connector.rank() <= HealthRank::Healthy {
+            let spare = self.connect_new().await?;
+            self.check_in(spare.tunnel, spare.made);
+        }
+        Ok(())
     }
 
     /// Closes what is dead or old, and keeps a spare tunnel for an active device.
@@ -424,3 +437,6 @@ impl TunnelPool {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -56,6 +56,23 @@ pub(crate) fn servers() -> [TcpListener; 2] {
     [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap())
 }
 
+/// Mutation: only single addresses are looked up.
+#[test]
+fn a_device_is_found_by_its_network_beside_one_with_a_single_address() {
+    let servers = servers();
+    let house = shared(&servers, "", "127.0.0.0/8");
+    house.edit(
+        "edge",
+        "from = [\"127.0.0.2\"]",
+        "from = [\"127.0.1.0/24\"]",
+    );
+    let _both = house.start_both();
+    for (address, server) in ["127.0.0.1", "127.0.1.7"].into_iter().zip(&servers) {
+        let mut connection = connect_from(address, house.route);
+        pass(&mut connection, &mut accept(server), address.as_bytes());
+    }
+}
+
 /// Mutation: the first route for everybody.
 #[test]
 fn each_device_reaches_its_own_server_and_an_unknown_one_none() {
