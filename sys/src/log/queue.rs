@@ -2,9 +2,9 @@
 //! own. A disk or a terminal that does not take lines must not hold up a thread that moves bytes.
 //!
 //! Lines beyond the capacity are dropped and counted, and the next one that is written follows
-//! their number.
+//! their number. Lines that come faster than one a millisecond are written together.
 
-use std::io::{self, Write};
+use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
@@ -20,6 +20,18 @@ const BYTES_MAX: usize = 4 << 20;
 
 /// How often a flush checks whether the queue has capacity for it.
 const FLUSH_PAUSE: Duration = Duration::from_millis(1);
+
+/// Bytes of the lines in one write: a pipe takes so many in one piece (`PIPE_BUF`), so that lines
+/// of processes that share it are not mixed.
+const WRITE_BYTES_MAX: usize = 4_096;
+
+/// So many lines within [`BUSY_PERIOD`] make the log busy.
+const BUSY_LINES: usize = 100;
+const BUSY_PERIOD: Duration = Duration::from_millis(100);
+
+/// How long the thread of a busy log sleeps when it has written everything. While it does not wait
+/// on the queue, a line costs its caller no system call.
+const BUSY_PAUSE: Duration = Duration::from_millis(5);
 
 /// Where lines go. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -112,25 +124,40 @@ impl Write for &Queue {
     }
 }
 
-fn write_out(entries: &Receiver<Entry>, counts: &Counts, mut out: impl Write) {
+fn write_out(entries: &Receiver<Entry>, counts: &Counts, out: impl Write) {
+    // It never splits what it is given in one call.
+    let mut out = BufWriter::with_capacity(WRITE_BYTES_MAX, out);
     let mut reported = 0;
-    while let Ok(entry) = entries.recv() {
-        match entry {
-            Entry::Line(line) => {
-                counts.waiting_bytes.fetch_sub(line.len(), Ordering::AcqRel);
-                let dropped = counts.dropped.load(Ordering::Acquire);
-                if dropped > reported {
-                    let more = dropped - reported;
-                    reported = dropped;
-                    write(
-                        &mut out,
-                        format!("{more} log lines were dropped\n").as_bytes(),
-                    );
+    let (mut period_began, mut lines) = (crate::clock::monotonic(), 0);
+    while let Ok(first) = entries.recv() {
+        if period_began.elapsed() > BUSY_PERIOD {
+            (period_began, lines) = (crate::clock::monotonic(), 0);
+        }
+        for entry in std::iter::once(first).chain(entries.try_iter()) {
+            match entry {
+                Entry::Line(line) => {
+                    lines += 1;
+                    counts.waiting_bytes.fetch_sub(line.len(), Ordering::AcqRel);
+                    let dropped = counts.dropped.load(Ordering::Acquire);
+                    let more = dropped - std::mem::replace(&mut reported, dropped);
+                    if more > 0 {
+                        write(
+                            &mut out,
+                            format!("{more} log lines were dropped\n").as_bytes(),
+                        );
+                    }
+                    write(&mut out, &line);
                 }
-                write(&mut out, &line);
+                Entry::Flush(written) => {
+                    out.flush().unwrap_or_default();
+                    // A flush that has timed out needs no answer.
+                    written.try_send(()).unwrap_or_default();
+                }
             }
-            // A flush that has timed out needs no answer.
-            Entry::Flush(written) => written.try_send(()).unwrap_or_default(),
+        }
+        out.flush().unwrap_or_default();
+        if lines >= BUSY_LINES {
+            std::thread::sleep(BUSY_PAUSE);
         }
     }
 }
@@ -163,6 +190,45 @@ mod tests {
         reader.read_to_string(&mut text).unwrap();
         let expected: String = (0..100).map(|number| format!("line {number}\n")).collect();
         assert_eq!(text, expected);
+    }
+
+    /// Passes on each write by itself.
+    struct Writes(std::sync::mpsc::Sender<Vec<u8>>);
+
+    impl Write for Writes {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0.send(bytes.to_vec()).unwrap();
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn waiting_lines_are_written_together_and_none_is_split() {
+        let line = [b'x'; 1000];
+        let (entries, waiting) = sync_channel(LINES_MAX);
+        let counts = Arc::<Counts>::default();
+        let queue = Queue {
+            entries,
+            counts: Arc::clone(&counts),
+        };
+        (0..9).for_each(|_| queue.put(&line));
+        drop(queue);
+        let (writes, written) = std::sync::mpsc::channel();
+        write_out(&waiting, &counts, Writes(writes));
+        let sizes: Vec<usize> = written.iter().map(|it| it.len()).collect();
+        assert_eq!(sizes, [4000, 4000, 1000]);
+    }
+
+    #[test]
+    fn a_single_line_is_written_without_a_flush() {
+        let (writes, written) = std::sync::mpsc::channel();
+        let queue = Queue::start(Writes(writes)).unwrap();
+        queue.put(b"one\n");
+        assert_eq!(written.recv_timeout(TIMEOUT).unwrap(), b"one\n");
     }
 
     #[test]
