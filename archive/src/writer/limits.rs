@@ -81,10 +81,11 @@ pub const WRAPPED_MAX: usize = 16_384;
 /// as the sealer of an open object holds.
 pub(super) const LABEL_BYTES_MAX: usize = CHUNK_BYTES;
 
-/// How often the thread checks the queue while bytes arrive.
+/// How often a data key that is on its way is looked for, and capacity for a slowed device.
 pub(super) const TICK_BUSY: Duration = Duration::from_millis(5);
 
-/// How often the thread checks the queue while flows are open and idle.
+/// How often the thread checks the queue while flows are open. Each time it may delay a message
+/// whose thread needs the same processor.
 pub(super) const TICK_QUIET: Duration = Duration::from_millis(50);
 
 /// How long to wait before writing to a full or failing disk again.

@@ -174,6 +174,10 @@ impl ArchiveWriter {
         };
         let body = move || {
             let _guard = AbortOnPanic;
+            // A message would otherwise wait while this thread seals those before it.
+            if let Err(error) = sys::scheduling::set_batch() {
+                tracing::info!(%error, "the archive's thread keeps the default scheduling policy");
+            }
             receiver.attach();
             run(lock, &settings, receiver, resources, open_from);
         };

@@ -157,12 +157,15 @@ impl QueueSender {
             info: info.clone(),
             at_ms,
         };
-        let admitted = self.shared.flows.fetch_add(1, Ordering::Relaxed) < QUEUE_FLOWS_MAX
+        let others = self.shared.flows.fetch_add(1, Ordering::Relaxed);
+        let admitted = others < QUEUE_FLOWS_MAX
             && lock(&self.shared.live).insert(info.flow)
             && self.send(opened());
-        if admitted {
+        // While there are flows, the archive's thread checks the queue by itself.
+        if others == 0 {
             self.wake();
-        } else {
+        }
+        if !admitted {
             self.shared.flows.fetch_sub(1, Ordering::Relaxed);
         }
         admitted

@@ -347,16 +347,12 @@ impl Worker {
             return;
         }
         let now = sys::clock::monotonic();
-        let tick = match self.writer.is_clean() {
-            true => TICK_QUIET,
-            false => TICK_BUSY,
-        };
         let timer = self.timers.peek().map(|Reverse((deadline, _))| *deadline);
         let retry = (!self.waiting.is_empty()).then_some(self.retry_at);
         let due = [timer, retry, self.writer.due_at()];
         let due = due.into_iter().flatten().min();
-        let until_due = due.map_or(tick, |due| due.saturating_duration_since(now));
-        std::thread::park_timeout(tick.min(until_due));
+        let until_due = due.map_or(TICK_QUIET, |due| due.saturating_duration_since(now));
+        std::thread::park_timeout(TICK_QUIET.min(until_due));
     }
 
     /// Writes what is in the queue, ends the flows that are open, and commits; whether all of it
