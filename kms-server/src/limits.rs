@@ -77,6 +77,11 @@ pub(crate) const REQUEST_DEADLINE: Duration = Duration::from_secs(10);
 pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = 2_048;
 /// Requests for the cluster's status and the node's health at once, beside those.
 pub(crate) const STATUS_REQUESTS_IN_FLIGHT_MAX: usize = 256;
+/// With more requests at once no audit record is written before its read barrier: the processors
+/// limit such a node, not its waits.
+pub(crate) const EARLY_RECORD_REQUESTS_MAX: usize = 8;
+/// Nor when no read barrier was passed for so long: the node may have lost its quorum.
+pub(crate) const EARLY_RECORD_BARRIER_AGE_MAX: Duration = Duration::from_secs(1);
 /// Requests a second that one identity may make, averaged.
 pub(crate) const IDENTITY_REQUESTS_PER_SECOND: u32 = 20_000;
 /// Joins per second that the whole listener accepts.

@@ -93,7 +93,13 @@ impl Middleware {
             return refuse(ApiError::new(Reason::VersionNewer, message));
         };
         let began = sys::clock::monotonic();
-        let span = tracing::info_span!("request", verb = verb.name);
+        let span = match verb.mode {
+            // They are most of all requests, and their audit records name them.
+            Mode::KeyUse => tracing::debug_span!("request", verb = verb.name),
+            Mode::Read | Mode::Status | Mode::Write | Mode::Task => {
+                tracing::info_span!("request", verb = verb.name)
+            }
+        };
         let response = async {
             if let Some(refusal) = grpc_errors::check_request(&request) {
                 return refusal;

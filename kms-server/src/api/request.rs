@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use common::reason::{IdentityRefusal, Reason};
+use futures::FutureExt;
 use tonic::Request;
 
 use crate::api::caller::Caller;
@@ -19,7 +20,7 @@ use crate::policy::{
     Action, Authorized, GatewayRole, Principal, PrincipalKind, RequestAttributes,
     RequestEnvironment, Resource,
 };
-use crate::raft::ReadBarrier;
+use crate::raft::{BarrierError, ReadBarrier};
 use crate::state::{self, Precondition, Role};
 
 /// The caller as policies see it. A gateway has no role before it announces itself, and policies
@@ -63,6 +64,8 @@ pub(crate) struct RequestContext {
     pub(crate) peer: Option<SocketAddr>,
     /// Whether the policies now decide as if a second operator had approved the request.
     approved: AtomicBool,
+    /// The result of the read barrier that all items of a batch share.
+    shared_barrier: Option<Result<ReadBarrier, BarrierError>>,
 }
 
 impl RequestContext {
@@ -100,7 +103,19 @@ impl RequestContext {
             caller,
             peer,
             approved: AtomicBool::new(false),
+            shared_barrier: None,
         }
+    }
+
+    /// Passes one read barrier for all items of a batch. They have arrived by now; those of a
+    /// stream have not, and each needs its own.
+    pub(in crate::api) async fn share_barrier(&mut self) {
+        self.shared_barrier = Some(self.node.replica.read_barrier().await);
+    }
+
+    /// Whether [`Self::barrier`] waits for the cluster.
+    pub(in crate::api) fn needs_own_barrier(&self) -> bool {
+        self.shared_barrier.is_none()
     }
 
     /// Waits until this node has applied everything that the cluster confirmed before this call,
@@ -109,7 +124,10 @@ impl RequestContext {
     /// # Errors
     /// Without a leader or a quorum, or when the caller's identity has ended.
     pub(crate) async fn barrier(&self) -> Result<ReadBarrier, ApiError> {
-        let barrier = self.node.replica.read_barrier().await?;
+        let barrier = match self.shared_barrier {
+            Some(shared) => shared?,
+            None => self.node.replica.read_barrier().await?,
+        };
         self.check_caller()?;
         Ok(barrier)
     }
@@ -305,12 +323,12 @@ impl RequestContext {
     ///
     /// # Errors
     /// The request's own, or AUDIT_UNAVAILABLE.
-    pub(crate) async fn finish<T>(
+    pub(crate) fn finish<T>(
         &self,
         record: AuditRecord,
         made: Result<T, ApiError>,
-    ) -> Result<(T, DurableRecord), ApiError> {
-        finish(&self.node, record, made).await
+    ) -> impl Future<Output = Result<(T, DurableRecord), ApiError>> {
+        finish(&self.node, record, made)
     }
 
     /// Checks that the policies have not changed since a decision.
@@ -367,15 +385,14 @@ pub(crate) fn check_caller(node: &NodeContext, caller: &Caller) -> Result<(), Ap
 ///
 /// # Errors
 /// The request's own, or AUDIT_UNAVAILABLE.
-pub(crate) async fn finish<T>(
+pub(crate) fn finish<T>(
     node: &NodeContext,
     record: AuditRecord,
     made: Result<T, ApiError>,
-) -> Result<(T, DurableRecord), ApiError> {
-    let durable = write_record(node, record, made.as_ref().err()).await;
+) -> impl Future<Output = Result<(T, DurableRecord), ApiError>> {
+    let written = write_record(node, record, made.as_ref().err());
     // A refusal has nothing secret: it is returned whether or not it was recorded.
-    let made = made?;
-    Ok((made, durable?))
+    written.map(|durable| Ok((made?, durable?)))
 }
 
 /// As [`finish`], for a write that only takes rights away. Once the cluster has applied it, it
@@ -421,11 +438,11 @@ pub(crate) async fn finish_public<T>(
 ///
 /// # Errors
 /// When the log cannot be written. No secret may leave then.
-pub(crate) async fn write_record(
-    node: &NodeContext,
+pub(crate) fn write_record<'a>(
+    node: &'a NodeContext,
     mut record: AuditRecord,
     failure: Option<&ApiError>,
-) -> Result<DurableRecord, AuditError> {
+) -> impl Future<Output = Result<DurableRecord, AuditError>> + use<'a> {
     if let Some(failure) = failure {
         let refused = matches!(
             failure.reason,
@@ -441,7 +458,7 @@ pub(crate) async fn write_record(
             record.policies = failure.denied_by.to_vec();
         }
     }
-    node.audit.record(record).await
+    node.audit.record(record)
 }
 
 /// Whether a write was applied, or may have been: its repetition is then answered without being

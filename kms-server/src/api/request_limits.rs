@@ -62,6 +62,11 @@ impl RequestPermits {
         take(&self.general)
     }
 
+    /// How many requests are served now, without those for the status.
+    pub(crate) fn in_flight(&self) -> usize {
+        REQUESTS_IN_FLIGHT_MAX - self.general.available_permits()
+    }
+
     /// As [`Self::take`], for a request that reads the status or the health.
     ///
     /// # Errors

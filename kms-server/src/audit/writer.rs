@@ -109,9 +109,17 @@ impl Audit {
     ///
     /// # Errors
     /// The record may not be on disk, and the call must fail.
-    pub async fn record(&self, record: AuditRecord) -> Result<DurableRecord, AuditError> {
+    pub fn record(
+        &self,
+        record: AuditRecord,
+    ) -> impl Future<Output = Result<DurableRecord, AuditError>> {
+        // Boxed first: the future of every request would otherwise have a copy of it.
+        self.record_boxed(Box::new(record))
+    }
+
+    async fn record_boxed(&self, record: Box<AuditRecord>) -> Result<DurableRecord, AuditError> {
         let (answer, answered) = oneshot::channel();
-        let job = Job::Record(Box::new(record), answer);
+        let job = Job::Record(record, answer);
         self.queue.send(job).await.map_err(|_| AuditError::Closed)?;
         let sequence = answered.await.map_err(|_| AuditError::Closed)??;
         Ok(DurableRecord { sequence })

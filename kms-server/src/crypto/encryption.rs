@@ -68,7 +68,7 @@ impl CryptoEngine {
 }
 
 /// Refuses reserved pairs in a caller's context.
-pub(super) fn refuse_reserved(context: &EncryptionContext) -> Result<(), CryptoError> {
+pub(crate) fn refuse_reserved(context: &EncryptionContext) -> Result<(), CryptoError> {
     if context.iter().any(|(key, _)| key.starts_with(PREFIX)) {
         return Err(CryptoError::ReservedContext);
     }

@@ -32,6 +32,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwapOption;
 use cache::Cache;
 pub use data_key::{DataKey, DataKeyKind, UnwrappedDataKey, WrappedDataKey};
+pub(crate) use encryption::refuse_reserved;
 use envelope::id::ClusterId;
 use envelope::secret::SecretBytes;
 pub use error::CryptoError;

@@ -18,6 +18,7 @@ mod containment_waits;
 mod destruction;
 mod device_lifecycle;
 mod documents;
+mod early_records;
 mod flow_policies;
 mod harness;
 mod health;

@@ -1,14 +1,14 @@
 //! Batch and UseKeys: many uses of keys in one request or on one stream. Each is authorized,
 //! executed and recorded by itself.
 //!
-//! The uses run concurrently. They share read barriers, and one sync covers their audit records, as
-//! for requests that arrive at the same time.
+//! The uses run concurrently. Those of a batch pass one read barrier; on a stream they share
+//! barriers as requests do that arrive at the same time. One sync covers their audit records.
 
 use std::pin::Pin;
 use std::sync::Arc;
 
 use common::reason::Reason;
-use futures::future::join_all;
+use futures::future::{BoxFuture, TryFutureExt, join_all};
 use futures::stream::{Stream, StreamExt};
 use prost::Message;
 use tonic::{Request, Response, Status, Streaming};
@@ -34,8 +34,8 @@ impl BatchService for Api {
         &self,
         request: Request<BatchRequest>,
     ) -> Result<Response<BatchResponse>, Status> {
-        let call = RequestContext::begin(&self.node, &request)?;
-        Ok(Response::new(batch(&call, request.into_inner()).await?))
+        let mut call = RequestContext::begin(&self.node, &request)?;
+        Ok(Response::new(batch(&mut call, request.into_inner()).await?))
     }
 
     type UseKeysStream = UseStream;
@@ -49,8 +49,13 @@ impl BatchService for Api {
     }
 }
 
-async fn batch(call: &RequestContext, request: BatchRequest) -> Result<BatchResponse, ApiError> {
+async fn batch(
+    call: &mut RequestContext,
+    request: BatchRequest,
+) -> Result<BatchResponse, ApiError> {
     check(&request.items)?;
+    call.share_barrier().await;
+    let call = &*call;
     let pending = join_all(request.items.into_iter().map(|item| serve(call, item))).await;
     // Released together, after the last audit record is durable.
     let release = |pending: Result<PendingResponse<Made>, ApiError>| pending?.release(call);
@@ -125,43 +130,44 @@ fn common_refusal(made: &[Result<Made, ApiError>]) -> Option<&ApiError> {
     (elsewhere && made.iter().all(same)).then_some(first)
 }
 
+/// An item that is being executed. Boxed: each would otherwise be as large as the largest, and be
+/// copied with it.
+type Serving<'a> = BoxFuture<'a, Result<PendingResponse<Made>, ApiError>>;
+
 /// Executes one item, up to the last check.
-async fn serve(call: &RequestContext, item: BatchItem) -> Result<PendingResponse<Made>, ApiError> {
-    let empty = || ApiError::invalid("an item is empty; set its operation");
-    Ok(match item.r#use.ok_or_else(empty)? {
-        Use::Encrypt(request) => encrypt(call, request).await?.map(Made::Encrypt),
-        Use::Decrypt(request) => decrypt(call, request).await?.map(Made::Decrypt),
-        Use::ReEncrypt(request) => {
-            let pending = re_encrypt(call, request).await?;
-            pending.map(Made::ReEncrypt)
+fn serve(call: &RequestContext, item: BatchItem) -> Serving<'_> {
+    let Some(usage) = item.r#use else {
+        let empty = ApiError::invalid("an item is empty; set its operation");
+        return Box::pin(std::future::ready(Err(empty)));
+    };
+    match usage {
+        Use::Encrypt(it) => boxed(encrypt(call, it), Made::Encrypt),
+        Use::Decrypt(it) => boxed(decrypt(call, it), Made::Decrypt),
+        Use::ReEncrypt(it) => boxed(re_encrypt(call, it), Made::ReEncrypt),
+        Use::GenerateDataKey(it) => boxed(
+            data_keys::generate_data_key(call, it),
+            Made::GenerateDataKey,
+        ),
+        Use::GenerateDataKeyWithoutPlaintext(it) => boxed(
+            data_keys::generate_wrapped(call, it),
+            Made::GenerateDataKeyWithoutPlaintext,
+        ),
+        Use::UnwrapDataKey(it) => boxed(data_keys::unwrap_data_key(call, it), Made::UnwrapDataKey),
+        Use::Sign(it) => boxed(signatures::sign(call, it), Made::Sign),
+        Use::Verify(it) => boxed(signatures::verify(call, it), Made::Verify),
+        Use::GenerateMac(it) => boxed(signatures::generate_mac(call, it), Made::GenerateMac),
+        Use::VerifyMac(it) => boxed(signatures::verify_mac(call, it), Made::VerifyMac),
+        Use::GenerateRandom(it) => {
+            boxed(data_keys::generate_random(call, it), Made::GenerateRandom)
         }
-        Use::GenerateDataKey(request) => {
-            let pending = data_keys::generate_data_key(call, request).await?;
-            pending.map(Made::GenerateDataKey)
-        }
-        Use::GenerateDataKeyWithoutPlaintext(request) => {
-            let pending = data_keys::generate_wrapped(call, request).await?;
-            pending.map(Made::GenerateDataKeyWithoutPlaintext)
-        }
-        Use::UnwrapDataKey(request) => {
-            let pending = data_keys::unwrap_data_key(call, request).await?;
-            pending.map(Made::UnwrapDataKey)
-        }
-        Use::Sign(request) => signatures::sign(call, request).await?.map(Made::Sign),
-        Use::Verify(request) => signatures::verify(call, request).await?.map(Made::Verify),
-        Use::GenerateMac(request) => {
-            let pending = signatures::generate_mac(call, request).await?;
-            pending.map(Made::GenerateMac)
-        }
-        Use::VerifyMac(request) => {
-            let pending = signatures::verify_mac(call, request).await?;
-            pending.map(Made::VerifyMac)
-        }
-        Use::GenerateRandom(request) => {
-            let pending = data_keys::generate_random(call, request).await?;
-            pending.map(Made::GenerateRandom)
-        }
-    })
+    }
+}
+
+fn boxed<'a, T: 'a>(
+    handler: impl Future<Output = Result<PendingResponse<T>, ApiError>> + Send + 'a,
+    made: fn(T) -> Made,
+) -> Serving<'a> {
+    Box::pin(handler.map_ok(move |pending| pending.map(made)))
 }
 
 const ITEMS_MAX: usize = 256;

@@ -1,5 +1,7 @@
 //! Verbs for data keys, which encrypt where the data is, and for random bytes.
 
+use std::pin::pin;
+
 use bytes::Bytes;
 use common::reason::Reason;
 use envelope::blob::BlobHeader;
@@ -13,7 +15,8 @@ use ward_proto::v1::{
 };
 
 use super::{
-    PendingResponse, archive_read, begin_record, open_failed, single_use, use_key, use_key_of_blob,
+    PendingResponse, archive_read, begin_record, early_record, open_failed, single_use, use_key,
+    use_key_of_blob,
 };
 use crate::api::convert;
 use crate::api::error::ApiError;
@@ -21,7 +24,8 @@ use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup};
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::crypto::{
-    DataKey, DataKeyKind, UnauditedSecret, UnwrappedDataKey, Wrapped, WrappedDataKey,
+    DATA_KEYS_MAX, DataKey, DataKeyKind, UnauditedSecret, UnwrappedDataKey, Wrapped,
+    WrappedDataKey, refuse_reserved,
 };
 use crate::limits::RESPONSE_BYTES_MAX;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
@@ -57,6 +61,11 @@ impl DataKeyOrder {
         })
     }
 
+    /// Whether the crypto engine accepts its count and the names in its context.
+    fn is_valid(&self) -> bool {
+        self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
+    }
+
     /// What policies see of the request.
     fn attributes(&self) -> RequestAttributes<'_> {
         RequestAttributes::Use {
@@ -74,8 +83,16 @@ pub(crate) async fn generate_data_key(
     let order = DataKeyOrder::new(&request.kind, request.count, request.context)?;
     let mut record = begin_record(call, Action::GenerateDataKey, &order.context);
     record.count = order.count;
-    let made = make(call, request.key.as_ref(), &order, &mut record).await;
-    let ((data_keys, used), durable) = call.finish(record, made).await?;
+    let key = request.key.as_ref();
+    let expected = match order.is_valid() {
+        true => early_record::expect(call, key, order.attributes(), &record),
+        false => None,
+    };
+    let decided = pin!(async {
+        let made = make(call, key, &order, &mut record).await;
+        (record, made)
+    });
+    let ((data_keys, used), durable) = early_record::finish(call, expected, decided).await?;
     let response = GenerateDataKeyResponse {
         data_keys: data_keys
             .release(&durable)

@@ -1,0 +1,79 @@
+//! Writes the audit record of new data keys while their read barrier is still under way, so that
+//! the caller waits for the slower of the two instead of for both (ADR 0063).
+//!
+//! Only the record is early: it is what the leader's own state lets it expect. The request is
+//! decided, and the key is used, behind the barrier. Where that leads to another record, a refusal
+//! for instance, this one follows the early one.
+
+use std::pin::Pin;
+
+use ward_proto::v1::KeyRef;
+
+use crate::api::error::ApiError;
+use crate::api::key_lookup::{self, ResolvedKey};
+use crate::api::request::RequestContext;
+use crate::audit::{AuditRecord, DurableRecord};
+use crate::limits::{EARLY_RECORD_BARRIER_AGE_MAX, EARLY_RECORD_REQUESTS_MAX};
+use crate::policy::{Action, RequestAttributes};
+use crate::state::KeyUsage;
+
+/// The record that GenerateDataKey will have unless the cluster's state is newer than this node's.
+/// `None` where the request may be refused, or where an early record gains nothing.
+pub(super) fn expect(
+    call: &RequestContext,
+    key: Option<&KeyRef>,
+    attributes: RequestAttributes<'_>,
+    begun: &AuditRecord,
+) -> Option<Box<AuditRecord>> {
+    let (node, caller) = (&call.node, &call.caller);
+    // A follower may lack a change that was answered already.
+    let is_worthwhile = call.needs_own_barrier()
+        && node.permits.in_flight() <= EARLY_RECORD_REQUESTS_MAX
+        && node.replica.is_recent(EARLY_RECORD_BARRIER_AGE_MAX)
+        && node.leads();
+    if !is_worthwhile {
+        return None;
+    }
+    let key = node.replica.read(|index| {
+        let has_quota = index.quota_of(caller.role, caller.id.id()).is_some();
+        let found = key_lookup::lookup(index, key).ok().filter(|_| !has_quota)?;
+        ResolvedKey::of_primary(index, found)
+    })?;
+    key.usable_for_encryption(KeyUsage::EncryptDecrypt).ok()?;
+    let mut record = AuditRecord {
+        key_version: Some(key.version),
+        ..begun.clone()
+    };
+    key_lookup::authorize_found(call, Action::GenerateDataKey, key, attributes, &mut record)
+        .ok()?;
+    Some(Box::new(record))
+}
+
+/// Awaits `decided` and writes `expected` at the same time. Returns the result with the proof that
+/// its own record is durable.
+///
+/// # Errors
+/// The request's own, or AUDIT_UNAVAILABLE.
+pub(super) async fn finish<T>(
+    call: &RequestContext,
+    expected: Option<Box<AuditRecord>>,
+    decided: Pin<&mut impl Future<Output = (AuditRecord, Result<T, ApiError>)>>,
+) -> Result<(T, DurableRecord), ApiError> {
+    let Some(expected) = expected else {
+        let (record, made) = decided.await;
+        return call.finish(record, made).await;
+    };
+    let written = call.node.audit.record((*expected).clone());
+    let ((record, made), durable) = tokio::join!(decided, written);
+    let is_recorded = made.is_ok() && record == *expected;
+    let outcome = if is_recorded {
+        "confirmed"
+    } else {
+        "superseded"
+    };
+    metrics::counter!("ward_audit_early_records_total", "outcome" => outcome).increment(1);
+    match is_recorded {
+        true => Ok((made?, durable?)),
+        false => call.finish(record, made).await,
+    }
+}
