@@ -8,7 +8,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -17,9 +17,9 @@ use clap::Parser;
 use cluster_tests::bench::BenchArguments;
 use cluster_tests::bench::gateway::clients::{Dicom, Hl7};
 use cluster_tests::bench::gateway::counts::{self, Counts};
+use cluster_tests::bench::gateway::figures::{CONNECTIONS, Column, Figures, RequestFigures};
 use cluster_tests::bench::gateway::peers::{Pair, Peer};
-use cluster_tests::bench::gateway::table::{self, Figures};
-use cluster_tests::bench::gateway::{handshake, load, reporting};
+use cluster_tests::bench::gateway::{handshake, instructions, load, plot, reporting, table};
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::peers::hl7::AckServer;
 use cluster_tests::peers::sink;
@@ -34,6 +34,15 @@ struct Args {
     /// The products to compare; all that are installed by default.
     #[arg(long, value_enum, value_delimiter = ',')]
     peers: Vec<Peer>,
+    /// The loads; all by default.
+    #[arg(long, value_enum, value_delimiter = ',')]
+    loads: Vec<Load>,
+    /// What Ward's routes take the requests for; with `hl7`, each is an object of the archive.
+    #[arg(long, default_value = "hl7")]
+    protocol: String,
+    /// Where to write a plot of rate and p99 over the number of connections, as SVG.
+    #[arg(long, value_name = "FILE")]
+    plot: Option<PathBuf>,
     /// Idle flows, in the first round only; each takes two descriptors of every process.
     #[arg(long, default_value_t = 9_900)]
     idle: usize,
@@ -44,6 +53,53 @@ struct Args {
     /// Compare Ward with and without reports to a collector instead.
     #[arg(long, conflicts_with = "peers")]
     reporting: bool,
+    /// Count the instructions of a message with callgrind instead; needs builds with symbols.
+    #[arg(long, conflicts_with_all = ["peers", "reporting"])]
+    instructions: bool,
+}
+
+/// What a pair is measured with. The last four take long, and are in the first round only.
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Load {
+    Bulk,
+    Requests,
+    NewConnections,
+    Idle,
+    Storm,
+    /// python-hl7 and DCMTK.
+    Clients,
+    /// System calls and allocations.
+    Counts,
+}
+
+impl Args {
+    fn has(&self, load: Load) -> bool {
+        self.loads.is_empty() || self.loads.contains(&load)
+    }
+
+    /// The products that are installed, each with the build of Ward for it.
+    fn columns(&self) -> Vec<(Column, &Path)> {
+        let chosen = match self.peers.is_empty() {
+            true => &Peer::DEFAULT[..],
+            false => &self.peers,
+        };
+        let column = |name: String, peer| Column {
+            name,
+            peer,
+            rounds: Vec::new(),
+        };
+        let peers = chosen.iter().copied();
+        let peers = peers.filter(|peer| report_if_missing(peer.installed(), peer.name()));
+        let mut columns = Vec::new();
+        for peer in peers {
+            columns.push((column(peer.name().to_owned(), peer), &*self.common.ward));
+            for build in self.common.compare.iter().filter(|_| peer.is_ward()) {
+                let name = format!("{} ({})", peer.name(), build.display());
+                columns.push((column(name, peer), &**build));
+            }
+        }
+        columns
+    }
 }
 
 /// What all pairs lead to.
@@ -64,6 +120,7 @@ struct Bench<'a> {
     args: &'a Args,
     upstreams: &'a Upstreams,
     peer: Peer,
+    ward: &'a Path,
     dir: &'a Path,
 }
 
@@ -81,35 +138,46 @@ fn main() -> io::Result<()> {
         println!("{}", reporting::run(&runtime, &args.common, home.path())?);
         return Ok(());
     }
+    if args.instructions {
+        return print_instructions(&args.common);
+    }
     let upstreams = Upstreams::start(&runtime, home.path())?;
-    let chosen = if args.peers.is_empty() {
-        Peer::ALL.to_vec()
-    } else {
-        args.peers.clone()
-    };
-    let peers: Vec<Peer> = chosen
-        .into_iter()
-        .filter(|peer| report_if_missing(peer.installed(), peer.name()))
-        .collect();
-    let mut columns: Vec<(&str, Vec<Figures>)> =
-        peers.iter().map(|peer| (peer.name(), Vec::new())).collect();
+    let mut columns = args.columns();
     for round in 1..=args.common.rounds {
-        for (peer, column) in peers.iter().zip(&mut columns) {
-            println!("round {round}: {}", peer.name());
+        for (column, ward) in &mut columns {
+            println!("round {round}: {}", column.name);
             let dir = tempfile::tempdir()?;
             let bench = Bench {
                 runtime: &runtime,
                 args: &args,
                 upstreams: &upstreams,
-                peer: *peer,
+                peer: column.peer,
+                ward,
                 dir: dir.path(),
             };
-            column.1.push(bench.measure(round == 1).inspect_err(|_| {
-                eprintln!("kept {} to look into", dir.keep().display());
-            })?);
+            column
+                .rounds
+                .push(bench.measure(round == 1).inspect_err(|_| {
+                    eprintln!("kept {} to look into", dir.keep().display());
+                })?);
         }
     }
+    let columns: Vec<Column> = columns.into_iter().map(|(column, _)| column).collect();
     println!("{}", table::markdown(&columns));
+    if let Some(path) = &args.plot {
+        let svg = plot::svg(&columns).map_err(|error| io::Error::other(error.to_string()))?;
+        std::fs::write(path, svg)?;
+    }
+    Ok(())
+}
+
+fn print_instructions(args: &BenchArguments) -> io::Result<()> {
+    let server = AckServer::start();
+    for ward in std::iter::once(&args.ward).chain(&args.compare) {
+        let dir = tempfile::tempdir()?;
+        let count = instructions::per_message(ward, dir.path(), server.address)?;
+        println!("{}: {count} instructions an HL7 message", ward.display());
+    }
     Ok(())
 }
 
@@ -147,26 +215,32 @@ impl Upstreams {
 
 impl Bench<'_> {
     fn measure(&self, is_first: bool) -> io::Result<Figures> {
-        let mut figures = Figures {
-            idle_flow_kib: f64::NAN,
-            storm_served: f64::NAN,
-            storm_seconds: f64::NAN,
-            ..Figures::default()
-        };
-        self.bulk(&mut figures)?;
-        self.requests(&mut figures)?;
-        if is_first {
-            // Some products take minutes for either.
-            self.idle(&mut figures)?;
-            self.storm(&mut figures)?;
+        type Step<'a> = fn(&Bench<'a>, &mut Figures) -> io::Result<()>;
+        let steps: [(Load, bool, Step<'_>); 7] = [
+            (Load::Bulk, true, Self::bulk),
+            (Load::Requests, true, Self::requests),
+            (Load::NewConnections, true, Self::new_connections),
+            (Load::Idle, is_first, Self::idle),
+            (Load::Storm, is_first, Self::storm),
+            (Load::Clients, is_first, Self::clients),
+            (
+                Load::Counts,
+                is_first && self.upstreams.counts,
+                Self::counts,
+            ),
+        ];
+        let mut figures = Figures::NONE;
+        for (load, is_due, step) in steps {
+            if is_due && self.args.has(load) {
+                step(self, &mut figures)?;
+            }
         }
-        self.clients(&mut figures)?;
         Ok(figures)
     }
 
     fn pair(&self, name: &str, protocol: &str, upstream: SocketAddr) -> io::Result<Pair> {
-        let (ward, dir) = (&self.args.common.ward, self.dir.join(name));
-        Pair::start(self.peer, ward, &dir, (protocol, upstream))
+        let dir = self.dir.join(name);
+        Pair::start(self.peer, self.ward, &dir, (protocol, upstream))
     }
 
     fn bulk(&self, figures: &mut Figures) -> io::Result<()> {
@@ -177,36 +251,48 @@ impl Bench<'_> {
         let used = usage::cpu_time(&pair.pids()) - before;
         figures.bulk_gbit = bytes * 8.0 / 1e9 / length.as_secs_f64();
         figures.cpu_seconds_per_gb = used.as_secs_f64() / (bytes / 1e9);
-        let mebibytes = 1000;
-        figures.mebibyte = self.counted(&pair, mebibytes, || {
-            load::send_mebibytes(pair.address, &self.upstreams.received, mebibytes)
-        })?;
         Ok(())
     }
 
     fn requests(&self, figures: &mut Figures) -> io::Result<()> {
-        let length = self.args.common.duration();
-        let pair = self.pair("echo", "tcp", self.upstreams.echo.address)?;
-        if self.peer.has_tls() {
-            let some = load::new_flows(pair.address, 4, Duration::from_millis(300));
-            handshake::expect_x25519(|| self.runtime.block_on(some))?;
-        }
-        self.runtime.block_on(async {
-            let one = load::requests(pair.address, 1, length).await?;
-            figures.latency_p50_us = one.value_at_quantile(0.5) as f64 / 1e3;
-            figures.latency_p99_us = one.value_at_quantile(0.99) as f64 / 1e3;
-            let many = load::requests(pair.address, 64, length).await?;
-            figures.requests_per_second = many.len() as f64 / length.as_secs_f64();
+        let (runtime, length) = (self.runtime, self.args.common.duration());
+        let pair = self.pair("requests", &self.args.protocol, self.upstreams.echo.address)?;
+        let mut connections = Vec::new();
+        for (count, figures) in CONNECTIONS.into_iter().zip(&mut figures.requests) {
+            let more = load::connect(pair.address, count - connections.len());
+            connections.extend(runtime.block_on(more)?);
+            (_, connections) = runtime.block_on(load::requests(connections, WARM_UP))?;
             let before = usage::cpu_time(&pair.pids());
-            let (flows, cut) = load::new_flows(pair.address, 16, length).await;
-            if cut > 0 {
-                println!("  {cut} new flows were cut");
-            }
+            let latencies;
+            (latencies, connections) = runtime.block_on(load::requests(connections, length))?;
             let used = usage::cpu_time(&pair.pids()) - before;
-            figures.flows_per_second = flows as f64 / length.as_secs_f64();
-            figures.cpu_per_flow_us = used.as_secs_f64() * 1e6 / flows as f64;
-            Ok(())
-        })
+            *figures = RequestFigures {
+                rate: latencies.len() as f64 / length.as_secs_f64(),
+                p50_us: latencies.value_at_quantile(0.5) as f64 / 1e3,
+                p99_us: latencies.value_at_quantile(0.99) as f64 / 1e3,
+                cpu_us: used.as_secs_f64() * 1e6 / latencies.len() as f64,
+            };
+        }
+        Ok(())
+    }
+
+    fn new_connections(&self, figures: &mut Figures) -> io::Result<()> {
+        let (runtime, length) = (self.runtime, self.args.common.duration());
+        let pair = self.pair("new", &self.args.protocol, self.upstreams.echo.address)?;
+        let warm_up = || runtime.block_on(load::new_flows(pair.address, 16, WARM_UP));
+        match self.peer.has_tls() {
+            true => handshake::expect_x25519(warm_up)?,
+            false => drop(warm_up()),
+        }
+        let before = usage::cpu_time(&pair.pids());
+        let (flows, cut) = runtime.block_on(load::new_flows(pair.address, 16, length));
+        if cut > 0 {
+            println!("  {cut} new flows were cut");
+        }
+        let used = usage::cpu_time(&pair.pids()) - before;
+        figures.flows_per_second = flows as f64 / length.as_secs_f64();
+        figures.cpu_per_flow_us = used.as_secs_f64() * 1e6 / flows as f64;
+        Ok(())
     }
 
     /// On a pair that has not been stretched by other loads.
@@ -227,23 +313,26 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// Of Ward twice: when all were cut, it knows every device, and has a tunnel for none.
+    /// On a pair that has just started. Ward has neither tunnels nor data keys then, and makes a
+    /// full handshake for each device; the others resume sessions of their one certificate.
     fn storm(&self, figures: &mut Figures) -> io::Result<()> {
         let (runtime, devices) = (self.runtime, self.args.storm);
         let storm = |address| runtime.block_on(load::reconnect_all(address, devices));
         let seen = match self.peer {
-            // Its cluster archives.
-            Peer::WardObserve => {
+            Peer::Ward | Peer::WardObserve => {
                 let dir = self.dir.join("storm");
                 std::fs::create_dir_all(&dir)?;
-                let mut site = Site::start(runtime.handle(), &self.args.common.ward, &dir);
-                let address =
-                    site.many_devices(runtime.handle(), devices, self.upstreams.echo.address);
-                storm(address);
-                storm(address)
+                let mut site = Site::start(runtime.handle(), self.ward, &dir);
+                let (server, archives) = (self.upstreams.echo.address, self.peer != Peer::Ward);
+                storm(site.many_devices(runtime.handle(), devices, server, archives))
             }
-            Peer::Ward | Peer::WardDurable => return Ok(()),
-            Peer::Splice | Peer::Stunnel | Peer::Haproxy | Peer::Nginx | Peer::Spiped => storm(
+            Peer::WardDurable => return Ok(()),
+            Peer::Splice
+            | Peer::Minimal
+            | Peer::Stunnel
+            | Peer::Haproxy
+            | Peer::Nginx
+            | Peer::Spiped => storm(
                 self.pair("storm", "tcp", self.upstreams.echo.address)?
                     .address,
             ),
@@ -255,12 +344,6 @@ impl Bench<'_> {
 
     fn clients(&self, figures: &mut Figures) -> io::Result<()> {
         let upstreams = self.upstreams;
-        let pair = self.pair("acks", "hl7", upstreams.acks.address)?;
-        let messages = 2000;
-        let work = || load::hl7(pair.address, messages);
-        figures.message = self.counted(&pair, messages, work)?;
-        drop(pair);
-        (figures.hl7_per_second, figures.images_per_second) = (f64::NAN, f64::NAN);
         if let Some(hl7) = &upstreams.hl7 {
             let pair = self.pair("hl7", "hl7", hl7.server.address)?;
             figures.hl7_per_second = hl7.measure(pair.address, &self.dir.join("client"))?;
@@ -272,18 +355,29 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// What both halves did for each of `times`, where that can be counted.
+    fn counts(&self, figures: &mut Figures) -> io::Result<()> {
+        let (upstreams, mebibytes, messages) = (self.upstreams, 200, 2000);
+        let pair = self.pair("mebibytes", "tcp", upstreams.sink)?;
+        let work = || load::send_mebibytes(pair.address, &upstreams.received, mebibytes);
+        figures.mebibyte = Some(self.counted(&pair, mebibytes, work)?);
+        drop(pair);
+        let pair = self.pair("messages", "hl7", upstreams.acks.address)?;
+        let work = || load::hl7(pair.address, messages);
+        figures.message = Some(self.counted(&pair, messages, work)?);
+        Ok(())
+    }
+
+    /// What both halves did for each of `times`.
     fn counted(
         &self,
         pair: &Pair,
         times: usize,
         work: impl FnOnce() -> io::Result<()>,
-    ) -> io::Result<Option<Counts>> {
-        if !self.upstreams.counts {
-            return Ok(None);
-        }
+    ) -> io::Result<Counts> {
         let dir = self.dir.join(format!("counts-{times}"));
-        let all = counts::count(&pair.pids(), &dir, work)?;
-        Ok(Some(all.per_operation(times)))
+        Ok(counts::count(&pair.pids(), &dir, work)?.per_operation(times))
     }
 }
+
+/// Before a load is measured.
+const WARM_UP: Duration = Duration::from_millis(200);

@@ -1,18 +1,21 @@
-//! Puts Ward, a bare gRPC echo and etcd under the same load, interleaved, and prints medians as a
-//! table.
+//! Puts Ward, a bare gRPC echo and Vault under the same load, interleaved, and prints medians as a
+//! table. Where Vault is not installed, etcd is the peer.
 
 #![expect(clippy::print_stdout, reason = "printing is its job")]
 
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Parser;
 use cluster_tests::bench::BenchArguments;
+use cluster_tests::bench::kms::disk;
 use cluster_tests::bench::kms::echo::Echo;
 use cluster_tests::bench::kms::etcd::{self, Etcd};
 use cluster_tests::bench::kms::load::{Caller, run};
 use cluster_tests::bench::kms::pki::Pki;
 use cluster_tests::bench::kms::table::{self, Figures, Row};
+use cluster_tests::bench::kms::vault::{self, Vault};
 use cluster_tests::bench::kms::ward::{self, Ward};
 use cluster_tests::process::usage;
 use rustix::process::Pid;
@@ -25,15 +28,20 @@ struct Args {
     /// Keys that Ward has before it begins.
     #[arg(long, default_value_t = 0)]
     keys: usize,
-    /// Only rows whose name has this in it; the floor is measured always.
-    #[arg(long, default_value = "")]
-    only: String,
+    /// Only the rows of these names, each given by itself; the echo is measured always.
+    #[arg(long, value_name = "NAME")]
+    only: Vec<String>,
+    /// Start neither Vault nor etcd.
+    #[arg(long)]
+    no_peers: bool,
 }
 
 /// The system under load, and the operation.
 #[derive(Clone, Copy)]
 enum System {
     Echo,
+    Disk,
+    Vault(vault::Op),
     Etcd(etcd::Op),
     Ward(ward::Op),
 }
@@ -63,79 +71,50 @@ struct Load {
     system: System,
     role: NodeRole,
     clients: usize,
+    /// Which of the builds of Ward.
+    build: usize,
 }
 
 /// What is measured, under which name and where.
-const ALL: [(&str, System, &[NodeRole]); 12] = [
-    (table::ECHO, System::Echo, &[NodeRole::Only]),
-    ("etcd get", System::Etcd(etcd::Op::Get), BOTH),
-    (table::PUT, System::Etcd(etcd::Op::Put), &[NodeRole::Leader]),
-    (
-        "GenerateDataKey",
-        System::Ward(ward::Op::GenerateDataKey),
-        BOTH,
-    ),
-    (
-        "GenerateDataKey, 64 at once",
-        System::Ward(ward::Op::GenerateDataKeys(64)),
-        BOTH,
-    ),
-    (
-        "GenerateDataKey, one stream",
-        System::Ward(ward::Op::StreamDataKey),
-        BOTH,
-    ),
-    ("Decrypt", System::Ward(ward::Op::Decrypt), BOTH),
-    (
-        "Decrypt, one stream",
-        System::Ward(ward::Op::StreamDecrypt),
-        BOTH,
-    ),
-    (
-        "Decrypt, 64 in a batch",
-        System::Ward(ward::Op::DecryptBatch(64)),
-        BOTH,
-    ),
-    ("Sign", System::Ward(ward::Op::Sign), BOTH),
-    (
-        "CreateKey",
-        System::Ward(ward::Op::CreateKey),
-        &[NodeRole::Leader],
-    ),
-    (
-        "RotateKey",
-        System::Ward(ward::Op::RotateKey),
-        &[NodeRole::Leader],
-    ),
+#[rustfmt::skip]
+const ALL: [(&str, System, &[NodeRole]); 17] = [
+    (table::ECHO, System::Echo, ONLY),
+    ("append and fdatasync", System::Disk, ONLY),
+    (table::PEER_DATA_KEY[0], System::Vault(vault::Op::DataKey), LEADER),
+    (table::PEER_DATA_KEY[1], System::Etcd(etcd::Op::Get), BOTH),
+    (table::DATA_KEY, System::Ward(ward::Op::GenerateDataKey), BOTH),
+    (table::STREAM_DATA_KEY, System::Ward(ward::Op::StreamDataKey), LEADER),
+    ("GenerateDataKey, 64 at once", System::Ward(ward::Op::GenerateDataKeys(64)), LEADER),
+    ("Vault decrypt", System::Vault(vault::Op::Decrypt), LEADER),
+    ("Decrypt", System::Ward(ward::Op::Decrypt), LEADER),
+    ("Decrypt, one stream", System::Ward(ward::Op::StreamDecrypt), LEADER),
+    ("Vault decrypt, 64 in a batch", System::Vault(vault::Op::DecryptBatch(64)), LEADER),
+    ("Decrypt, 64 in a batch", System::Ward(ward::Op::DecryptBatch(64)), LEADER),
+    ("Sign", System::Ward(ward::Op::Sign), LEADER),
+    (table::PEER_CREATE_KEY[0], System::Vault(vault::Op::CreateKey), LEADER),
+    (table::PEER_CREATE_KEY[1], System::Etcd(etcd::Op::Put), LEADER),
+    (table::CREATE_KEY, System::Ward(ward::Op::CreateKey), LEADER),
+    ("RotateKey", System::Ward(ward::Op::RotateKey), LEADER),
 ];
+const ONLY: &[NodeRole] = &[NodeRole::Only];
+const LEADER: &[NodeRole] = &[NodeRole::Leader];
 const BOTH: &[NodeRole] = &[NodeRole::Leader, NodeRole::Follower];
 
 struct Systems {
+    dir: PathBuf,
     echo: Echo,
+    vault: Option<Vault>,
     etcd: Option<Etcd>,
-    ward: Ward,
+    /// That of `--ward`, then those of `--compare`.
+    builds: Vec<Ward>,
 }
 
 fn main() -> io::Result<()> {
     let args = Args::parse();
     let runtime = Runtime::new()?;
     let dir = tempfile::tempdir()?;
-    let pki = Pki::create(&dir.path().join("pki"))?;
-    let etcd = match Etcd::installed() {
-        true => Some(Etcd::start(&runtime, &dir.path().join("etcd"), &pki)?),
-        false => {
-            println!("skipped: etcd (not installed)");
-            None
-        }
-    };
-    let systems = Systems {
-        echo: Echo::start(&pki)?,
-        etcd,
-        ward: Ward::start(&runtime, &args.common.ward, &dir.path().join("ward")),
-    };
-    let progress = &mut |step: &str| println!("{step}");
-    systems.ward.fill(&runtime, args.keys, progress);
-    let mut rows = rows(&systems, &args.only);
+    let systems = Systems::start(&runtime, &args, dir.path().to_owned())?;
+    let mut rows = rows(&systems, &args);
     for round in 1..=args.common.rounds {
         for (row, load) in &mut rows {
             println!("round {round}: {}, {} clients", row.name, row.clients);
@@ -146,32 +125,82 @@ fn main() -> io::Result<()> {
     }
     let rows: Vec<Row> = rows.into_iter().map(|(row, _)| row).collect();
     println!("{}", table::markdown(&rows));
-    systems.ward.stop();
+    systems.builds.into_iter().for_each(Ward::stop);
     Ok(())
 }
 
-fn rows(systems: &Systems, only: &str) -> Vec<(Row, Load)> {
-    let is_there = |what| !matches!(what, System::Etcd(_)) || systems.etcd.is_some();
-    let is_selected = |name: &str| name == table::ECHO || name.contains(only);
+impl Args {
+    fn selects(&self, name: &str) -> bool {
+        name == table::ECHO || self.only.is_empty() || self.only.iter().any(|it| it == name)
+    }
+}
+
+impl Systems {
+    fn start(runtime: &Runtime, args: &Args, dir: PathBuf) -> io::Result<Self> {
+        let pki = Pki::create(&dir.join("pki"))?;
+        let (mut vault, mut etcd) = (None, None);
+        if !args.no_peers {
+            if Vault::installed() {
+                vault = Some(Vault::start(runtime, &dir.join("vault"), &pki)?);
+            } else if Etcd::installed() {
+                println!("skipped: vault (not in the PATH); etcd is the peer");
+                etcd = Some(Etcd::start(runtime, &dir.join("etcd"), &pki)?);
+            } else {
+                println!("skipped: vault, etcd (not installed)");
+            }
+        }
+        let builds = std::iter::once(&args.common.ward).chain(&args.common.compare);
+        let builds = builds.enumerate().map(|(number, path)| {
+            let ward = Ward::start(runtime, path, &dir.join(format!("ward-{number}")));
+            ward.fill(runtime, args.keys, &mut |step: &str| println!("{step}"));
+            ward
+        });
+        Ok(Self {
+            builds: builds.collect(),
+            echo: Echo::start(&pki)?,
+            dir,
+            vault,
+            etcd,
+        })
+    }
+
+    /// How many of this system there are.
+    fn count(&self, system: System) -> usize {
+        match system {
+            System::Echo | System::Disk => 1,
+            System::Vault(_) => self.vault.iter().len(),
+            System::Etcd(_) => self.etcd.iter().len(),
+            System::Ward(_) => self.builds.len(),
+        }
+    }
+}
+
+fn rows(systems: &Systems, args: &Args) -> Vec<(Row, Load)> {
     let mut rows = Vec::new();
-    let all = ALL.into_iter();
-    for (name, what, roles) in all.filter(|(name, what, _)| is_there(*what) && is_selected(name)) {
-        for (role, clients) in roles
-            .iter()
-            .flat_map(|it| CLIENTS.map(|count| (*it, count)))
-        {
-            let row = Row {
-                name: name.to_owned(),
-                clients,
-                node: role.name(),
-                rounds: Vec::new(),
-            };
-            let load = Load {
-                system: what,
-                role,
-                clients,
-            };
-            rows.push((row, load));
+    for (name, system, roles) in ALL.into_iter().filter(|(name, ..)| args.selects(name)) {
+        let clients = if matches!(system, System::Disk) {
+            &CLIENTS[..1]
+        } else {
+            &CLIENTS
+        };
+        let each = roles.iter();
+        for (role, clients) in each.flat_map(|it| clients.iter().map(|count| (*it, *count))) {
+            for build in 0..systems.count(system) {
+                let other = build.checked_sub(1).map(|at| &args.common.compare[at]);
+                let row = Row {
+                    name: other.map_or(name.to_owned(), |it| format!("{name} ({})", it.display())),
+                    clients,
+                    node: role.name(),
+                    rounds: Vec::new(),
+                };
+                let load = Load {
+                    system,
+                    role,
+                    clients,
+                    build,
+                };
+                rows.push((row, load));
+            }
         }
     }
     rows
@@ -184,9 +213,10 @@ fn measure(
     length: Duration,
 ) -> Result<Figures, String> {
     let pids: Vec<Pid> = match load.system {
-        System::Echo => Vec::new(),
+        System::Echo | System::Disk => Vec::new(),
+        System::Vault(_) => systems.vault.as_ref().map(Vault::pids).unwrap_or_default(),
         System::Etcd(_) => systems.etcd.as_ref().map(Etcd::pids).unwrap_or_default(),
-        System::Ward(_) => systems.ward.pids(),
+        System::Ward(_) => systems.builds[load.build].pids(),
     };
     runtime.block_on(async {
         let mut callers = Vec::new();
@@ -217,11 +247,16 @@ async fn caller(systems: &Systems, load: Load, own: usize) -> Result<Caller, Str
     let at_leader = load.role == NodeRole::Leader;
     match load.system {
         System::Echo => systems.echo.caller().await,
+        System::Disk => disk::caller(&systems.dir),
+        System::Vault(op) => {
+            let vault = systems.vault.as_ref().ok_or("Vault is not installed")?;
+            vault.caller(op).await
+        }
         System::Etcd(op) => {
             let etcd = systems.etcd.as_ref().ok_or("etcd is not installed")?;
             etcd.caller(op, at_leader).await
         }
-        System::Ward(op) => Ok(systems.ward.caller(op, own, at_leader)),
+        System::Ward(op) => Ok(systems.builds[load.build].caller(op, own, at_leader)),
     }
 }
 

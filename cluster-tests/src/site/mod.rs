@@ -158,17 +158,18 @@ impl Site {
         runtime: &Handle,
         devices: usize,
         upstream: SocketAddr,
+        archives: bool,
     ) -> SocketAddr {
         let (tunnel, listen) = (free_address(), free_address());
         let ids: Vec<String> = (0..devices)
             .map(|number| format!("device-{number}"))
             .collect();
         let names: Vec<&str> = ids.iter().map(String::as_str).collect();
-        self.start_gateway(
-            "core",
-            "core",
-            &self.core_with_archive("core", tunnel, upstream, &names),
-        );
+        let core = match archives {
+            true => self.core_with_archive("core", tunnel, upstream, &names),
+            false => settings::tunnel(tunnel) + &STREAM.service(upstream, &names),
+        };
+        self.start_gateway("core", "core", &core);
         let client = Client::open(self.operator()).expect("the operator's identity");
         let enroll = futures::stream::iter(&ids).for_each_concurrent(32, async |id| {
             let device = NewDevice {

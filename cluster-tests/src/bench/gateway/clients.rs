@@ -9,7 +9,7 @@ use crate::peers::hl7::{self, PythonServer};
 use crate::process::ports::free_address;
 
 const MESSAGES: usize = 2000;
-const FILES: usize = 200;
+const FILES: usize = 50;
 
 /// python-hl7 as client and server.
 pub struct Hl7 {

@@ -5,6 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures::future::join_all;
+use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
@@ -63,8 +65,25 @@ pub fn hl7(address: SocketAddr, count: usize) -> io::Result<()> {
     Ok(())
 }
 
-/// Sends one request after the other on each of `connections` persistent connections for `length`;
-/// returns the latencies in ns.
+/// Opens so many persistent connections, each with a first request.
+///
+/// # Errors
+/// When a flow is cut.
+pub async fn connect(address: SocketAddr, count: usize) -> io::Result<Vec<TcpStream>> {
+    let opened = futures::stream::iter(0..count).map(async |_| {
+        let mut stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(true)?;
+        exchange(&mut stream).await?;
+        Ok(stream)
+    });
+    opened.buffered(CONNECTING_MAX).try_collect().await
+}
+
+/// Connections that [`connect`] opens at a time.
+const CONNECTING_MAX: usize = 16;
+
+/// Sends one request after the other on each connection for `length`. Returns the latencies in ns,
+/// and the connections, which are still open.
 ///
 /// # Errors
 /// When a flow is cut.
@@ -72,31 +91,33 @@ pub fn hl7(address: SocketAddr, count: usize) -> io::Result<()> {
 /// # Panics
 /// When a worker panicked.
 pub async fn requests(
-    address: SocketAddr,
-    connections: usize,
+    connections: Vec<TcpStream>,
     length: Duration,
-) -> io::Result<Histogram<u64>> {
-    let workers = (0..connections).map(|_| {
+) -> io::Result<(Histogram<u64>, Vec<TcpStream>)> {
+    let end = sys::clock::monotonic() + length;
+    let workers = connections.into_iter().map(|mut stream| {
         sys::task::spawn("requests", async move {
-            let mut stream = TcpStream::connect(address).await?;
-            stream.set_nodelay(true)?;
-            let mut latencies = histogram();
-            exchange(&mut stream).await?;
-            let end = sys::clock::monotonic() + length;
-            while sys::clock::monotonic() < end {
-                let begun = sys::clock::monotonic();
+            // No histogram: one for each connection would not fit into the processor's caches.
+            let mut latencies = Vec::new();
+            let mut begun = sys::clock::monotonic();
+            while begun < end {
                 exchange(&mut stream).await?;
-                latencies.saturating_record(begun.elapsed().as_nanos() as u64);
+                let answered = sys::clock::monotonic();
+                latencies.push((answered - begun).as_nanos() as u64);
+                begun = answered;
             }
-            io::Result::Ok(latencies)
+            io::Result::Ok((latencies, stream))
         })
     });
-    let mut all = histogram();
-    for worker in workers.collect::<Vec<_>>() {
-        all.add(worker.await.expect("a worker does not panic")?)
-            .expect("the same bounds");
+    let (mut all, mut connections) = (histogram(), Vec::new());
+    for worker in join_all(workers).await {
+        let (latencies, stream) = worker.expect("a worker does not panic")?;
+        for latency in latencies {
+            all.saturating_record(latency);
+        }
+        connections.push(stream);
     }
-    Ok(all)
+    Ok((all, connections))
 }
 
 /// New flows for `length` by `workers`: connect, one request, one answer, close. Returns how many
@@ -139,7 +160,7 @@ async fn complete_flow(address: SocketAddr) -> io::Result<()> {
 /// Opens `count` flows with one request each, and returns them open.
 ///
 /// # Errors
-/// When a flow is cut, or they are not there within two minutes.
+/// When a flow is cut, or they are not there within a minute.
 pub async fn idle(addresses: &[SocketAddr], count: usize) -> io::Result<Vec<TcpStream>> {
     let opened = async {
         let mut flows = Vec::with_capacity(count);
@@ -154,7 +175,7 @@ pub async fn idle(addresses: &[SocketAddr], count: usize) -> io::Result<Vec<TcpS
 }
 
 /// A server that polls its connections in turn needs longer with each of them.
-const IDLE_MAX: Duration = Duration::from_secs(120);
+const IDLE_MAX: Duration = Duration::from_secs(60);
 
 /// What became of devices that all connected at once.
 pub struct ReconnectResult {

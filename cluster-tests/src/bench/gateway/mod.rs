@@ -3,8 +3,11 @@
 
 pub mod clients;
 pub mod counts;
+pub mod figures;
 pub mod handshake;
+pub mod instructions;
 pub mod load;
 pub mod peers;
+pub mod plot;
 pub mod reporting;
 pub mod table;

@@ -1,4 +1,4 @@
-//! The pairs under load: no encryption, stunnel, haproxy, nginx stream, spiped, and Ward.
+//! The pairs under load: two without encryption, stunnel, haproxy, nginx stream, spiped, and Ward.
 
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -17,6 +17,8 @@ use crate::stack::{Plan, Stack};
 pub enum Peer {
     /// haproxy as a plain TCP relay, splicing.
     Splice,
+    /// `bin/minimal_relay.rs`: Ward's connections and system calls, and nothing else.
+    Minimal,
     /// stunnel.
     Stunnel,
     /// haproxy with TLS.
@@ -34,13 +36,14 @@ pub enum Peer {
 }
 
 impl Peer {
-    /// All of them, the floor first.
-    pub const ALL: [Self; 8] = [
+    /// Those that are measured unless others are named, the floors first. spiped has no
+    /// certificates, and takes minutes for many connections.
+    pub const DEFAULT: [Self; 8] = [
         Self::Splice,
+        Self::Minimal,
         Self::Stunnel,
         Self::Haproxy,
         Self::Nginx,
-        Self::Spiped,
         Self::Ward,
         Self::WardObserve,
         Self::WardDurable,
@@ -49,7 +52,8 @@ impl Peer {
     /// What the table calls it.
     pub fn name(self) -> &'static str {
         match self {
-            Self::Splice => "splice",
+            Self::Splice => "no encryption",
+            Self::Minimal => "minimal relay",
             Self::Stunnel => "stunnel",
             Self::Haproxy => "haproxy",
             Self::Nginx => "nginx",
@@ -63,7 +67,7 @@ impl Peer {
     /// Whether its two halves speak TLS with each other.
     pub fn has_tls(self) -> bool {
         match self {
-            Self::Splice | Self::Spiped => false,
+            Self::Splice | Self::Minimal | Self::Spiped => false,
             Self::Stunnel
             | Self::Haproxy
             | Self::Nginx
@@ -71,6 +75,16 @@ impl Peer {
             | Self::WardObserve
             | Self::WardDurable => true,
         }
+    }
+
+    /// Whether it is Ward, with any archive.
+    pub fn is_ward(self) -> bool {
+        matches!(self, Self::Ward | Self::WardObserve | Self::WardDurable)
+    }
+
+    /// Whether Ward's goals are ratios to it.
+    pub fn is_other_tls_proxy(self) -> bool {
+        matches!(self, Self::Stunnel | Self::Haproxy | Self::Nginx)
     }
 
     /// Whether what it needs is installed.
@@ -82,7 +96,7 @@ impl Peer {
             Self::Nginx if !Path::new(NGINX_STREAM).exists() => return false,
             Self::Nginx => "nginx",
             Self::Spiped => "spiped",
-            Self::Ward | Self::WardObserve | Self::WardDurable => return true,
+            Self::Minimal | Self::Ward | Self::WardObserve | Self::WardDurable => return true,
         };
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"]
             .iter()
@@ -98,6 +112,9 @@ const DEVICE: &str = "mon-1";
 const OPENSSL_CONF: &str = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\n\
                             system_default = defaults\n[defaults]\nGroups = X25519\n";
 
+/// A socket for each worker, and Ward's backlog.
+const NGINX_LISTEN: &str = "reuseport backlog=4096";
+
 const NGINX_STREAM: &str = "/usr/lib/nginx/modules/ngx_stream_module.so";
 
 /// A running pair: plaintext in at `address`, mutual TLS 1.3 in between, plaintext out.
@@ -112,6 +129,7 @@ pub struct Pair {
 enum Running {
     Processes(Vec<Child>),
     Ward(Box<Stack>),
+    Stopped,
 }
 
 impl Pair {
@@ -132,6 +150,10 @@ impl Pair {
             Peer::Splice => vec![
                 haproxy(dir, "edge", &haproxy_relay(edge, core))?,
                 haproxy(dir, "core", &haproxy_relay(core, upstream))?,
+            ],
+            Peer::Minimal => vec![
+                minimal_relay(dir, "edge", edge, core)?,
+                minimal_relay(dir, "core", core, upstream)?,
             ],
             Peer::Haproxy => vec![
                 haproxy(dir, "edge", &pki.haproxy_edge(edge, core))?,
@@ -154,20 +176,7 @@ impl Pair {
                 ]
             }
             Peer::Ward | Peer::WardObserve | Peer::WardDurable => {
-                let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
-                plan.archive = peer != Peer::Ward;
-                let devices = [DEVICE, "mon-2", "mon-3"];
-                let addresses = devices.map(|device| plan.route(device, protocol, upstream));
-                let mut stack = plan.start();
-                if peer == Peer::WardDurable {
-                    stack = with_durable_archive(stack)?;
-                }
-                let running = Running::Ward(Box::new(stack));
-                return Ok(Self {
-                    address: addresses[0],
-                    addresses: addresses.into(),
-                    running,
-                });
+                return Self::start_ward(peer, ward, dir, (protocol, upstream));
             }
         };
         let mut pair = Self {
@@ -182,6 +191,28 @@ impl Pair {
             });
         }
         Ok(pair)
+    }
+
+    fn start_ward(
+        peer: Peer,
+        ward: &Path,
+        dir: &Path,
+        (protocol, upstream): (&str, SocketAddr),
+    ) -> io::Result<Self> {
+        let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
+        plan.archive = peer != Peer::Ward;
+        let devices = [DEVICE, "mon-2", "mon-3"];
+        let addresses = devices.map(|device| plan.route(device, protocol, upstream));
+        let mut stack = plan.start();
+        if peer == Peer::WardDurable {
+            stack = with_durable_archive(stack)?;
+        }
+        let running = Running::Ward(Box::new(stack));
+        Ok(Self {
+            address: addresses[0],
+            addresses: addresses.into(),
+            running,
+        })
     }
 
     fn expect_alive(&mut self, dir: &Path) {
@@ -204,19 +235,25 @@ impl Pair {
                 .flat_map(|child| crate::process::usage::with_descendants(Pid::from_child(child)))
                 .collect(),
             Running::Ward(stack) => vec![stack.pid("edge"), stack.pid("core")],
+            Running::Stopped => Vec::new(),
         }
     }
 }
 
 impl Drop for Pair {
     fn drop(&mut self) {
-        if let Running::Processes(children) = &mut self.running {
-            for child in children {
-                for pid in crate::process::usage::with_descendants(Pid::from_child(child)) {
-                    crate::process::service::signal(pid, rustix::process::Signal::KILL);
+        match std::mem::replace(&mut self.running, Running::Stopped) {
+            Running::Processes(children) => {
+                for mut child in children {
+                    for pid in crate::process::usage::with_descendants(Pid::from_child(&child)) {
+                        crate::process::service::signal(pid, rustix::process::Signal::KILL);
+                    }
+                    child.wait().expect("our own child");
                 }
-                child.wait().expect("our own child");
             }
+            // A build that is instrumented for profile-guided optimisation writes when it ends.
+            Running::Ward(stack) if !std::thread::panicking() => drop(stack.stop()),
+            Running::Ward(_) | Running::Stopped => {}
         }
     }
 }
@@ -283,7 +320,8 @@ impl Pki {
     fn nginx_edge(&self, listen: SocketAddr, core: SocketAddr) -> String {
         let dir = self.dir.display();
         format!(
-            "listen {listen}; proxy_pass {core}; proxy_ssl on; proxy_ssl_protocols TLSv1.3; \
+            "listen {listen} {NGINX_LISTEN}; proxy_pass {core}; proxy_ssl on; \
+             proxy_ssl_protocols TLSv1.3; proxy_ssl_session_reuse on; \
              proxy_ssl_certificate {dir}/edge.pem; proxy_ssl_certificate_key {dir}/edge.pem; \
              proxy_ssl_trusted_certificate {dir}/ca.pem; proxy_ssl_verify on; proxy_ssl_name core; \
              proxy_ssl_conf_command Groups X25519;"
@@ -293,7 +331,8 @@ impl Pki {
     fn nginx_core(&self, listen: SocketAddr, upstream: SocketAddr) -> String {
         let dir = self.dir.display();
         format!(
-            "listen {listen} ssl; ssl_protocols TLSv1.3; ssl_certificate {dir}/core.pem; \
+            "listen {listen} ssl {NGINX_LISTEN}; ssl_protocols TLSv1.3; \
+             ssl_session_cache shared:sessions:10m; ssl_certificate {dir}/core.pem; \
              ssl_certificate_key {dir}/core.pem; ssl_client_certificate {dir}/ca.pem; \
              ssl_verify_client on; ssl_ecdh_curve X25519; proxy_pass {upstream};"
         )
@@ -320,7 +359,8 @@ fn haproxy_relay(listen: SocketAddr, target: SocketAddr) -> String {
 
 fn haproxy_config(bind: &str, server: &str, options: &str) -> String {
     format!(
-        "global\n  nbthread 2\n  maxconn 9950\n  maxpipes 16\ndefaults\n  mode tcp\n  timeout connect 5s\n  \
+        "global\n  nbthread 2\n  maxconn 9950\n  maxpipes 16\n  tune.bufsize 65536\n\
+         defaults\n  mode tcp\n  option tcp-smart-connect\n  timeout connect 5s\n  \
          timeout client 1h\n  timeout server 1h\n{options}frontend pair\n  {bind}\n  \
          default_backend next\nbackend next\n  {server}\n"
     )
@@ -351,10 +391,23 @@ fn nginx(dir: &Path, half: &str, server: &str) -> io::Result<Child> {
         "load_module {NGINX_STREAM};\ndaemon off;\nuser root;\n\
          worker_processes 2;\nworker_rlimit_nofile 19900;\npid {here}/nginx-{half}.pid;\n\
          error_log {here}/nginx-{half}.log;\nevents {{ worker_connections 19800; }}\n\
-         stream {{ tcp_nodelay on; server {{ {server} }} }}\n"
+         stream {{ tcp_nodelay on; proxy_buffer_size 64k; server {{ {server} }} }}\n"
     );
     fs::write(&path, config)?;
     spawn(dir, Command::new("/usr/sbin/nginx").arg("-c").arg(path))
+}
+
+fn minimal_relay(
+    dir: &Path,
+    half: &str,
+    listen: SocketAddr,
+    target: SocketAddr,
+) -> io::Result<Child> {
+    let mut command = Command::new(std::env::current_exe()?.with_file_name("minimal_relay"));
+    spawn(
+        dir,
+        command.args([half, &listen.to_string(), &target.to_string()]),
+    )
 }
 
 fn spiped(

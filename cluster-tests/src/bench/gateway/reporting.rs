@@ -89,8 +89,10 @@ impl Pair {
         received: &AtomicU64,
         length: Duration,
     ) -> io::Result<[Figure; ROWS.len()]> {
-        let requests =
-            |connections| runtime.block_on(load::requests(self.echo, connections, length));
+        let requests = |count| {
+            let connections = runtime.block_on(load::connect(self.echo, count))?;
+            io::Result::Ok(runtime.block_on(load::requests(connections, length))?.0)
+        };
         let (many, seconds, share) = self.timed(|| requests(64));
         let messages = (seconds * 1e6 / many?.len() as f64, share);
         let flows = || runtime.block_on(load::new_flows(self.echo, 16, length));

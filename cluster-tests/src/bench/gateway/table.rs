@@ -1,62 +1,37 @@
-//! The figures of one pair, and medians over rounds as a table.
-
-use std::fmt::Write as _;
+//! Medians over rounds as a table, with Ward's ratio to the best encrypted peer and its goal.
 
 use super::counts::Counts;
-use crate::statistics::median;
+use super::figures::{Column, Figures};
+use super::peers::Peer;
+use crate::bench::goal::Goal::{self, AtLeast, AtMost};
+use crate::bench::goal::{cell, heading, line};
 
-/// The figures of one pair in one round.
-#[derive(Clone, Copy, Default)]
-pub struct Figures {
-    /// One stream, Gbit/s.
-    pub bulk_gbit: f64,
-    /// CPU seconds of both halves for a GB of it.
-    pub cpu_seconds_per_gb: f64,
-    /// One request at a time, microseconds.
-    pub latency_p50_us: f64,
-    /// One request at a time, microseconds.
-    pub latency_p99_us: f64,
-    /// Over 64 persistent connections.
-    pub requests_per_second: f64,
-    /// Connect, request, answer, close.
-    pub flows_per_second: f64,
-    /// CPU of both halves for each of those, microseconds.
-    pub cpu_per_flow_us: f64,
-    /// Memory of both halves for each idle flow, KiB.
-    pub idle_flow_kib: f64,
-    /// Many devices connect at once: how many are served within a minute.
-    pub storm_served: f64,
-    /// Seconds until the last of them is.
-    pub storm_seconds: f64,
-    /// Messages and answers a second of python-hl7, on one connection.
-    pub hl7_per_second: f64,
-    /// Images a second of DCMTK's storescu, in one association.
-    pub images_per_second: f64,
-    /// What both halves do for an HL7 message and its answer.
-    pub message: Option<Counts>,
-    /// What both halves do for a MiB.
-    pub mebibyte: Option<Counts>,
-}
+type Row = (&'static str, fn(&Figures) -> f64, Option<Goal>);
 
-type Row = (&'static str, fn(&Figures) -> f64);
-
-const ROWS: [Row; 16] = [
-    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit),
-    ("CPU-seconds per GB, both halves", |f| f.cpu_seconds_per_gb),
-    ("request latency p50, us", |f| f.latency_p50_us),
-    ("request latency p99, us", |f| f.latency_p99_us),
-    ("requests/s, 64 kept connections", |f| f.requests_per_second),
-    ("new flows/s", |f| f.flows_per_second),
-    ("CPU per new flow, us", |f| f.cpu_per_flow_us),
-    ("memory per idle flow, KiB", |f| f.idle_flow_kib),
-    ("storm of devices: served in a minute", |f| f.storm_served),
-    ("storm of devices: s until the last is", |f| f.storm_seconds),
-    ("python-hl7, messages/s", |f| f.hl7_per_second),
-    ("storescu, images/s", |f| f.images_per_second),
-    ("system calls per HL7 message", |f| calls(f.message)),
-    ("allocations per HL7 message", |f| allocations(f.message)),
-    ("system calls per MiB", |f| calls(f.mebibyte)),
-    ("allocations per MiB", |f| allocations(f.mebibyte)),
+#[rustfmt::skip]
+const ROWS: [Row; 22] = [
+    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, Some(AtLeast(1.3))),
+    ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, Some(AtMost(0.7))),
+    ("1 connection: p50, µs", |f| f.on(1).p50_us, Some(AtMost(1.0))),
+    ("1 connection: p99, µs", |f| f.on(1).p99_us, Some(AtMost(1.0))),
+    ("64 connections: requests/s", |f| f.on(64).rate, Some(AtLeast(1.1))),
+    ("64 connections: CPU a request, µs", |f| f.on(64).cpu_us, Some(AtMost(0.9))),
+    ("64 connections: p50, µs", |f| f.on(64).p50_us, None),
+    ("64 connections: p99, µs", |f| f.on(64).p99_us, Some(AtMost(1.0))),
+    ("512 connections: requests/s", |f| f.on(512).rate, None),
+    ("512 connections: p50, µs", |f| f.on(512).p50_us, None),
+    ("512 connections: p99, µs", |f| f.on(512).p99_us, Some(AtMost(1.0))),
+    ("new connections/s", |f| f.flows_per_second, Some(AtLeast(4.0))),
+    ("CPU a new connection, µs", |f| f.cpu_per_flow_us, None),
+    ("memory an idle connection, KiB", |f| f.idle_flow_kib, Some(AtMost(0.35))),
+    ("devices at once: served in a minute", |f| f.storm_served, None),
+    ("devices at once: s until the last", |f| f.storm_seconds, None),
+    ("python-hl7, messages/s", |f| f.hl7_per_second, None),
+    ("storescu, images/s", |f| f.images_per_second, None),
+    ("system calls an HL7 message", |f| calls(f.message), None),
+    ("allocations an HL7 message", |f| allocations(f.message), None),
+    ("system calls a MiB", |f| calls(f.mebibyte), None),
+    ("allocations a MiB", |f| allocations(f.mebibyte), None),
 ];
 
 fn calls(counts: Option<Counts>) -> f64 {
@@ -67,25 +42,70 @@ fn allocations(counts: Option<Counts>) -> f64 {
     counts.map_or(f64::NAN, |counts| counts.allocations)
 }
 
-/// A table in Markdown: medians over each pair's rounds.
-pub fn markdown(columns: &[(&str, Vec<Figures>)]) -> String {
-    let mut text = String::from("| |");
-    for (name, _) in columns {
-        write!(text, " {name} |").expect("a string grows");
+/// A table in Markdown, without the rows that were not measured.
+pub fn markdown(columns: &[Column]) -> String {
+    let mut names = vec![""];
+    names.extend(columns.iter().map(|column| column.name.as_str()));
+    names.extend(["Ward ÷ best", "goal"]);
+    let mut text = heading(&names);
+    for (label, figure, goal) in ROWS {
+        let medians: Vec<f64> = columns.iter().map(|it| it.median(figure)).collect();
+        if medians.iter().all(|median| median.is_nan()) {
+            continue;
+        }
+        let mut cells = vec![label.to_owned()];
+        cells.extend(medians.into_iter().map(cell));
+        cells.extend(goal.map_or_else(Default::default, |goal| {
+            let ratio = ratio_to_best(columns, figure, goal);
+            [cell(ratio), format!("{goal}: {}", goal.verdict(ratio))]
+        }));
+        text += &line(cells);
     }
-    text.push_str("\n|---|");
-    text.push_str(&"---|".repeat(columns.len()));
-    for (label, figure) in ROWS {
-        write!(text, "\n| {label} |").expect("a string grows");
-        for (_, rounds) in columns {
-            let figure = median(rounds.iter().map(figure));
-            let figure = match figure.is_nan() {
-                true => "–".to_owned(),
-                false => format!("{figure:.2}"),
-            };
-            write!(text, " {figure} |").expect("a string grows");
+    text
+}
+
+/// Of Ward without an archive, to the best of the other products that use TLS.
+fn ratio_to_best(columns: &[Column], figure: fn(&Figures) -> f64, goal: Goal) -> f64 {
+    let peers = columns.iter().filter(|it| it.peer.is_other_tls_proxy());
+    let best = goal.best(peers.map(|column| column.median(figure)));
+    let ward = columns.iter().find(|column| column.peer == Peer::Ward);
+    ward.map_or(f64::NAN, |ward| ward.median(figure) / best)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn column(peer: Peer, bulk_gbit: f64, cpu_seconds_per_gb: f64) -> Column {
+        let figures = Figures {
+            bulk_gbit,
+            cpu_seconds_per_gb,
+            ..Figures::NONE
+        };
+        Column {
+            name: peer.name().to_owned(),
+            peer,
+            rounds: vec![figures],
         }
     }
-    text.push('\n');
-    text
+
+    #[test]
+    fn goals_compare_ward_with_the_best_encrypted_peer() {
+        let table = markdown(&[
+            column(Peer::Splice, 9.0, 0.5),
+            column(Peer::Haproxy, 4.0, 3.0),
+            column(Peer::Nginx, 3.0, 2.0),
+            column(Peer::Ward, 6.0, 1.5),
+        ]);
+        let rows: Vec<&str> = table.lines().skip(2).collect();
+        assert_eq!(rows.len(), 2, "{table}");
+        assert!(rows[0].ends_with("| 1.50 | ≥ 1.3: met |"), "{table}");
+        assert!(rows[1].ends_with("| 0.75 | ≤ 0.7: missed |"), "{table}");
+    }
+
+    #[test]
+    fn without_a_peer_no_goal_is_met() {
+        let table = markdown(&[column(Peer::Ward, 6.0, 1.5)]);
+        assert!(table.contains("≥ 1.3: not measured"), "{table}");
+    }
 }

@@ -1,10 +1,12 @@
-//! The KMS beside a bare gRPC echo and etcd: the load, the systems, and the table.
+//! The KMS beside a bare gRPC echo, a bare sync, and Vault or etcd: the load, the systems, and the table.
 //! `bin/bench_kms.rs` runs it.
 
 mod channel;
+pub mod disk;
 pub mod echo;
 pub mod etcd;
 pub mod load;
 pub mod pki;
 pub mod table;
+pub mod vault;
 pub mod ward;

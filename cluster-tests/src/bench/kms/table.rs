@@ -1,7 +1,6 @@
-//! Medians over rounds as a table, each row beside its floor and its peer.
+//! Medians over rounds as a table, each row beside its floor, and the goals beside the peer.
 
-use std::fmt::Write as _;
-
+use crate::bench::goal::{Goal, cell, heading, line};
 use crate::statistics::median;
 
 /// The figures of one load in one round.
@@ -30,10 +29,28 @@ pub struct Row {
     pub rounds: Vec<Figures>,
 }
 
-/// The names of the rows that others are held against.
+/// The floor of every call.
 pub const ECHO: &str = "gRPC echo";
-/// See [`ECHO`].
-pub const PUT: &str = "etcd put";
+/// Ward's call for a data key.
+pub const DATA_KEY: &str = "GenerateDataKey";
+/// The same as gateways make it.
+pub const STREAM_DATA_KEY: &str = "GenerateDataKey, one stream";
+/// Ward's call for a new key.
+pub const CREATE_KEY: &str = "CreateKey";
+/// The peer's call for a data key: Vault's, or else etcd's linearizable read.
+pub const PEER_DATA_KEY: [&str; 2] = ["Vault data key", "etcd get"];
+/// The peer's call for a new key: Vault's, or else etcd's durable write.
+pub const PEER_CREATE_KEY: [&str; 2] = ["Vault new key", "etcd put"];
+
+/// Ward's rate with many clients, as a ratio to the peer's.
+const RATE_GOALS: [(&str, [&str; 2], Goal); 3] = [
+    (DATA_KEY, PEER_DATA_KEY, Goal::AtLeast(4.0)),
+    (STREAM_DATA_KEY, PEER_DATA_KEY, Goal::AtLeast(4.0)),
+    (CREATE_KEY, PEER_CREATE_KEY, Goal::AtLeast(5.0)),
+];
+
+/// The median wait of one client for a data key, in ms.
+const WAIT_GOAL: Goal = Goal::AtMost(1.0);
 
 impl Row {
     fn median(&self, figure: impl Fn(&Figures) -> f64) -> f64 {
@@ -41,47 +58,67 @@ impl Row {
     }
 }
 
-/// A table in Markdown.
+/// Two tables in Markdown: all rows, and the goals.
 pub fn markdown(rows: &[Row]) -> String {
-    let mut text = String::from(
-        "| | clients | node | calls/s | p50 us | p99 us | CPU us/call | x echo | x etcd put |\n\
-         |---|---:|---|---:|---:|---:|---:|---:|---:|\n",
-    );
+    let mut text = heading(&[
+        "",
+        "clients",
+        "node",
+        "calls/s",
+        "p50 µs",
+        "p99 µs",
+        "CPU µs/call",
+        "× echo",
+    ]);
     for row in rows {
-        let rate = row.median(|figures| figures.rate);
-        let cpu = row.median(|figures| figures.cpu_us.unwrap_or(f64::NAN));
-        let [echo, put] = [ECHO, PUT].map(|name| {
-            let same = |other: &&Row| other.name == name && other.clients == row.clients;
-            let other = rows.iter().find(same);
-            other.map_or(f64::NAN, |other| rate / other.median(|it| it.rate))
-        });
-        let (p50, p99) = (row.median(|it| it.p50_us), row.median(|it| it.p99_us));
-        let cells = [rate, p50, p99, cpu].map(whole);
-        let ratios = [echo, put].map(ratio);
-        writeln!(
-            text,
-            "| {} | {} | {} | {} | {} |",
-            row.name,
-            row.clients,
-            row.node,
-            cells.join(" | "),
-            ratios.join(" | "),
-        )
-        .expect("a string grows");
+        let echo = find(rows, ECHO, row.clients > 1).map_or(f64::NAN, rate);
+        let figures = [
+            rate(row),
+            row.median(|it| it.p50_us),
+            row.median(|it| it.p99_us),
+            row.median(|it| it.cpu_us.unwrap_or(f64::NAN)),
+            rate(row) / echo,
+        ];
+        let names = [row.name.clone(), row.clients.to_string(), row.node.into()];
+        text += &line(names.into_iter().chain(figures.map(cell)));
+    }
+    text + "\n" + &goals(rows)
+}
+
+fn goals(rows: &[Row]) -> String {
+    let mut text = heading(&["", "measured", "goal"]);
+    let mut add = |name: String, value: f64, goal: Goal| {
+        text += &line([
+            name,
+            cell(value),
+            format!("{goal}: {}", goal.verdict(value)),
+        ]);
+    };
+    for (name, peers, goal) in RATE_GOALS {
+        let peer = peers.into_iter().find_map(|peer| find(rows, peer, true));
+        if let (Some(own), Some(peer)) = (find(rows, name, true), peer) {
+            add(
+                format!("{name} ÷ {}", peer.name),
+                rate(own) / rate(peer),
+                goal,
+            );
+        }
+    }
+    for name in [DATA_KEY, STREAM_DATA_KEY] {
+        if let Some(own) = find(rows, name, false) {
+            let wait_ms = own.median(|it| it.p50_us) / 1e3;
+            add(format!("{name}: one client's p50, ms"), wait_ms, WAIT_GOAL);
+        }
     }
     text
 }
 
-fn whole(value: f64) -> String {
-    match value.is_nan() {
-        true => "-".to_owned(),
-        false => format!("{value:.0}"),
-    }
+/// The first row of this name, which is the leader's.
+fn find<'a>(rows: &'a [Row], name: &str, has_many_clients: bool) -> Option<&'a Row> {
+    let is_it = |row: &&Row| row.name == name && (row.clients > 1) == has_many_clients;
+    rows.iter().find(is_it)
 }
 
-fn ratio(value: f64) -> String {
-    match value.is_nan() {
-        true => "-".to_owned(),
-        false => format!("{value:.2}"),
-    }
+fn rate(row: &Row) -> f64 {
+    row.median(|it| it.rate)
 }

@@ -1,0 +1,100 @@
+//! What is measured of one pair in one round. What was not measured is not a number.
+
+use super::counts::Counts;
+use super::peers::Peer;
+use crate::statistics::median;
+
+/// The numbers of persistent connections that send requests.
+pub const CONNECTIONS: [usize; 4] = [1, 8, 64, 512];
+
+/// One product, in all rounds.
+pub struct Column {
+    /// Its heading.
+    pub name: String,
+    /// The product.
+    pub peer: Peer,
+    /// One for each round.
+    pub rounds: Vec<Figures>,
+}
+
+/// The figures of one pair in one round.
+#[derive(Clone, Copy)]
+pub struct Figures {
+    /// One stream, Gbit/s.
+    pub bulk_gbit: f64,
+    /// CPU seconds of both halves for a GB of it.
+    pub cpu_seconds_per_gb: f64,
+    /// One for each of [`CONNECTIONS`].
+    pub requests: [RequestFigures; CONNECTIONS.len()],
+    /// Connect, request, answer, close.
+    pub flows_per_second: f64,
+    /// CPU of both halves for each of those, microseconds.
+    pub cpu_per_flow_us: f64,
+    /// Memory of both halves for each idle flow, KiB.
+    pub idle_flow_kib: f64,
+    /// Many devices connect at once: how many are served within a minute.
+    pub storm_served: f64,
+    /// Seconds until the last of them is.
+    pub storm_seconds: f64,
+    /// Messages and answers a second of python-hl7, on one connection.
+    pub hl7_per_second: f64,
+    /// Images a second of DCMTK's storescu, in one association.
+    pub images_per_second: f64,
+    /// What both halves do for an HL7 message and its answer.
+    pub message: Option<Counts>,
+    /// What both halves do for a MiB.
+    pub mebibyte: Option<Counts>,
+}
+
+/// One request after the other on each of some connections.
+#[derive(Clone, Copy)]
+pub struct RequestFigures {
+    /// Requests a second, of all connections.
+    pub rate: f64,
+    /// Microseconds.
+    pub p50_us: f64,
+    /// Microseconds.
+    pub p99_us: f64,
+    /// CPU of both halves for a request and its answer, microseconds.
+    pub cpu_us: f64,
+}
+
+impl Column {
+    /// The median of a figure over the rounds.
+    pub fn median(&self, figure: impl Fn(&Figures) -> f64) -> f64 {
+        median(self.rounds.iter().map(figure))
+    }
+}
+
+impl Figures {
+    /// Nothing is measured yet.
+    pub const NONE: Self = Self {
+        bulk_gbit: f64::NAN,
+        cpu_seconds_per_gb: f64::NAN,
+        requests: [RequestFigures::NONE; CONNECTIONS.len()],
+        flows_per_second: f64::NAN,
+        cpu_per_flow_us: f64::NAN,
+        idle_flow_kib: f64::NAN,
+        storm_served: f64::NAN,
+        storm_seconds: f64::NAN,
+        hl7_per_second: f64::NAN,
+        images_per_second: f64::NAN,
+        message: None,
+        mebibyte: None,
+    };
+
+    /// The requests on so many connections.
+    pub fn on(&self, connections: usize) -> RequestFigures {
+        let at = CONNECTIONS.iter().position(|it| *it == connections);
+        at.map_or(RequestFigures::NONE, |at| self.requests[at])
+    }
+}
+
+impl RequestFigures {
+    const NONE: Self = Self {
+        rate: f64::NAN,
+        p50_us: f64::NAN,
+        p99_us: f64::NAN,
+        cpu_us: f64::NAN,
+    };
+}
