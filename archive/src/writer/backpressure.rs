@@ -70,7 +70,7 @@ pub enum Lack {
 #[derive(Debug, Default)]
 struct BlockedStreams {
     wakers: Mutex<HashMap<(FlowId, Direction), Waker>>,
-    /// Whether there are any. The archive's thread checks this every few milliseconds.
+    /// Whether there are any. The archive's thread checks this whenever it wakes.
     anybody: AtomicBool,
 }
 

@@ -335,7 +335,9 @@ impl TunnelPool {
     /// Waits behind the spares of other devices, and makes one if it is still needed then.
     async fn make_spare(&self) -> Result<(), DialError> {
         let _permit = self.connector.health.spare_dials.acquire().await;
-        if self.state().needs_spare() && self.connector.rank() <= HealthRank::Healthy {
+        // Otherwise it would wait for the device's own handshakes with that permit.
+        let may_dial = self.connector.dials.available_permits() > 0;
+        if may_dial && self.state().needs_spare() && self.connector.rank() <= HealthRank::Healthy {
             let spare = self.connect_new().await?;
             self.check_in(spare.tunnel, spare.made);
         }

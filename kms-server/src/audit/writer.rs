@@ -125,6 +125,14 @@ impl Audit {
         Ok(DurableRecord { sequence })
     }
 
+    /// Queues a record that no answer depends on. It is lost where the queue is full or closed.
+    pub fn record_without_waiting(&self, record: Box<AuditRecord>) {
+        let (answer, _) = oneshot::channel();
+        if self.queue.try_send(Job::Record(record, answer)).is_err() {
+            tracing::warn!("the record of an abandoned request is not in the audit log");
+        }
+    }
+
     /// Signs the newest line if it is not signed yet, and detects a removed file.
     ///
     /// # Errors

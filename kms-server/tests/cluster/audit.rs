@@ -26,7 +26,9 @@ pub(crate) fn records(cluster: &Cluster, action: &str) -> Vec<Value> {
         .iter()
         .map(|file| std::fs::read_to_string(file).unwrap())
         .collect();
-    text.lines()
+    // The last line may be in the middle of being written.
+    text[..text.rfind('\n').unwrap_or(0)]
+        .lines()
         .map(|line| serde_json::from_str(line).unwrap())
         .filter(|record: &Value| record["action"] == action)
         .collect()

@@ -1,5 +1,7 @@
 //! Audit records of data keys, which a leader writes during the read barrier.
 
+use std::time::Duration;
+
 use common::identity::Role;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
@@ -7,7 +9,7 @@ use kms_client::Client;
 use kms_client::model::DataKeyKind;
 
 use crate::audit::records;
-use crate::harness::Cluster;
+use crate::harness::{Cluster, eventually};
 
 /// Returns the version that has wrapped them.
 async fn data_keys(client: &Client, count: u32) -> Result<u32, Reason> {
@@ -36,10 +38,14 @@ async fn each_answer_and_each_refusal_has_one_record() {
     assert_eq!(data_keys(&stranger, 1).await, Err(Reason::Denied));
     let too_many = data_keys(&operator, 1_001).await;
     assert_eq!(too_many, Err(Reason::InvalidArgument));
+    let mut full = EncryptionContext::new();
+    (0..64).for_each(|name| full.insert(name.to_string(), "").unwrap());
+    let no_room = operator.generate_data_keys("billing", &full, DataKeyKind::Stream, 1);
+    assert!(no_room.await.is_err());
     operator.disable_key("billing").await.unwrap();
     assert_eq!(data_keys(&operator, 1).await, Err(Reason::KeyDisabled));
     let expected = [
-        "allowed", "allowed", "allowed", "denied", "failed", "failed",
+        "allowed", "allowed", "allowed", "denied", "failed", "failed", "failed",
     ];
     assert_eq!(outcomes(&cluster), expected);
     cluster.stop().await;
@@ -73,21 +79,53 @@ async fn the_last_record_names_the_version_of_the_answer_during_rotations() {
     cluster.stop().await;
 }
 
-// Mutation: the early record releases the data key without the barrier.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_has_just_lost_its_quorum_releases_nothing_and_records_that() {
+/// Three nodes, of which only the first runs; it has passed a read barrier a moment ago.
+async fn without_quorum() -> (Cluster, Client) {
     let mut cluster = Cluster::of_three().await;
     cluster.operator().create_key("billing").await.unwrap();
     let first = cluster.operator_at(1);
     cluster.nodes[2].stop().await;
-    crate::harness::eventually("two nodes serve", || async {
+    eventually("two nodes serve", || async {
         data_keys(&first, 1).await.is_ok()
     })
     .await;
     cluster.nodes[1].stop().await;
-    let refused = data_keys(&first, 1).await.unwrap_err();
+    (cluster, first)
+}
+
+/// Whether no request for two data keys is allowed by its last record.
+fn none_is_allowed(cluster: &Cluster) -> bool {
+    let all = records(cluster, "GenerateDataKey");
+    let is_corrected = |early: &serde_json::Value| {
+        let mut same = all
+            .iter()
+            .filter(|it| it["request_id"] == early["request_id"]);
+        early["request_id"].is_string() && same.next_back().unwrap()["outcome"] == "failed"
+    };
+    let mut of_two = all.iter().filter(|it| it["count"] == 2);
+    of_two.all(|it| it["outcome"] != "allowed" || is_corrected(it))
+}
+
+// Mutation: the early record releases the data key without the barrier.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_has_just_lost_its_quorum_releases_nothing_and_records_that() {
+    let (mut cluster, first) = without_quorum().await;
+    let refused = data_keys(&first, 2).await.unwrap_err();
     let expected = [Reason::NoLeader, Reason::NoQuorum, Reason::Deadline];
     assert!(expected.contains(&refused), "{refused}");
-    assert_eq!(outcomes(&cluster).pop().unwrap(), "failed");
+    assert!(none_is_allowed(&cluster));
+    cluster.nodes[0].stop().await;
+}
+
+// Mutation: a request that is dropped during its barrier leaves its early record alone.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_early_record_of_a_caller_that_gives_up_is_corrected() {
+    let (mut cluster, first) = without_quorum().await;
+    let answer = tokio::time::timeout(Duration::from_millis(300), data_keys(&first, 2)).await;
+    assert!(!matches!(answer, Ok(Ok(_))));
+    eventually("the record is corrected", || async {
+        none_is_allowed(&cluster)
+    })
+    .await;
     cluster.nodes[0].stop().await;
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use common::reason::Reason;
 use envelope::blob::BlobHeader;
 use envelope::context::EncryptionContext;
+use envelope::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
 use envelope::secret::SecretBytes;
 use ward_proto::v1::{
     self as proto, GenerateDataKeyRequest, GenerateDataKeyResponse,
@@ -61,9 +62,11 @@ impl DataKeyOrder {
         })
     }
 
-    /// Whether the crypto engine accepts its count and the names in its context.
+    /// Whether the crypto engine surely accepts it: the context has ample room for Ward's own pairs.
     fn is_valid(&self) -> bool {
-        self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
+        let has_room = self.context.iter().count() <= CONTEXT_PAIRS_MAX / 2
+            && self.context.encode().len() <= CONTEXT_BYTES_MAX / 2;
+        has_room && self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
     }
 
     /// What policies see of the request.

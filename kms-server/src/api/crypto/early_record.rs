@@ -3,16 +3,18 @@
 //!
 //! Only the record is early: it is what the leader's own state lets it expect. The request is
 //! decided, and the key is used, behind the barrier. Where that leads to another record, a refusal
-//! for instance, this one follows the early one.
+//! for instance, it follows the early one with the same `request_id`.
 
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 
+use common::reason::Reason;
 use ward_proto::v1::KeyRef;
 
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, ResolvedKey};
 use crate::api::request::RequestContext;
-use crate::audit::{AuditRecord, DurableRecord};
+use crate::audit::{Audit, AuditRecord, DurableRecord, Outcome};
 use crate::limits::{EARLY_RECORD_BARRIER_AGE_MAX, EARLY_RECORD_REQUESTS_MAX};
 use crate::policy::{Action, RequestAttributes};
 use crate::state::KeyUsage;
@@ -59,21 +61,45 @@ pub(super) async fn finish<T>(
     expected: Option<Box<AuditRecord>>,
     decided: Pin<&mut impl Future<Output = (AuditRecord, Result<T, ApiError>)>>,
 ) -> Result<(T, DurableRecord), ApiError> {
-    let Some(expected) = expected else {
+    let Some(mut expected) = expected else {
         let (record, made) = decided.await;
         return call.finish(record, made).await;
     };
-    let written = call.node.audit.record((*expected).clone());
-    let ((record, made), durable) = tokio::join!(decided, written);
-    let is_recorded = made.is_ok() && record == *expected;
-    let outcome = if is_recorded {
-        "confirmed"
-    } else {
-        "superseded"
-    };
-    metrics::counter!("ward_audit_early_records_total", "outcome" => outcome).increment(1);
+    static NUMBERS: AtomicU64 = AtomicU64::new(1);
+    let number = NUMBERS.fetch_add(1, Ordering::Relaxed);
+    expected.request_id = format!("{}-{number}", expected.time_ms);
+    let (audit, request_id) = (&call.node.audit, expected.request_id.clone());
+    let written = audit.record((*expected).clone());
+    let mut early = Unconfirmed(audit, Some(expected));
+    let ((mut record, made), durable) = tokio::join!(decided, written);
+    record.request_id = request_id;
+    let is_recorded = early.1.take().is_some_and(|it| *it == record) && made.is_ok();
+    count(is_recorded);
     match is_recorded {
         true => Ok((made?, durable?)),
         false => call.finish(record, made).await,
     }
+}
+
+/// An early record whose barrier is under way. Dropped then, because the caller has given up or the
+/// deadline has passed, it records that nothing was answered.
+struct Unconfirmed<'a>(&'a Audit, Option<Box<AuditRecord>>);
+
+impl Drop for Unconfirmed<'_> {
+    fn drop(&mut self) {
+        if let Some(mut record) = self.1.take() {
+            record.outcome = Outcome::Failed;
+            record.reason = Some(Reason::Deadline.to_string());
+            self.0.record_without_waiting(record);
+            count(false);
+        }
+    }
+}
+
+fn count(is_confirmed: bool) {
+    let outcome = match is_confirmed {
+        true => "confirmed",
+        false => "superseded",
+    };
+    metrics::counter!("ward_audit_early_records_total", "outcome" => outcome).increment(1);
 }

@@ -1,5 +1,6 @@
 //! Verbs that use keys. Each passes a read barrier, the policies, the quota and the engine; then
-//! its audit record becomes durable, and its response leaves after a last check.
+//! its audit record becomes durable, and its response leaves after a last check. Only
+//! GenerateDataKey may write its record earlier (`early_record`).
 //!
 //! Here are Encrypt, Decrypt and ReEncrypt, and below them what all of these verbs share.
 
