@@ -64,13 +64,20 @@ fuzz seconds="60":
 fuzz-one target seconds="60" crate="envelope":
     cd {{ crate }} && cargo +nightly fuzz run {{ target }} -- -max_total_time={{ seconds }}
 
+# The tables and the plot of docs/performance.md, with the program of the packages (an hour).
+bench:
+    deploy/package/compile
+    cargo build --release -p cluster-tests --bins
+    target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
+    target/release/bench_kms --ward target/dist/ward
+
 # Ward beside stunnel, haproxy, nginx and no encryption, under the same load. Peers from Debian:
 # stunnel4, haproxy, nginx-light, libnginx-mod-stream; who is not installed is named and left out.
-bench-gateway rounds="3":
+bench-gateway rounds="5" *args:
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins
     cargo build --release -p ward
-    target/release/bench_gateway --rounds {{ rounds }}
+    target/release/bench_gateway --rounds {{ rounds }} {{ args }}
 
 # Screenshots of the console with a generated hospital, and the times of its table and search.
 screenshots devices="1000":
@@ -85,8 +92,8 @@ bench-reporting rounds="15" seconds="2":
     cargo build --release -p ward
     target/release/bench_gateway --reporting --rounds {{ rounds }} --seconds {{ seconds }}
 
-# Three KMS nodes beside a bare gRPC echo over mutual TLS and three nodes of etcd (Debian's
-# etcd-server; left out by name where it is not installed): rates, latencies, CPU, ratios.
+# Three KMS nodes beside a bare gRPC echo over mutual TLS and three nodes of Vault (conda-forge's
+# `vault`, in the PATH) or else of etcd (Debian's etcd-server): rates, latencies, CPU, ratios.
 bench-kms *args:
     # Apart: together the tool would have the points at which tests end it.
     cargo build --release -p cluster-tests --bins
@@ -109,6 +116,7 @@ scenario name *args:
     cargo build --release -p ward
     target/release/scenario {{ name }} {{ args }}
 
-# A .deb and an .rpm for hosts (needs cargo-deb, cargo-generate-rpm, cargo-about).
-package:
-    deploy/package/build
+# A .deb and an .rpm for hosts (needs cargo-deb, cargo-generate-rpm, cargo-about; and llvm-tools,
+# unless --no-pgo is given).
+package *args:
+    deploy/package/build {{ args }}
