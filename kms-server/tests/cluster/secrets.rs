@@ -58,25 +58,27 @@ async fn any_bytes_are_returned_exactly_after_a_rotation_of_terms() {
     cluster.stop().await;
 }
 
-// Mutation: the oldest version is deleted whether or not it is in use.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_grant_that_has_ended_permits_no_reading_although_nothing_was_written_since() {
     let cluster = Cluster::of_one().await;
     let admin = cluster.operator();
     admin.put_secret("a", b"1", None).await.unwrap();
-    let ttl = Some(std::time::Duration::from_millis(1));
+    // A grant that ends before it is stored is refused.
+    let ttl = Some(std::time::Duration::from_secs(2));
     admin
         .put_policy_with_warnings("all-read", ALL_READ, ttl)
         .await
         .unwrap();
-    let ended_ms = sys::clock::wall_ms() + 2;
-    while sys::clock::wall_ms() < ended_ms {
-        tokio::task::yield_now().await;
-    }
+    let ended_ms = sys::clock::wall_ms() + 2_000;
+    crate::harness::eventually("the grant has ended", || async {
+        sys::clock::wall_ms() > ended_ms
+    })
+    .await;
     assert_eq!(read(&admin, "a", None).await, Err(Reason::Denied));
     cluster.stop().await;
 }
 
+// Mutation: the oldest version is deleted whether or not it is in use.
 #[tokio::test(flavor = "multi_thread")]
 async fn rotations_never_delete_the_version_in_use() {
     let (cluster, admin) = readable().await;
