@@ -30,18 +30,18 @@ fn outcomes(cluster: &Cluster) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_answer_and_each_refusal_has_one_record() {
     let cluster = Cluster::of_one().await;
-    let (operator, stranger) = (cluster.operator(), cluster.enlist(Role::App, "other").await);
+    let (operator, other) = (cluster.operator(), cluster.enlist(Role::App, "other").await);
     operator.create_key("billing").await.unwrap();
     for _ in 0..3 {
         assert_eq!(data_keys(&operator, 1).await, Ok(1));
     }
-    assert_eq!(data_keys(&stranger, 1).await, Err(Reason::Denied));
+    assert_eq!(data_keys(&other, 1).await, Err(Reason::Denied));
     let too_many = data_keys(&operator, 1_001).await;
     assert_eq!(too_many, Err(Reason::InvalidArgument));
     let mut full = EncryptionContext::new();
     (0..64).for_each(|name| full.insert(name.to_string(), "").unwrap());
-    let no_room = operator.generate_data_keys("billing", &full, DataKeyKind::Stream, 1);
-    assert!(no_room.await.is_err());
+    let too_large = operator.generate_data_keys("billing", &full, DataKeyKind::Stream, 1);
+    assert!(too_large.await.is_err());
     operator.disable_key("billing").await.unwrap();
     assert_eq!(data_keys(&operator, 1).await, Err(Reason::KeyDisabled));
     let expected = [

@@ -1,5 +1,5 @@
-//! The KMS beside a bare gRPC echo, a bare sync, and Vault or etcd: the load, the systems, and the table.
-//! `bin/bench_kms.rs` runs it.
+//! The KMS beside a bare gRPC echo, a bare sync, and Vault or etcd: the load, the systems, and the
+//! table. `bin/bench_kms.rs` runs it.
 
 mod channel;
 pub mod disk;

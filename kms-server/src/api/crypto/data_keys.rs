@@ -62,11 +62,11 @@ impl DataKeyOrder {
         })
     }
 
-    /// Whether the crypto engine surely accepts it: the context has ample room for Ward's own pairs.
+    /// Whether the crypto engine surely accepts it: its context has space for Ward's own pairs.
     fn is_valid(&self) -> bool {
-        let has_room = self.context.iter().count() <= CONTEXT_PAIRS_MAX / 2
+        let has_space = self.context.iter().count() <= CONTEXT_PAIRS_MAX / 2
             && self.context.encode().len() <= CONTEXT_BYTES_MAX / 2;
-        has_room && self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
+        has_space && self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
     }
 
     /// What policies see of the request.
