@@ -2,19 +2,19 @@
 //! counted by callgrind (Debian's valgrind). The kernel's are not among them.
 
 use std::net::SocketAddr;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::time::Duration;
 use std::{fs, io};
 
 use super::load;
 use crate::process::files;
+use crate::process::programs::script;
+use crate::process::service::{Running, Service};
 use crate::stack::Plan;
 
 /// Messages of the shorter run and of the longer one. Starts and handshakes are the same in both.
 const MESSAGES: [usize; 2] = [200, 5_200];
 
-/// Runs `ward up` twice under callgrind, and divides the difference by that of the messages.
+/// Runs both gateways twice under callgrind, and divides the difference by that of the messages.
 ///
 /// # Errors
 /// When a flow is cut, or callgrind has written no counts.
@@ -24,24 +24,28 @@ pub fn per_message(ward: &Path, dir: &Path, server: SocketAddr) -> io::Result<u6
 }
 
 fn count(ward: &Path, dir: &Path, server: SocketAddr, messages: usize) -> io::Result<u64> {
-    let (counts, wrapper) = (dir.join("counts"), dir.join("ward"));
+    let counts = dir.join("counts");
     fs::create_dir_all(&counts)?;
-    let script = format!(
-        "#!/bin/sh\nexec valgrind --quiet --tool=callgrind --separate-threads=yes \
-         --trace-children=yes --trace-children-skip-by-arg=node \
-         --callgrind-out-file='{}/%p' '{}' \"$@\"\n",
-        counts.display(),
-        fs::canonicalize(ward)?.display(),
-    );
-    fs::write(&wrapper, script)?;
-    fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o700))?;
-    let plan = Plan::new(wrapper, dir.join("data")).nodes(1);
-    let mut plan = plan.start_timeout(Duration::from_secs(120));
+    let mut plan = Plan::new(ward, dir.join("data")).nodes(1);
     (plan.archive, plan.collector) = (false, false);
     let device = plan.route("mon-1", "hl7", server);
-    let stack = plan.start();
+    // Only for its settings: it cannot start its children under callgrind.
+    plan.start().stop();
+    let callgrind = [
+        "python3".to_owned(),
+        script("without_auxv.py").display().to_string(),
+        "valgrind".to_owned(),
+        "--tool=callgrind".to_owned(),
+        "--separate-threads=yes".to_owned(),
+        format!("--callgrind-out-file={}/%p", counts.display()),
+    ];
+    let running = [
+        start(&plan, &[], "node-1", "node"),
+        start(&plan, &callgrind, "core", "gateway"),
+        start(&plan, &callgrind, "edge", "gateway"),
+    ];
     load::hl7(device, messages)?;
-    stack.stop();
+    running.into_iter().rev().for_each(Running::stop);
     let mut all = 0;
     for path in files::below(&counts) {
         let text = fs::read_to_string(path)?;
@@ -52,11 +56,29 @@ fn count(ward: &Path, dir: &Path, server: SocketAddr, messages: usize) -> io::Re
     }
     match all {
         0 => Err(io::Error::other(
-            "callgrind saw no flow: use a build with symbols, such as `--profile profiling`",
+            "callgrind saw no flow: use a build with symbols, such as target/dist/ward.symbols",
         )),
         _ => Ok(all),
     }
 }
 
+/// Starts one process of `ward up` by itself, as an argument of `wrapper`.
+fn start(plan: &Plan, wrapper: &[String], name: &str, command: &str) -> Running {
+    let settings = plan.dir.join(name).join(format!("{command}.toml"));
+    let [ward, settings] = [&plan.ward, &settings].map(|it| it.display().to_string());
+    let mut arguments = wrapper.to_vec();
+    arguments.extend([ward, command.to_owned(), "--config".to_owned(), settings]);
+    let service = Service {
+        name: name.to_owned(),
+        program: arguments.remove(0).into(),
+        arguments,
+        environment: Vec::new(),
+        folder: plan.dir.clone(),
+    };
+    let mut running = service.start();
+    running.wait_ready();
+    running
+}
+
 /// In the names of functions that only data threads call.
-const FLOW_MODULE: &str = "gateway_proxy::flow::send";
+const FLOW_MODULE: &str = "gateway_proxy::flow::Flow";

@@ -14,6 +14,8 @@ type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 struct Chart {
     title: &'static str,
     figure: fn(RequestFigures) -> f64,
+    /// `figure` is a logarithm to the base 10 then.
+    is_logarithmic: bool,
     has_legend: bool,
 }
 
@@ -21,11 +23,13 @@ const CHARTS: [Chart; 2] = [
     Chart {
         title: "Requests a second, thousands (more is better)",
         figure: |it| it.rate / 1e3,
+        is_logarithmic: false,
         has_legend: false,
     },
     Chart {
         title: "p99 of a request, ms (less is better)",
-        figure: |it| it.p99_us / 1e3,
+        figure: |it| (it.p99_us / 1e3).log10(),
+        is_logarithmic: true,
         has_legend: true,
     },
 ];
@@ -59,19 +63,28 @@ fn draw(area: &Area<'_>, chart: &Chart, columns: &[Column]) -> Result<(), Box<dy
     if top.is_nan() {
         return Err("nothing to plot: add `requests` to --loads".into());
     }
+    let (range, labels) = match chart.is_logarithmic {
+        true => (-1.0..top.ceil(), top.ceil() as usize + 2),
+        false => (0.0..top * 1.05, 10),
+    };
+    let label = |value: &f64| match chart.is_logarithmic {
+        true => format!("{}", (10_f64.powf(*value) * 10.0).round() / 10.0),
+        false => format!("{value:.0}"),
+    };
     let mut plot = ChartBuilder::on(area)
         .caption(chart.title, ("sans-serif", 19))
         .margin(16)
         .x_label_area_size(40)
         .y_label_area_size(36)
-        .build_cartesian_2d(0..CONNECTIONS.len() - 1, 0.0..top * 1.05)?;
+        .build_cartesian_2d(0..CONNECTIONS.len() - 1, range)?;
     plot.configure_mesh()
         .light_line_style(TRANSPARENT)
         .bold_line_style(BLACK.mix(0.1))
         .label_style(("sans-serif", 15))
         .x_desc("connections")
         .x_label_formatter(&|at| CONNECTIONS[*at].to_string())
-        .y_label_formatter(&|value| format!("{value:.0}"))
+        .y_labels(labels)
+        .y_label_formatter(&label)
         .draw()?;
     for (name, style, points) in lines {
         plot.draw_series(LineSeries::new(points, style).point_size(3))?
