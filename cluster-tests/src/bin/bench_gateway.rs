@@ -19,7 +19,9 @@ use cluster_tests::bench::gateway::clients::{Dicom, Hl7};
 use cluster_tests::bench::gateway::counts::{self, Counts};
 use cluster_tests::bench::gateway::figures::{CONNECTIONS, Column, Figures, RequestFigures};
 use cluster_tests::bench::gateway::peers::{Pair, Peer};
-use cluster_tests::bench::gateway::{handshake, instructions, load, plot, reporting, table};
+use cluster_tests::bench::gateway::{
+    handshake, instructions, load, plot, reporting, sessions, table,
+};
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::peers::hl7::AckServer;
 use cluster_tests::peers::sink;
@@ -56,6 +58,9 @@ struct Args {
     /// Count the instructions of a message with callgrind instead; needs builds with symbols.
     #[arg(long, conflicts_with_all = ["peers", "reporting"])]
     instructions: bool,
+    /// Measure the memory of bare TLS sessions instead.
+    #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions"])]
+    sessions: bool,
 }
 
 /// What a pair is measured with. The last four take long, and are in the first round only.
@@ -136,6 +141,12 @@ fn main() -> io::Result<()> {
     let home = tempfile::tempdir()?;
     if args.reporting {
         println!("{}", reporting::run(&runtime, &args.common, home.path())?);
+        return Ok(());
+    }
+    if args.sessions {
+        let kib = sessions::memory_kib(home.path());
+        let kib = kib.map_err(|error| io::Error::other(error.to_string()))?;
+        println!("{kib:.1} KiB for both ends of an idle TLS session");
         return Ok(());
     }
     if args.instructions {
