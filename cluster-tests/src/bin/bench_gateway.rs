@@ -55,7 +55,7 @@ struct Args {
     /// Compare Ward with and without reports to a collector instead.
     #[arg(long, conflicts_with = "peers")]
     reporting: bool,
-    /// Count the instructions of a message with callgrind instead; needs builds with symbols.
+    /// Count the instructions of a message with callgrind instead.
     #[arg(long, conflicts_with_all = ["peers", "reporting"])]
     instructions: bool,
     /// Measure the memory of bare TLS sessions instead.

@@ -1,5 +1,5 @@
-//! Instructions that the data threads of both gateways execute for an HL7 message and its answer,
-//! counted by callgrind (Debian's valgrind). The kernel's are not among them.
+//! Instructions that both gateways execute for an HL7 message and its answer, counted by
+//! callgrind (Debian's valgrind). The kernel's are not among them.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -49,15 +49,11 @@ fn count(ward: &Path, dir: &Path, server: SocketAddr, messages: usize) -> io::Re
     let mut all = 0;
     for path in files::below(&counts) {
         let text = fs::read_to_string(path)?;
-        if text.contains(FLOW_MODULE) {
-            let total = text.lines().find_map(|it| it.strip_prefix("totals: "));
-            all += total.and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
-        }
+        let total = text.lines().find_map(|it| it.strip_prefix("totals: "));
+        all += total.and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
     }
     match all {
-        0 => Err(io::Error::other(
-            "callgrind saw no flow: use a build with symbols, such as target/dist/ward.symbols",
-        )),
+        0 => Err(io::Error::other("callgrind has written no counts")),
         _ => Ok(all),
     }
 }
@@ -79,6 +75,3 @@ fn start(plan: &Plan, wrapper: &[String], name: &str, command: &str) -> Running 
     running.wait_ready();
     running
 }
-
-/// In the names of functions that only data threads call.
-const FLOW_MODULE: &str = "gateway_proxy::flow::Flow";
