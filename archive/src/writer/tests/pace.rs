@@ -78,7 +78,7 @@ fn flows_do_not_wait_long_for_a_stalled_archive() {
     for _ in 0..20 {
         scanner.taps.to_service.record(&[7; 5_000]);
         assert!(is_read(&runtime, &mut scanner, SOON), "it has waited");
-        assert!(is_read(&runtime, &mut next, SOON * 10), "nor does the next");
+        assert!(is_read(&runtime, &mut next, SOON * 4), "nor does the next");
     }
     drop(hangs);
     until("the gap", || {
