@@ -3,8 +3,7 @@
 //! Callers give their pairs; Ward adds its own under names that begin with `ward:`. The encoded
 //! form is canonical: the same pairs are always the same bytes.
 
-use std::collections::BTreeMap;
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use crate::FormatError;
 use crate::limits::{CONTEXT_BYTES_MAX, CONTEXT_PAIRS_MAX};
@@ -52,12 +51,21 @@ pub mod reserved {
 const WHAT: &str = "an encryption context";
 
 /// A set of named texts, within the limits of [`crate::limits`].
-#[derive(Clone, PartialEq, Eq, Default)]
+#[derive(Clone, Default)]
 pub struct EncryptionContext {
-    /// Sorted by the keys' bytes, which is the order of the encoded form.
-    pairs: BTreeMap<String, String>,
-    /// Bytes of the encoded form without its count, stored so that inserting need not encode.
-    pair_bytes: usize,
+    /// Names and values in the order in which they were added. One allocation for all: the archive
+    /// makes a context for each message.
+    text: String,
+    /// Sorted by the names' bytes, which is the order of the encoded form.
+    pairs: Vec<Pair>,
+}
+
+/// Offsets in the text of a context.
+#[derive(Clone, Copy)]
+struct Pair {
+    key: u16,
+    value: u16,
+    end: u16,
 }
 
 impl EncryptionContext {
@@ -81,7 +89,7 @@ impl EncryptionContext {
         if key.starts_with(reserved::PREFIX) {
             return Err(FormatError::ContextKeyReserved);
         }
-        self.add(key, value.into())
+        self.add(&key, &value.into())
     }
 
     /// Adds one of Ward's own pairs.
@@ -95,23 +103,34 @@ impl EncryptionContext {
         key: impl Into<String>,
         value: impl Into<String>,
     ) -> Result<(), FormatError> {
-        let key = key.into();
+        self.write_reserved(&key.into(), &value.into())
+    }
+
+    /// As [`insert_reserved`](Self::insert_reserved), without a string for the name or the value.
+    ///
+    /// # Errors
+    ///
+    /// Those of `insert_reserved`.
+    pub fn write_reserved(
+        &mut self,
+        key: &str,
+        value: &dyn fmt::Display,
+    ) -> Result<(), FormatError> {
         if !key.starts_with(reserved::PREFIX) {
             return Err(FormatError::ContextKeyNotReserved);
         }
-        self.add(key, value.into())
+        self.add(key, value)
     }
 
     /// Returns the value of a name.
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.pairs.get(key).map(String::as_str)
+        let at = self.search(key).ok()?;
+        Some(self.texts(self.pairs[at]).1)
     }
 
     /// Goes through the pairs, sorted by name.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, &str)> {
-        self.pairs
-            .iter()
-            .map(|(key, value)| (key.as_str(), value.as_str()))
+        self.pairs.iter().map(|pair| self.texts(*pair))
     }
 
     /// Returns the number of pairs.
@@ -134,7 +153,7 @@ impl EncryptionContext {
     /// Writes the canonical form: `u16 count`, then the pairs sorted by name, name and value each
     /// as `u16 length ‖ bytes`.
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(2 + self.pair_bytes);
+        let mut out = Vec::with_capacity(2 + 4 * self.len() + self.text.len());
         out.extend_from_slice(&length(self.pairs.len()).to_be_bytes());
         for (key, value) in self.iter() {
             for text in [key, value] {
@@ -161,7 +180,7 @@ impl EncryptionContext {
         for _ in 0..count {
             let key = reader.prefixed_text("a context key", CONTEXT_BYTES_MAX)?;
             let value = reader.prefixed_text("a context value", CONTEXT_BYTES_MAX)?;
-            context.add(key.to_owned(), value.to_owned())?;
+            context.add(key, &value)?;
         }
         reader.end()?;
         if context.encode() != bytes {
@@ -170,30 +189,59 @@ impl EncryptionContext {
         Ok(context)
     }
 
-    fn add(&mut self, key: String, value: String) -> Result<(), FormatError> {
-        let pair_bytes = self.pair_bytes + 4 + key.len() + value.len();
+    fn texts(&self, pair: Pair) -> (&str, &str) {
+        let [key, value, end] = [pair.key, pair.value, pair.end].map(usize::from);
+        (&self.text[key..value], &self.text[value..end])
+    }
+
+    /// Where the pair of this name is, or else where it belongs.
+    fn search(&self, key: &str) -> Result<usize, usize> {
+        self.pairs
+            .binary_search_by(|pair| self.texts(*pair).0.cmp(key))
+    }
+
+    fn add(&mut self, key: &str, value: &dyn fmt::Display) -> Result<(), FormatError> {
         if self.pairs.len() == CONTEXT_PAIRS_MAX {
             return Err(FormatError::TooMany {
                 what: "context pairs",
                 max: CONTEXT_PAIRS_MAX,
             });
         }
-        if 2 + pair_bytes > CONTEXT_BYTES_MAX {
-            return Err(wire::too_long(WHAT, CONTEXT_BYTES_MAX));
-        }
-        if self.pairs.contains_key(&key) {
-            return Err(FormatError::ContextKeyTwice);
-        }
-        self.pairs.insert(key, value);
-        self.pair_bytes = pair_bytes;
+        let start = self.text.len();
+        self.text.push_str(key);
+        write!(self.text, "{value}").expect("writing to a string does not fail");
+        let at = match self.search(key) {
+            _ if 2 + 4 * (self.len() + 1) + self.text.len() > CONTEXT_BYTES_MAX => {
+                Err(wire::too_long(WHAT, CONTEXT_BYTES_MAX))
+            }
+            Ok(_) => Err(FormatError::ContextKeyTwice),
+            Err(at) => Ok(at),
+        };
+        let at = at.inspect_err(|_| self.text.truncate(start))?;
+        let pair = Pair {
+            key: length(start),
+            value: length(start + key.len()),
+            end: length(self.text.len()),
+        };
+        self.pairs.insert(at, pair);
         Ok(())
     }
 }
 
+/// The order in which pairs were added makes no difference.
+impl PartialEq for EncryptionContext {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl Eq for EncryptionContext {}
+
 /// Shows the names alone: values may name patients, and contexts end up in logs.
 impl fmt::Debug for EncryptionContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.pairs.keys()).finish()
+        let keys = self.iter().map(|(key, _)| key);
+        f.debug_set().entries(keys).finish()
     }
 }
 

@@ -82,11 +82,11 @@ pub const WRAPPED_MAX: usize = 16_384;
 pub(super) const LABEL_BYTES_MAX: usize = CHUNK_BYTES;
 
 /// How often a data key that is on its way is looked for, and capacity for a slowed device.
-pub(super) const TICK_BUSY: Duration = Duration::from_millis(5);
+pub(super) const RECHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How often the thread checks the queue while flows are open. Each time it may delay a message
 /// whose thread needs the same processor.
-pub(super) const TICK_QUIET: Duration = Duration::from_millis(50);
+pub(super) const QUEUE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How long to wait before writing to a full or failing disk again.
 pub(super) const RETRY: Duration = Duration::from_millis(250);
@@ -114,8 +114,9 @@ const _: () = assert!(QUEUE_WAKE_BYTES >= PIECE_BYTES_MAX && QUEUE_BYTES_MAX > Q
 const _: () = assert!(QUEUE_FLOWS_MAX * 2 + SEGMENT_KEYS + COMMIT_KEYS < SIDE_CAR_KEYS_MAX);
 const _: () = assert!(OPAQUE_BYTES_MAX < SEGMENT_BYTES);
 // A thread that is well is seen far more often than it is missed.
-const _: () = assert!(TICK_QUIET.as_millis() * 10 <= DISK_TIMEOUT.as_millis());
+const _: () = assert!(QUEUE_POLL_INTERVAL.as_millis() * 10 <= DISK_TIMEOUT.as_millis());
 // An object is listed within a second after its last byte.
 const _: () = assert!(
-    IDLE_TIMEOUT.as_millis() + TICK_QUIET.as_millis() * 2 + COMMIT_INTERVAL.as_millis() < 1_000
+    IDLE_TIMEOUT.as_millis() + QUEUE_POLL_INTERVAL.as_millis() * 2 + COMMIT_INTERVAL.as_millis()
+        < 1_000
 );

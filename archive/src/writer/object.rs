@@ -3,6 +3,7 @@
 //! An object's labels are written before its payload. Until the framer knows them, at most one
 //! chunk of plaintext waits, and is sealed then.
 
+use std::fmt::{self, Display};
 use std::sync::{Arc, Weak};
 
 use envelope::FormatError;
@@ -69,18 +70,18 @@ impl ObjectWriter {
     ) -> Result<Self, FormatError> {
         let id = ObjectId::random();
         let mut context = leased.wrapped.context.clone();
-        let pairs = [
-            (reserved::DIRECTION, name_of(direction).to_owned()),
-            (reserved::PROTOCOL, info.protocol.as_str().to_owned()),
-            (reserved::FLOW, info.flow.to_string()),
-            (reserved::OFFSET, begins.to_string()),
-            (reserved::TIME, rfc3339(at_ms)),
+        let pairs: [(&str, &dyn Display); 5] = [
+            (reserved::DIRECTION, &name_of(direction)),
+            (reserved::PROTOCOL, &info.protocol.as_str()),
+            (reserved::FLOW, &info.flow),
+            (reserved::OFFSET, &begins),
+            (reserved::TIME, &rfc3339(at_ms)),
         ];
         for (key, value) in pairs {
-            context.insert_reserved(key, value)?;
+            context.write_reserved(key, value)?;
         }
         if let Some(incarnations) = &info.incarnations {
-            context.insert_reserved(reserved::INCARNATIONS, &**incarnations)?;
+            context.write_reserved(reserved::INCARNATIONS, incarnations)?;
         }
         let data_key_id = leased.wrapped.data_key_id;
         let prologue = Prologue {
@@ -202,7 +203,7 @@ impl PendingLabels {
     ) -> Sealer {
         for (name, value) in label.pairs() {
             // The object does without pairs that do not fit.
-            if let Err(error) = self.prologue.context.insert_reserved(name, value) {
+            if let Err(error) = self.prologue.context.write_reserved(name, &value) {
                 tracing::debug!(%error, name, "a label does not fit into its object");
             }
         }
@@ -273,8 +274,8 @@ pub(super) fn name_of(direction: Direction) -> &'static str {
 }
 
 /// Writes a time as RFC 3339 in UTC with milliseconds.
-fn rfc3339(at_ms: u64) -> String {
+fn rfc3339(at_ms: u64) -> impl Display {
     let at_ms = i64::try_from(at_ms).unwrap_or(i64::MAX);
     let time = Timestamp::from_millisecond(at_ms).unwrap_or(Timestamp::MAX);
-    format!("{time:.3}")
+    fmt::from_fn(move |out| write!(out, "{time:.3}"))
 }

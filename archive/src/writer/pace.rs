@@ -19,7 +19,7 @@ use std::time::Instant;
 use tokio::time::Sleep;
 
 use super::backpressure::Backpressure;
-use super::limits::{PACE_TIMEOUT, TICK_BUSY};
+use super::limits::{PACE_TIMEOUT, RECHECK_INTERVAL};
 use super::metrics;
 use super::queue::{QueueSender, StreamHandle};
 
@@ -73,7 +73,7 @@ impl Pace {
                     if wait.next_check.as_mut().poll(context).is_pending() {
                         return Poll::Pending;
                     }
-                    wait.next_check.set(tokio::time::sleep(TICK_BUSY));
+                    wait.next_check.set(tokio::time::sleep(RECHECK_INTERVAL));
                 }
             }
         }
@@ -85,7 +85,7 @@ impl Wait {
         metrics::slowed(1.0);
         Self {
             until: now + PACE_TIMEOUT,
-            next_check: Box::pin(tokio::time::sleep(TICK_BUSY)),
+            next_check: Box::pin(tokio::time::sleep(RECHECK_INTERVAL)),
         }
     }
 }

@@ -17,7 +17,7 @@ use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::flow::ArchivedFlow;
 use super::gap_log::{GapListener, GapLog};
-use super::limits::{RETRY, TICK_BUSY, TICK_QUIET};
+use super::limits::{QUEUE_POLL_INTERVAL, RECHECK_INTERVAL, RETRY};
 use super::metrics;
 use super::queue::{Event, QueueReceiver};
 use super::segment::{OpenFlows, SegmentWriter};
@@ -215,8 +215,8 @@ impl Worker {
         // Most keys arrive at once. Later bytes of the device, in a flow that finds its key, must
         // not be written before.
         let pause = match fresh.is_empty() {
-            true => TICK_QUIET,
-            false => TICK_BUSY,
+            true => QUEUE_POLL_INTERVAL,
+            false => RECHECK_INTERVAL,
         };
         self.retry_at = now + pause;
         let devices = long.iter().map(|it| it.info().device.as_str().to_owned());
@@ -351,8 +351,10 @@ impl Worker {
         let retry = (!self.waiting.is_empty()).then_some(self.retry_at);
         let due = [timer, retry, self.writer.due_at()];
         let due = due.into_iter().flatten().min();
-        let until_due = due.map_or(TICK_QUIET, |due| due.saturating_duration_since(now));
-        std::thread::park_timeout(TICK_QUIET.min(until_due));
+        let until_due = due.map_or(QUEUE_POLL_INTERVAL, |due| {
+            due.saturating_duration_since(now)
+        });
+        std::thread::park_timeout(QUEUE_POLL_INTERVAL.min(until_due));
     }
 
     /// Writes what is in the queue, ends the flows that are open, and commits; whether all of it

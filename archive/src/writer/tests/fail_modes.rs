@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::TestArchive;
 use super::fixture::{TestFlow, message, until};
-use crate::writer::limits::TICK_QUIET;
+use crate::writer::limits::QUEUE_POLL_INTERVAL;
 use crate::writer::{FailMode, Lack, RetentionRule, RetentionRules, WriterConfig};
 
 /// `ct-1` and `mr-1` are blocked, all others continue.
@@ -95,7 +95,7 @@ fn a_device_that_is_not_archived_lacks_a_data_key_until_there_is_one() {
     let segments = rig.running().segments();
     let lack = || {
         // The first look is at once.
-        let check = async { timeout(TICK_QUIET, rig.running().watch(|_| false)).await };
+        let check = async { timeout(QUEUE_POLL_INTERVAL, rig.running().watch(|_| false)).await };
         let time = Builder::new_current_thread().enable_time().build();
         time.unwrap().block_on(check).unwrap_err();
         segments.backpressure().lack(&"mon-1".parse().unwrap())
@@ -202,5 +202,5 @@ fn a_missing_data_key_is_requested_again_from_time_to_time() {
     until("ten tries", || {
         (rig.keys.requests() >= before + 10).then_some(())
     });
-    assert!(begun.elapsed() >= 8 * TICK_QUIET);
+    assert!(begun.elapsed() >= 8 * QUEUE_POLL_INTERVAL);
 }
