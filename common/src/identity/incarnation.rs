@@ -82,6 +82,8 @@ impl Lineage {
                 number: 1,
             });
         }
+        // Each tunnel of a gateway has one.
+        lineage.shrink_to_fit();
         Ok(Self(lineage))
     }
 

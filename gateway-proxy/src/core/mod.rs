@@ -120,6 +120,7 @@ fn device_of(certificate: &CertificateInfo) -> Option<DeviceId> {
 
 /// Accepts tunnels on one data thread until the gateway drains; then waits for its tunnels.
 pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
+    let shared = Arc::new(shared);
     let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
     loop {
         let accepted = tokio::select! {
@@ -130,12 +131,17 @@ pub async fn serve(shared: CoreContext, listener: Listener, drain: Drain) {
             crate::telemetry::tunnel_refused("TUNNELS_MAX");
             continue;
         };
-        let (shared, drain) = (shared.clone(), drain.clone());
-        let handshakes = handshakes.clone();
+        // Boxed: the task would reserve the memory of a handshake for as long as the tunnel lasts.
+        let established = session::establish(Arc::clone(&shared), accepted, handshakes.clone());
+        let (shared, drain, established) =
+            (Arc::clone(&shared), drain.clone(), Box::pin(established));
         // The task's owner is the runtime: it ends with its tunnel, or when the runtime is dropped
         // at the end of a drain.
         sys::task::spawn_connection("tunnel", async move {
-            session::serve(shared, accepted, handshakes, drain).await;
+            let Some((tunnel, certificate)) = established.await else {
+                return;
+            };
+            session::serve(&shared, tunnel, &certificate, &drain).await;
             drop(permit);
         });
     }

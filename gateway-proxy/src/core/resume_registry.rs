@@ -1,15 +1,14 @@
 //! The flows of this core that an edge can resume after it has lost a tunnel (ADR 0032). The edge
 //! sends RESUME on another tunnel, whose task hands that tunnel to the flow.
 
-use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker, ready};
 
 use common::ids::{DeviceId, FlowId};
-use tokio::sync::mpsc;
-use tokio::sync::mpsc::error::TrySendError;
 use tokio::time::{Instant, timeout_at};
 
 use crate::admission::refusal::RejectReason;
@@ -19,17 +18,20 @@ use crate::tunnel::frame::{FlowNumber, Open, ResumeKey};
 use crate::tunnel::{ResumeError, Tunnel};
 
 /// Shared by every data thread. Bounded by the limits of flows.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct ResumeRegistry(Mutex<HashMap<FlowKey, ResumableFlow>>);
 
 /// A flow, and the key of its OPEN: where an edge has had to open it twice, each is called alone.
 type FlowKey = (FlowId, ResumeKey);
 
-#[derive(Debug)]
 struct ResumableFlow {
     device: DeviceId,
-    commands: mpsc::Sender<ResumeCommand>,
+    commands: Arc<CommandQueue>,
 }
+
+/// The commands that wait for one flow. A tokio channel would use a kilobyte per flow.
+#[derive(Default)]
+struct CommandQueue(Mutex<(VecDeque<ResumeCommand>, Option<Waker>)>);
 
 /// What an edge wants of a flow.
 pub(super) enum ResumeCommand {
@@ -61,7 +63,7 @@ pub(super) struct ResumeHandle {
     all: Arc<ResumeRegistry>,
     /// `None` where another flow has the same id and key, and can be called alone.
     flow: Option<FlowKey>,
-    commands: mpsc::Receiver<ResumeCommand>,
+    commands: Arc<CommandQueue>,
     /// One that the flow has been woken for.
     command: Option<ResumeCommand>,
 }
@@ -69,21 +71,21 @@ pub(super) struct ResumeHandle {
 impl ResumeRegistry {
     /// Lets a flow of this device be called.
     pub(super) fn register(self: &Arc<Self>, device: &DeviceId, open: &Open) -> ResumeHandle {
-        let (sender, commands) = mpsc::channel(RESUME_COMMANDS_MAX);
-        let opened = (open.flow, open.key.clone());
-        let mut all = self.lock();
-        let is_new = !all.contains_key(&opened);
-        if is_new {
-            let flow = ResumableFlow {
-                device: device.clone(),
-                commands: sender,
-            };
-            all.insert(opened.clone(), flow);
-        }
-        drop(all);
+        let commands = Arc::<CommandQueue>::default();
+        let flow = match lock(&self.0).entry((open.flow, open.key.clone())) {
+            Entry::Occupied(_) => None,
+            Entry::Vacant(vacant) => {
+                let key = vacant.key().clone();
+                vacant.insert(ResumableFlow {
+                    device: device.clone(),
+                    commands: Arc::clone(&commands),
+                });
+                Some(key)
+            }
+        };
         ResumeHandle {
             all: Arc::clone(self),
-            flow: is_new.then_some(opened),
+            flow,
             commands,
             command: None,
         }
@@ -99,23 +101,44 @@ impl ResumeRegistry {
         request: &ResumeRequest<'_>,
         command: ResumeCommand,
     ) -> Result<(), (ResumeCommand, RejectReason)> {
-        let all = self.lock();
+        let all = lock(&self.0);
         let flow = all.get(&(request.flow, request.key.clone()));
         let flow = flow.filter(|it| it.device == *request.device);
         let Some(flow) = flow else {
             return Err((command, RejectReason::FlowUnknown));
         };
-        flow.commands
-            .try_send(command)
-            .map_err(|error| match error {
-                TrySendError::Full(command) => (command, RejectReason::Overloaded),
-                TrySendError::Closed(command) => (command, RejectReason::FlowUnknown),
-            })
+        let pushed = flow.commands.push(command);
+        pushed.map_err(|command| (command, RejectReason::Overloaded))
+    }
+}
+
+impl CommandQueue {
+    /// Returns the command where too many wait.
+    fn push(&self, command: ResumeCommand) -> Result<(), ResumeCommand> {
+        let (commands, waker) = &mut *lock(&self.0);
+        if commands.len() >= RESUME_COMMANDS_MAX {
+            return Err(command);
+        }
+        commands.push_back(command);
+        if let Some(waker) = waker.take() {
+            waker.wake();
+        }
+        Ok(())
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<FlowKey, ResumableFlow>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn poll_next(&self, context: &Context<'_>) -> Poll<ResumeCommand> {
+        let (commands, waker) = &mut *lock(&self.0);
+        if let Some(command) = commands.pop_front() {
+            return Poll::Ready(command);
+        }
+        *waker = Some(context.waker().clone());
+        Poll::Pending
     }
+}
+
+/// Nothing behind these locks can be left half done.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl TunnelSource for ResumeHandle {
@@ -125,17 +148,16 @@ impl TunnelSource for ResumeHandle {
         resumable: &RangeInclusive<u64>,
     ) -> Poll<()> {
         while self.command.is_none() {
-            match self.commands.poll_recv(context) {
-                Poll::Ready(Some(ResumeCommand::Resume(arrived)))
-                    if !resumable.contains(&arrived.delivered) =>
-                {
+            match ready!(self.commands.poll_next(context)) {
+                ResumeCommand::Resume(arrived) if !resumable.contains(&arrived.delivered) => {
                     arrived.refuse();
                 }
                 // The edge has given that attempt up, and may have resumed the flow on another
                 // tunnel.
-                Poll::Ready(Some(ResumeCommand::Resume(arrived))) if !arrived.tunnel.is_idle() => {}
-                Poll::Ready(Some(command)) => self.command = Some(command),
-                Poll::Ready(None) | Poll::Pending => return Poll::Pending,
+                ResumeCommand::Resume(arrived) if !arrived.tunnel.is_idle() => {}
+                command @ (ResumeCommand::Resume(_) | ResumeCommand::End) => {
+                    self.command = Some(command);
+                }
             }
         }
         Poll::Ready(())
@@ -189,7 +211,7 @@ impl ArrivedTunnel {
 impl Drop for ResumeHandle {
     fn drop(&mut self) {
         if let Some(flow) = &self.flow {
-            self.all.lock().remove(flow);
+            lock(&self.all.0).remove(flow);
         }
     }
 }
@@ -217,7 +239,7 @@ mod tests {
     fn a_flow_is_resumed_only_with_its_device_and_key() {
         let (commands, open) = (Arc::<ResumeRegistry>::default(), open());
         let [device, other] = ["mon-1", "mon-2"].map(|name| name.parse::<DeviceId>().unwrap());
-        let mut callable = commands.register(&device, &open);
+        let callable = commands.register(&device, &open);
         // Its id and key are in use: a second flow with both is not registered.
         drop(commands.register(&other, &open));
         let send = |device: &DeviceId, key: &ResumeKey| {
@@ -230,13 +252,31 @@ mod tests {
             send(&device, &ResumeKey::random()),
             Err(RejectReason::FlowUnknown)
         );
-        assert!(callable.commands.try_recv().is_err());
+        let context = Context::from_waker(Waker::noop());
+        assert!(callable.commands.poll_next(&context).is_pending());
         assert_eq!(send(&device, &open.key), Ok(()));
         assert!(matches!(
-            callable.commands.try_recv(),
-            Ok(ResumeCommand::End)
+            callable.commands.poll_next(&context),
+            Poll::Ready(ResumeCommand::End)
         ));
         drop(callable);
         assert_eq!(send(&device, &open.key), Err(RejectReason::FlowUnknown));
+    }
+
+    #[tokio::test]
+    async fn a_command_wakes_the_flow_and_too_many_are_refused() {
+        let queue = Arc::<CommandQueue>::default();
+        let waiting = Arc::clone(&queue);
+        let next = async move { poll_fn(|context| waiting.poll_next(context)).await };
+        let flow = sys::task::spawn("flow", next);
+        while lock(&queue.0).1.is_none() {
+            tokio::task::yield_now().await;
+        }
+        for _ in 0..RESUME_COMMANDS_MAX {
+            assert!(queue.push(ResumeCommand::End).is_ok());
+        }
+        assert!(queue.push(ResumeCommand::End).is_err());
+        assert!(matches!(flow.await.unwrap(), ResumeCommand::End));
+        assert!(queue.push(ResumeCommand::End).is_ok());
     }
 }

@@ -21,30 +21,29 @@ use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
 use crate::flow::LocalSide;
 use crate::flow::serve::{
-    ConnectError, FinishedFlow, OpenedFlow, Recording, answer_rejected, connect_for_peer, reject,
-    serve_opened,
+    ConnectError, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
+    connect_for_peer, reject, serve_opened,
 };
 use crate::limits::{HANDSHAKE_TIMEOUT, REFUSAL_LINES_MAX};
 use crate::reporting::LocalPeer;
-use crate::socket::LocalConnection;
 use crate::socket::listener::IncomingConnection;
 use crate::telemetry;
 use crate::tunnel::frame::{FlowNumber, Resume, ResumeKey};
 use crate::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 
-pub(super) async fn serve(
-    shared: CoreContext,
+/// Performs the handshake. `None` where that is refused or fails.
+pub(super) async fn establish(
+    shared: Arc<CoreContext>,
     accepted: IncomingConnection,
     handshakes: KeyedLimiter<IpAddr>,
-    drain: Drain,
-) {
-    let Some(permit) = handshake_permit(&accepted, &handshakes).await else {
+) -> Option<(Box<Tunnel>, Box<CertificateInfo>)> {
+    let Some(_permit) = handshake_permit(&accepted, &handshakes).await else {
         telemetry::tunnel_refused("NO_HANDSHAKE");
-        return;
+        return None;
     };
     let (tls, source) = (shared.tls.load_full(), accepted.source);
-    let (tunnel, certificate) = match handshake::accept(accepted.tcp, tls).await {
-        Ok(established) => established,
+    match handshake::accept(accepted.tcp, tls).await {
+        Ok((tunnel, certificate)) => Some((tunnel, Box::new(certificate))),
         Err(error) => {
             telemetry::tunnel_refused("HANDSHAKE");
             report::tunnel_refused(source, &error);
@@ -53,12 +52,20 @@ pub(super) async fn serve(
                 let error = common::error::with_causes(&error);
                 tracing::info!(%source, error, left_out, "tunnel refused");
             }
-            return;
+            None
         }
-    };
-    drop(permit);
+    }
+}
+
+/// Serves a tunnel to its end.
+pub(super) async fn serve(
+    shared: &CoreContext,
+    tunnel: Box<Tunnel>,
+    certificate: &CertificateInfo,
+    drain: &Drain,
+) {
     telemetry::tunnel_opened();
-    if let Err(error) = serve_flows(&shared, tunnel, &certificate, &drain).await {
+    if let Err(error) = serve_flows(shared, tunnel, certificate, drain).await {
         tracing::debug!(error = %common::error::with_causes(&error), "tunnel ended");
     }
     telemetry::tunnel_closed();
@@ -153,19 +160,20 @@ async fn serve_flow(
     // Before the connection is made: an edge that loses the tunnel meanwhile has sent the device's
     // bytes already.
     let mut resumable = shared.resumable.register(&device, &opened.open);
-    let info = FlowInfo {
-        incarnations: shared.later_incarnations(&mut opened.tunnel),
-        ..opened.info(&device)
-    };
-    let connected = connect(shared, &service, &info, &mut opened, &admitted.guard).await;
     let recording = Recording {
-        info,
+        info: FlowInfo {
+            incarnations: shared.later_incarnations(&mut opened.tunnel),
+            ..opened.info(&device)
+        },
         taps: &*shared.taps,
         core: None,
         side: LocalSide::Upstream,
         peer: LocalPeer::Server(Arc::clone(&service.service)),
     };
-    serve_opened(admitted, opened, connected, recording, &mut resumable).await
+    let (info, guard) = (&recording.info, &admitted.guard);
+    // Boxed: it needs more memory than forwarding, which lasts longer.
+    let connected = Box::pin(connect(shared, &service, info, &mut opened, guard)).await;
+    serve_opened(admitted, opened, connected, &recording, &mut resumable).await
 }
 
 /// Whose flow it is, says the certificate of the tunnel. That must still be valid at every OPEN;
@@ -195,7 +203,7 @@ async fn connect(
     info: &FlowInfo,
     opened: &mut OpenedFlow,
     guard: &FlowGuard,
-) -> Result<LocalConnection, ConnectError> {
+) -> Connected {
     let OpenedFlow { tunnel, open, .. } = opened;
     let target = || service.target(open);
     let failed = |failure| report::not_connected(&info.device, open, failure);
@@ -209,7 +217,7 @@ async fn connect(
             number: opened.number,
             reached: &service.reached,
         };
-        // Boxed: every flow's task has room for this call, and few make it.
+        // Boxed: few flows make this call.
         connected = Box::pin(held.connect(target, tunnel, guard, reason)).await;
         opened.is_answered = connected.is_ok();
     }
@@ -217,7 +225,7 @@ async fn connect(
         report::connected(info, server);
         service.reached.notify_waiters();
     }
-    connected
+    connected.map(Box::new).map_err(Box::new)
 }
 
 /// Whether a device may have left before it learns of this rejection. One that always waits for an
@@ -287,6 +295,15 @@ mod tests {
     /// Every tunnel holds it, for as long as its flows last.
     #[test]
     fn a_tunnel_s_task_needs_little_room() {
-        assert!(future_size(serve) <= 1_280, "{} bytes", future_size(serve));
+        assert!(future_size(serve) <= 384, "{} bytes", future_size(serve));
+    }
+
+    /// Every flow holds it, for as long as it lasts.
+    #[test]
+    fn the_future_of_a_flow_is_small() {
+        fn size<A, B, C, F>(_function: impl Fn(A, B, C) -> F) -> usize {
+            size_of::<F>()
+        }
+        assert!(size(serve_flow) <= 1_408, "{} bytes", size(serve_flow));
     }
 }

@@ -1,6 +1,8 @@
 //! Forwards a device's connection through a tunnel to a core. Called for each connection by the
 //! [listener](super::listener).
 
+use std::ops::ControlFlow;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use archive::tap::FlowInfo;
@@ -15,8 +17,8 @@ use super::hold::Hold;
 use super::pool::{PooledTunnel, TunnelPool};
 use super::resume::ResumeClient;
 use super::{DeviceConnection, EdgeContext, plaintext, report};
-use crate::admission::refusal::{RejectReason, RejectedFlow, flow_refused, refusal_line};
-use crate::admission::{Admission, AdmittedFlow, FlowGuard};
+use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
+use crate::admission::{Admission, FlowGuard};
 use crate::config::Route;
 use crate::flow::registry::FlowRecord;
 use crate::flow::reject::{FirstBytes, Rejecter};
@@ -42,6 +44,9 @@ pub(super) struct ForwardToCore {
     rejecter: Rejecter,
 }
 
+/// Informs a device that its connection is rejected, and ends the connection.
+type Rejection<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+
 /// By device and core: one that connects again and again is logged now and then.
 static NO_TUNNEL: Repeats<(DeviceId, GatewayId)> =
     Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
@@ -66,45 +71,82 @@ impl ForwardToCore {
         &self.route
     }
 
-    /// Forwards a connection to its end, or rejects it.
-    pub(super) async fn serve(&self, accepted: IncomingConnection) {
+    /// A connection of this route. Boxed: a future has the memory for each argument twice.
+    pub(super) fn prepare_connection(&self, accepted: IncomingConnection) -> Box<DeviceConnection> {
         let route = &self.route;
-        // Before the connection, and so dropped after it, also when the task is dropped.
-        let admitted = self
-            .admission
-            .admit(&route.device, &route.service, route.protocol, || Ok(()));
         let options = LocalOptions::new(route.protocol, route.user_timeout);
-        let mut connection = DeviceConnection {
+        Box::new(DeviceConnection {
             destination: accepted.destination,
             source: accepted.source,
             local: LocalConnection::accepted(accepted.tcp).with(options),
             protocol: route.protocol,
             first_bytes: FirstBytes::new(route.protocol, &route.device),
             detail: None,
+        })
+    }
+
+    /// Forwards a connection to its end, or rejects it.
+    pub(super) async fn serve(&self, connection: Box<DeviceConnection>) {
+        let route = &self.route;
+        // Before the connection, and so dropped after it, also when the task is dropped.
+        let admitted = self
+            .admission
+            .admit(&route.device, &route.service, route.protocol, || Ok(()));
+        let mut connection = connection;
+        let ended = match &admitted {
+            Ok((admitted, ())) => self.forward(&mut connection, &admitted.guard).await,
+            Err(reason) => Err(self.report_refusal(&mut connection, *reason)),
         };
-        let secured = match &admitted {
-            Ok((admitted, ())) => self.secure(&mut connection, &admitted.guard).await,
-            Err(reason) => Err(*reason),
-        };
-        let rejected = match (admitted, secured) {
-            (Ok((admitted, ())), Ok(())) => Box::pin(self.forward(admitted, connection)).await,
-            (Err(reason), _) | (Ok(_), Err(reason)) => {
-                report::refused(route, &mut connection, reason);
-                Err(RejectedFlow { reason, connection })
+        let rejection = self.end(ended, *connection);
+        // Nothing is forwarded any more, so an order need not wait until a rejection is sent.
+        drop(admitted);
+        if let Some(rejection) = rejection {
+            rejection.await;
+        }
+    }
+
+    /// Ends the device's connection, or returns what informs the device of a rejection first.
+    fn end(
+        &self,
+        ended: Result<FlowResult, RejectReason>,
+        connection: DeviceConnection,
+    ) -> Option<Rejection<'_>> {
+        let (route, local) = (&self.route, connection.local);
+        let reason = match ended {
+            Err(reason) => {
+                flow_refused(reason);
+                if let Some(Line { left_out }) = refusal_line(route.device.as_str(), reason) {
+                    tracing::info!(device = %route.device, service = %route.service,
+                        source = %connection.source, %reason, left_out,
+                        "connection of the device refused");
+                }
+                reason
+            }
+            Ok(FlowResult {
+                ending: FlowEnd::Rejected { reason, .. },
+                ..
+            }) => RejectReason::named(&reason)?,
+            Ok(FlowResult {
+                ending: FlowEnd::Refused(_),
+                ..
+            }) => return Some(Box::pin(self.rejecter.reject_filtered(local))),
+            Ok(ended) => {
+                ended.end(local);
+                return None;
             }
         };
-        let Err(RejectedFlow { reason, connection }) = rejected else {
-            return;
-        };
-        flow_refused(reason);
-        if let Some(Line { left_out }) = refusal_line(route.device.as_str(), reason) {
-            tracing::info!(device = %route.device, service = %route.service,
-                source = %connection.source, %reason, left_out, "connection of the device refused");
-        }
-        let rejecting = self
-            .rejecter
-            .refuse(connection.local, connection.first_bytes, reason);
-        rejecting.await;
+        let refusal = self.rejecter.refuse(local, connection.first_bytes, reason);
+        Some(Box::pin(refusal))
+    }
+
+    /// Reports a connection that is refused before it is offered to a core.
+    fn report_refusal(
+        &self,
+        connection: &mut DeviceConnection,
+        reason: RejectReason,
+    ) -> RejectReason {
+        report::refused(&self.route, connection, reason);
+        reason
     }
 
     /// Accepts the device's TLS, where the route has it.
@@ -118,17 +160,35 @@ impl ForwardToCore {
         };
         // Boxed: the flow's task would otherwise reserve the memory of a handshake for as long as
         // it lasts.
-        Box::pin(secure(connection, &self.route, guard, acceptor)).await
+        let secured = Box::pin(secure(connection, &self.route, guard, acceptor)).await;
+        secured.map_err(|reason| self.report_refusal(connection, reason))
     }
 
+    /// Opens the flow, in plain text where that is the last resort, and forwards it to its end. One
+    /// that is refused for now is offered again where its device has left already.
     async fn forward(
         &self,
-        // The first argument: dropped last, also when the task is dropped.
-        admitted: AdmittedFlow,
-        mut connection: DeviceConnection,
-    ) -> Result<(), RejectedFlow<DeviceConnection>> {
-        let guard = &admitted.guard;
-        let mut open = Open {
+        connection: &mut DeviceConnection,
+        guard: &FlowGuard,
+    ) -> Result<FlowResult, RejectReason> {
+        self.secure(connection, guard).await?;
+        let mut open = self.open_frame(connection);
+        let record = self.begin_record(connection, &open, guard)?;
+        let mut hold = Hold::new(record.info(), guard);
+        let ended = loop {
+            let opened = self.open(connection, &record, &mut open, guard).await;
+            // Boxed: the flow's task would reserve memory for it while the flow is forwarded.
+            let next = self.after_offer(opened, connection, &record, guard, &mut hold);
+            if let ControlFlow::Break(ended) = Box::pin(next).await {
+                break ended;
+            }
+        };
+        hold.over(&ended, &mut connection.local);
+        ended.inspect(|ended| record.end(ended))
+    }
+
+    fn open_frame(&self, connection: &DeviceConnection) -> Open {
+        Open {
             flow: FlowId::random(),
             service: self.route.service.clone(),
             protocol: connection.protocol,
@@ -136,7 +196,16 @@ impl ForwardToCore {
             destination: connection.destination,
             key: ResumeKey::random(),
             replay_kib: self.route.replay_kib,
-        };
+        }
+    }
+
+    /// Applies the route's rules to the connection, and begins the flow's record.
+    fn begin_record(
+        &self,
+        connection: &mut DeviceConnection,
+        open: &Open,
+        guard: &FlowGuard,
+    ) -> Result<FlowRecord, RejectReason> {
         let info = FlowInfo {
             flow: open.flow,
             device: self.route.device.clone(),
@@ -146,75 +215,35 @@ impl ForwardToCore {
         };
         if let Some(rules) = &self.route.rules {
             let share = MemoryReservation::of(guard.memory());
-            match FilteredReader::new(info.clone(), Arc::clone(rules), share) {
-                Some(filter) => connection.local.filter_with(filter),
-                None => {
-                    let reason = RejectReason::Denied;
-                    report::refused(&self.route, &mut connection, reason);
-                    return Err(RejectedFlow { reason, connection });
-                }
-            }
+            let filter = FilteredReader::new(info.clone(), Arc::clone(rules), share);
+            let filter =
+                filter.ok_or_else(|| self.report_refusal(connection, RejectReason::Denied))?;
+            connection.local.filter_with(filter);
         }
-        let (peer, tls) = (connection.source.ip(), connection.local.tls_version());
-        let record = FlowRecord::new(
-            &info,
-            &open,
-            LocalPeer::Device(peer, self.route.listen),
-            tls,
-        );
-        let ended = self.offer(&mut connection, &record, &mut open, guard).await;
-        let ended = match ended {
-            Ok(ended) => ended,
-            Err(reason) => return Err(RejectedFlow { reason, connection }),
-        };
-        record.end(&ended);
-        if let FlowEnd::Rejected { reason, .. } = &ended.ending {
-            // Nothing is forwarded any more: an order does not have to wait until the device has
-            // been informed.
-            drop(admitted);
-            let DeviceConnection {
-                local, first_bytes, ..
-            } = connection;
-            if let Some(reason) = RejectReason::named(reason) {
-                self.rejecter.refuse(local, first_bytes, reason).await;
-            }
-            return Ok(());
-        }
-        if let FlowEnd::Refused(_) = &ended.ending {
-            drop(admitted);
-            // Boxed: every flow's task has room for this call, and few make it.
-            Box::pin(self.rejecter.reject_filtered(connection.local)).await;
-            return Ok(());
-        }
-        ended.end(connection.local);
-        // Last: both connections of the flow are closed or reset.
-        drop(admitted);
-        Ok(())
+        let peer = LocalPeer::Device(connection.source.ip(), self.route.listen);
+        let tls = connection.local.tls_version();
+        Ok(FlowRecord::new(&info, open, peer, tls))
     }
 
-    /// Opens the flow, in plain text where that is the last resort, and forwards it to its end. One
-    /// that is refused for now is offered again where its device has left already.
-    async fn offer(
+    /// Decides after an offer whether the flow has ended, goes in plain text, or is offered again.
+    async fn after_offer(
         &self,
+        opened: Result<FlowResult, RejectReason>,
         connection: &mut DeviceConnection,
         record: &FlowRecord,
-        open: &mut Open,
         guard: &FlowGuard,
-    ) -> Result<FlowResult, RejectReason> {
-        let mut hold = Hold::new(record.info(), guard);
-        loop {
-            let opened = self.open(connection, record, open, guard).await;
-            let ended = self.or_plaintext(opened, connection, record, guard).await;
-            if !hold.has_begun() {
-                report::offered(&self.route, connection, &ended);
-            }
-            // Boxed: every flow's task has room for this call, and few wait in it.
-            if !hold.concerns(&ended)
-                || !Box::pin(hold.again(&ended, &mut connection.local, &self.cores)).await
-            {
-                hold.over(&ended, &mut connection.local);
-                return ended;
-            }
+        hold: &mut Hold<'_>,
+    ) -> ControlFlow<Result<FlowResult, RejectReason>> {
+        let ended = self.or_plaintext(opened, connection, record, guard).await;
+        if !hold.has_begun() {
+            report::offered(&self.route, connection, &ended);
+        }
+        // Boxed: few flows wait in this call.
+        match hold.concerns(&ended)
+            && Box::pin(hold.again(&ended, &mut connection.local, &self.cores)).await
+        {
+            true => ControlFlow::Continue(()),
+            false => ControlFlow::Break(ended),
         }
     }
 
@@ -266,7 +295,7 @@ impl ForwardToCore {
             return opened;
         };
         let taps = connection.first_bytes.taps();
-        // Boxed: every flow's task would reserve memory for this call, and hardly any makes it.
+        // Boxed: hardly any flow makes this call.
         let ended = Box::pin(plaintext::run(
             &mut connection.local,
             server,
@@ -511,7 +540,7 @@ async fn wait_for_tunnel(
 mod tests {
     use super::*;
 
-    fn future_size<A, B, C, F>(_function: impl Fn(A, B, C) -> F) -> usize {
+    fn future_size<A, B, F>(_function: impl Fn(A, B) -> F) -> usize {
         size_of::<F>()
     }
 
@@ -538,7 +567,7 @@ mod tests {
     /// Every flow has it, for as long as it lasts.
     #[test]
     fn a_flow_s_task_needs_little_room() {
-        let size = future_size(ForwardToCore::forward);
-        assert!(size <= 4 * 1024, "{size} bytes");
+        let size = future_size(ForwardToCore::serve);
+        assert!(size <= 1_792, "{size} bytes");
     }
 }

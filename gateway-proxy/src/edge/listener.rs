@@ -73,11 +73,12 @@ fn dispatcher(
             };
             return listener::reset_denied(accepted, only);
         };
+        let connection = forward.prepare_connection(accepted);
         let forward = Arc::clone(forward);
         // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
         // at the end of a drain, which resets the connection.
         sys::task::spawn_connection("flow", async move {
-            forward.serve(accepted).await;
+            forward.serve(connection).await;
             drop(task);
         });
     }

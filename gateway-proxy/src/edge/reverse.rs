@@ -202,7 +202,8 @@ impl OfferedTunnel {
             side: LocalSide::Device,
             peer: LocalPeer::ListeningDevice(device.map(|address| address.ip())),
         };
-        let served = serve_opened(admitted, opened, connected, recording, &mut resume).await;
+        let connected = connected.map(Box::new).map_err(Box::new);
+        let served = serve_opened(admitted, opened, connected, &recording, &mut resume).await;
         Ok(match served?.leave(LocalSide::Device) {
             TunnelReuse::Usable(tunnel) => Some(tunnel),
             TunnelReuse::Closed => None,

@@ -132,11 +132,11 @@ struct Flow<'a> {
 
 /// Forwards a flow that this edge has just opened: its OPEN is queued in the tunnel. The device's
 /// bytes follow it without waiting for the answer, unless the flow may be rejected.
-pub(crate) async fn run_opening(
+pub(crate) fn run_opening(
     parts: FlowParts<'_>,
     taps: FlowTaps,
     options: OpenOptions,
-) -> FlowResult {
+) -> impl Future<Output = FlowResult> {
     let (mut flow, next_tunnel) = Flow::new(parts, taps, LocalSide::Device);
     let timeout = match options.has_others {
         true => OPEN_CHECK_TIMEOUT,
@@ -144,18 +144,18 @@ pub(crate) async fn run_opening(
     };
     flow.unanswered = Some(Timer::after(timeout));
     flow.options = options;
-    run(flow, next_tunnel).await
+    run(flow, next_tunnel)
 }
 
 /// Forwards a flow whose OPEN was answered by OPEN_OK: ours, queued in the tunnel, or the peer's.
-pub(crate) async fn run_answered(
+pub(crate) fn run_answered(
     parts: FlowParts<'_>,
     mut taps: FlowTaps,
     side: LocalSide,
-) -> FlowResult {
+) -> impl Future<Output = FlowResult> {
     taps.to_service.accepted();
     let (flow, next_tunnel) = Flow::new(parts, taps, side);
-    run(flow, next_tunnel).await
+    run(flow, next_tunnel)
 }
 
 async fn run(mut flow: Box<Flow<'_>>, next_tunnel: &mut dyn TunnelSource) -> FlowResult {

@@ -62,7 +62,7 @@ impl Rejecter {
             return;
         };
         let request = *request.lock().unwrap_or_else(PoisonError::into_inner);
-        // Boxed: every flow's task has room for this call, and few make it.
+        // Boxed: it has two buffers, and few rejections come here.
         let rejected = Box::pin(reject(local.stream(), request, why));
         if within_timeout(rejected).await {
             telemetry::association_rejected();

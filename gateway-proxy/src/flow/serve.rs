@@ -51,6 +51,16 @@ impl OpenedFlow {
         })
     }
 
+    /// Queues OPEN_OK if there is a connection, unless it was sent already.
+    fn answer(&mut self, connected: Connected) -> Connected {
+        let local = connected?;
+        if !self.is_answered {
+            let queued = self.tunnel.queue(self.number, &ControlFrame::OpenOk);
+            queued.map_err(|error| ConnectError::Abandoned(FlowEnd::TunnelLost(error)))?;
+        }
+        Ok(local)
+    }
+
     /// For the registry, the log and the archive.
     pub(crate) fn info(&self, device: &DeviceId) -> FlowInfo {
         FlowInfo {
@@ -76,6 +86,10 @@ pub(crate) struct Recording<'a> {
     pub(crate) peer: LocalPeer,
 }
 
+/// The connection that was made for a flow. Boxed: the flow's task would have the memory for it
+/// several times, for as long as the flow lasts.
+pub(crate) type Connected = Result<Box<LocalConnection>, Box<ConnectError>>;
+
 /// Serves a flow to its end, over the connection that was made for it.
 ///
 /// # Errors
@@ -83,53 +97,40 @@ pub(crate) struct Recording<'a> {
 pub(crate) async fn serve_opened(
     // The first argument: dropped last, also when the task is dropped.
     admitted: AdmittedFlow,
-    opened: Box<OpenedFlow>,
-    connected: Result<LocalConnection, ConnectError>,
-    recording: Recording<'_>,
+    mut opened: Box<OpenedFlow>,
+    connected: Connected,
+    recording: &Recording<'_>,
     next_tunnel: &mut dyn TunnelSource,
 ) -> Result<FinishedFlow, RejectedFlow<Box<OpenedFlow>>> {
-    let connected = match connected {
-        Err(ConnectError::Rejected(reason)) => {
-            let connection = opened;
-            return Err(RejectedFlow { reason, connection });
-        }
-        Err(ConnectError::Abandoned(ending)) => Err(ending),
-        Ok(local) => Ok(local),
-    };
-    let OpenedFlow {
-        mut tunnel,
-        number,
-        open,
-        is_answered,
-    } = *opened;
-    let answered = connected.and_then(|local| match is_answered {
-        true => Ok(local),
-        false => match tunnel.queue(number, &ControlFrame::OpenOk) {
-            Ok(()) => Ok(local),
-            Err(error) => Err(FlowEnd::TunnelLost(error)),
-        },
-    });
-    let report = match answered {
+    let report = match opened.answer(connected) {
         Ok(mut local) => {
-            let peer = recording.peer.clone();
-            let record = FlowRecord::new(&recording.info, &open, peer, local.tls_version());
+            let (peer, tls) = (recording.peer.clone(), local.tls_version());
+            let record = FlowRecord::new(&recording.info, &opened.open, peer, tls);
             let parts = FlowParts {
                 local: &mut local,
-                tunnel: &mut tunnel,
-                number,
+                tunnel: &mut opened.tunnel,
+                number: opened.number,
                 guard: &admitted.guard,
-                replay_kib: open.replay_kib,
+                replay_kib: opened.open.replay_kib,
                 next_tunnel,
             };
-            let report = forward(parts, record, &recording).await;
-            report.end(local);
+            let report = forward(parts, record, recording).await;
+            report.end(*local);
             report
         }
-        Err(ending) => not_opened(&recording.info, &open, number, ending),
+        Err(error) => match *error {
+            ConnectError::Abandoned(ending) => {
+                not_opened(&recording.info, &opened.open, opened.number, ending)
+            }
+            ConnectError::Rejected(reason) => {
+                let connection = opened;
+                return Err(RejectedFlow { reason, connection });
+            }
+        },
     };
     drop(admitted.permit);
     Ok(FinishedFlow {
-        tunnel,
+        tunnel: opened.tunnel,
         report,
         guard: admitted.guard,
     })
