@@ -8,6 +8,7 @@
 //! - by the authority's public key out of a join token ([`join_client_config`]).
 
 mod authority;
+mod coalescing;
 mod config;
 #[cfg(feature = "pq")]
 mod hybrid;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 /// The name of the first release.
 pub use authority::ExpiryCheck as Dates;
 pub use authority::{ExpectedPeer, ExpiryCheck, RefusedPeer};
+pub use coalescing::CoalescingStream;
 pub use config::{
     ALPN_H2, ALPN_TUNNEL, client_config, client_verifier, join_client_config, join_server_config,
     pinned_client_config, pinned_server_config, server_config, server_config_with, server_name,

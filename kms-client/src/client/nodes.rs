@@ -12,7 +12,7 @@ use common::error::Error;
 use common::identity::endpoints::ENDPOINTS_MAX;
 use common::identity::{Endpoint, Identity, NodeId, Role};
 use common::reason::Reason;
-use common::tls::{self, ExpectedPeer};
+use common::tls::{self, CoalescingStream, ExpectedPeer};
 use futures::future::BoxFuture;
 use hyper_util::rt::TokioIo;
 use prost::Message;
@@ -20,7 +20,6 @@ use rustls::ClientConfig;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::client::TlsStream;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::codegen::http::uri::PathAndQuery;
@@ -393,7 +392,7 @@ async fn connect(
     address: String,
     config: Arc<ClientConfig>,
     fault: LastTlsError,
-) -> io::Result<TokioIo<ErrorTrackingStream<TlsStream<TcpStream>>>> {
+) -> io::Result<TokioIo<ErrorTrackingStream<CoalescingStream<TcpStream>>>> {
     fault.clear();
     let attempt = async {
         let tcp = sys::connect::tcp(&address).await?;
@@ -406,5 +405,6 @@ async fn connect(
         Ok(connected) => connected.inspect_err(|error| fault.record(error))?,
         Err(_) => return Err(io::ErrorKind::TimedOut.into()),
     };
+    let stream = CoalescingStream::new(stream);
     Ok(TokioIo::new(ErrorTrackingStream::new(stream, fault)))
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use common::identity::CertificateInfo;
-use common::tls::peer_facts;
+use common::tls::{CoalescingStream, peer_facts};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
@@ -17,7 +17,7 @@ use common::limiter::KeyedPermit;
 
 /// A connection after its handshake. It counts against the listener's limit until it is dropped.
 pub(crate) struct Connection {
-    stream: TlsStream<TcpStream>,
+    stream: CoalescingStream<TcpStream>,
     peer: PeerInfo,
     _permit: KeyedPermit<IpAddr>,
 }
@@ -43,7 +43,7 @@ impl Connection {
             .ok()
             .map(Arc::new);
         Self {
-            stream,
+            stream: CoalescingStream::new(stream),
             peer: PeerInfo {
                 address,
                 certificate,

@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use common::tls::CoalescingStream;
 use http::uri::PathAndQuery;
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
@@ -28,7 +29,7 @@ pub(super) async fn connect(
             stream.set_nodelay(true)?;
             let name = ServerName::from(address.ip());
             let stream = connector.connect(name, stream).await?;
-            Ok::<_, io::Error>(TokioIo::new(stream))
+            Ok::<_, io::Error>(TokioIo::new(CoalescingStream::new(stream)))
         }
     });
     endpoint.connect_with_connector(connector).await

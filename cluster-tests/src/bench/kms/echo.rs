@@ -8,12 +8,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use common::tls::CoalescingStream;
 use http::Response;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
 use tonic::body::Body;
 use tonic::codegen::BoxFuture;
 use tonic::server::{Grpc, NamedService, UnaryService};
@@ -89,7 +89,8 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor) {
 async fn accept(listener: &TcpListener, acceptor: &TlsAcceptor) -> io::Result<Stream> {
     let (stream, _) = listener.accept().await?;
     stream.set_nodelay(true)?;
-    Ok(Stream(acceptor.accept(stream).await?))
+    let stream = acceptor.accept(stream).await?;
+    Ok(Stream(CoalescingStream::new(stream)))
 }
 
 /// What is sent, and answered.
@@ -135,7 +136,7 @@ impl UnaryService<Payload> for Same {
 }
 
 /// A connection in the form that tonic accepts.
-struct Stream(TlsStream<TcpStream>);
+struct Stream(CoalescingStream<TcpStream>);
 
 impl Connected for Stream {
     type ConnectInfo = ();
