@@ -79,18 +79,28 @@ async fn the_last_record_names_the_version_of_the_answer_during_rotations() {
     cluster.stop().await;
 }
 
-/// Three nodes, of which only the first runs; it has passed a read barrier a moment ago.
-async fn without_quorum() -> (Cluster, Client) {
-    let mut cluster = Cluster::of_three().await;
-    cluster.operator().create_key("billing").await.unwrap();
-    let first = cluster.operator_at(1);
-    cluster.nodes[2].stop().await;
-    eventually("two nodes serve", || async {
-        data_keys(&first, 1).await.is_ok()
-    })
-    .await;
-    cluster.nodes[1].stop().await;
-    (cluster, first)
+/// Runs `test` on three nodes of which only the first still runs; it has passed a read barrier a
+/// moment ago. On a slow machine that moment is too long for an early record: then it is repeated.
+async fn without_quorum(test: impl AsyncFn(&Cluster, &Client)) {
+    for _ in 0..10 {
+        let mut cluster = Cluster::of_three().await;
+        cluster.operator().create_key("billing").await.unwrap();
+        let first = cluster.operator_at(1);
+        cluster.nodes[2].stop().await;
+        eventually("two nodes serve", || async {
+            data_keys(&first, 1).await.is_ok()
+        })
+        .await;
+        cluster.nodes[1].stop().await;
+        test(&cluster, &first).await;
+        let all = records(&cluster, "GenerateDataKey");
+        cluster.nodes[0].stop().await;
+        let is_early = |it: &serde_json::Value| it["count"] == 2 && it["outcome"] == "allowed";
+        if all.iter().any(is_early) {
+            return;
+        }
+    }
+    panic!("no early record was written");
 }
 
 /// Whether no request for two data keys is allowed by its last record.
@@ -109,23 +119,25 @@ fn none_is_allowed(cluster: &Cluster) -> bool {
 // Mutation: the early record releases the data key without the barrier.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_has_just_lost_its_quorum_releases_nothing_and_records_that() {
-    let (mut cluster, first) = without_quorum().await;
-    let refused = data_keys(&first, 2).await.unwrap_err();
-    let expected = [Reason::NoLeader, Reason::NoQuorum, Reason::Deadline];
-    assert!(expected.contains(&refused), "{refused}");
-    assert!(none_is_allowed(&cluster));
-    cluster.nodes[0].stop().await;
+    without_quorum(async |cluster, first| {
+        let refused = data_keys(first, 2).await.unwrap_err();
+        let expected = [Reason::NoLeader, Reason::NoQuorum, Reason::Deadline];
+        assert!(expected.contains(&refused), "{refused}");
+        assert!(none_is_allowed(cluster));
+    })
+    .await;
 }
 
 // Mutation: a request that is dropped during its barrier leaves its early record alone.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_early_record_of_a_caller_that_gives_up_is_corrected() {
-    let (mut cluster, first) = without_quorum().await;
-    let answer = tokio::time::timeout(Duration::from_millis(300), data_keys(&first, 2)).await;
-    assert!(!matches!(answer, Ok(Ok(_))));
-    eventually("the record is corrected", || async {
-        none_is_allowed(&cluster)
+    without_quorum(async |cluster, first| {
+        let answer = tokio::time::timeout(Duration::from_millis(300), data_keys(first, 2)).await;
+        assert!(!matches!(answer, Ok(Ok(_))));
+        eventually("the record is corrected", || async {
+            none_is_allowed(cluster)
+        })
+        .await;
     })
     .await;
-    cluster.nodes[0].stop().await;
 }

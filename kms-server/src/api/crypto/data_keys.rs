@@ -63,8 +63,8 @@ impl DataKeyOrder {
     }
 
     /// Whether the crypto engine surely accepts it: its context has space for Ward's own pairs.
-    fn is_valid(&self) -> bool {
-        let has_space = self.context.iter().count() <= CONTEXT_PAIRS_MAX / 2
+    fn is_certain_to_be_accepted(&self) -> bool {
+        let has_space = self.context.len() <= CONTEXT_PAIRS_MAX / 2
             && self.context.encode().len() <= CONTEXT_BYTES_MAX / 2;
         has_space && self.count <= DATA_KEYS_MAX && refuse_reserved(&self.context).is_ok()
     }
@@ -87,7 +87,7 @@ pub(crate) async fn generate_data_key(
     let mut record = begin_record(call, Action::GenerateDataKey, &order.context);
     record.count = order.count;
     let key = request.key.as_ref();
-    let expected = match order.is_valid() {
+    let expected = match early_record::is_worthwhile(call) && order.is_certain_to_be_accepted() {
         true => early_record::expect(call, key, order.attributes(), &record),
         false => None,
     };

@@ -19,8 +19,18 @@ use crate::limits::{EARLY_RECORD_BARRIER_AGE_MAX, EARLY_RECORD_REQUESTS_MAX};
 use crate::policy::{Action, RequestAttributes};
 use crate::state::KeyUsage;
 
+/// Whether an early record can shorten this call's wait.
+pub(super) fn is_worthwhile(call: &RequestContext) -> bool {
+    let node = &call.node;
+    call.needs_own_barrier()
+        && node.permits.in_flight() <= EARLY_RECORD_REQUESTS_MAX
+        && node.replica.is_recent(EARLY_RECORD_BARRIER_AGE_MAX)
+        // A follower may lack a change that was answered already.
+        && node.leads()
+}
+
 /// The record that GenerateDataKey will have unless the cluster's state is newer than this node's.
-/// `None` where the request may be refused, or where an early record gains nothing.
+/// `None` where the request may be refused.
 pub(super) fn expect(
     call: &RequestContext,
     key: Option<&KeyRef>,
@@ -28,14 +38,6 @@ pub(super) fn expect(
     begun: &AuditRecord,
 ) -> Option<Box<AuditRecord>> {
     let (node, caller) = (&call.node, &call.caller);
-    // A follower may lack a change that was answered already.
-    let is_worthwhile = call.needs_own_barrier()
-        && node.permits.in_flight() <= EARLY_RECORD_REQUESTS_MAX
-        && node.replica.is_recent(EARLY_RECORD_BARRIER_AGE_MAX)
-        && node.leads();
-    if !is_worthwhile {
-        return None;
-    }
     let key = node.replica.read(|index| {
         let has_quota = index.quota_of(caller.role, caller.id.id()).is_some();
         let found = key_lookup::lookup(index, key).ok().filter(|_| !has_quota)?;
