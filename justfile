@@ -69,6 +69,7 @@ bench:
     deploy/package/compile
     cargo build --release -p cluster-tests --bins
     target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
+    target/release/bench_gateway --ward target/dist/ward --observe
     target/release/bench_kms --ward target/dist/ward
 
 # Ward beside stunnel, haproxy, nginx and no encryption, under the same load. Peers from Debian:

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 /// What all benchmarks have as arguments.
 #[derive(clap::Args)]
+#[command(about = None, long_about = None)]
 pub struct BenchArguments {
     /// The tool under test.
     #[arg(long, default_value = "target/release/ward")]

@@ -20,7 +20,7 @@ use cluster_tests::bench::gateway::counts::{self, Counts};
 use cluster_tests::bench::gateway::figures::{CONNECTIONS, Column, Figures, RequestFigures};
 use cluster_tests::bench::gateway::peers::{Pair, Peer};
 use cluster_tests::bench::gateway::{
-    handshake, instructions, load, plot, reporting, sessions, table,
+    handshake, instructions, load, observe, plot, reporting, sessions, table,
 };
 use cluster_tests::peers::echo::Echo;
 use cluster_tests::peers::hl7::AckServer;
@@ -61,6 +61,10 @@ struct Args {
     /// Measure the memory of bare TLS sessions instead.
     #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions"])]
     sessions: bool,
+    /// Measure what `archive observe` adds to the latency of one connection instead.
+    #[arg(long, conflicts_with_all = ["peers", "reporting", "instructions", "sessions"])]
+    #[arg(conflicts_with_all = ["compare", "seconds"])]
+    observe: bool,
 }
 
 /// What a pair is measured with. The last four take long, and are in the first round only.
@@ -141,6 +145,10 @@ fn main() -> io::Result<()> {
     let home = tempfile::tempdir()?;
     if args.reporting {
         println!("{}", reporting::run(&runtime, &args.common, home.path())?);
+        return Ok(());
+    }
+    if args.observe {
+        println!("{}", observe::run(&runtime, &args.common, home.path())?);
         return Ok(());
     }
     if args.sessions {

@@ -7,6 +7,7 @@ pub mod figures;
 pub mod handshake;
 pub mod instructions;
 pub mod load;
+pub mod observe;
 pub mod peers;
 pub mod plot;
 pub mod reporting;

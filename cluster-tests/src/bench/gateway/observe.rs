@@ -1,0 +1,145 @@
+//! What `archive observe` adds to the latency of one connection. That is less than the machine
+//! varies between two rounds of the large table, so here the pairs run side by side and get the
+//! load in many short turns. A second pair without an archive shows the error of the method.
+
+use std::fmt::Write as _;
+use std::io::{self, Write as _};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::Duration;
+
+use envelope::context::{EncryptionContext, reserved};
+use envelope::id::{DataKeyId, ObjectId};
+use envelope::object::{Prologue, Sealer};
+use envelope::secret::SecretKey;
+use tokio::runtime::Runtime;
+
+use super::load::{self, MESSAGE_BYTES};
+use super::peers::{Pair, Peer};
+use crate::bench::BenchArguments;
+use crate::bench::goal::heading;
+use crate::peers::echo::Echo;
+use crate::statistics::median;
+
+/// The name of each row, its pair, and whether [`minimal_archive`] runs beside that.
+const ROWS: [(&str, Peer, bool); 4] = [
+    ("archive off", Peer::Ward, false),
+    ("archive off, another pair", Peer::Ward, false),
+    ("archive off, beside a minimal archive", Peer::Ward, true),
+    ("observe", Peer::WardObserve, false),
+];
+
+/// The archive's commit interval.
+const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Bytes of an archived HL7 message's context, without the data key's id.
+const CONTEXT_BYTES: usize = 300;
+
+/// Turns of the same processes. New ones follow: each has a layout in memory of its own.
+const TURNS: usize = 12;
+
+const TURN: Duration = Duration::from_millis(400);
+
+/// p50 and p99 in µs, and the requests a second.
+type Figures = [f64; 3];
+
+/// Runs it, and returns a table in Markdown: medians over all turns, and over their differences to
+/// the first row.
+///
+/// # Errors
+/// When a flow is cut.
+pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Result<String> {
+    let echo = Echo::start(runtime.handle());
+    let mut turns = Vec::new();
+    for round in 0..arguments.rounds {
+        let start = |(row, (_, peer, _))| {
+            let dir = dir.join(format!("{round}-{row}"));
+            Pair::start(peer, &arguments.ward, &dir, ("hl7", echo.address))
+        };
+        let pairs = ROWS.into_iter().enumerate().map(start);
+        let pairs = pairs.collect::<io::Result<Vec<Pair>>>()?;
+        let warm_up = pairs.iter().map(|pair| measure(runtime, pair.address));
+        let rate = warm_up.collect::<io::Result<Vec<Figures>>>()?[0][2];
+        for turn in 0..TURNS {
+            let mut figures = [Figures::default(); ROWS.len()];
+            // Each is first as often as the others.
+            for row in (0..ROWS.len()).map(|row| (row + turn) % ROWS.len()) {
+                let load = || measure(runtime, pairs[row].address);
+                figures[row] = match ROWS[row].2 {
+                    true => beside_minimal_archive(dir, rate, load)?,
+                    false => load()?,
+                };
+            }
+            turns.push(figures);
+        }
+    }
+    let mut text = heading(&["one connection", "p50, µs", "added", "p99, µs", "added"]);
+    for (row, (name, ..)) in ROWS.iter().enumerate() {
+        let [p50, p99] = [0, 1].map(|at| {
+            let added = median(turns.iter().map(|it| it[row][at] - it[0][at]));
+            let own = median(turns.iter().map(|it| it[row][at]));
+            format!("{own:.0} | {added:+.1}")
+        });
+        writeln!(text, "| {name} | {p50} | {p99} |").expect("a string grows");
+    }
+    Ok(text)
+}
+
+fn measure(runtime: &Runtime, address: SocketAddr) -> io::Result<Figures> {
+    let connections = runtime.block_on(load::connect(address, 1))?;
+    // Until the archive of the turn before has ended its work, and this one has begun.
+    let (_, connections) = runtime.block_on(load::requests(connections, 4 * COMMIT_INTERVAL))?;
+    let (latencies, _) = runtime.block_on(load::requests(connections, TURN))?;
+    let [p50, p99] = [0.5, 0.99].map(|it| latencies.value_at_quantile(it) as f64 / 1e3);
+    Ok([p50, p99, latencies.len() as f64 / TURN.as_secs_f64()])
+}
+
+fn beside_minimal_archive(
+    dir: &Path,
+    rate: f64,
+    load: impl FnOnce() -> io::Result<Figures>,
+) -> io::Result<Figures> {
+    std::thread::scope(|scope| {
+        let (running, stopped) = mpsc::channel();
+        let archive = scope.spawn(move || minimal_archive(dir, rate, &stopped));
+        let figures = load();
+        drop(running);
+        archive.join().expect("it does not panic")?;
+        figures
+    })
+}
+
+/// What the format demands for this many requests a second, and nothing else: each request and each
+/// answer is sealed under a key of its own, appended and synced. It is a thread of the benchmark,
+/// and shares only the processors and the disk with the gateways.
+fn minimal_archive(dir: &Path, rate: f64, stopped: &Receiver<()>) -> io::Result<()> {
+    sys::scheduling::set_batch()?;
+    let mut file = std::fs::File::create(dir.join("minimal-archive"))?;
+    let (key, data_key_id) = (SecretKey::generate(), DataKeyId::random());
+    let mut context = EncryptionContext::new();
+    let named = context.write_reserved(reserved::DATA_KEY, &data_key_id);
+    let filled = named.and_then(|()| context.insert("other", "x".repeat(CONTEXT_BYTES)));
+    filled.map_err(io::Error::other)?;
+    let prologue = Prologue {
+        object_id: ObjectId::random(),
+        data_key_id,
+        context,
+    };
+    let (mut sealed, mut since) = (Vec::new(), sys::clock::monotonic());
+    while stopped.recv_timeout(COMMIT_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        let now = sys::clock::monotonic();
+        let requests = rate * (now - std::mem::replace(&mut since, now)).as_secs_f64();
+        sealed.clear();
+        for _ in 0..2 * requests as usize {
+            let mut sealer = Sealer::new(&key, &prologue).map_err(io::Error::other)?;
+            sealed.extend_from_slice(sealer.header());
+            let ended = sealer.update(&[0; MESSAGE_BYTES], &mut sealed);
+            let ended = ended.and_then(|()| sealer.finish(&mut sealed));
+            ended.map_err(io::Error::other)?;
+        }
+        file.write_all(&sealed)?;
+        sys::durable::sync_data(&file)?;
+    }
+    Ok(())
+}
