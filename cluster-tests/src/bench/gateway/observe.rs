@@ -67,7 +67,7 @@ pub fn run(runtime: &Runtime, arguments: &BenchArguments, dir: &Path) -> io::Res
             for row in (0..ROWS.len()).map(|row| (row + turn) % ROWS.len()) {
                 let load = || measure(runtime, pairs[row].address);
                 figures[row] = match ROWS[row].2 {
-                    true => beside_minimal_archive(dir, rate, load)?,
+                    true => with_minimal_archive(dir, rate, load)?,
                     false => load()?,
                 };
             }
@@ -95,7 +95,7 @@ fn measure(runtime: &Runtime, address: SocketAddr) -> io::Result<Figures> {
     Ok([p50, p99, latencies.len() as f64 / TURN.as_secs_f64()])
 }
 
-fn beside_minimal_archive(
+fn with_minimal_archive(
     dir: &Path,
     rate: f64,
     load: impl FnOnce() -> io::Result<Figures>,
