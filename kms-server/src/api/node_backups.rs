@@ -1,10 +1,10 @@
 //! What a node knows of backups outside the replicated state.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Semaphore;
 
-use crate::backup::{Target, TargetSettings, full_name};
+use crate::backup::{Continuity, Target, TargetSettings, full_name};
 use crate::config::BackupSchedule;
 use crate::state::BackupRecord;
 
@@ -14,6 +14,7 @@ pub(crate) struct NodeBackups {
     /// Backups that are being sent to operators; each pins the state in memory.
     pub(crate) streams: Arc<Semaphore>,
     failure: Mutex<String>,
+    continuity: Mutex<Continuity>,
 }
 
 impl NodeBackups {
@@ -22,6 +23,7 @@ impl NodeBackups {
             schedule,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             failure: Mutex::default(),
+            continuity: Mutex::default(),
         }
     }
 
@@ -53,6 +55,13 @@ impl NodeBackups {
     pub(crate) fn name_in_target<'a>(&self, backup: &'a BackupRecord) -> Option<&'a str> {
         let name = backup.name.as_deref();
         name.filter(|name| self.location(name) == backup.location)
+    }
+
+    /// What was read of the increments in the target. Only the job that writes backups takes it.
+    pub(crate) fn continuity(&self) -> MutexGuard<'_, Continuity> {
+        self.continuity
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Why the last attempt to write to the target failed; empty if it succeeded.

@@ -5,6 +5,7 @@
 
 pub(crate) mod audit_files;
 mod chain;
+mod continuity;
 mod error;
 mod format;
 mod read;
@@ -14,6 +15,7 @@ mod write;
 
 pub use chain::{Backup, download};
 pub(crate) use chain::{full_name, increment_name, remove, scheduled_name};
+pub(crate) use continuity::Continuity;
 pub use error::BackupError;
 pub(crate) use format::Entry;
 pub use format::{Header, Manifest, SealSummary};

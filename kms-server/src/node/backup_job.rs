@@ -173,13 +173,7 @@ fn prepare(
         ring,
         erase_keys,
     };
-    let base = base.filter(|base| {
-        let name = base.name.as_deref().unwrap_or_default();
-        let (full, last) = (full_name(name), increment_name(name, base.through.index));
-        let files = names.iter().filter(|file| file.starts_with(name)).count();
-        let has_last = base.increments == 0 || names.contains(&last);
-        names.contains(&full) && has_last && files > base.increments as usize
-    });
+    let base = base.filter(|base| node.backups.continuity().is_whole(&target, &names, base));
     if let Some(increment) = base
         .map(|base| source.increment(base))
         .transpose()?

@@ -97,7 +97,13 @@ async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
     assert!(opens(&host.operator(), &blobs[1]).await.is_err());
     host.node.stop().await;
 
-    // The next change is not appended to a backup that has a gap.
+    // The next change is not appended to a backup that has a gap, although the number of files is
+    // right: a replaced leader can leave one more.
+    let (last, increment) = backup.increments.last().unwrap();
+    let index = increment.header.index;
+    let surplus = last.to_str().unwrap();
+    let surplus = surplus.replace(&format!("{index:016}"), &format!("{:016}", index + 1_000));
+    std::fs::copy(last, surplus).unwrap();
     client.create_key("d").await.unwrap();
     saved(&client).await;
     assert_eq!(
