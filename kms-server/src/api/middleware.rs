@@ -160,11 +160,16 @@ async fn within<T>(
     deadline: Instant,
     response: impl Future<Output = Result<T, ApiError>>,
 ) -> Result<T, ApiError> {
-    let response = tokio::time::timeout_at(deadline, response);
-    response.await.unwrap_or_else(|_elapsed| {
+    let too_late = || {
         let message = "no answer in time; a write may have happened, repeat it as it was";
         Err(ApiError::new(Reason::Deadline, message))
-    })
+    };
+    // A timer fires at the next millisecond, and the work would begin before that.
+    if deadline < Instant::now() {
+        return too_late();
+    }
+    let response = tokio::time::timeout_at(deadline, response);
+    response.await.unwrap_or_else(|_elapsed| too_late())
 }
 
 /// The `grpc-timeout` header: at most eight digits and a unit (gRPC over HTTP/2, "Timeout"). A
