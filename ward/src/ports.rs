@@ -33,7 +33,8 @@ impl HeldPort {
         self.port
     }
 
-    fn bind(port: u16) -> std::io::Result<Self> {
+    /// Holds exactly `port`; any port for 0.
+    pub(crate) fn bind(port: u16) -> std::io::Result<Self> {
         let socket = TcpSocket::new_v4()?;
         socket.set_reuseaddr(true)?;
         socket.bind(local(port))?;

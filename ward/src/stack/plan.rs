@@ -14,7 +14,7 @@ use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};
 use crate::layout::{Layout, ProcessName};
 use crate::output::print_note;
-use crate::ports::{choose, is_free};
+use crate::ports::{HeldPort, choose, is_free};
 use crate::stack::ArchiveMode;
 use crate::stack::options::{CollectorMode, UpOptions};
 
@@ -25,6 +25,9 @@ pub(crate) struct Plan {
     cluster: Mutex<ClusterFile>,
     tunnel: watch::Sender<u16>,
     collector: OnceLock<HeldPorts>,
+    /// The ports of nodes and gateways. While a process is down, the system would otherwise give
+    /// them to other programs, also as the source ports of their connections.
+    held: Mutex<Vec<HeldPort>>,
 }
 
 impl Plan {
@@ -34,6 +37,7 @@ impl Plan {
         Self {
             layout,
             options,
+            held: Mutex::new(hold(&cluster)),
             cluster: Mutex::new(cluster),
             tunnel,
             collector: OnceLock::new(),
@@ -107,6 +111,12 @@ impl Plan {
     pub(crate) fn prepare(&self, name: ProcessName) -> Result<(), Failure> {
         let mut cluster = self.locked();
         if replace_taken(&mut cluster, name)? {
+            let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+            held.extend(hold(&cluster));
+            let ports = cluster.clone().into_ports();
+            held.retain(|held| ports.contains(&held.port()));
+            held.sort_by_key(HeldPort::port);
+            held.dedup_by_key(|held| held.port());
             cluster.store(&self.layout.cluster_file())?;
             settings::write_endpoints(&self.layout, &cluster)?;
             self.tunnel.send_if_modified(|port| {
@@ -170,6 +180,12 @@ impl Plan {
         // Every change is whole before the lock is released, also when its author panicked.
         self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Holds those ports of the cluster at which nobody listens.
+fn hold(cluster: &ClusterFile) -> Vec<HeldPort> {
+    let ports = cluster.clone().into_ports().into_iter();
+    ports.filter_map(|port| HeldPort::bind(port).ok()).collect()
 }
 
 /// Replaces the ports of `name` that cannot be bound now. Answers whether there were any.

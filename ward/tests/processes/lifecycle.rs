@@ -205,3 +205,24 @@ fn a_port_taken_meanwhile_is_replaced_and_announced() {
     ping(&stack, device);
     drop(holders);
 }
+
+#[test]
+fn the_ports_of_a_process_that_is_down_are_not_given_away() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    let cluster = std::fs::read_to_string(stack.dir().join("cluster.toml")).unwrap();
+    // No connection was made to this one, so none that has ended keeps it in use.
+    let cluster: toml::Table = cluster.parse().unwrap();
+    let port = cluster["node"][0]["peer"].as_integer().unwrap();
+    let node = stack.pid("node-1").unwrap();
+    // Paused, so that it does not start the node again.
+    stack.signal(Signal::STOP);
+    kill_process(node, Signal::KILL).unwrap();
+    let address: std::net::SocketAddr = format!("127.0.0.1:{port}").parse().unwrap();
+    wait_for("the node to stop listening", || {
+        std::net::TcpListener::bind(address).ok()
+    });
+    // Without SO_REUSEADDR, this succeeds exactly where the system could assign the port.
+    let taken = tokio::net::TcpSocket::new_v4().unwrap().bind(address);
+    stack.signal(Signal::CONT);
+    assert_eq!(taken.unwrap_err().kind(), std::io::ErrorKind::AddrInUse);
+}
