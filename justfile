@@ -15,9 +15,21 @@ fix:
     cargo fmt --manifest-path gateway-proxy/fuzz/Cargo.toml
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
-# All tests; what CI runs last.
+# The tests, as in the README.
 test:
     cargo test --workspace
+
+# The unit tests and the checks of the repository.
+quick:
+    cargo test --workspace --lib --test tidy
+
+# All tests, also those with released programs, and the times of the slowest; what CI runs last.
+test-all:
+    .ci/test
+
+# Write the Rust code of both gRPC contracts, after a change of a .proto file.
+generate:
+    cargo run -p codegen
 
 # Licences, bans, sources and advisories of all dependencies (needs cargo-deny and the network).
 deny:
@@ -67,7 +79,7 @@ fuzz-one target seconds="60" crate="envelope":
 # The tables and the plot of docs/performance.md, with the program of the packages (over an hour).
 bench:
     deploy/package/compile
-    cargo build --release -p cluster-tests --bins
+    cargo build --release -p cluster-tests --bins --features bench
     target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
     target/release/bench_gateway --ward target/dist/ward --observe
     target/release/bench_kms --ward target/dist/ward
@@ -76,7 +88,7 @@ bench:
 # stunnel4, haproxy, nginx-light, libnginx-mod-stream; who is not installed is named and left out.
 bench-gateway rounds="5" *args:
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins
+    cargo build --release -p cluster-tests --bins --features bench
     cargo build --release -p ward
     target/release/bench_gateway --rounds {{ rounds }} {{ args }}
 
@@ -89,7 +101,7 @@ screenshots devices="1000":
 # What reporting to a collector costs a gateway pair: CPU and latency with it and without.
 bench-reporting rounds="15" seconds="2":
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins
+    cargo build --release -p cluster-tests --bins --features bench
     cargo build --release -p ward
     target/release/bench_gateway --reporting --rounds {{ rounds }} --seconds {{ seconds }}
 
@@ -97,7 +109,7 @@ bench-reporting rounds="15" seconds="2":
 # `vault`, in the PATH) or else of etcd (Debian's etcd-server): rates, latencies, CPU, ratios.
 bench-kms *args:
     # Apart: together the tool would have the points at which tests end it.
-    cargo build --release -p cluster-tests --bins
+    cargo build --release -p cluster-tests --bins --features bench
     cargo build --release -p ward
     target/release/bench_kms {{ args }}
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use sys::skip::skip;
+use testkit::skip;
 
 use crate::reader::{S3Store, StoreSettings};
 
@@ -160,9 +160,5 @@ fn python() -> Option<&'static str> {
 }
 
 fn until(what: &str, is_so: impl Fn() -> bool) {
-    let deadline = sys::clock::monotonic() + TIMEOUT;
-    while !is_so() {
-        assert!(sys::clock::monotonic() < deadline, "waited in vain: {what}");
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
+    testkit::wait::until_at_most(TIMEOUT, what, || is_so().then_some(()));
 }

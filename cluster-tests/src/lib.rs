@@ -5,9 +5,10 @@
 //! a cluster with gateways, [`hosts`] the hosts of the documentation; [`peers`] are the devices and
 //! servers around them. [`scenario`] uses all of these at any size: the tests run them small, `just
 //! scenario` large. [`history`] checks the answers that clients got, [`attack`] sends what broke
-//! other systems, [`mod@bench`] compares with other products.
+//! other systems, `bench` (with that feature) compares with other products.
 
 pub mod attack;
+#[cfg(any(test, feature = "bench"))]
 pub mod bench;
 pub mod cluster;
 pub mod history;

@@ -141,8 +141,12 @@ impl Plan {
             }
             ready.exists().then_some(())
         });
-        let seconds = self.start_timeout.as_secs();
-        ready.unwrap_or_else(|| panic!("timed out after {seconds} s: ward up is ready"));
+        assert!(
+            ready.is_some(),
+            "ward up is not ready after {:?}: {}",
+            self.start_timeout,
+            fs::read_to_string(&log_file).unwrap_or_default()
+        );
         stack
     }
 }

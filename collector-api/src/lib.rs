@@ -23,5 +23,5 @@ pub use status::to_status;
     reason = "generated; the documentation stands in the .proto files"
 )]
 pub mod v1 {
-    tonic::include_proto!("ward.collector.v1");
+    include!("../generated/ward.collector.v1.rs");
 }

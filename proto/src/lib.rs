@@ -11,11 +11,11 @@ pub use rpc::Rpc;
 
 /// The path of every RPC of the contract, from the descriptors that its code is generated from:
 /// what must know them all compares itself with this.
-pub const RPCS: &[&str] = include!(concat!(env!("OUT_DIR"), "/rpcs.rs"));
+pub const RPCS: &[&str] = include!("../generated/rpcs.rs");
 
 /// The contract's own description, a `google.protobuf.FileDescriptorSet`: for who shows a message
 /// without knowing it.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/descriptors.bin");
 
 /// Operator verbs.
 pub mod admin {
@@ -27,7 +27,7 @@ pub mod admin {
         reason = "generated; the documentation stands in the .proto files"
     )]
     pub mod v1 {
-        tonic::include_proto!("ward.admin.v1");
+        include!("../generated/ward.admin.v1.rs");
     }
 }
 
@@ -41,7 +41,7 @@ pub mod peer {
         reason = "generated; the documentation stands in the .proto files"
     )]
     pub mod v1 {
-        tonic::include_proto!("ward.peer.v1");
+        include!("../generated/ward.peer.v1.rs");
     }
 }
 
@@ -53,5 +53,5 @@ pub mod peer {
     reason = "generated; the documentation stands in the .proto files"
 )]
 pub mod v1 {
-    tonic::include_proto!("ward.v1");
+    include!("../generated/ward.v1.rs");
 }

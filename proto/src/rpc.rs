@@ -28,4 +28,4 @@ pub trait Rpc: Message + Clone + 'static {
     }
 }
 
-include!(concat!(env!("OUT_DIR"), "/rpc_impls.rs"));
+include!("../generated/rpc_impls.rs");

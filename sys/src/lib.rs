@@ -18,8 +18,6 @@ pub mod notify;
 pub mod port;
 pub mod scheduling;
 pub mod shutdown;
-#[cfg(feature = "testing")]
-pub mod skip;
 pub mod talk;
 pub mod task;
 pub mod tcp;

@@ -11,15 +11,20 @@ use crate::tree::File;
 use crate::{Finding, modules};
 
 /// What each of our crates may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 19] = [
+const MAY_KNOW: [(&str, &[&str]); 20] = [
     ("proto", &["common"]),
     ("envelope", &[]),
     ("sys", &[]),
     ("tidy", &[]),
+    ("testkit", &["sys"]),
     ("openraft-rt", &[]),
     ("common", &["envelope", "sys"]),
     ("protocols", &["envelope"]),
-    ("archive", &["common", "envelope", "protocols", "sys"]),
+    // `testkit` only with the feature `testing`.
+    (
+        "archive",
+        &["common", "envelope", "protocols", "sys", "testkit"],
+    ),
     (
         "kms-client",
         &["archive", "common", "envelope", "sys", "ward-proto"],
@@ -107,6 +112,7 @@ const MAY_KNOW: [(&str, &[&str]); 19] = [
             "envelope",
             "kms-client",
             "sys",
+            "testkit",
             "ward",
             "collector-api",
         ],
@@ -176,7 +182,7 @@ const RESERVED: [Reserved; 10] = [
             "proto/",
             "kms-client/",
             "kms-server/",
-            "cluster-tests/tests/released/contract.rs",
+            "cluster-tests/tests/all/released/contract.rs",
         ],
         why: "the wire is known to the client library and the server alone",
     },

@@ -3,8 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// Folders that hold nothing of ours.
-const FOREIGN: [&str; 5] = ["target", ".git", "ward-data", "corpus", "artifacts"];
+/// Folders that hold nothing written by hand.
+const FOREIGN: [&str; 6] = [
+    "target",
+    ".git",
+    "ward-data",
+    "corpus",
+    "artifacts",
+    "generated",
+];
 
 /// A text file.
 #[derive(Debug, Clone)]

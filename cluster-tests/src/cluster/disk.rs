@@ -132,6 +132,11 @@ impl Disk {
     /// # Panics
     /// When it stays full.
     pub(crate) fn empty(&self) {
+        // A process that another thread started during `fill` may still hold the file, and removing
+        // its name alone would then free nothing.
+        if let Ok(filler) = File::options().write(true).open(self.filler()) {
+            filler.set_len(0).expect("a full disk lets a file shrink");
+        }
         files::remove(&self.filler());
     }
 
@@ -236,7 +241,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().join("mounted");
         let Some(mut disk) = Disk::new(folder.path(), "disk", &at, 64 << 20) else {
-            sys::skip::skip("power cuts (only root can mount a disk; needs e2fsprogs)");
+            testkit::skip("power cuts (only root can mount a disk; needs e2fsprogs)");
             return;
         };
         let write = |name: &str| {
@@ -264,7 +269,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().join("mounted");
         let Some(mut disk) = Disk::new_failing(folder.path(), "disk", &at, 32 << 20) else {
-            sys::skip::skip("failing disks (only root can mount one; needs e2fsprogs)");
+            testkit::skip("failing disks (only root can mount one; needs e2fsprogs)");
             return;
         };
         for (name, again) in [("lost", false), ("kept", true)] {

@@ -196,7 +196,7 @@ mod tests {
         let address = network.add_node(2, listener.local_addr().unwrap());
         let own = rustix::process::getpid();
         if !socket_owner::can_see_sockets(own) {
-            sys::skip::skip("ways between nodes (only root sees whose a connection is)");
+            testkit::skip("ways between nodes (only root sees whose a connection is)");
             return;
         }
         network.set_process(1, own);

@@ -135,7 +135,7 @@ impl Cluster {
         };
         let disk = make(&self.root, name, at, bytes);
         if disk.is_none() {
-            sys::skip::skip("power cuts (only root can mount a disk; needs e2fsprogs)");
+            testkit::skip("power cuts (only root can mount a disk; needs e2fsprogs)");
         }
         Some((disk?, BootId::new(&self.root, name)))
     }
@@ -143,7 +143,7 @@ impl Cluster {
     fn create_clock(&self, name: &str) -> Option<Clock> {
         let clock = Clock::new(&self.root, name);
         if clock.is_none() {
-            sys::skip::skip("another wall clock (install faketime)");
+            testkit::skip("another wall clock (install faketime)");
         }
         clock
     }
@@ -152,7 +152,7 @@ impl Cluster {
         let pid = self.pid(node).expect("it runs");
         let can = !self.fault_support.network || socket_owner::can_see_sockets(pid);
         if !can {
-            sys::skip::skip("ways between nodes (only root sees whose a connection is)");
+            testkit::skip("ways between nodes (only root sees whose a connection is)");
         }
         can
     }

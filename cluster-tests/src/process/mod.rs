@@ -9,4 +9,5 @@ pub mod readiness;
 pub mod service;
 pub mod tool;
 pub mod usage;
-pub mod wait;
+
+pub use testkit::wait;

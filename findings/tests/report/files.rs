@@ -4,7 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use findings::report::Document;
-use sys::skip::skip;
+use testkit::skip;
 
 use crate::hospital::{Hospital, finding, occurrence};
 

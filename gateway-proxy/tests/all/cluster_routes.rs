@@ -2,15 +2,14 @@
 //! within the bounds, and through reloads and upgrades.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener};
 
 use common::route::{Route, Service};
 use gateway_proxy::admin::{Request, RoutesState, Status};
 use gateway_proxy::config::{Entries, RouteEntry, SavedRoutes};
 
 use crate::house::{Gateway, House, get, start};
-use crate::pair::{pass, until};
+use crate::pair::{is_closed, pass, until};
 use crate::upgrade::Successor;
 
 const ONE_MACHINE: &[&str] = &["--one-machine"];
@@ -93,10 +92,6 @@ fn wait_for_metric(ops: SocketAddr, line: &str) {
     until(line, || {
         get(ops, "/metrics").filter(|page| page.contains(line))
     });
-}
-
-fn is_closed(at: SocketAddr) -> bool {
-    TcpStream::connect(at).is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
 }
 
 #[test]

@@ -9,6 +9,7 @@ use gateway_proxy::admin::{Request, Status};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::{CORE_RETURN_TIME, CORE_TIMEOUT, RESUME_TIMEOUT_WITH_ALTERNATIVE};
+use testkit::wait::until_at_most;
 
 use crate::house::{Gateway, House, get, start};
 use crate::pair::{TIMEOUT, accept, nobody, pass, until};
@@ -118,11 +119,9 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     // Its server's connection belonged to the process that has ended.
     is_reset_within(&mut old, RESUME_TIMEOUT_WITH_ALTERNATIVE + 2 * AT_ONCE);
     let _core = two.start("core");
-    let begun = sys::clock::monotonic();
-    while two.connect().2 != "core" {
-        assert!(begun.elapsed() < CORE_RETURN_TIME + TIMEOUT);
-        std::thread::yield_now();
-    }
+    until_at_most(CORE_RETURN_TIME + TIMEOUT, "the first core is used", || {
+        (two.connect().2 == "core").then_some(())
+    });
 }
 
 /// Devices that connect for each message, while the cores are killed and started in turn.

@@ -20,10 +20,9 @@ fn a_device_makes_few_tunnels_at_a_time() {
     until("as many tunnels are being made as may be", || {
         (relay.connections() >= DIALS_PER_DEVICE_MAX).then_some(())
     });
-    let end = sys::clock::monotonic() + Duration::from_millis(300);
-    while sys::clock::monotonic() < end {
-        assert_eq!(relay.connections(), DIALS_PER_DEVICE_MAX);
-        std::thread::yield_now();
-    }
+    let more = testkit::wait::within(Duration::from_millis(300), || {
+        Some(relay.connections()).filter(|count| *count != DIALS_PER_DEVICE_MAX)
+    });
+    assert_eq!(more, None);
     drop(crowd);
 }

@@ -1,10 +1,10 @@
 //! An edge and a core in this process, on ports of the system's choice, each on a data thread of
 //! its own. Dropping the pair stops both.
 
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use archive::tap::{NullTap, TapFactory};
@@ -247,10 +247,21 @@ fn newest(mut tls: Arc<rustls::ClientConfig>) -> Arc<rustls::ClientConfig> {
     tls
 }
 
-/// An address where no process listens.
+/// An address where no process listens, and that no other test is given.
 pub(crate) fn nobody() -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.local_addr().unwrap()
+    sys::port::ReservedPort::take_for_good().unwrap()
+}
+
+/// Whether connections to `address` are refused. A probe that is accepted is reset, because it
+/// would otherwise become a flow that waits for its server.
+pub(crate) fn is_closed(address: SocketAddr) -> bool {
+    match TcpStream::connect(address) {
+        Ok(probe) => {
+            reset(probe);
+            false
+        }
+        Err(error) => error.kind() == ErrorKind::ConnectionRefused,
+    }
 }
 
 /// Ends a connection with a reset.
@@ -279,16 +290,10 @@ pub(crate) fn accept(server: &TcpListener) -> TcpStream {
     with_timeout(accepted.0)
 }
 
-/// Waits for a condition.
-pub(crate) fn until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let start: Instant = sys::clock::monotonic();
-    loop {
-        if let Some(value) = condition() {
-            return value;
-        }
-        assert!(start.elapsed() < TIMEOUT, "not within {TIMEOUT:?}: {what}");
-        std::thread::yield_now();
-    }
+/// Waits for a condition, for less than the gateways' longer timeouts.
+#[track_caller]
+pub(crate) fn until<T>(what: &str, condition: impl FnMut() -> Option<T>) -> T {
+    testkit::wait::until_at_most(TIMEOUT, what, condition)
 }
 
 /// Sends bytes one way and reads them at the other end.

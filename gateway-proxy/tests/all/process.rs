@@ -7,7 +7,7 @@ use std::net::{TcpListener, TcpStream};
 use rustix::process::Signal;
 
 use crate::house::{House, complaint, get, start};
-use crate::pair::{TIMEOUT, pass, until};
+use crate::pair::{TIMEOUT, is_closed, pass, until};
 
 #[test]
 fn without_the_kms_they_serve_what_is_on_disk() {
@@ -44,7 +44,7 @@ fn a_drain_lets_a_flow_end() {
         get(house.edge_ops, "/ready").filter(|page| page.contains("503"))
     });
     until("nobody listens any more", || {
-        TcpStream::connect(house.route).err()
+        is_closed(house.route).then_some(())
     });
     pass(&mut device, &mut server, b"during");
     drop(device);

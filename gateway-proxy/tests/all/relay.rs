@@ -33,13 +33,14 @@ struct State {
     seen: Vec<u8>,
     /// Of this many tunnels, from the first on, nothing is forwarded, and neither end is informed.
     silent: usize,
+    /// This many tunnels, from the first on, were reset.
+    reset: usize,
 }
 
 impl Relay {
     pub(crate) fn start() -> Self {
         // Bound to a port of its own, which it keeps while it refuses.
-        let listener = until("a port is free", || TcpListener::bind(nobody()).ok());
-        let listener = Arc::new(listener);
+        let listener = Arc::new(TcpListener::bind(nobody()).unwrap());
         Self(RelayHandle {
             listener,
             state: Arc::default(),
@@ -81,7 +82,9 @@ impl Relay {
 
     /// Resets every tunnel at both ends, and does not wait for that.
     pub(crate) fn reset(&self) {
-        for tcp in self.0.state.lock().unwrap().live.drain(..) {
+        let mut state = self.0.state.lock().unwrap();
+        state.reset = state.connections;
+        for tcp in state.live.drain(..) {
             reset_when_dropped(&tcp);
             // Both threads of the pair hold a descriptor: the reset goes out with the last one.
             tcp.shutdown(Shutdown::Read).unwrap_or_default();
@@ -113,7 +116,7 @@ impl Relay {
         for tcp in &lossy {
             match SockRef::from(tcp).attach_filter(&nothing) {
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                    sys::skip::skip("lost packets (only root may filter them)");
+                    testkit::skip("lost packets (only root may filter them)");
                     return false;
                 }
                 attached => attached.unwrap(),
@@ -162,7 +165,7 @@ impl RelayHandle {
             for edge in listener.incoming() {
                 let Ok(edge) = edge else {
                     // It refuses for a while.
-                    std::thread::yield_now();
+                    std::thread::sleep(POLL_INTERVAL);
                     continue;
                 };
                 let core = state.lock().unwrap().core.unwrap_or(core);
@@ -198,6 +201,7 @@ fn pump(mut from: TcpStream, mut to: TcpStream, state: Arc<Mutex<State>>, number
 }
 
 fn pass_on(from: &mut TcpStream, to: &mut TcpStream, state: &Mutex<State>, number: usize) {
+    to.set_write_timeout(Some(POLL_INTERVAL)).unwrap();
     let mut buffer = vec![0; 64 * 1024];
     loop {
         match from.read(&mut buffer) {
@@ -214,7 +218,7 @@ fn pass_on(from: &mut TcpStream, to: &mut TcpStream, state: &Mutex<State>, numbe
                 if silent {
                     continue;
                 }
-                if to.write_all(bytes).is_err() {
+                if !write_unless_reset(to, bytes, || number < state.lock().unwrap().reset) {
                     return;
                 }
             }
@@ -227,4 +231,33 @@ fn pass_on(from: &mut TcpStream, to: &mut TcpStream, state: &Mutex<State>, numbe
             }
         }
     }
+}
+
+/// Whether all of `bytes` were written. A write to an end that does not read would otherwise block
+/// with both descriptors, and the reset goes out only when they are closed.
+fn write_unless_reset(to: &mut TcpStream, mut bytes: &[u8], is_reset: impl Fn() -> bool) -> bool {
+    while !bytes.is_empty() {
+        match to.write(bytes) {
+            Ok(count) => bytes = &bytes[count..],
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) if error.kind() == ErrorKind::WouldBlock && !is_reset() => {}
+            Err(_) => return false,
+        }
+    }
+    true
+}
+
+/// How often a thread that cannot accept or write looks again.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+#[test]
+fn a_tunnel_whose_end_does_not_read_is_reset() {
+    let (relay, core) = (Relay::start(), TcpListener::bind(nobody()).unwrap());
+    let address = relay.handle().relay_to(core.local_addr().unwrap());
+    let mut edge = TcpStream::connect(address).unwrap();
+    let _never_read = core.accept().unwrap();
+    edge.set_write_timeout(Some(20 * POLL_INTERVAL)).unwrap();
+    while edge.write(&[0; 64 << 10]).is_ok() {}
+    relay.reset_all();
+    assert!(relay.has_open(0));
 }

@@ -15,7 +15,7 @@ use gateway_proxy::limits::ACCEPT_PAUSE;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
 use crate::house::{House, get};
-use crate::pair::{TIMEOUT, accept, nobody, pass, until};
+use crate::pair::{TIMEOUT, accept, is_closed, nobody, pass, until};
 
 /// Connects again and again, and has a byte sent back each time. Whatever goes wrong is counted.
 pub(crate) struct Knocking {
@@ -346,7 +346,7 @@ fn a_drain_waits_for_flows_and_cuts_none() {
     let left: usize = house.order("edge", &Request::Drain { within_s: 0 });
     assert_eq!(left, 1);
     until("nobody listens any more", || {
-        TcpStream::connect(house.route).err()
+        is_closed(house.route).then_some(())
     });
     assert!(get(house.edge_ops, "/ready").unwrap().contains("503"));
     pass(&mut server, &mut device, b"during");

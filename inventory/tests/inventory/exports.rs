@@ -80,7 +80,7 @@ fn the_bill_of_materials_is_valid_cyclonedx() {
         bom["services"][0]["bom-ref"]
     );
     let Some(found) = objections(&bom) else {
-        return sys::skip::skip("CycloneDX (pip install 'cyclonedx-python-lib[json-validation]')");
+        return testkit::skip("CycloneDX (pip install 'cyclonedx-python-lib[json-validation]')");
     };
     assert_eq!(found, "");
     bom["components"][0]["type"] = "monitor".into();

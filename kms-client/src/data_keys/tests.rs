@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use envelope::id::{DataKeyId, KeyId, KeyVersion};
 use envelope::secret::SecretKey;
+use testkit::wait::until_true as until;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -107,17 +108,6 @@ fn changed(script: &Script, state: KeyState) -> WatchEvent {
         primary_version: KeyVersion(script.version.load(Ordering::SeqCst)),
         epoch: 1,
     }))
-}
-
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let wait = async {
-        while !holds() {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(Duration::from_secs(10), wait)
-        .await
-        .unwrap_or_else(|_| panic!("never: {what}"));
 }
 
 #[tokio::test]

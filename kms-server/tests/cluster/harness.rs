@@ -295,16 +295,12 @@ pub(crate) async fn get(address: &str, path: &str) -> Option<String> {
     Some(page)
 }
 
-/// Waits until `condition` holds; fails after [`TIMEOUT`].
+/// Waits until `condition` holds.
 pub(crate) async fn eventually<F: Future<Output = bool>>(
     what: &str,
     mut condition: impl FnMut() -> F,
 ) {
-    let deadline = sys::clock::monotonic() + TIMEOUT;
-    while !condition().await {
-        assert!(sys::clock::monotonic() < deadline, "not in time: {what}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    testkit::wait::until_async(what, async || condition().await.then_some(())).await;
 }
 
 /// Shows the nodes' logs with `WARD_LOG=debug`.

@@ -36,6 +36,26 @@ fn released_command_lines_are_still_accepted() {
     }
 }
 
+/// A line is the words of a command, then a flag, then `VALUE` if the flag takes one.
+#[test]
+fn every_released_command_has_its_released_flags() {
+    let mut ward = Cli::command();
+    ward.build();
+    for line in include_str!("../../../cluster-tests/released/flags.txt").lines() {
+        let (path, flag) = line.split_once(" --").unwrap();
+        let mut path = path.split(' ').skip(1);
+        let command = path.try_fold(&ward, |command, name| command.find_subcommand(name));
+        let command = command.unwrap_or_else(|| panic!("{line}: no such command"));
+        let name = flag.trim_end_matches(" VALUE");
+        let argument = command.get_arguments().find(|argument| {
+            let aliases = argument.get_all_aliases().unwrap_or_default();
+            argument.get_long() == Some(name) || aliases.contains(&name)
+        });
+        let argument = argument.unwrap_or_else(|| panic!("{line}: no such flag"));
+        assert_eq!(argument.get_action().takes_values(), name != flag, "{line}");
+    }
+}
+
 #[test]
 fn up_takes_several_routes() {
     let line = "ward up --nodes 1 --route a:tcp@127.0.0.1:1=127.0.0.1:2 \

@@ -1,5 +1,5 @@
 //! `ward collector`, under `ward up` and on its own. What it makes of reports is tested in
-//! `cluster-tests/tests/collector`.
+//! `cluster-tests/tests/all/collector`.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -138,7 +138,7 @@ fn a_collector_of_its_own_is_ready_once_it_is_registered() {
 
 #[test]
 fn a_folder_of_the_release_gets_a_collector_unless_an_application_has_its_id() {
-    let Some(released) = builds::released() else {
+    let Some(released) = &builds::find(builds::FIRST) else {
         return;
     };
     let mut stack = Stack::new(&["--nodes", "1"]);

@@ -6,18 +6,15 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::thread;
-use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use sys::port::ReservedPort;
-pub(crate) use sys::skip::skip;
 use tempfile::TempDir;
+pub(crate) use testkit::skip;
+pub(crate) use testkit::wait::{DEADLINE as WAIT_MAX, until as wait_for};
 
 use crate::wall_clock::WallClock;
-
-/// Long enough for a loaded machine; a condition that holds ends the wait at once.
-pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A data directory and, while it runs, its `ward up`.
 pub(crate) struct Stack {
@@ -89,19 +86,14 @@ impl Stack {
     /// Starts it with a standard error of its own.
     pub(crate) fn start_saying_to(&mut self, stderr: Stdio) {
         let mut up = self.spawn(stderr);
-        let begun = sys::clock::monotonic();
-        while !self.ready_file().exists() {
+        let ready = testkit::wait::within(WAIT_MAX, || {
             if let Some(status) = up.try_wait().unwrap() {
                 panic!("`ward up` ended ({status}):\n{}", self.messages());
             }
-            assert!(
-                begun.elapsed() < WAIT_MAX,
-                "not ready:\n{}",
-                self.messages()
-            );
-            thread::sleep(Duration::from_millis(10));
-        }
+            self.is_ready().then_some(())
+        });
         self.up = Some(up);
+        assert!(ready.is_some(), "`ward up` is not ready");
     }
 
     /// Runs `ward up` to its end, which must come by itself.
@@ -264,18 +256,6 @@ pub(crate) fn reason_of(talk: &str) -> String {
         panic!("no reason in {talk:?}");
     };
     reason.to_owned()
-}
-
-/// Waits until `condition` returns `Some`.
-pub(crate) fn wait_for<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let begun = sys::clock::monotonic();
-    loop {
-        if let Some(value) = condition() {
-            return value;
-        }
-        assert!(begun.elapsed() < WAIT_MAX, "waited in vain for {what}");
-        thread::sleep(Duration::from_millis(5));
-    }
 }
 
 /// Whether a process exists and is not a zombie.

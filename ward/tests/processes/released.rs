@@ -1,4 +1,4 @@
-//! The released version and this one at the same time, as while a site is upgraded: nodes, gateways
+//! A released version and this one at the same time, as while a site is upgraded: nodes, gateways
 //! and tools of both.
 
 use std::io::{Read, Write};
@@ -22,9 +22,20 @@ use crate::typing::{assert_prints, with_lines};
 /// do not lead, which hand the write to a leader of either version.
 #[test]
 fn three_released_nodes_are_upgraded_one_by_one_and_no_write_fails() {
-    let Some(released) = builds::released() else {
+    upgrade_nodes(builds::FIRST);
+}
+
+#[test]
+fn three_nodes_of_the_second_release_are_upgraded_one_by_one_and_no_write_fails() {
+    upgrade_nodes(builds::SECOND);
+}
+
+#[expect(clippy::print_stdout, reason = "the figures of a test")]
+fn upgrade_nodes(release: &str) {
+    let Some(released) = builds::find(release) else {
         return;
     };
+    let released = released.as_path();
     let this = Path::new(WARD);
     let mut nodes = Nodes::by(released, 3);
     let writer = Writer::start(&nodes, "upgrade");
@@ -50,10 +61,10 @@ fn three_released_nodes_are_upgraded_one_by_one_and_no_write_fails() {
     assert!(written.keys.len() > 10, "{}", written.keys.len());
 }
 
-/// The released version has one seal file, one term and no erase key.
+/// The first release has one seal file, one term and no erase key.
 #[test]
 fn a_released_cluster_is_backed_up_rotated_and_restored_after_its_upgrade() {
-    let Some(released) = builds::released() else {
+    let Some(released) = &builds::find(builds::FIRST) else {
         return;
     };
     let mut nodes = Nodes::by(released, 1);
@@ -115,9 +126,19 @@ fn lead(nodes: &Nodes, number: u64) {
 
 #[test]
 fn the_tool_of_either_version_works_with_nodes_of_the_other() {
-    let Some(released) = builds::released() else {
+    exchange_tools(builds::FIRST);
+}
+
+#[test]
+fn the_second_release_and_this_version_work_with_each_others_tool() {
+    exchange_tools(builds::SECOND);
+}
+
+fn exchange_tools(release: &str) {
+    let Some(released) = builds::find(release) else {
         return;
     };
+    let released = released.as_path();
     for (program, tool) in [(Path::new(WARD), released), (released, Path::new(WARD))] {
         let mut stack = Stack::new(&["--nodes", "1"]);
         stack.run_by(program);
@@ -161,9 +182,19 @@ fn operate(stack: &Stack) {
 /// round. A core with an archive ends its flows before its successor begins.
 #[test]
 fn released_gateways_hand_over_to_this_version() {
-    let Some(released) = builds::released() else {
+    upgrade_gateways(builds::FIRST);
+}
+
+#[test]
+fn gateways_of_the_second_release_hand_over_to_this_version() {
+    upgrade_gateways(builds::SECOND);
+}
+
+fn upgrade_gateways(release: &str) {
+    let Some(released) = builds::find(release) else {
         return;
     };
+    let released = released.as_path();
     hand_over(released, "on", ["edge", "core"]);
     hand_over(released, "off", ["core", "edge"]);
 }

@@ -17,7 +17,7 @@ fn format_of(nodes: &Nodes) -> u64 {
 // older build out too early; a log not marked with its format is finally reported as damaged.
 #[test]
 fn three_nodes_go_to_a_newer_format_one_by_one_and_no_write_fails() {
-    let Some(newer) = builds::newer() else {
+    let Some(newer) = builds::find(builds::NEWER) else {
         return;
     };
     let older = Path::new(WARD);

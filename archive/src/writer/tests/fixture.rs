@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use common::ids::DeviceId;
 use common::reason::Reason;
@@ -16,6 +16,7 @@ use envelope::id::{DataKeyId, FlowId, KeyId, KeyVersion};
 use envelope::secret::{SecretBytes, SecretKey};
 use envelope::segment::SideCarKey;
 use protocols::protocol::Protocol;
+pub(crate) use testkit::wait::until;
 
 use crate::reader::{self, DataKeySource, Direction, Filter, GapInfo, ObjectInfo};
 use crate::tap::{FlowInfo, FlowTaps};
@@ -370,21 +371,6 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
         .build()
         .unwrap()
         .block_on(future)
-}
-
-/// Waits until `found` finds something.
-pub(crate) fn until<T>(what: &str, mut found: impl FnMut() -> Option<T>) -> T {
-    let deadline: Instant = sys::clock::monotonic() + Duration::from_secs(10);
-    loop {
-        if let Some(found) = found() {
-            return found;
-        }
-        assert!(
-            sys::clock::monotonic() < deadline,
-            "waited in vain for {what}"
-        );
-        std::thread::park_timeout(Duration::from_millis(5));
-    }
 }
 
 pub(crate) fn copy_dir(from: &Path, to: &Path) {

@@ -66,7 +66,7 @@ fn print_week(ward: &Path, dir: &Path, size: operator_week::Size) {
 
 fn print_routes(ward: &Path, dir: &Path, routes: usize) {
     let Some(report) = routes::run(ward, dir, routes) else {
-        return sys::skip::skip(routes::TOOLS);
+        return testkit::skip(routes::TOOLS);
     };
     let changes = &report.changes;
     println!(

@@ -11,7 +11,7 @@ use common::identity::{IdentityDir, spki_sha256};
 use common::tls::{ALPN_TUNNEL, join_client_config, server_name};
 use rustix::process::Pid;
 use rustls::ClientConfig;
-use sys::skip::skip;
+use testkit::skip;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::Runtime;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use archive::reader::{Archive, Direction, Filter};
 use envelope::segment::GapCause;
-use sys::skip::skip;
+use testkit::skip;
 use tokio::runtime::Runtime;
 
 use super::Cause;

@@ -217,7 +217,7 @@ impl Token {
     /// `None`, reported, where SoftHSM is not installed.
     fn create(ward: &Path, root: &Path) -> Option<Self> {
         if !Path::new(SOFTHSM).exists() {
-            sys::skip::skip("a cold start with PKCS#11 (install softhsm2)");
+            testkit::skip("a cold start with PKCS#11 (install softhsm2)");
             return None;
         }
         let dir = root.join("softhsm");

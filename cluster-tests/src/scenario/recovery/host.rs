@@ -236,7 +236,7 @@ impl Drop for Host {
 pub(super) fn mount_disk(root: &Path, name: &str) -> Option<Disk> {
     let disk = Disk::new(root, name, &root.join(name), DISK_BYTES);
     if disk.is_none() {
-        sys::skip::skip("disks of their own (only root can mount one; needs e2fsprogs)");
+        testkit::skip("disks of their own (only root can mount one; needs e2fsprogs)");
     }
     disk
 }

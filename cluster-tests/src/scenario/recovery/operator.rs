@@ -173,7 +173,7 @@ pub(super) fn launcher(path: PathBuf, command: &Command) -> PathBuf {
 /// A clock, and a program that is `ward` with that clock. `None`, reported, without libfaketime.
 pub(super) fn with_clock(ward: &Path, root: &Path) -> Option<(Clock, PathBuf)> {
     let Some(clock) = Clock::new(root, "site") else {
-        sys::skip::skip("another wall clock (install faketime)");
+        testkit::skip("another wall clock (install faketime)");
         return None;
     };
     let mut command = Command::new(ward);

@@ -11,11 +11,11 @@ use std::time::Duration;
 use collector_api::v1;
 use kms_client::Client;
 use kms_client::model::GatewayRole;
+use testkit::wait::until_async as until;
 use tokio::time::sleep;
 
 use self::rsyslog::Rsyslog;
 use super::hospital::gateway::{SimulatedGateway, connect};
-use crate::process::wait::DEADLINE;
 use crate::stack::{Plan, Stack};
 
 /// How large a run is.
@@ -187,15 +187,4 @@ fn position(line: &[u8]) -> Option<(String, u64)> {
     let metadata = &record["metadata"];
     let stream = metadata["log_name"].as_str()?.to_owned();
     Some((stream, metadata["sequence"].as_u64()?))
-}
-
-async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
-    let begun = sys::clock::monotonic();
-    loop {
-        if let Some(value) = condition().await {
-            return value;
-        }
-        assert!(begun.elapsed() < DEADLINE, "timed out: {what}");
-        sleep(Duration::from_millis(20)).await;
-    }
 }

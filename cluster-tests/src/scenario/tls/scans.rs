@@ -74,6 +74,13 @@ const ACCEPTED: [(&str, &str); 11] = [
     ),
 ];
 
+/// A warning of testssl.sh, and why it is accepted. In TLS 1.3 a client's handshake ends before the
+/// server refuses it, so the warning comes when openssl happens to read the refusal before it exits.
+const OPENSSL_REFUSED: (&str, &str) = (
+    "Your OpenSSL cannot connect to",
+    "it has no certificate, so the port refuses it; the checks run all the same",
+);
+
 /// A port that speaks TLS.
 #[derive(Clone, Copy)]
 struct Port {
@@ -172,7 +179,8 @@ fn testssl(port: Port) -> Scan {
     command.args([
         "--quiet",
         "--warnings",
-        "batch",
+        // With `batch` it would end at a warning, see `OPENSSL_REFUSED`.
+        "off",
         "-p",
         "-s",
         "-f",
@@ -197,6 +205,7 @@ fn testssl(port: Port) -> Scan {
         match severity {
             "DEBUG" => {}
             "OK" | "INFO" => scan.checks += 1,
+            "WARN" if text.contains(OPENSSL_REFUSED.0) => scan.accepted.push(text),
             _ if ACCEPTED.iter().any(|(accepted, _)| *accepted == id) => scan.accepted.push(text),
             _ => scan.findings.push(text),
         }
@@ -236,6 +245,6 @@ impl fmt::Display for Scan {
 
 /// What is accepted, with the reasons.
 pub fn accepted() -> impl Iterator<Item = String> {
-    let all = ACCEPTED.iter();
+    let all = ACCEPTED.iter().chain([&OPENSSL_REFUSED]);
     all.map(|(id, reason)| format!("accepted {id:<22} {reason}"))
 }

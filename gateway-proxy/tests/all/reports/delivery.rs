@@ -70,7 +70,7 @@ impl Clock {
 fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
     let house = House::speaking("hl7");
     let Some(clock) = Clock::new(house.dir.path()) else {
-        return sys::skip::skip("faketime is not installed");
+        return testkit::skip("faketime is not installed");
     };
     for (dir, role, id) in [
         ("core/identity", "gateway", "core"),
@@ -137,7 +137,7 @@ fn a_week_without_the_collector_and_with_daily_crashes_loses_nothing() {
 fn an_edge_whose_clock_says_1970_logs_its_refusals() {
     let house = House::speaking("hl7");
     let Some(clock) = Clock::new(house.dir.path()) else {
-        return sys::skip::skip("faketime is not installed");
+        return testkit::skip("faketime is not installed");
     };
     let collector = house.report("edge");
     house.edit("edge", "service =", "from = [\"127.0.0.9\"]\nservice =");

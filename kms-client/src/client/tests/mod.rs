@@ -11,10 +11,9 @@ mod services;
 mod transfer;
 mod watching;
 
-use std::time::Duration;
-
 use common::identity::{Endpoint, NodeId, Role};
 use common::testing::Authority;
+use testkit::wait::until_true as until;
 
 use self::node::{Behaviour, Node};
 use crate::client::{Client, ClientBuilder};
@@ -78,14 +77,4 @@ fn endpoint(id: u64, address: &str) -> Endpoint {
         api: address.into(),
         join: None,
     }
-}
-
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let wait = async {
-        while !holds() {
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
-    };
-    let waited = tokio::time::timeout(Duration::from_secs(20), wait).await;
-    waited.unwrap_or_else(|_| panic!("never: {what}"));
 }

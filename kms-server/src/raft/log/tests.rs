@@ -44,14 +44,11 @@ async fn append(store: &mut LogStore, entries: impl IntoIterator<Item = EntryOf<
 
 /// Opens, waiting until the former owner's thread has let go of the directory.
 async fn reopen(dir: &std::path::Path) -> Opened {
-    let deadline = sys::clock::monotonic() + std::time::Duration::from_secs(10);
-    loop {
-        match LogStore::open(dir, &TornMarker::new(dir), None) {
-            Ok(opened) => return opened,
-            Err(error) if sys::clock::monotonic() > deadline => panic!("{error:?}"),
-            Err(_) => tokio::task::yield_now().await,
-        }
-    }
+    let open = || LogStore::open(dir, &TornMarker::new(dir), None);
+    testkit::wait::until_async("the log opens", async || {
+        open().inspect_err(|error| println!("{error:?}")).ok()
+    })
+    .await
 }
 
 async fn indexes(store: &mut LogStore) -> Vec<(u64, u64)> {

@@ -12,6 +12,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver;
 use tempfile::TempDir;
+pub(super) use testkit::wait::until_true as until;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -30,15 +31,6 @@ use crate::state::{Addresses, FORMAT_VERSION, NodeId, Outcome, Proposal, Role};
 
 /// How long anything may take on a busy machine.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Waits until `condition` holds.
-pub(super) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = sys::clock::monotonic() + TIMEOUT;
-    while !condition() {
-        assert!(sys::clock::monotonic() < deadline, "in vain: {what}");
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-}
 
 /// Nodes by id; a node that was killed is missing.
 pub(super) struct Cluster {

@@ -22,7 +22,7 @@ fn token() -> Option<TokenSettings> {
         });
     }
     if !Path::new(SOFTHSM).exists() {
-        sys::skip::skip("SoftHSM (install softhsm2)");
+        testkit::skip("SoftHSM (install softhsm2)");
         return None;
     }
     let dir = tempfile::tempdir().unwrap();

@@ -41,7 +41,7 @@ pub struct Size {
 /// When anything is lost that an increment or a gateway had, or anything former is accepted.
 pub fn run(ward: &Path, dir: &Path, size: Size, progress: Progress<'_>) -> Option<()> {
     if !Network::is_possible() {
-        sys::skip::skip("hosts in network namespaces (needs root and iproute2)");
+        testkit::skip("hosts in network namespaces (needs root and iproute2)");
         return None;
     }
     let hospital = Hospital::new(ward, dir, size.increment_s);

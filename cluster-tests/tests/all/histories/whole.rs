@@ -1,0 +1,55 @@
+//! Short histories: a correct cluster could have returned every answer.
+
+use std::path::Path;
+
+use cluster_tests::scenario::histories::{self, ClusterFault, Report, Size};
+
+/// Runs one history, and expects no violation and enough calls to check.
+fn check(faults: &[ClusterFault]) -> Option<Report> {
+    let _alone = crate::histories::alone();
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let size = Size {
+        seed: fastrand::u64(..1_000_000),
+        nodes: 3,
+        calls: CALLS,
+        faults: faults.to_vec(),
+    };
+    sys::talk::print(format_args!("seed {}", size.seed));
+    let save_to = Path::new(env!("CARGO_TARGET_TMPDIR")).join("histories");
+    let report = histories::run(crate::histories::ward(), dir.path(), &save_to, &size)?;
+    sys::talk::print(format_args!("seed {}: {report}", size.seed));
+    let verdict = &report.verdict;
+    let saved = save_to.join(size.seed.to_string());
+    assert!(verdict.violations.is_empty(), "see {}", saved.display());
+    let [done, refused, _] = report.calls;
+    assert!(done > CALLS / 4 && refused > 0, "{report}");
+    // A busy machine makes fewer calls; a run with nothing to check must fail.
+    assert!(verdict.revocations > CALLS / 100, "{report}");
+    assert!(verdict.enforced > CALLS / 400, "{report}");
+    assert!(verdict.leases > 10, "{report}");
+    assert!(report.faults.values().sum::<usize>() > 0, "{report}");
+    Some(report)
+}
+
+#[test]
+fn answers_are_consistent_while_nodes_are_killed_and_replaced() {
+    check(&[&ClusterFault::PROCESSES[..], &ClusterFault::MEMBERS].concat());
+}
+
+#[test]
+fn answers_are_consistent_while_nodes_are_cut_off() {
+    check(&ClusterFault::NETWORK);
+}
+
+#[test]
+fn answers_around_power_cuts_are_consistent() {
+    check(&ClusterFault::DISKS);
+}
+
+#[test]
+fn answers_are_consistent_while_nodes_crash_at_any_point() {
+    let report = check(&ClusterFault::CRASHES);
+    assert!(report.is_none_or(|report| !report.crashes.is_empty()));
+}
+
+const CALLS: usize = 1_200;

@@ -1,0 +1,16 @@
+//! The tests of whole clusters, as one program: each further one would link all of Ward again.
+
+mod abuse;
+mod attacks;
+mod collector;
+mod console;
+mod discovery;
+mod histories;
+mod hosts;
+mod recovery;
+mod released;
+mod reporting;
+mod routes;
+mod stack;
+mod stored;
+mod transparent;

@@ -1,0 +1,49 @@
+//! Metrics keep their names and labels, since alarms depend on them. Many appear only after an
+//! event, so that the source is searched for them.
+
+use std::fs;
+use std::path::Path;
+
+use cluster_tests::process::files;
+use common::page_server::with_released_names;
+
+#[test]
+fn every_released_metric_is_still_written() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut now = String::new();
+    for folder in [
+        "archive/src",
+        "collector/src",
+        "common/src",
+        "gateway-proxy/src",
+        "kms-server/src",
+        "kms-client/src",
+        "protocols/src",
+        "sys/src",
+    ] {
+        for source in files::below(&root.join(folder)) {
+            let source = fs::read_to_string(source).expect("a source file");
+            now += &metrics(&source);
+        }
+    }
+    // As on the pages, renamed ones have both names.
+    crate::released::assert_has_lines("metrics.txt", &with_released_names(now));
+}
+
+/// A line for each metric in the source, and one for each of its labels.
+fn metrics(source: &str) -> String {
+    let mut lines = String::new();
+    for written in source.split("\"ward_").skip(1) {
+        let end = written.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let (name, rest) = written.split_at(end.unwrap_or(written.len()));
+        lines += &format!("ward_{name}\n");
+        let call = rest.split(';').next().unwrap_or_default();
+        let labels = call
+            .split("\" =>")
+            .filter_map(|before| before.rsplit_once('"'));
+        for (_, label) in labels {
+            lines += &format!("ward_{name} {label}\n");
+        }
+    }
+    lines
+}

@@ -1,0 +1,911 @@
+impl Rpc for crate::v1::DescribeKeyRequest {
+const PATH: &'static str = "/ward.v1.KeyService/DescribeKey";
+type Response = crate::v1::DescribeKeyResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListKeysRequest {
+const PATH: &'static str = "/ward.v1.KeyService/ListKeys";
+type Response = crate::v1::ListKeysResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListAliasesRequest {
+const PATH: &'static str = "/ward.v1.KeyService/ListAliases";
+type Response = crate::v1::ListAliasesResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::GetPublicKeyRequest {
+const PATH: &'static str = "/ward.v1.KeyService/GetPublicKey";
+type Response = crate::v1::GetPublicKeyResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::EncryptRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/Encrypt";
+type Response = crate::v1::EncryptResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::DecryptRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/Decrypt";
+type Response = crate::v1::DecryptResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReEncryptRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/ReEncrypt";
+type Response = crate::v1::ReEncryptResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::GenerateDataKeyRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/GenerateDataKey";
+type Response = crate::v1::GenerateDataKeyResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::GenerateDataKeyWithoutPlaintextRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/GenerateDataKeyWithoutPlaintext";
+type Response = crate::v1::GenerateDataKeyWithoutPlaintextResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::UnwrapDataKeyRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/UnwrapDataKey";
+type Response = crate::v1::UnwrapDataKeyResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::SignRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/Sign";
+type Response = crate::v1::SignResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::VerifyRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/Verify";
+type Response = crate::v1::VerifyResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::GenerateMacRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/GenerateMac";
+type Response = crate::v1::GenerateMacResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::VerifyMacRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/VerifyMac";
+type Response = crate::v1::VerifyMacResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::GenerateRandomRequest {
+const PATH: &'static str = "/ward.v1.CryptoService/GenerateRandom";
+type Response = crate::v1::GenerateRandomResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::BatchRequest {
+const PATH: &'static str = "/ward.v1.BatchService/Batch";
+type Response = crate::v1::BatchResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::DescribeDeviceRequest {
+const PATH: &'static str = "/ward.v1.DeviceService/DescribeDevice";
+type Response = crate::v1::DescribeDeviceResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListDevicesRequest {
+const PATH: &'static str = "/ward.v1.DeviceService/ListDevices";
+type Response = crate::v1::ListDevicesResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::IssueCertificateRequest {
+const PATH: &'static str = "/ward.v1.CertificateService/IssueCertificate";
+type Response = crate::v1::IssueCertificateResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::JoinRequest {
+const PATH: &'static str = "/ward.v1.JoinService/Join";
+type Response = crate::v1::JoinResponse;
+}
+impl Rpc for crate::v1::GetClusterStatusRequest {
+const PATH: &'static str = "/ward.v1.ClusterService/GetClusterStatus";
+type Response = crate::v1::GetClusterStatusResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::AnnounceGatewayRequest {
+const PATH: &'static str = "/ward.v1.ClusterService/AnnounceGateway";
+type Response = crate::v1::AnnounceGatewayResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::RenewLeaseRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/RenewLease";
+type Response = crate::v1::RenewLeaseResponse;
+}
+impl Rpc for crate::v1::AcknowledgeContainmentRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/AcknowledgeContainment";
+type Response = crate::v1::AcknowledgeContainmentResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::AnchorArchiveRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/AnchorArchive";
+type Response = crate::v1::AnchorArchiveResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReportOrdersRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/ReportOrders";
+type Response = crate::v1::ReportOrdersResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReportArchiveRequest {
+const PATH: &'static str = "/ward.v1.RewrapService/ReportArchive";
+type Response = crate::v1::ReportArchiveResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::RewrapDataKeysRequest {
+const PATH: &'static str = "/ward.v1.RewrapService/RewrapDataKeys";
+type Response = crate::v1::RewrapDataKeysResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListAuditFilesRequest {
+const PATH: &'static str = "/ward.v1.AuditService/ListAuditFiles";
+type Response = crate::v1::ListAuditFilesResponse;
+}
+impl Rpc for crate::v1::ReadAuditFileRequest {
+const PATH: &'static str = "/ward.v1.AuditService/ReadAuditFile";
+type Response = crate::v1::ReadAuditFileResponse;
+}
+impl Rpc for crate::v1::ReadAuditAnchorsRequest {
+const PATH: &'static str = "/ward.v1.AuditService/ReadAuditAnchors";
+type Response = crate::v1::ReadAuditAnchorsResponse;
+}
+impl Rpc for crate::v1::ReadArchiveAnchorsRequest {
+const PATH: &'static str = "/ward.v1.AuditService/ReadArchiveAnchors";
+type Response = crate::v1::ReadArchiveAnchorsResponse;
+}
+impl Rpc for crate::v1::GetRouteTableRequest {
+const PATH: &'static str = "/ward.v1.RouteService/GetRouteTable";
+type Response = crate::v1::GetRouteTableResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReportRoutesRequest {
+const PATH: &'static str = "/ward.v1.RouteService/ReportRoutes";
+type Response = crate::v1::ReportRoutesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListDocumentsRequest {
+const PATH: &'static str = "/ward.v1.DocumentService/ListDocuments";
+type Response = crate::v1::ListDocumentsResponse;
+fn read_options(&mut self) -> Option<&mut Option<ReadOptions>> {
+Some(&mut self.read)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReviewAccessRequest {
+const PATH: &'static str = "/ward.v1.AccessService/ReviewAccess";
+type Response = crate::v1::ReviewAccessResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::RecordViewRequest {
+const PATH: &'static str = "/ward.v1.AccessService/RecordView";
+type Response = crate::v1::RecordViewResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListOwnPrivilegesRequest {
+const PATH: &'static str = "/ward.v1.AccessService/ListOwnPrivileges";
+type Response = crate::v1::ListOwnPrivilegesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListSecretsRequest {
+const PATH: &'static str = "/ward.v1.SecretService/ListSecrets";
+type Response = crate::v1::ListSecretsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReadSecretRequest {
+const PATH: &'static str = "/ward.v1.SecretService/ReadSecret";
+type Response = crate::v1::ReadSecretResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CreateKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/CreateKey";
+type Response = crate::admin::v1::CreateKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CreateTypedKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/CreateTypedKey";
+type Response = crate::admin::v1::CreateTypedKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RotateKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/RotateKey";
+type Response = crate::admin::v1::RotateKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::EnableKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/EnableKey";
+type Response = crate::admin::v1::EnableKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DisableKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/DisableKey";
+type Response = crate::admin::v1::DisableKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::EnableKeyVersionRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/EnableKeyVersion";
+type Response = crate::admin::v1::EnableKeyVersionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DisableKeyVersionRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/DisableKeyVersion";
+type Response = crate::admin::v1::DisableKeyVersionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetKeyMinimumRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/SetKeyMinimum";
+type Response = crate::admin::v1::SetKeyMinimumResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetKeyLabelsRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/SetKeyLabels";
+type Response = crate::admin::v1::SetKeyLabelsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetKeyRotationRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/SetKeyRotation";
+type Response = crate::admin::v1::SetKeyRotationResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::GetImportParametersRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/GetImportParameters";
+type Response = crate::admin::v1::GetImportParametersResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ImportKeyRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/ImportKey";
+type Response = crate::admin::v1::ImportKeyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutAliasRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/PutAlias";
+type Response = crate::admin::v1::PutAliasResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteAliasRequest {
+const PATH: &'static str = "/ward.admin.v1.KeyAdminService/DeleteAlias";
+type Response = crate::admin::v1::DeleteAliasResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::EnrollDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/EnrollDevice";
+type Response = crate::admin::v1::EnrollDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::MoveDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/MoveDevice";
+type Response = crate::admin::v1::MoveDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UpdateDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/UpdateDevice";
+type Response = crate::admin::v1::UpdateDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RetireDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/RetireDevice";
+type Response = crate::admin::v1::RetireDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ContainDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/ContainDevice";
+type Response = crate::admin::v1::ContainDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ReleaseDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/ReleaseDevice";
+type Response = crate::admin::v1::ReleaseDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RevokeDeviceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/RevokeDevice";
+type Response = crate::admin::v1::RevokeDeviceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetOfflineAllowanceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/SetOfflineAllowance";
+type Response = crate::admin::v1::SetOfflineAllowanceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeContainmentRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/DescribeContainment";
+type Response = crate::admin::v1::DescribeContainmentResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CreateJoinTokenRequest {
+const PATH: &'static str = "/ward.admin.v1.TokenAdminService/CreateJoinToken";
+type Response = crate::admin::v1::CreateJoinTokenResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RevokeGatewayRequest {
+const PATH: &'static str = "/ward.admin.v1.GatewayAdminService/RevokeGateway";
+type Response = crate::admin::v1::RevokeGatewayResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RemoveNodeRequest {
+const PATH: &'static str = "/ward.admin.v1.ClusterAdminService/RemoveNode";
+type Response = crate::admin::v1::RemoveNodeResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::TransferLeadershipRequest {
+const PATH: &'static str = "/ward.admin.v1.ClusterAdminService/TransferLeadership";
+type Response = crate::admin::v1::TransferLeadershipResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutPolicyRequest {
+const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/PutPolicy";
+type Response = crate::admin::v1::PutPolicyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeletePolicyRequest {
+const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/DeletePolicy";
+type Response = crate::admin::v1::DeletePolicyResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListPoliciesRequest {
+const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/ListPolicies";
+type Response = crate::admin::v1::ListPoliciesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribePolicyRequest {
+const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/DescribePolicy";
+type Response = crate::admin::v1::DescribePolicyResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ExplainDecisionRequest {
+const PATH: &'static str = "/ward.admin.v1.PolicyAdminService/ExplainDecision";
+type Response = crate::admin::v1::ExplainDecisionResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutQuotaRequest {
+const PATH: &'static str = "/ward.admin.v1.QuotaAdminService/PutQuota";
+type Response = crate::admin::v1::PutQuotaResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListQuotasRequest {
+const PATH: &'static str = "/ward.admin.v1.QuotaAdminService/ListQuotas";
+type Response = crate::admin::v1::ListQuotasResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteQuotaRequest {
+const PATH: &'static str = "/ward.admin.v1.QuotaAdminService/DeleteQuota";
+type Response = crate::admin::v1::DeleteQuotaResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListApprovalsRequest {
+const PATH: &'static str = "/ward.admin.v1.ApprovalAdminService/ListApprovals";
+type Response = crate::admin::v1::ListApprovalsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeApprovalRequest {
+const PATH: &'static str = "/ward.admin.v1.ApprovalAdminService/DescribeApproval";
+type Response = crate::admin::v1::DescribeApprovalResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ApproveRequestRequest {
+const PATH: &'static str = "/ward.admin.v1.ApprovalAdminService/ApproveRequest";
+type Response = crate::admin::v1::ApproveRequestResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RejectRequestRequest {
+const PATH: &'static str = "/ward.admin.v1.ApprovalAdminService/RejectRequest";
+type Response = crate::admin::v1::RejectRequestResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::StartRewrapRequest {
+const PATH: &'static str = "/ward.admin.v1.RewrapAdminService/StartRewrap";
+type Response = crate::admin::v1::StartRewrapResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CancelRewrapRequest {
+const PATH: &'static str = "/ward.admin.v1.RewrapAdminService/CancelRewrap";
+type Response = crate::admin::v1::CancelRewrapResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ReadCensusRequest {
+const PATH: &'static str = "/ward.admin.v1.RewrapAdminService/ReadCensus";
+type Response = crate::admin::v1::ReadCensusResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListSealsRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/ListSeals";
+type Response = crate::admin::v1::ListSealsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::AddSealRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/AddSeal";
+type Response = crate::admin::v1::AddSealResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ProveSealRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/ProveSeal";
+type Response = crate::admin::v1::ProveSealResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RemoveSealRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/RemoveSeal";
+type Response = crate::admin::v1::RemoveSealResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RotateKeyRingRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/RotateKeyRing";
+type Response = crate::admin::v1::RotateKeyRingResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SealClusterRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/SealCluster";
+type Response = crate::admin::v1::SealClusterResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UnsealClusterRequest {
+const PATH: &'static str = "/ward.admin.v1.SealAdminService/UnsealCluster";
+type Response = crate::admin::v1::UnsealClusterResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListBackupsRequest {
+const PATH: &'static str = "/ward.admin.v1.BackupAdminService/ListBackups";
+type Response = crate::admin::v1::ListBackupsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ConfirmBackupRequest {
+const PATH: &'static str = "/ward.admin.v1.BackupAdminService/ConfirmBackup";
+type Response = crate::admin::v1::ConfirmBackupResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteBackupRequest {
+const PATH: &'static str = "/ward.admin.v1.BackupAdminService/DeleteBackup";
+type Response = crate::admin::v1::DeleteBackupResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ScheduleDestructionRequest {
+const PATH: &'static str = "/ward.admin.v1.DestructionAdminService/ScheduleDestruction";
+type Response = crate::admin::v1::ScheduleDestructionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CancelDestructionRequest {
+const PATH: &'static str = "/ward.admin.v1.DestructionAdminService/CancelDestruction";
+type Response = crate::admin::v1::CancelDestructionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeDestructionsRequest {
+const PATH: &'static str = "/ward.admin.v1.DestructionAdminService/DescribeDestructions";
+type Response = crate::admin::v1::DescribeDestructionsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ChangeRoutesRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/ChangeRoutes";
+type Response = crate::admin::v1::ChangeRoutesResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CheckRoutesRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/CheckRoutes";
+type Response = crate::admin::v1::CheckRoutesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListRoutesRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/ListRoutes";
+type Response = crate::admin::v1::ListRoutesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ListIdentitiesRequest {
+const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/ListIdentities";
+type Response = crate::admin::v1::ListIdentitiesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RevokeIdentityRequest {
+const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/RevokeIdentity";
+type Response = crate::admin::v1::RevokeIdentityResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetOperatorRolesRequest {
+const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/SetOperatorRoles";
+type Response = crate::admin::v1::SetOperatorRolesResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutDocumentRequest {
+const PATH: &'static str = "/ward.admin.v1.DocumentAdminService/PutDocument";
+type Response = crate::admin::v1::PutDocumentResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteDocumentRequest {
+const PATH: &'static str = "/ward.admin.v1.DocumentAdminService/DeleteDocument";
+type Response = crate::admin::v1::DeleteDocumentResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/PutSecret";
+type Response = crate::admin::v1::PutSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::GenerateSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/GenerateSecret";
+type Response = crate::admin::v1::GenerateSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UpdateSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/UpdateSecret";
+type Response = crate::admin::v1::UpdateSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DeleteSecretRequest {
+const PATH: &'static str = "/ward.admin.v1.SecretAdminService/DeleteSecret";
+type Response = crate::admin::v1::DeleteSecretResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}

@@ -1,0 +1,6 @@
+//! What the tests of all crates share. No product code depends on it.
+
+mod skip;
+pub mod wait;
+
+pub use skip::skip;
