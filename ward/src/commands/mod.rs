@@ -14,6 +14,8 @@ mod collector;
 mod confirm;
 mod console;
 mod crypto;
+#[cfg(feature = "demo")]
+mod demo;
 mod devices;
 mod discovery;
 mod endpoints;
@@ -90,8 +92,6 @@ use self::seals::unseal::UnsealArguments;
 use self::secrets::SecretVerb;
 use crate::arguments::GlobalOptions;
 use crate::context::gather;
-#[cfg(feature = "demo")]
-use crate::demo;
 use crate::error::Failure;
 use crate::output::Format;
 use crate::stack::UpArguments;
@@ -112,9 +112,10 @@ pub(crate) struct Cli {
 pub(crate) enum Verb {
     /// Show what Ward does, on this machine and in less than a minute; changes no cluster of yours.
     ///
-    /// With --data-dir DIR, a new folder, the data of the demo stays there.
+    /// At a terminal it then goes on as a small hospital, with the console, until Ctrl-C. With
+    /// --data-dir DIR, a new folder, the data of the demo stays there.
     #[cfg(feature = "demo")]
-    Demo,
+    Demo(demo::DemoArguments),
     /// Run the whole stack on this machine until Ctrl-C: KMS nodes, gateways, collector.
     Up(UpArguments),
     /// Run one KMS node, or remove one from the cluster.
@@ -271,7 +272,7 @@ impl Cli {
             Verb::Encrypt(EncryptArguments { context, .. })
             | Verb::Decrypt(DecryptArguments { context }) => gather(context).err(),
             #[cfg(feature = "demo")]
-            Verb::Demo => None,
+            Verb::Demo(_) => None,
             Verb::Node(_)
             | Verb::Gateway(_)
             | Verb::Collector(_)
@@ -330,7 +331,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
     let Cli { global, verb } = cli;
     match verb {
         #[cfg(feature = "demo")]
-        Verb::Demo => demo::run(global.typed_data_dir()),
+        Verb::Demo(arguments) => demo::run(&global, &arguments),
         Verb::Up(arguments) => stack::run(&global.data_dir, arguments),
         Verb::Node(command) => run_node(&global, command, warnings),
         Verb::Gateway(ServeOrManage::Serve(arguments)) if arguments.serve.check => {

@@ -12,6 +12,9 @@ use tokio::task::JoinSet;
 
 use crate::error::Failure;
 
+/// Far more than the steps send; the hospital sends without end.
+const RECORDED_BYTES_MAX: usize = 16 << 20;
+
 const START: u8 = 0x0b;
 const END: [u8; 2] = [0x1c, 0x0d];
 
@@ -85,8 +88,10 @@ async fn answer(stream: TcpStream, bytes: Arc<Mutex<Bytes>>) -> io::Result<()> {
         ));
         {
             let mut bytes = locked(&bytes);
-            bytes.received.extend_from_slice(&message);
-            bytes.sent.extend_from_slice(&answer);
+            if bytes.received.len() < RECORDED_BYTES_MAX {
+                bytes.received.extend_from_slice(&message);
+                bytes.sent.extend_from_slice(&answer);
+            }
         }
         stream.get_mut().write_all(&answer).await?;
     }
@@ -96,6 +101,8 @@ async fn answer(stream: TcpStream, bytes: Arc<Mutex<Bytes>>) -> io::Result<()> {
 /// The monitor, with one open connection.
 pub(super) struct Monitor {
     stream: BufReader<TcpStream>,
+    /// MSH-3.
+    application: String,
     unique_name: String,
     number: u32,
 }
@@ -117,9 +124,16 @@ impl Monitor {
         stream.set_nodelay(true)?;
         Ok(Self {
             stream: BufReader::new(stream),
+            application: "VITALUX".to_owned(),
             unique_name: unique_name.to_owned(),
             number: 0,
         })
+    }
+
+    /// Gives its messages another sending application.
+    pub(super) fn named(mut self, application: &str) -> Self {
+        application.clone_into(&mut self.application);
+        self
     }
 
     /// Waits until the connection ends, and returns how: an orderly end counts as unexpected EOF.
@@ -136,9 +150,10 @@ impl Monitor {
         self.number += 1;
         let number = self.number;
         let sent = framed(&format!(
-            "MSH|^~\\&|MON|ICU|EHR|HOSP|20260101120000||ORU^R01|M{number}|P|2.5\r\
+            "MSH|^~\\&|{}|ICU|EHR|HOSP|20260101120000||ORU^R01|M{number}|P|2.5\r\
              PID|1||4711||{}\r\
              OBX|1|NM|8867-4^HR||{}|/min\r",
+            self.application,
             self.unique_name,
             60 + number % 40
         ));

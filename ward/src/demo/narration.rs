@@ -3,6 +3,7 @@
 
 use std::fmt::Display;
 use std::future::Future;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
@@ -53,17 +54,41 @@ impl Narration {
         done
     }
 
-    /// Prints where the data is.
-    pub(super) fn end(mut self, home: &Home) -> Result<(), Failure> {
+    /// Prints how to use the running stack from another terminal.
+    ///
+    /// # Errors
+    /// When a line could not be written: nobody would learn of a demo that stays.
+    pub(super) fn invite(&mut self, home: &Home, commands: &[&str]) -> Result<(), Failure> {
+        self.line("\nIt goes on until Ctrl-C. Try, in another terminal:");
+        self.line(format_args!("  export WARD_HOME={}", quoted(home.dir())));
+        if let Ok(program) = std::env::current_exe() {
+            self.line(format_args!("  ward() {{ {} \"$@\"; }}", quoted(&program)));
+        }
+        for command in commands {
+            self.line(format_args!("  {command}"));
+        }
+        self.line("\nThe console:");
+        self.unwritten.clone()
+    }
+
+    /// Prints where the data is, and the next step.
+    pub(super) fn end(mut self, home: &Home, has_stayed: bool) -> Result<(), Failure> {
         let took = self.begun.elapsed().as_secs_f32();
         self.line(format_args!("\nDone in {took:.1} s."));
         match home.persistent_dir() {
             Some(dir) => {
-                let dir = dir.display();
-                self.line(format_args!("Everything stays in {dir}. To bring it back:"));
-                self.line(format_args!("  ward up --data-dir {dir}"));
+                let (shown, quoted) = (dir.display(), quoted(dir));
+                self.line(format_args!(
+                    "Everything stays in {shown}. To bring it back:"
+                ));
+                self.line(format_args!("  ward up --data-dir {quoted}"));
             }
             None => self.line("Nothing is left of it; with --data-dir DIR everything stays."),
+        }
+        if has_stayed {
+            self.line("Next: `ward up --help` shows how to protect a real port of this machine.");
+        } else {
+            self.line("Next: `ward demo --stay` goes on as a small hospital, with the console.");
         }
         self.unwritten
     }
@@ -73,6 +98,16 @@ impl Narration {
             self.unwritten = output::line(line);
         }
     }
+}
+
+/// A path as one word of a shell.
+fn quoted(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
+    if text.chars().all(is_plain) {
+        return text.into_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// Bytes as people read them.

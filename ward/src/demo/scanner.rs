@@ -3,7 +3,7 @@
 
 use std::error::Error;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
 use dicom_core::value::PrimitiveValue;
@@ -19,7 +19,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 /// Rows and columns of the image.
 pub(super) const SIDE: u16 = 256;
 
-/// The archive system: takes one image.
+/// The archive system: takes images, and keeps the first.
 pub(super) struct Pacs {
     /// Where it listens.
     pub(super) address: SocketAddr,
@@ -27,17 +27,18 @@ pub(super) struct Pacs {
 }
 
 impl Pacs {
-    /// Listens on a port of its own; its thread ends after one association.
+    /// Listens on a port of its own; its thread ends with the process.
     pub(super) fn start() -> std::io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let address = listener.local_addr()?;
-        let (sender, stored) = channel();
+        let (sender, stored) = sync_channel(1);
         std::thread::Builder::new()
             .name("pacs".into())
             .spawn(move || {
-                let taken = listener.accept().map_err(Into::into);
-                // Nobody waits for it when the demo has ended meanwhile.
-                drop(sender.send(taken.and_then(|(stream, _)| take(stream))));
+                while let Ok((stream, _)) = listener.accept() {
+                    // Only the step with the first image waits for one.
+                    drop(sender.try_send(take(stream)));
+                }
             })?;
         Ok(Self { address, stored })
     }
@@ -78,9 +79,9 @@ pub(super) fn image(unique_name: &str) -> Outcome<Vec<u8>> {
 }
 
 /// Stores `image` at the system behind `address`; returns once it was accepted.
-pub(super) fn store(address: SocketAddr, image: &[u8]) -> Outcome<()> {
+pub(super) fn store(address: SocketAddr, own_title: &str, image: &[u8]) -> Outcome<()> {
     let mut association = ClientAssociationOptions::new()
-        .calling_ae_title("CT-2")
+        .calling_ae_title(own_title)
         .called_ae_title("PACS")
         .with_presentation_context(
             uids::CT_IMAGE_STORAGE,

@@ -51,6 +51,15 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     for command in ["ward cluster status", "ward key list", "ward archive list"] {
         print_note(format_args!("  {command}"));
     }
+    if plan.collector().is_some() {
+        print_note("  ward console");
+        print_note(
+            "To match devices with CISA's advisories, if this machine reaches the internet:",
+        );
+        for feed in CISA_FEEDS {
+            print_note(format_args!("  ward advisory add {feed}"));
+        }
+    }
     print_note("Ctrl-C stops everything; the same command brings it back.");
 }
 
@@ -106,3 +115,9 @@ fn print_cluster_routes(listed: &RouteList) {
 }
 
 const ROUTES_SHOWN_MAX: usize = 20;
+
+/// Its CSAF advisories, and its catalog of known exploited vulnerabilities.
+const CISA_FEEDS: [&str; 2] = [
+    "https://www.cisa.gov/sites/default/files/csaf/provider-metadata.json",
+    "https://www.cisa.gov/sites/default/files/feeds/known_exploited_vulnerabilities.json",
+];

@@ -1,8 +1,11 @@
 //! `ward demo` runs to its end, and changes no existing data.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Command, Stdio};
 
-use crate::harness::WARD;
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::harness::{WARD, succeeded, wait_for};
 
 #[test]
 fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
@@ -31,6 +34,7 @@ fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
         "0 gaps, nothing is missing",
         "found      0 lines",
         "one letter of an exported copy: found, in line",
+        "Next: `ward demo --stay`",
     ] {
         assert!(stdout.contains(line), "no line `{line}` in:\n{stdout}");
     }
@@ -54,4 +58,66 @@ fn a_folder_with_anything_in_it_is_refused() {
     assert!(output.stdout.is_empty(), "nothing is told");
     let left = std::fs::read_dir(dir.path()).unwrap().count();
     assert_eq!(left, 1, "nothing was made");
+}
+
+/// Stops the demo also when a test fails.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if self.0.try_wait().unwrap().is_none() {
+            kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
+            self.0.wait().unwrap();
+        }
+    }
+}
+
+#[test]
+fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
+    let dir = tempfile::tempdir().unwrap();
+    // The printed commands must also work with such a name.
+    let temporary = dir.path().join("it's mine");
+    std::fs::create_dir(&temporary).unwrap();
+    let mut demo = Command::new(WARD);
+    demo.args(["demo", "--stay", "--no-browser"])
+        .env("TMPDIR", &temporary);
+    let demo = demo.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
+    let mut demo = Running(demo.unwrap());
+    let mut lines = BufReader::new(demo.0.stdout.take().unwrap()).lines();
+    let before_address = lines.by_ref().map(Result::unwrap);
+    let before_address = before_address.take_while(|line| !line.starts_with("http://127.0.0.1:"));
+    let printed = before_address.collect::<Vec<_>>().join("\n");
+    assert!(
+        printed.contains("19 of 20 devices were answered"),
+        "{printed}"
+    );
+
+    let (_, advice) = printed.split_once("in another terminal:\n").unwrap();
+    let advice: Vec<_> = advice.lines().take_while(|line| !line.is_empty()).collect();
+    let (setup, commands) = advice.split_at(2);
+    let expected: [&[&str]; 5] = [
+        &["Dosimax", "ecg-cart-1", "Radiology"],
+        &["ORU^R01"],
+        &["INVENTED-1", "password"],
+        &["pump-1"],
+        &["blood-gas-1"],
+    ];
+    assert_eq!(commands.len(), expected.len());
+    for (command, expected) in commands.iter().zip(expected) {
+        let script = [setup, &[command]].concat().join("\n");
+        wait_for(command, || {
+            let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+            let text = String::from_utf8(succeeded(&[command], output)).unwrap();
+            println!("{text}");
+            expected
+                .iter()
+                .all(|part| text.contains(part))
+                .then_some(())
+        });
+    }
+
+    kill_process(Pid::from_child(&demo.0), Signal::INT).unwrap();
+    assert!(lines.any(|line| line.unwrap().starts_with("Nothing is left")));
+    assert!(demo.0.wait().unwrap().success());
+    assert_eq!(std::fs::read_dir(temporary).unwrap().count(), 0);
 }

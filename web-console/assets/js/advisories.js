@@ -7,6 +7,11 @@ import { age, badge, card, marked, none, note, simpleTable, withCode } from "./l
 import { changer, filter, onFilter, pageQuery, pager, searchField } from "./lists.js";
 import { QUESTION, externalLink } from "./ratings.js";
 
+const CISA_FEEDS = [
+  "https://www.cisa.gov/sites/default/files/csaf/provider-metadata.json",
+  "https://www.cisa.gov/sites/default/files/feeds/known_exploited_vulnerabilities.json",
+];
+
 /** @type {[string, string][]} */
 const SHOWN = [
   ["", "All"],
@@ -85,7 +90,11 @@ function concerned(id, { rows, matching }) {
 
 /** @param {AdvisoriesData} data */
 function feeds({ feeds: all, status }) {
-  if (all.length === 0) return card("Feeds", "brief", none("None."));
+  if (all.length === 0) {
+    const commands = CISA_FEEDS.map((url) => h("p", {}, h("code", {}, `ward advisory add ${url}`)));
+    const advice = "None. These commands add CISA's advisories and its exploited vulnerabilities:";
+    return card("Feeds", "brief", none(advice), ...commands);
+  }
   const rows = all.map((it) => [
     h("b", {}, it.name),
     `${FEED_KINDS[it.kind] ?? it.kind} ${it.origin}`,

@@ -162,7 +162,9 @@ function columnChooser(refresh) {
  */
 function table(parameters, { rows, total, status }) {
   if (rows.length === 0) {
-    return h("p", { class: "empty" }, total ? "No device matches." : "There are no devices yet.");
+    if (total) return h("p", { class: "empty" }, "No device matches.");
+    const command = h("code", {}, "ward route add");
+    return h("p", { class: "empty" }, "There are no devices yet. ", command, " connects one.");
   }
   const columns = chosenColumns();
   const headings = columns.map(([name, { title, sorts }]) => {

@@ -5,7 +5,7 @@ mod enter_key;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -15,7 +15,7 @@ use web_console::{Access, Console, NetworkOptions, OidcOptions, RequiredClaim};
 use self::browser::LaunchFile;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
-use crate::output::{self, Output, print_note};
+use crate::output::{self, Format, Output, print_note};
 use crate::{client, duration, runtime};
 
 /// Where to serve, and whom.
@@ -28,7 +28,7 @@ pub(crate) struct ConsoleArguments {
     #[arg(long)]
     no_browser: bool,
     /// The program that opens the page.
-    #[arg(long, value_name = "PROGRAM", default_value = "xdg-open")]
+    #[arg(long, value_name = "PROGRAM", default_value = BROWSER)]
     browser: PathBuf,
     /// When a session ends. On 127.0.0.1 under an identity that may only read, this counts from
     /// when the page was last open.
@@ -126,14 +126,34 @@ async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<In
     let client = client::client(global)?;
     let console = Box::pin(Console::bind(client, access, arguments.session_lifetime)).await?;
     if !is_loopback {
-        print_url(global, &console)?;
+        print_url(global.format(), &console)?;
         return Err(Box::pin(console.serve()).await.into());
     }
-    let browser = (!arguments.no_browser).then_some(&arguments.browser);
+    let browser = (!arguments.no_browser).then_some(arguments.browser.as_path());
+    serve_with_addresses(&console, global.format(), browser).await
+}
+
+/// Serves as `ward console` does by default, under the identity of `client`.
+#[cfg(feature = "demo")]
+pub(super) async fn serve_on_loopback(
+    client: kms_client::Client,
+    browser: Option<&Path>,
+) -> Result<Infallible, Failure> {
+    let session_lifetime = Duration::from_hours(12);
+    let console = Box::pin(Console::bind(client, Access::Loopback(0), session_lifetime)).await?;
+    serve_with_addresses(&console, Format::Text, browser).await
+}
+
+/// Prints an address for one login, and another whenever Enter is pressed.
+async fn serve_with_addresses(
+    console: &Console,
+    format: Format,
+    browser: Option<&Path>,
+) -> Result<Infallible, Failure> {
     let addresses = async {
         let mut presses = enter_key::presses();
         loop {
-            let url = print_url(global, &console)?;
+            let url = print_url(format, console)?;
             let _file = browser.and_then(|program| LaunchFile::open(program, &url));
             print_note("The address works once. Enter prints a new one; Ctrl-C stops the console.");
             if presses.recv().await.is_none() {
@@ -147,11 +167,11 @@ async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<In
     }
 }
 
-fn print_url(global: &GlobalOptions, console: &Console) -> Result<String, Failure> {
+fn print_url(format: Format, console: &Console) -> Result<String, Failure> {
     let address = Address {
         url: console.new_url()?,
     };
-    output::print(global.format(), &address)?;
+    output::print(format, &address)?;
     Ok(address.url)
 }
 
@@ -165,6 +185,9 @@ impl Output for Address {
         format!("{}\n", self.url)
     }
 }
+
+/// Opens a file with the program that the desktop has for it.
+pub(super) const BROWSER: &str = "xdg-open";
 
 const LOG_FILTER: &str = "warn,web_console=info";
 

@@ -70,18 +70,25 @@ pub(super) async fn run(
 /// connection stayed open.
 async fn contain(client: &Client, monitor: &mut Monitor) -> Result<Duration, Failure> {
     let begun = sys::clock::monotonic();
-    let order = ContainOrder::of(ContainLevel::Isolate);
-    let (report, (end, cut)) = tokio::join!(client.contain_device(MONITOR, &order), async {
+    let (ordered, (end, cut)) = tokio::join!(isolate(client), async {
         (monitor.closed().await, begun.elapsed())
     });
-    if !report?.is_complete() {
-        return Err(broken("not every gateway has acknowledged"));
-    }
+    ordered?;
     // The monitor would interpret an orderly end as success.
     if end != ErrorKind::ConnectionReset {
         return Err(broken(format!("its open connection was not reset: {end}")));
     }
     Ok(cut)
+}
+
+/// Returns when every gateway has acknowledged. A node may answer before that, and giving the same
+/// order again changes nothing.
+async fn isolate(client: &Client) -> Result<(), Failure> {
+    let order = ContainOrder::of(ContainLevel::Isolate);
+    while !client.contain_device(MONITOR, &order).await?.is_complete() {
+        sleep(PAUSE).await;
+    }
+    Ok(())
 }
 
 /// Whether a message of the monitor is answered now.

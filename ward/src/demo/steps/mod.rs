@@ -77,8 +77,13 @@ impl<'a> DemoStack<'a> {
         }
     }
 
+    /// Its devices, and where they connect.
+    pub(super) fn routes(&self) -> [(&'static str, SocketAddr); 2] {
+        [(MONITOR, self.monitor_port), (SCANNER, self.scanner_port)]
+    }
+
     /// The operator's client.
-    fn client(&self) -> Result<Client, Failure> {
+    pub(super) fn client(&self) -> Result<Client, Failure> {
         Ok(Client::open(self.home.dir().join("operator"))?)
     }
 }

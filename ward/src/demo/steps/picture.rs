@@ -18,7 +18,9 @@ pub(super) async fn run(
     let image = scanner::image(&stack.unique_name).map_err(|error| failed(&*error))?;
     let (port, sending) = (stack.scanner_port, image.clone());
     let begun = sys::clock::monotonic();
-    let storing = tokio::task::spawn_blocking(move || scanner::store(port, &sending));
+    let storing = tokio::task::spawn_blocking(move || {
+        scanner::store(port, &SCANNER.to_uppercase(), &sending)
+    });
     let stored = narration.during("storing", storing).await;
     stored
         .map_err(|_| broken("the scanner panicked"))?

@@ -1,0 +1,202 @@
+//! After its steps the demo can go on as a small hospital, which it sets up with the commands that
+//! an operator would type. `catalog` has the devices and advisories, `traffic` makes them send.
+
+mod catalog;
+mod ftp;
+mod traffic;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::time::Duration;
+
+use sys::port::ReservedPort;
+use sys::task::AbortOnDrop;
+use tokio::net::TcpListener;
+use tokio::time::sleep;
+
+use self::catalog::{DEVICES, Device, Traffic};
+use self::traffic::Sender;
+use super::broken;
+use super::monitor::Server;
+use super::narration::Narration;
+use super::scanner::Pacs;
+use super::stack::{reserve_port, ward};
+use crate::error::Failure;
+
+/// The devices and their servers, which run for as long as this is held.
+pub(super) struct Hospital {
+    _hl7: Server,
+    _pacs: Pacs,
+    _ports: Vec<ReservedPort>,
+    tasks: Vec<AbortOnDrop<()>>,
+}
+
+impl Hospital {
+    /// Adds the hospital to the stack in `dir`. `routed` has the devices that have a route already,
+    /// with its address. Returns when each device was answered, or refused where it should be.
+    pub(super) async fn open(
+        narration: &mut Narration,
+        dir: &Path,
+        routed: &[(&str, SocketAddr)],
+    ) -> Result<Self, Failure> {
+        narration.step("A small hospital; its devices, vendors and advisories are invented");
+        let connecting = Box::pin(Self::connect(dir, routed));
+        let (mut hospital, mut senders) =
+            narration.during("connecting devices", connecting).await?;
+        let checks = futures::future::try_join_all(senders.iter_mut().map(first_exchange));
+        narration.during("sending", checks).await?;
+        let answered = DEVICES.len() - ids(Traffic::RefusedObservations).len();
+        let all = DEVICES.len();
+        let sending = format!("{answered} of {all} devices were answered through the gateways");
+        narration.report("sending", sending);
+        let refused = ids(Traffic::RefusedObservations).join(", ");
+        let refused = format!("{refused} sends messages that its route does not permit");
+        narration.report("refused", refused);
+        let login = ids(Traffic::Login).join(", ");
+        narration.report("password", format!("{login} logs in to FTP in clear"));
+        let added = add_advisories(dir).await?;
+        narration.report("advisories", added.lines().next().unwrap_or_default());
+        for sender in senders {
+            let sending = sys::task::spawn("demo-device", sender.send_loop());
+            hospital.tasks.push(AbortOnDrop(sending));
+        }
+        Ok(hospital)
+    }
+
+    async fn connect(
+        dir: &Path,
+        routed: &[(&str, SocketAddr)],
+    ) -> Result<(Self, Vec<Sender>), Failure> {
+        let unbound = |error| Failure::io("a server of the demo", &error);
+        let (hl7, pacs) = (Server::start().await?, Pacs::start().map_err(unbound)?);
+        let ftp = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+            .await
+            .map_err(unbound)?;
+        for (name, protocol, upstream) in [
+            ("records", "hl7", hl7.address),
+            ("pacs", "dicom", pacs.address),
+            ("ecg-files", "tcp", ftp.local_addr().map_err(unbound)?),
+        ] {
+            let add = format!("service add {name} --protocol {protocol} --upstream {upstream}");
+            run(dir, &add, &[]).await?;
+        }
+        let (mut ports, mut senders) = (Vec::new(), Vec::new());
+        for device in &DEVICES {
+            let address = match routed.iter().find(|(id, _)| *id == device.id) {
+                Some((_, address)) => *address,
+                None => {
+                    let port = reserve_port()?;
+                    let address = port.address();
+                    add_route(dir, device, address).await?;
+                    ports.push(port);
+                    address
+                }
+            };
+            describe(dir, device).await?;
+            senders.push(Sender::new(device, address));
+        }
+        let hospital = Self {
+            _hl7: hl7,
+            _pacs: pacs,
+            _ports: ports,
+            tasks: vec![AbortOnDrop(sys::task::spawn("ftp-server", ftp::serve(ftp)))],
+        };
+        Ok((hospital, senders))
+    }
+}
+
+/// What to type while it runs.
+pub(super) const COMMANDS: [&str; 5] = [
+    "ward device list",
+    "ward device diagnose dialysis-2",
+    "ward finding list",
+    "ward archive list --device pump-1",
+    "ward device contain blood-gas-1 --level isolate --wait",
+];
+
+async fn add_route(dir: &Path, device: &Device, listen: SocketAddr) -> Result<(), Failure> {
+    let service = match device.traffic {
+        Traffic::Observations => "records",
+        Traffic::RefusedObservations => "records --allow hl7=ADT^*",
+        Traffic::Images => "pacs",
+        Traffic::Login => "ecg-files",
+    };
+    let id = device.id;
+    let add = format!("route add {id} --listen {listen} --from 127.0.0.1 --service {service}");
+    // An edge that has no certificate for the new device yet says that it cannot apply the route,
+    // and tries again by itself. Repeating an `add` changes nothing.
+    let begun = sys::clock::monotonic();
+    loop {
+        match run(dir, &add, &["--wait=20"]).await {
+            Err(_) if begun.elapsed() < TIMEOUT => sleep(RETRY_INTERVAL).await,
+            result => return result.map(drop),
+        }
+    }
+}
+
+async fn describe(dir: &Path, device: &Device) -> Result<(), Failure> {
+    let fields = [
+        ["--vendor", device.model.vendor],
+        ["--model", device.model.name],
+        ["--criticality", device.model.criticality],
+        ["--software-version", device.version],
+        ["--location", device.location],
+    ];
+    let update = format!("device update {}", device.id);
+    run(dir, &update, fields.as_flattened()).await.map(drop)
+}
+
+/// Returns what the command printed.
+async fn add_advisories(dir: &Path) -> Result<String, Failure> {
+    let folder = dir.join("demo/advisories");
+    let unwritten = |error| Failure::io("the demo's advisories", &error);
+    std::fs::create_dir_all(&folder).map_err(unwritten)?;
+    for (id, advisory) in catalog::advisories() {
+        let file = folder.join(format!("{id}.json"));
+        std::fs::write(file, advisory.to_string()).map_err(unwritten)?;
+    }
+    run(
+        dir,
+        "advisory add --name invented",
+        &[&folder.to_string_lossy()],
+    )
+    .await
+}
+
+async fn first_exchange(sender: &mut Sender) -> Result<(), Failure> {
+    let id = sender.device.id;
+    if sender.device.traffic == Traffic::RefusedObservations {
+        if sender.is_answered().await {
+            return Err(broken(format!(
+                "{id} was answered against its route's rule"
+            )));
+        }
+        return Ok(());
+    }
+    let begun = sys::clock::monotonic();
+    while !sender.is_answered().await {
+        if begun.elapsed() > TIMEOUT {
+            return Err(broken(format!("{id} is not answered")));
+        }
+        sleep(RETRY_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Runs the tool with `line`, split at blanks, and `more`; returns its output.
+async fn run(dir: &Path, line: &str, more: &[&str]) -> Result<String, Failure> {
+    let arguments: Vec<&str> = line.split(' ').chain(more.iter().copied()).collect();
+    let output = ward(dir, &arguments).await?;
+    if !output.succeeded {
+        return Err(broken(format!("`ward {line}` failed: {}", output.stderr)));
+    }
+    Ok(output.stdout)
+}
+
+fn ids(traffic: Traffic) -> Vec<&'static str> {
+    let devices = DEVICES.iter().filter(|device| device.traffic == traffic);
+    devices.map(|device| device.id).collect()
+}
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
