@@ -102,7 +102,7 @@ async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
     let (last, increment) = backup.increments.last().unwrap();
     let index = increment.header.index;
     let surplus = last.to_str().unwrap();
-    let surplus = surplus.replace(&format!("{index:016}"), &format!("{:016}", index + 1_000));
+    let surplus = surplus.replace(&format!("{index:016}"), &format!("{:016}", index - 1));
     std::fs::copy(last, surplus).unwrap();
     client.create_key("d").await.unwrap();
     saved(&client).await;

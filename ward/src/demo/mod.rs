@@ -47,7 +47,7 @@ pub(crate) fn run(
             Ok(Some(hospital))
         };
         let shown = tokio::select! {
-            // First: Ctrl-C also ends the commands that the demo runs, which is no failure of theirs.
+            // First, because Ctrl-C also makes the commands fail that the demo runs.
             biased;
             _ = &mut stop => Err(Failure::new(Reason::INTERRUPTED, "the demo was stopped")),
             shown = Box::pin(show) => shown,

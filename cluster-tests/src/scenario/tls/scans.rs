@@ -75,7 +75,7 @@ const ACCEPTED: [(&str, &str); 11] = [
 ];
 
 /// A warning of testssl.sh, and why it is accepted. In TLS 1.3 a client's handshake ends before the
-/// server refuses it, so the warning comes when openssl happens to read the refusal before it exits.
+/// server refuses it, so the warning comes when openssl reads the refusal before it exits.
 const OPENSSL_REFUSED: (&str, &str) = (
     "Your OpenSSL cannot connect to",
     "it has no certificate, so the port refuses it; the checks run all the same",
