@@ -379,7 +379,15 @@ mod tests {
         let refusal = within(deadline, never).await.unwrap_err();
         assert_eq!(refusal.reason, Reason::Deadline);
         assert_eq!(refuse(refusal).headers()[REASON_METADATA], "DEADLINE");
-        assert_eq!(within(deadline, async { Ok(1) }).await, Ok(1));
+        let later = Instant::now() + Duration::from_secs(3_600);
+        assert_eq!(within(later, async { Ok(1) }).await, Ok(1));
+    }
+
+    #[tokio::test]
+    async fn work_does_not_begin_after_its_deadline() {
+        let passed = Instant::now() - Duration::from_micros(1);
+        let refusal = within(passed, async { Ok(1) }).await.unwrap_err();
+        assert_eq!(refusal.reason, Reason::Deadline);
     }
 
     #[test]
