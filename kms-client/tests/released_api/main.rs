@@ -8,16 +8,39 @@
     reason = "calls in the plainest form, one after the other"
 )]
 
+mod access;
 mod archive;
+mod archive_queries;
+mod backups;
 mod client;
+mod cluster;
+mod common_traits;
+mod context;
+mod destructions;
+mod devices;
+mod documents;
 mod errors;
+#[cfg(feature = "flow-policy")]
+mod flow_decisions;
 #[cfg(feature = "flow-policy")]
 mod flow_policy;
 mod identity;
+mod incarnations;
+#[cfg(feature = "json")]
+mod json;
+mod key_details;
 mod keys;
 mod model;
+mod names;
+mod payloads;
+mod refusals;
+mod routes;
 #[cfg(feature = "s3")]
 mod s3;
+#[cfg(feature = "s3")]
+mod s3_uploads;
+mod seals;
+mod secrets;
 mod traits;
 
 /// A value of this type, for the compiler alone.
