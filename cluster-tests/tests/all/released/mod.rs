@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 mod contract;
 mod metrics;
 mod output;
+mod second_output;
 mod second_site;
 mod settings;
 mod site;

@@ -2,7 +2,8 @@
 //!
 //! `output.txt` has command lines after `> `, and below each the fields that it showed. In them
 //! `@FIELD` is the newest value that was shown under this name, `DIR` a folder of the test, and
-//! what follows ` < ` goes to standard input.
+//! what follows ` < ` goes to standard input. A line that begins with `until ` changes nothing, and
+//! is repeated until it shows its fields.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -43,13 +44,25 @@ fn verbs_show_every_field_that_they_showed() {
             .then_some(())
     });
 
-    let (mut shown, mut missing) = (Vec::new(), Vec::new());
-    for block in crate::released::text("output.txt").split("> ").skip(1) {
-        let (command, released) = block.split_once('\n').expect("a line");
-        let now = run(&stack, &work, command, &shown);
-        let shapes = shapes(&now);
-        let lost = released.lines().filter(|field| !shapes.contains(*field));
-        missing.extend(lost.map(|field| format!("{command}: {field}")));
+    assert_shown(&stack, &work, "output.txt", &mut Vec::new());
+    stack.stop();
+}
+
+/// Runs the command lines of a released file; each shows what the file has below it.
+pub(super) fn assert_shown(stack: &Stack, work: &Path, name: &str, shown: &mut Vec<Value>) {
+    let mut missing = Vec::new();
+    for block in crate::released::text(name).split("> ").skip(1) {
+        let (line, released) = block.split_once('\n').expect("a line");
+        let command = line.strip_prefix("until ").unwrap_or(line);
+        let (mut now, mut lost) = (Vec::new(), Vec::new());
+        wait::within(wait::DEADLINE, || {
+            now = run(stack, work, command, shown);
+            let shapes = shapes(&now);
+            let fields = released.lines();
+            lost = fields.filter(|field| !shapes.contains(*field)).collect();
+            (lost.is_empty() || command == line).then_some(())
+        });
+        missing.extend(lost.iter().map(|field| format!("{command}: {field}")));
         shown.extend(now);
     }
     assert!(
@@ -57,7 +70,6 @@ fn verbs_show_every_field_that_they_showed() {
         "no longer shown:\n{}",
         missing.join("\n")
     );
-    stack.stop();
 }
 
 const POLICY: &str =

@@ -7,7 +7,12 @@ use crate::released::file;
 
 #[test]
 fn settings_of_gateways_are_understood() {
-    for name in ["settings/edge.toml", "settings/core.toml"] {
+    for name in [
+        "settings/edge.toml",
+        "settings/core.toml",
+        "741cdddd/settings/edge.toml",
+        "741cdddd/settings/core.toml",
+    ] {
         if let Err(problems) = LoadedConfig::load(&file(name)) {
             panic!("{name}: {problems}");
         }
@@ -16,7 +21,19 @@ fn settings_of_gateways_are_understood() {
 
 #[test]
 fn settings_of_nodes_are_understood() {
-    let settings = ConfigFile::load(&file("settings/node.toml")).expect("it is understood");
-    let problems = Config::problems(&settings);
-    assert!(problems.is_empty(), "{problems:?}");
+    for name in [
+        "settings/node.toml",
+        "741cdddd/settings/node.toml",
+        "741cdddd/settings/node-s3.toml",
+    ] {
+        let settings = ConfigFile::load(&file(name)).expect("it is understood");
+        let problems = Config::problems(&settings);
+        assert!(problems.is_empty(), "{name}: {problems:?}");
+    }
+}
+
+#[test]
+fn settings_of_the_collector_are_understood() {
+    let settings = collector::Config::load(&file("741cdddd/settings/collector.toml"));
+    assert_eq!(settings.expect("it is understood").siem.len(), 3);
 }
