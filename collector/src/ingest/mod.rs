@@ -11,6 +11,8 @@ mod facts;
 mod incidents;
 mod numbering;
 pub(crate) mod scope;
+#[cfg(test)]
+mod tests;
 mod validate;
 
 use collector_api::event;

@@ -72,3 +72,32 @@ impl Entries {
         self.records.push_back((record, self.cursor));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use collector_api::v1::Event;
+
+    use super::*;
+
+    #[test]
+    fn every_number_is_sent_once_as_a_record_or_in_a_gap() {
+        let mut entries = Entries::new(Stream::Events, Cursor::default());
+        for id in [1, 1, 4, 3] {
+            let event = Event {
+                id,
+                ..Event::default()
+            };
+            entries.push(Record::event(event), None);
+        }
+        entries.skip_to(6);
+        let mut take = |count| {
+            let (records, cursor) = entries.take(count)?;
+            let records = records.iter().map(|it| (it.number, it.missing()));
+            Some((records.collect::<Vec<_>>(), cursor.number, cursor.missing))
+        };
+        // A cursor is never ahead of the records that were taken.
+        assert_eq!(take(2), Some((vec![(1, 0), (3, 2)], 3, 2)));
+        assert_eq!(take(9), Some((vec![(4, 0), (6, 2)], 6, 4)));
+        assert_eq!(take(9), None);
+    }
+}

@@ -15,6 +15,8 @@ mod reporters;
 mod retention;
 mod schema;
 mod sql;
+#[cfg(test)]
+mod tests;
 
 use std::fs::OpenOptions;
 use std::io;

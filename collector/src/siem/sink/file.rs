@@ -128,3 +128,33 @@ fn failed(path: &Path, error: &io::Error) -> Error {
     let message = format!("cannot write {} ({error}): {remedy}", path.display());
     Error::new(reason, message)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs::read_to_string;
+
+    use super::*;
+
+    #[test]
+    fn a_record_does_not_continue_the_part_of_a_line_that_a_crash_has_left() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, bytes_max) = (dir.path().join("siem"), 100);
+        std::fs::write(&path, "one\ntw").unwrap();
+        let config = FileConfig { path, bytes_max };
+        append(&config, "two\n").unwrap();
+        assert_eq!(read_to_string(&config.path).unwrap(), "one\ntw\ntwo\n");
+    }
+
+    #[test]
+    fn full_files_are_rotated_and_the_oldest_is_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, bytes_max) = (dir.path().join("siem"), 1);
+        let config = FileConfig { path, bytes_max };
+        for number in 1..=6 {
+            append(&config, &format!("{number}\n")).unwrap();
+        }
+        let read = |end| read_to_string(dir.path().join(format!("siem{end}"))).unwrap_or_default();
+        let all = ["", ".1", ".2", ".3", ".4", ".5"].map(read);
+        assert_eq!(all, ["6\n", "5\n", "4\n", "3\n", "2\n", ""]);
+    }
+}

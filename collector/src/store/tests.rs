@@ -1,0 +1,137 @@
+//! The store in a temporary folder, at given times.
+
+use collector_api::event;
+use collector_api::v1::ListEventsRequest;
+
+use super::*;
+use crate::limits::{DAY_MS, RETENTION_MS};
+use crate::model::{Traffic, own_event};
+
+const NOW_MS: u64 = 20_000 * DAY_MS;
+const MIB: u64 = 1 << 20;
+
+/// Adds an event of `bytes` for each kind and time.
+fn add(store: &mut Store, events: impl IntoIterator<Item = (&'static str, u64)>, bytes: usize) {
+    let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
+    for (kind, time_ms) in events {
+        changes.push_event(own_event(kind, "", time_ms, "x".repeat(bytes)));
+    }
+    store.commit(&changes, NOW_MS).unwrap();
+}
+
+fn ids(store: &Store) -> Vec<u64> {
+    let events = store.reader().unwrap().events_after(0, 10_000).unwrap();
+    events.iter().map(|event| event.id).collect()
+}
+
+fn refusal(dir: &Path) -> Reason {
+    Store::open(dir, MIB).map(drop).unwrap_err().reason()
+}
+
+#[test]
+fn a_store_in_use_or_of_a_newer_version_or_another_program_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path(), MIB).unwrap();
+    assert_eq!(refusal(dir.path()), Reason::Locked);
+    drop(store);
+    let file = Connection::open(dir.path().join(STORE_FILE)).unwrap();
+    file.execute_batch("PRAGMA user_version = 1000").unwrap();
+    assert_eq!(refusal(dir.path()), Reason::VersionNewer);
+    file.execute_batch("PRAGMA application_id = 1").unwrap();
+    assert_eq!(refusal(dir.path()), Reason::Storage);
+}
+
+#[test]
+fn a_commit_that_fails_leaves_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
+    let event = own_event(event::DEVICE_NEW, "", NOW_MS, String::new());
+    let with_the_same_id = changes.push_event(event).clone();
+    changes.events.push(with_the_same_id);
+    store.commit(&changes, NOW_MS).unwrap_err();
+    assert!(ids(&store).is_empty());
+}
+
+#[test]
+fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    let mut changes = Changes::to(&store.load(NOW_MS).unwrap());
+    let traffic = Traffic {
+        flows: 1,
+        ..Traffic::default()
+    };
+    changes.traffic.push(((NOW_MS / HOUR_MS, 1), traffic));
+    store.commit(&changes, NOW_MS).unwrap();
+    for (age_ms, hours_days_events) in [
+        (HOURS_RETENTION_MS, [1, 1, 1]),
+        (HOURS_RETENTION_MS + HOUR_MS, [0, 1, 1]),
+        (RETENTION_MS, [0, 1, 1]),
+        (RETENTION_MS + DAY_MS, [0, 0, 0]),
+    ] {
+        store.expire(NOW_MS + age_ms).unwrap();
+        let mut reader = store.reader().unwrap();
+        let mut points = |daily| reader.traffic(1, daily, &(NOW_MS..=NOW_MS)).unwrap().len();
+        let left = [points(false), points(true), ids(&store).len()];
+        assert_eq!(left, hours_days_events, "after {age_ms} ms");
+    }
+    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    assert_eq!(ids(&store), [2]);
+}
+
+#[test]
+fn a_full_store_deletes_repeated_refusals_before_older_events() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), 2 * MIB).unwrap();
+    add(&mut store, [(event::DEVICE_NEW, NOW_MS - 30 * DAY_MS)], 0);
+    assert_eq!(store.shrink(NOW_MS).unwrap(), None);
+    let refusals = (1..=3_000).rev().map(|age| (event::REFUSED, NOW_MS - age));
+    add(&mut store, refusals, 1_000);
+    let deleted = store.shrink(NOW_MS).unwrap().unwrap();
+    assert!(deleted.starts_with("refusals"), "{deleted}");
+    assert!(store.usage().unwrap().bytes < 2 * MIB);
+    let left = ids(&store);
+    assert_eq!((left[0], left[left.len() - 1]), (1, 3_001));
+}
+
+#[test]
+fn pages_of_events_are_filtered_and_follow_each_other() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    let kinds = [event::REFUSED, event::DEVICE_NEW].repeat(3);
+    add(&mut store, kinds.into_iter().map(|kind| (kind, NOW_MS)), 0);
+    for (before_id, expected, more) in [(0, vec![5, 3], true), (3, vec![1], false)] {
+        let request = ListEventsRequest {
+            kinds: vec![event::REFUSED.to_owned()],
+            limit: 2,
+            before_id,
+            ..ListEventsRequest::default()
+        };
+        let page = store.reader().unwrap().events(&request).unwrap();
+        let found: Vec<_> = page.events.iter().map(|event| event.id).collect();
+        assert_eq!((found, page.more), (expected, more));
+    }
+}
+
+#[test]
+fn a_backup_opens_as_a_store_and_replaces_no_file() {
+    let [dir, copy] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    let cursor = Cursor {
+        number: 1,
+        ..Cursor::default()
+    };
+    let cursors = Cursors::from([("events".to_owned(), cursor)]);
+    store.save_cursors("siem", &cursors).unwrap();
+    let target = copy.path().join(STORE_FILE);
+    assert_eq!(backup(dir.path(), &target).unwrap().events, 1);
+    add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
+    let again = backup(dir.path(), &target).unwrap_err();
+    assert_eq!(again.reason(), Reason::InvalidArgument);
+    let restored = Store::open(copy.path(), MIB).unwrap();
+    assert_eq!(ids(&restored), [1]);
+    assert_eq!(restored.reader().unwrap().cursors("siem").unwrap(), cursors);
+}
