@@ -160,13 +160,17 @@ fn a_device_is_contained_while_two_of_three_disks_are_full() {
     let leader = cluster.leader();
     let followers = || cluster.numbers().filter(|node| *node != leader);
     followers().for_each(|node| cluster.fill_disk(node));
-    // The leader learns of it from the followers' next answers. A write that begins before may
-    // still fit into what their logs have allocated ahead.
-    assert!(put_all().iter().any(Option::is_some), "the disks are full");
-    assert_eq!(runtime.block_on(put(0)), Some(Reason::StorageFull));
+    // The leader learns of it from the followers' next answers. Small writes find out when: they
+    // leave what the logs have allocated ahead, so no large one may be taken into that.
+    let mut keys = (0..).map(|number| format!("small-{number}"));
+    wait::until("the leader to know that the disks are full", || {
+        let created = runtime.block_on(client.create_key(&keys.next()?));
+        (created.err()?.reason() == Reason::StorageFull).then_some(())
+    });
     for refused in put_all() {
-        assert_ne!(refused, None, "the leader knows that the disks are full");
+        assert_ne!(refused, None, "the disks are full");
     }
+    assert_eq!(runtime.block_on(put(0)), Some(Reason::StorageFull));
     // Whoever was away for a day has to renew first.
     let renewed = runtime.block_on(client.renew_certificate());
     renewed.expect("a certificate finds space");
