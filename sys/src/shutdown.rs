@@ -36,6 +36,31 @@ pub fn requested(supervised: bool) -> impl Future<Output = io::Result<()>> + Sen
     }
 }
 
+/// Takes over SIGHUP at once, and answers when the terminal is closed. It never answers in a
+/// process that was started to outlive its terminal, as by `nohup`.
+///
+/// # Panics
+///
+/// Outside a tokio runtime with I/O enabled.
+pub fn terminal_closed() -> impl Future<Output = ()> + Send {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let hangups = (!ignores_hangup(&status)).then(|| signal(SignalKind::hangup()));
+    async move {
+        match hangups {
+            Some(Ok(mut hangups)) => hangups.recv().await.unwrap_or_default(),
+            // The signal has the effect that it had before.
+            Some(Err(_)) | None => std::future::pending().await,
+        }
+    }
+}
+
+/// SIGHUP is the lowest bit of the mask.
+fn ignores_hangup(status: &str) -> bool {
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|hex| u128::from_str_radix(hex.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & 1 == 1)
+}
+
 struct Prepared {
     interrupt: Signal,
     terminate: Signal,
@@ -97,6 +122,17 @@ mod tests {
                 .unwrap()
                 .unwrap();
         }
+    }
+
+    #[test]
+    fn a_process_below_nohup_is_known_by_its_status() {
+        let status_below = |program: &str| {
+            let mut command = std::process::Command::new("env");
+            command.args(["--default-signal", program, "cat", "/proc/self/status"]);
+            String::from_utf8(command.output().unwrap().stdout).unwrap()
+        };
+        assert!(ignores_hangup(&status_below("nohup")));
+        assert!(!ignores_hangup(&status_below("env")));
     }
 
     #[tokio::test]

@@ -4,6 +4,7 @@
 //! ends without an error. For a stream, which must arrive whole, it is one (`Stdout`).
 
 use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::ValueEnum;
@@ -214,6 +215,16 @@ fn cannot_write(error: &io::Error) -> Failure {
         return Failure::new(Reason::STORAGE, sentence);
     }
     Failure::io("cannot write to standard output", error)
+}
+
+/// A path as one word of a shell.
+pub(crate) fn shell_quoted(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
+    if text.chars().all(is_plain) {
+        return text.into_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ mod tap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 
+use futures::future::select;
 use kms_client::Client;
 use stack::Home;
 
@@ -33,7 +34,8 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     let home = Home::make(dir)?;
     runtime::block_on_threads(Box::pin(async {
-        let mut stop = Box::pin(sys::shutdown::requested(false));
+        let requested = Box::pin(sys::shutdown::requested(false));
+        let mut stop = select(requested, Box::pin(sys::shutdown::terminal_closed()));
         let mut narration = Narration::begin();
         let mut stack = DemoStack::meet(&home).await?;
         let stays = console.is_some();
@@ -53,11 +55,16 @@ pub(crate) fn run(
             shown = Box::pin(show) => shown,
         };
         let finished = match (shown, console) {
-            (Ok(Some(_hospital)), Some(console)) => tokio::select! {
-                biased;
-                _ = stop => Ok(()),
-                failed = async { console(stack.client()?).await } => failed.map(drop),
-            },
+            (Ok(Some(_hospital)), Some(console)) => {
+                let client = stack.client();
+                tokio::select! {
+                    biased;
+                    _ = stop => Ok(()),
+                    // Leaving the stack reports how it has ended.
+                    () = stack.ended() => Ok(()),
+                    failed = async { console(client?).await } => failed.map(drop),
+                }
+            }
             (shown, _) => shown.map(drop),
         };
         let stopped = narration.during("stopping", stack.leave()).await;

@@ -3,14 +3,13 @@
 
 use std::fmt::Display;
 use std::future::Future;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
 use super::stack::Home;
 use crate::error::Failure;
-use crate::output;
+use crate::output::{self, shell_quoted};
 
 /// Prints the demo.
 pub(super) struct Narration {
@@ -60,9 +59,15 @@ impl Narration {
     /// When a line could not be written: nobody would learn of a demo that stays.
     pub(super) fn invite(&mut self, home: &Home, commands: &[&str]) -> Result<(), Failure> {
         self.line("\nIt goes on until Ctrl-C. Try, in another terminal:");
-        self.line(format_args!("  export WARD_HOME={}", quoted(home.dir())));
+        self.line(format_args!(
+            "  export WARD_HOME={}",
+            shell_quoted(home.dir())
+        ));
         if let Ok(program) = std::env::current_exe() {
-            self.line(format_args!("  ward() {{ {} \"$@\"; }}", quoted(&program)));
+            self.line(format_args!(
+                "  ward() {{ {} \"$@\"; }}",
+                shell_quoted(&program)
+            ));
         }
         for command in commands {
             self.line(format_args!("  {command}"));
@@ -77,7 +82,7 @@ impl Narration {
         self.line(format_args!("\nDone in {took:.1} s."));
         match home.persistent_dir() {
             Some(dir) => {
-                let (shown, quoted) = (dir.display(), quoted(dir));
+                let (shown, quoted) = (dir.display(), shell_quoted(dir));
                 self.line(format_args!(
                     "Everything stays in {shown}. To bring it back:"
                 ));
@@ -98,16 +103,6 @@ impl Narration {
             self.unwritten = output::line(line);
         }
     }
-}
-
-/// A path as one word of a shell.
-fn quoted(path: &Path) -> String {
-    let text = path.to_string_lossy();
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-".contains(letter);
-    if text.chars().all(is_plain) {
-        return text.into_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// Bytes as people read them.

@@ -2,11 +2,12 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use rustix::process::{Pid, test_kill_process_group};
 use sys::port::ReservedPort;
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdin, Command};
 use tokio::time::{sleep, timeout};
 
 use crate::error::{Failure, Reason};
@@ -70,12 +71,18 @@ impl Drop for Home {
 /// A running `ward up`.
 pub(super) struct Up {
     child: Child,
+    /// It stops when this closes, so it cannot outlive the demo.
+    pipe: Option<ChildStdin>,
+    /// Of it and its processes, which the signals of the terminal therefore do not reach.
+    group: Option<Pid>,
     talk: PathBuf,
+    /// The file that it writes when it is up.
+    ready: PathBuf,
 }
 
 impl Up {
-    /// Starts it with these routes and waits until it is up.
-    pub(super) async fn start(
+    /// Starts it with these routes.
+    pub(super) fn start(
         home: &Home,
         routes: &[String],
         core_address: SocketAddr,
@@ -93,22 +100,28 @@ impl Up {
         for route in routes {
             command.arg("--route").arg(route);
         }
-        // It stops when the pipe closes, so it cannot outlive the demo.
         command.stdin(Stdio::piped()).stdout(Stdio::null());
         command.stderr(log).env_remove("WARD_HOME");
-        let child = command.spawn();
-        let child = child.map_err(|error| Failure::io("cannot start `ward up`", &error))?;
-        let mut up = Self { child, talk };
-        match timeout(TIMEOUT, up.ready(&ready)).await {
-            Ok(ready) => ready.map(|()| up),
-            Err(_) => Err(up.failed("`ward up` was not ready in time")),
-        }
+        let child = command.process_group(0).spawn();
+        let mut child = child.map_err(|error| Failure::io("cannot start `ward up`", &error))?;
+        Ok(Self {
+            pipe: child.stdin.take(),
+            group: child.id().and_then(|id| Pid::from_raw(id.cast_signed())),
+            child,
+            talk,
+            ready,
+        })
     }
 
-    async fn ready(&mut self, ready: &Path) -> Result<(), Failure> {
-        while !ready.exists() {
+    /// Waits until it is up.
+    pub(super) async fn ready(&mut self) -> Result<(), Failure> {
+        let begun = sys::clock::monotonic();
+        while !self.ready.exists() {
+            if begun.elapsed() > TIMEOUT {
+                return Err(self.failed("`ward up` was not ready in time"));
+            }
             if let Ok(Some(status)) = self.child.try_wait() {
-                return Err(self.failed(format!("`ward up` ended with {status}")));
+                return Err(self.ended_with(status));
             }
             sleep(INTERVAL).await;
         }
@@ -121,12 +134,33 @@ impl Up {
         Failure::new(Reason::UNAVAILABLE, format!("{}: {last}", what.into()))
     }
 
+    /// The last line of a killed process is not about its end.
+    fn ended_with(&self, status: ExitStatus) -> Failure {
+        let what = format!("`ward up` ended with {status}");
+        match status.code() {
+            Some(_) => self.failed(what),
+            None => Failure::new(Reason::UNAVAILABLE, what),
+        }
+    }
+
+    /// Returns when it has ended by itself; [`Self::stop`] says how.
+    pub(super) async fn ended(&mut self) {
+        drop(self.child.wait().await);
+    }
+
     /// Stops everything in order.
     pub(super) async fn stop(mut self) -> Result<(), Failure> {
-        drop(self.child.stdin.take());
-        match timeout(TIMEOUT, self.child.wait()).await {
+        drop(self.pipe.take());
+        let ended = timeout(TIMEOUT, self.child.wait()).await;
+        // After a kill its processes stop by themselves, and write into the folder until then.
+        let begun = sys::clock::monotonic();
+        let remains = |group| test_kill_process_group(group).is_ok();
+        while self.group.is_some_and(remains) && begun.elapsed() < ORPHANS_TIMEOUT {
+            sleep(INTERVAL).await;
+        }
+        match ended {
             Ok(Ok(status)) if status.success() => Ok(()),
-            Ok(Ok(status)) => Err(self.failed(format!("`ward up` ended with {status}"))),
+            Ok(Ok(status)) => Err(self.ended_with(status)),
             Ok(Err(error)) => Err(Failure::io("cannot wait for `ward up`", &error)),
             Err(_) => Err(self.failed("`ward up` did not stop in time")),
         }
@@ -165,4 +199,5 @@ pub(super) fn reserve_port() -> Result<ReservedPort, Failure> {
 /// This very file, also when it was replaced on disk meanwhile.
 const OWN_PROGRAM: &str = "/proc/self/exe";
 const TIMEOUT: Duration = Duration::from_secs(60);
+const ORPHANS_TIMEOUT: Duration = Duration::from_secs(15);
 const INTERVAL: Duration = Duration::from_millis(10);

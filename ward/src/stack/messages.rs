@@ -40,13 +40,16 @@ pub(crate) fn running(plan: &Plan, listed: Option<RouteList>, has_collector: boo
     if plan.listeners().is_empty() && listed.as_ref().is_none_or(|it| it.routes.is_empty()) {
         print_note(
             "No routes. Protect a port with --route DEVICE:PROTOCOL@LISTEN=UPSTREAM, or while it \
-             runs with `ward service add` and `ward route add`.",
+             runs:\n  \
+             ward service add SERVICE --protocol PROTOCOL --upstream HOST:PORT\n  \
+             ward route add DEVICE --service SERVICE --listen IP:PORT --from IP",
         );
     }
     print_given_routes(plan);
     listed.iter().for_each(print_cluster_routes);
     print_note(format_args!(
-        "Try, in another terminal:\n  export WARD_HOME={dir}"
+        "Try, in another terminal:\n  export WARD_HOME={}",
+        crate::output::shell_quoted(plan.layout().root())
     ));
     for command in ["ward cluster status", "ward key list", "ward archive list"] {
         print_note(format_args!("  {command}"));

@@ -1,11 +1,13 @@
 //! `ward demo` runs to its end, and changes no existing data.
 
-use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::io::{BufRead, BufReader, Lines};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
-use crate::harness::{WARD, succeeded, wait_for};
+use crate::harness::{WARD, is_alive, succeeded, wait_for};
 
 #[test]
 fn the_demo_runs_to_its_end_and_leaves_its_data_in_the_folder() {
@@ -72,21 +74,71 @@ impl Drop for Running {
     }
 }
 
-#[test]
-fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
-    let dir = tempfile::tempdir().unwrap();
-    // The printed commands must also work with such a name.
-    let temporary = dir.path().join("it's mine");
-    std::fs::create_dir(&temporary).unwrap();
-    let mut demo = Command::new(WARD);
-    demo.args(["demo", "--stay", "--no-browser"])
-        .env("TMPDIR", &temporary);
+/// Starts the demo; returns it with what it has printed up to the console's address, and the rest.
+fn stay(temporary: &Path) -> (Running, String, Lines<BufReader<ChildStdout>>) {
+    // Also where the tests run below `nohup`.
+    let mut demo = Command::new("env");
+    demo.args([
+        "--default-signal=HUP",
+        WARD,
+        "demo",
+        "--stay",
+        "--no-browser",
+    ]);
+    demo.env("TMPDIR", temporary).process_group(0);
     let demo = demo.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
     let mut demo = Running(demo.unwrap());
     let mut lines = BufReader::new(demo.0.stdout.take().unwrap()).lines();
     let before_address = lines.by_ref().map(Result::unwrap);
     let before_address = before_address.take_while(|line| !line.starts_with("http://127.0.0.1:"));
     let printed = before_address.collect::<Vec<_>>().join("\n");
+    (demo, printed, lines)
+}
+
+#[test]
+fn ctrl_c_while_the_stack_starts_leaves_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut demo = Command::new(WARD);
+    demo.arg("demo").env("TMPDIR", dir.path()).process_group(0);
+    let mut demo = Running(demo.stdout(Stdio::null()).spawn().unwrap());
+    let node = wait_for("the first node", || {
+        let home = std::fs::read_dir(dir.path()).unwrap().next()?.unwrap();
+        let pid = std::fs::read_to_string(home.path().join("run/node-1.pid")).ok()?;
+        Pid::from_raw(pid.trim().parse().ok()?)
+    });
+    kill_process_group(Pid::from_child(&demo.0), Signal::INT).unwrap();
+    assert!(!demo.0.wait().unwrap().success());
+    assert!(!is_alive(node));
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+}
+
+#[test]
+fn the_demo_ends_with_a_failure_and_leaves_nothing_when_its_stack_is_killed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut demo, printed, _lines) = stay(dir.path());
+    assert!(printed.contains("The console:"), "{printed}");
+    let home = std::fs::read_dir(dir.path())
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap();
+    let edge = std::fs::read_to_string(home.path().join("run/edge.pid")).unwrap();
+    let status = std::fs::read_to_string(format!("/proc/{}/status", edge.trim())).unwrap();
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"));
+    let up = parent.unwrap().trim().parse().unwrap();
+    kill_process(Pid::from_raw(up).unwrap(), Signal::KILL).unwrap();
+    let ended = wait_for("the demo to end", || demo.0.try_wait().unwrap());
+    assert_eq!(ended.code(), Some(1));
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+}
+
+#[test]
+fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
+    let dir = tempfile::tempdir().unwrap();
+    // The printed commands must also work with such a name.
+    let temporary = dir.path().join("it's mine");
+    std::fs::create_dir(&temporary).unwrap();
+    let (mut demo, printed, mut lines) = stay(&temporary);
     assert!(
         printed.contains("19 of 20 devices were answered"),
         "{printed}"
@@ -97,7 +149,7 @@ fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
     let (setup, commands) = advice.split_at(2);
     let expected: [&[&str]; 5] = [
         &["Dosimax", "ecg-cart-1", "Radiology"],
-        &["ORU^R01"],
+        &["ORU^R01", "ward route edit dialysis-2 --allow "],
         &["INVENTED-1", "password"],
         &["pump-1"],
         &["blood-gas-1"],
@@ -116,7 +168,8 @@ fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
         });
     }
 
-    kill_process(Pid::from_child(&demo.0), Signal::INT).unwrap();
+    // What a terminal sends when it is closed.
+    kill_process_group(Pid::from_child(&demo.0), Signal::HUP).unwrap();
     assert!(lines.any(|line| line.unwrap().starts_with("Nothing is left")));
     assert!(demo.0.wait().unwrap().success());
     assert_eq!(std::fs::read_dir(temporary).unwrap().count(), 0);

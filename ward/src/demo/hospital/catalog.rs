@@ -68,6 +68,8 @@ pub(super) const DEVICES: [Device; 20] = [
 
 /// CSAF documents by their ids. They have no CVE ids, which could be real ones.
 pub(super) fn advisories() -> [(&'static str, Value); 3] {
+    let now = jiff::Timestamp::from_millisecond(sys::clock::wall_ms().cast_signed());
+    let released = now.unwrap_or_default().to_string();
     [
         (
             "INVENTED-1",
@@ -106,7 +108,7 @@ pub(super) fn advisories() -> [(&'static str, Value); 3] {
                 "publisher": {"name": "Ward's demo"},
                 "tracking": {
                     "id": id, "status": "final", "version": "1",
-                    "current_release_date": "2024-01-01T00:00:00Z",
+                    "current_release_date": released,
                 },
             },
             "product_tree": {"branches": [vendor]},

@@ -91,7 +91,7 @@ pub(super) async fn until<T>(
     };
     match timeout(TIMEOUT, looking).await {
         Ok(found) => found,
-        Err(_) => Err(broken(missing)),
+        Err(_) => Err(broken(format!("after {TIMEOUT:?}, {missing}"))),
     }
 }
 
@@ -102,4 +102,4 @@ fn of_monitor() -> Filter {
 }
 
 const INTERVAL: Duration = Duration::from_millis(20);
-const TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(60);

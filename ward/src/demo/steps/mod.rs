@@ -77,6 +77,13 @@ impl<'a> DemoStack<'a> {
         }
     }
 
+    /// Returns when nothing runs any more.
+    pub(super) async fn ended(&mut self) {
+        if let Some(up) = &mut self.up {
+            up.ended().await;
+        }
+    }
+
     /// Its devices, and where they connect.
     pub(super) fn routes(&self) -> [(&'static str, SocketAddr); 2] {
         [(MONITOR, self.monitor_port), (SCANNER, self.scanner_port)]
@@ -111,8 +118,11 @@ async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(
         format!("{SCANNER}:dicom@{scanner}={}", stack.pacs.address),
     ];
     let begun = sys::clock::monotonic();
-    let starting = Up::start(stack.home, &routes, stack.tap.address);
-    stack.up = Some(narration.during("starting", starting).await?);
+    // Stored before the wait, so that it is stopped in order also after an early Ctrl-C.
+    let up = stack
+        .up
+        .insert(Up::start(stack.home, &routes, stack.tap.address)?);
+    narration.during("starting", up.ready()).await?;
     let took = begun.elapsed();
     let status = stack.client()?.cluster_status().await?;
     let (nodes, gateways) = (status.nodes.len(), status.gateways.len());
