@@ -201,11 +201,11 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let route = row.routes.iter().find(|route| !route.errors.is_empty())?;
     let (gateway, message) = route.errors.first()?;
     let at = if gateway.is_empty() { "" } else { " at " };
-    let (id, service, message) = (&row.id, &route.service, message.trim_end_matches('.'));
+    let (service, message) = (&route.service, message.trim_end_matches('.'));
     Some(Diagnosis::new(
         Cause::RouteFailed,
         format!("its route to {service} is not in force{at}{gateway}: {message}."),
-        format!("Change the route (ward route edit {id}), or the gateway's settings."),
+        format!("Change the route (ward route edit --help), or the gateway's settings."),
     ))
 }
 

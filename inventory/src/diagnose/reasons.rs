@@ -1,6 +1,6 @@
 //! The sentences for each reason of a refusal, except a wrong source address at an edge.
 //!
-//! `{edit}` is how the device's route is changed; the other names are those of the refusal.
+//! `{edit_…}` is how the device's route is changed; the other names are those of the refusal.
 
 use collector_api::refusal;
 
@@ -48,7 +48,8 @@ pub(super) const REASONS: &[(&str, &str, &str)] = &[
     (
         refusal::SERVICE_UNKNOWN,
         "the core gateway has no service {service}",
-        "Add the service (ward service add {service}), or correct the route ({edit}).",
+        "Add the service (ward service add {service} --protocol PROTOCOL --upstream HOST:PORT), \
+         or correct the route ({edit_service}).",
     ),
     (
         refusal::OVERLOADED,
@@ -73,12 +74,14 @@ pub(super) const REASONS: &[(&str, &str, &str)] = &[
     (
         refusal::UPSTREAM_REFUSED,
         "{server} refuses connections",
-        "Start the server's program, or correct its address (ward service edit {service}).",
+        "Start the server's program, or correct its address (ward service edit {service} \
+         --upstream HOST:PORT).",
     ),
     (
         refusal::UPSTREAM_UNREACHABLE,
         "{server} does not answer",
-        "Check the server and the network to it, or its address (ward service edit {service}).",
+        "Check the server and the network to it, or its address (ward service edit {service} \
+         --upstream HOST:PORT).",
     ),
     (
         refusal::UPSTREAM_TLS,
@@ -98,6 +101,7 @@ pub(super) const REASONS: &[(&str, &str, &str)] = &[
     (
         refusal::MESSAGE_REFUSED,
         "it sends a message that its route does not allow",
-        "Allow the message on the route ({edit}), or stop the device from sending it.",
+        "Allow the message on the route, beside those that are allowed now ({edit_rules}), \
+         or stop the device from sending it.",
     ),
 ];

@@ -142,12 +142,15 @@ fn route_of<'a>(row: &'a Row, refused: &v1::Refused) -> Option<&'a RowRoute> {
     by_service.or_else(|| row.routes.iter().find(|it| it.listen == refused.listen))
 }
 
-/// How its route is changed: by a command, or in a file.
-fn how_to_edit(row: &Row, route: Option<&RowRoute>) -> String {
+/// How its route is changed: by a command with this option, or in a file.
+fn how_to_edit(row: &Row, route: Option<&RowRoute>, option: &str) -> String {
     match route {
         None => "in the gateway's gateway.toml".to_owned(),
-        Some(_) if row.routes.len() == 1 => format!("ward route edit {}", row.id),
-        Some(route) => format!("ward route edit {} --service {}", row.id, route.service),
+        Some(_) if row.routes.len() == 1 => format!("ward route edit {} {option}", row.id),
+        Some(route) => format!(
+            "ward route edit {} --service {} {option}",
+            row.id, route.service
+        ),
     }
 }
 
@@ -169,7 +172,7 @@ fn wrong_source(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (
             permitted.join(", ")
         ),
     };
-    let edit = how_to_edit(row, route);
+    let edit = how_to_edit(row, route, "--from IP");
     let advice = format!("Change `from` of the route ({edit}), or the device's address.");
     (why, advice)
 }
@@ -190,7 +193,14 @@ fn explain(row: &Row, route: Option<&RowRoute>, refused: &v1::Refused) -> (Strin
         ("{id}", &row.id),
         ("{server}", &server),
         ("{service}", &service),
-        ("{edit}", &how_to_edit(row, route)),
+        (
+            "{edit_service}",
+            &how_to_edit(row, route, "--new-service SERVICE"),
+        ),
+        (
+            "{edit_rules}",
+            &how_to_edit(row, route, "--allow RULE=VALUES"),
+        ),
         ("{reason}", &refused.reason),
         ("{source}", &or(&refused.source, "an unknown address")),
         ("{permitted}", &or(&refused.permitted.join(", "), "others")),

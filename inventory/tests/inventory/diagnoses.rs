@@ -35,7 +35,8 @@ fn a_wrong_source_is_counted_and_compared_with_the_route() {
     assert!(why.starts_with("refused 3 times since "), "{why}");
     let end = " at edge-1: it comes from 10.3.0.88, its route permits 10.3.0.80/29.";
     assert!(why.ends_with(end), "{why}");
-    let expected = "Change `from` of the route (ward route edit ct-2), or the device's address.";
+    let expected =
+        "Change `from` of the route (ward route edit ct-2 --from IP), or the device's address.";
     assert_eq!(advice, expected);
 
     events[3].refused.as_mut().unwrap().source = "10.3.0.81".into();

@@ -164,7 +164,7 @@ fn a_device_that_does_not_get_through_is_diagnosed_until_it_does() {
     (0..3).for_each(|_| be_refused(listen));
     let lines = diagnosis(&stack, "ct-2", "refused 3 times since");
     let end = " at edge: it comes from 127.0.0.1, its route permits 127.0.0.80/29.\n\
-               Change `from` of the route (ward route edit ct-2), or the device's address.\n";
+               Change `from` of the route (ward route edit ct-2 --from IP), or the device's address.\n";
     assert!(lines.ends_with(end), "{lines}");
     assert_eq!(
         column(&stack, "device list --refused", "device_id"),

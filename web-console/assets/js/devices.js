@@ -5,7 +5,7 @@ import { COLUMNS, chooseColumn, chosenColumns } from "./columns.js";
 import { h, onAction, update } from "./dom.js";
 import { date, number, sentence } from "./format.js";
 import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
-import { PAGE_ROWS, PRINTED_ROWS, changer, pager, searchField } from "./lists.js";
+import { PAGE_ROWS, PRINTED_ROWS, changer, noDevices, pager, searchField } from "./lists.js";
 
 /** Each filter by its parameter. */
 const FILTERS = {
@@ -162,9 +162,7 @@ function columnChooser(refresh) {
  */
 function table(parameters, { rows, total, status }) {
   if (rows.length === 0) {
-    if (total) return h("p", { class: "empty" }, "No device matches.");
-    const command = h("code", {}, "ward route add");
-    return h("p", { class: "empty" }, "There are no devices yet. ", command, " connects one.");
+    return total ? h("p", { class: "empty" }, "No device matches.") : noDevices();
   }
   const columns = chosenColumns();
   const headings = columns.map(([name, { title, sorts }]) => {

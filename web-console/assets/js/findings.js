@@ -85,7 +85,11 @@ function reminders({ rows, matching }) {
 
 /** @param {FindingTotals | null} totals */
 function coverage(totals) {
-  if (!totals?.unmatched_devices || totals.advisories === 0) return null;
+  if (totals?.advisories === 0) {
+    const link = h("a", { href: "#/advisories" }, "add a feed");
+    return h("p", { class: "aside" }, "No advisories are matched yet: ", link);
+  }
+  if (!totals?.unmatched_devices) return null;
   const devices = `${number(totals.unmatched_devices)} of ${count(totals.devices, "device")}`;
   const link = h("a", { href: "#/devices?attention=unnamed" }, devices);
   return h("p", { class: "aside" }, "Advisories can be missed where no model is named: ", link);

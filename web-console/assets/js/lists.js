@@ -103,3 +103,14 @@ export function pager({ offset, rows, matching }) {
     button("Next", offset + PAGE_ROWS),
   );
 }
+
+/** What stands for the devices while there is none: the next steps. */
+export function noDevices() {
+  const commands = [
+    "ward service add SERVICE --protocol PROTOCOL --upstream HOST:PORT",
+    "ward route add DEVICE --service SERVICE --listen IP:PORT --from IP",
+  ];
+  const lines = commands.map((command) => [h("br"), h("code", {}, command)]);
+  const text = "There are no devices yet. Name a server, then connect a device to it:";
+  return h("p", { class: "empty" }, text, lines.flat());
+}

@@ -16,6 +16,7 @@ import {
   icon,
   marked,
 } from "./labels.js";
+import { noDevices } from "./lists.js";
 
 /** The totals that are shown, in this order, with what each means. */
 const TOTALS = /** @type {const} */ ([
@@ -138,10 +139,7 @@ function openFindings({ open_findings: open, ending_findings: ending }) {
  * @param {Counts} counts
  */
 function calm(status, counts) {
-  if (counts.devices === 0) {
-    const command = h("code", {}, "ward route add");
-    return h("p", { class: "empty" }, "There are no devices yet. ", command, " connects one.");
-  }
+  if (counts.devices === 0) return noDevices();
   if (!status.is_observed) return h("p", { class: "empty" }, "Not known without the collector.");
   return h("p", { class: "empty" }, marked(["Nothing needs attention.", "check", "good"]));
 }

@@ -208,7 +208,9 @@ fn hops(row: &Row, is_small: bool) -> Vec<Hop<'_>> {
     let source = source(row, is_small);
     let oldest_ms = row.last_seen_ms.saturating_sub(PEER_CURRENT_MS);
     let peers = row.peers.iter().filter(|it| it.last_seen_ms >= oldest_ms);
-    let mut hops: Vec<_> = peers.flat_map(|it| peer_hops(source, it)).collect();
+    let mut hops: Vec<_> = peers
+        .flat_map(|it| peer_hops(source, &row.gateway, it))
+        .collect();
     if row.state == State::Refused && !row.gateway.is_empty() {
         hops.push(Hop {
             ends: [source, (Kind::Edge, &row.gateway)],
@@ -219,7 +221,7 @@ fn hops(row: &Row, is_small: bool) -> Vec<Hop<'_>> {
     hops
 }
 
-fn peer_hops<'a>(source: Key<'a>, peer: &'a Peer) -> Vec<Hop<'a>> {
+fn peer_hops<'a>(source: Key<'a>, gateway: &'a str, peer: &'a Peer) -> Vec<Hop<'a>> {
     let hop = |from, to, security| Hop {
         ends: [from, to],
         security,
@@ -239,7 +241,13 @@ fn peer_hops<'a>(source: Key<'a>, peer: &'a Peer) -> Vec<Hop<'a>> {
         true => Security::Encrypted,
         false => Security::LastMetre,
     };
-    let (edge, core) = ((Kind::Edge, &*it.edge), (Kind::Core, &*it.core));
+    // The core may report a conversation before the edge does.
+    let edge = if it.edge.is_empty() {
+        gateway
+    } else {
+        &it.edge
+    };
+    let (edge, core) = ((Kind::Edge, edge), (Kind::Core, &*it.core));
     let service = (Kind::Service, &*peer.name);
     let first = hop(source, edge, last(&it.device_tls));
     if peer.protection == Protection::Plaintext {
@@ -249,4 +257,31 @@ fn peer_hops<'a>(source: Key<'a>, peer: &'a Peer) -> Vec<Hop<'a>> {
     }
     let tunnel = hop(edge, core, Security::Encrypted);
     vec![first, tunnel, hop(core, service, last(&it.server_tls))]
+}
+
+#[cfg(test)]
+mod tests {
+    use collector_api::v1::Conversation;
+
+    use super::*;
+
+    #[test]
+    fn a_conversation_that_only_the_core_has_reported_passes_the_device_s_edge() {
+        for (reported, drawn) in [("", "assigned"), ("other", "other")] {
+            let conversation = Conversation {
+                edge: reported.to_owned(),
+                ..Conversation::default()
+            };
+            let peer = Peer {
+                conversation: Some(conversation),
+                ..Peer::default()
+            };
+            let row = Row {
+                gateway: "assigned".to_owned(),
+                peers: vec![peer],
+                ..Row::default()
+            };
+            assert_eq!(hops(&row, true)[0].ends[1].1, drawn);
+        }
+    }
 }

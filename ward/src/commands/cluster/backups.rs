@@ -14,8 +14,8 @@ pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
             approximate(age)
         ),
         None => format!(
-            "backup: warning: none is verified; {unsaved} in no backup; run `ward backup save` and \
-             `ward backup verify`\n"
+            "backup: warning: none is verified; {unsaved} in no backup; run \
+             `ward backup save FILE` and `ward backup verify FILE --shares`\n"
         ),
     };
     if let Some(failure) = &status.failure {

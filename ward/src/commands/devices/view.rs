@@ -78,7 +78,7 @@ impl Output for ReportView {
             return text;
         };
         text.push_str(match progress.complete {
-            Some(true) => "order             complete: no gateway acts against it\n",
+            Some(true) => "order             complete: no gateway forwards what it forbids\n",
             Some(false) => "order             pending\n",
             None => "order             recorded; its progress is not known\n",
         });

@@ -49,7 +49,8 @@ struct RouteOptions {
     #[arg(long, value_name = "NAME", value_parser = values::profile)]
     profile: Option<String>,
     /// What the device may send, such as 'hl7=ORU^R01,ADT^*'; may be repeated. The rules are hl7,
-    /// calling_ae, called_ae, sop_classes, mqtt_publish, mqtt_subscribe and http.
+    /// calling_ae, called_ae, sop_classes, mqtt_publish, mqtt_subscribe and http. The values
+    /// replace those that the rule had.
     #[arg(long, value_name = "RULE=VALUES", value_parser = values::allow)]
     allow: Vec<(String, Vec<String>)>,
     /// KiB that are kept for a failure of the network between the gateways [default: 1024 for hl7

@@ -167,7 +167,10 @@ impl Output for EditView {
         };
         let mut text = format!("{} is {result}: {}\n", edit.name(), visible_value(&detail));
         if let (Entry::Route(Route { device, .. }), 1..) = (&edit.entry, rollout.enrolled) {
-            text += &format!("{device} is enrolled; `ward device update {device}` describes it\n");
+            text += &format!(
+                "{device} is enrolled; `ward device update {device} --vendor … --model …` \
+                 describes it\n"
+            );
         }
         text + &rollout.text()
     }

@@ -92,7 +92,10 @@ impl OldBackups {
         if self.are_the_only_ones {
             text += match self.old_backups.iter().any(|it| it.scheduled) {
                 true => "warning: no backup has only the present seals until the scheduled one\n",
-                false => "warning: no backup has only the present seals; run `ward backup save`\n",
+                false => {
+                    "warning: no backup has only the present seals; run \
+                          `ward backup save FILE`\n"
+                }
             };
         }
         text
