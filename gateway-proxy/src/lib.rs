@@ -15,6 +15,7 @@ mod process;
 mod reporting;
 pub mod socket;
 mod telemetry;
+pub mod timeouts;
 pub mod tunnel;
 
 pub use flow::access_log::FlowState;

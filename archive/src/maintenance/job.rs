@@ -70,3 +70,23 @@ impl RunningJob {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Idle;
+
+    impl Worker for Idle {
+        fn run_once(&mut self) -> Duration {
+            Duration::from_secs(3_600)
+        }
+    }
+
+    #[test]
+    fn a_stop_does_not_wait_for_the_end_of_a_pause() {
+        let job = RunningJob::start("idle", |_| Idle).unwrap();
+        let stopping = std::thread::spawn(|| job.stop());
+        testkit::wait::until("the job has ended", || stopping.is_finished().then_some(()));
+    }
+}

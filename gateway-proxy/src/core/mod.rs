@@ -31,6 +31,7 @@ use crate::flow::reject::Rejecter;
 use crate::limits::{HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX, TUNNELS_MAX};
 use crate::socket::listener::Listener;
 use crate::socket::tls::files::FilesError;
+use crate::timeouts::Timeouts;
 use crate::tunnel::Tunnel;
 
 /// What every data thread of a core shares.
@@ -46,6 +47,7 @@ pub struct CoreContext {
     tunnels: Arc<Semaphore>,
     /// Which incarnation this gateway is.
     own: Arc<Lineage>,
+    timeouts: Timeouts,
 }
 
 /// A checked configuration, ready to be applied.
@@ -73,6 +75,7 @@ impl CoreContext {
         taps: Arc<dyn TapFactory>,
         device_table: DeviceTable,
         own: Lineage,
+        timeouts: Timeouts,
     ) -> Self {
         Self {
             services: Arc::new(Services::new(config)),
@@ -80,10 +83,11 @@ impl CoreContext {
             taps,
             admission: Admission::new(device_table),
             offers: Arc::new(ReverseTunnels::new(&config.reverse)),
-            resumable: Arc::default(),
-            rejecter: Rejecter::default(),
+            resumable: Arc::new(ResumeRegistry::new(timeouts.resume_hold)),
+            rejecter: Rejecter::new(timeouts.refusal),
             tunnels: Arc::new(Semaphore::new(TUNNELS_MAX)),
             own: Arc::new(own),
+            timeouts,
         }
     }
 

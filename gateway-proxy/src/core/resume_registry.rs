@@ -7,19 +7,23 @@ use std::future::poll_fn;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker, ready};
+use std::time::Duration;
 
 use common::ids::{DeviceId, FlowId};
 use tokio::time::{Instant, timeout_at};
 
 use crate::admission::refusal::RejectReason;
 use crate::flow::{NextTunnel, ResumedTunnel, TunnelSource};
-use crate::limits::{RESUME_COMMANDS_MAX, RESUME_HOLD};
+use crate::limits::RESUME_COMMANDS_MAX;
 use crate::tunnel::frame::{FlowNumber, Open, ResumeKey};
 use crate::tunnel::{ResumeError, Tunnel};
 
 /// Shared by every data thread. Bounded by the limits of flows.
-#[derive(Default)]
-pub(super) struct ResumeRegistry(Mutex<HashMap<FlowKey, ResumableFlow>>);
+pub(super) struct ResumeRegistry {
+    flows: Mutex<HashMap<FlowKey, ResumableFlow>>,
+    /// How long a flow waits for its next tunnel.
+    hold: Duration,
+}
 
 /// A flow, and the key of its OPEN: where an edge has had to open it twice, each is called alone.
 type FlowKey = (FlowId, ResumeKey);
@@ -69,10 +73,18 @@ pub(super) struct ResumeHandle {
 }
 
 impl ResumeRegistry {
+    /// Its flows wait for `hold` after the loss of their tunnel.
+    pub(super) fn new(hold: Duration) -> Self {
+        Self {
+            flows: Mutex::default(),
+            hold,
+        }
+    }
+
     /// Lets a flow of this device be called.
     pub(super) fn register(self: &Arc<Self>, device: &DeviceId, open: &Open) -> ResumeHandle {
         let commands = Arc::<CommandQueue>::default();
-        let flow = match lock(&self.0).entry((open.flow, open.key.clone())) {
+        let flow = match lock(&self.flows).entry((open.flow, open.key.clone())) {
             Entry::Occupied(_) => None,
             Entry::Vacant(vacant) => {
                 let key = vacant.key().clone();
@@ -101,7 +113,7 @@ impl ResumeRegistry {
         request: &ResumeRequest<'_>,
         command: ResumeCommand,
     ) -> Result<(), (ResumeCommand, RejectReason)> {
-        let all = lock(&self.0);
+        let all = lock(&self.flows);
         let flow = all.get(&(request.flow, request.key.clone()));
         let flow = flow.filter(|it| it.device == *request.device);
         let Some(flow) = flow else {
@@ -164,7 +176,7 @@ impl TunnelSource for ResumeHandle {
     }
 
     fn next(&mut self, delivered: u64, resumable: RangeInclusive<u64>) -> NextTunnel<'_> {
-        let until = Instant::now() + RESUME_HOLD;
+        let until = Instant::now() + self.all.hold;
         Box::pin(async move {
             loop {
                 let called = poll_fn(|context| self.poll_called(context, &resumable));
@@ -211,7 +223,7 @@ impl ArrivedTunnel {
 impl Drop for ResumeHandle {
     fn drop(&mut self) {
         if let Some(flow) = &self.flow {
-            lock(&self.all.0).remove(flow);
+            lock(&self.all.flows).remove(flow);
         }
     }
 }
@@ -237,7 +249,7 @@ mod tests {
     // Mutation: a device that knows the flow's id reaches it.
     #[test]
     fn a_flow_is_resumed_only_with_its_device_and_key() {
-        let (commands, open) = (Arc::<ResumeRegistry>::default(), open());
+        let (commands, open) = (Arc::new(ResumeRegistry::new(Duration::ZERO)), open());
         let [device, other] = ["mon-1", "mon-2"].map(|name| name.parse::<DeviceId>().unwrap());
         let callable = commands.register(&device, &open);
         // Its id and key are in use: a second flow with both is not registered.

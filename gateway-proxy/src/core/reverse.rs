@@ -24,7 +24,7 @@ use crate::flow::registry::FlowRecord;
 use crate::flow::reject::FirstBytes;
 use crate::flow::serve::{ConnectError, Recording, forward, not_opened};
 use crate::flow::{FlowEnd, FlowParts, LocalSide};
-use crate::limits::{OFFER_ANSWER_TIMEOUT, OFFER_IDLE_TIMEOUT, OFFER_TIMEOUT};
+use crate::limits::OFFER_IDLE_TIMEOUT;
 use crate::reporting::LocalPeer;
 use crate::socket::listener::{self, IncomingConnection, Listener};
 use crate::socket::{LocalConnection, LocalOptions};
@@ -92,7 +92,7 @@ async fn open_flow(
                 local,
                 open,
                 info,
-                until: Instant::now() + OFFER_TIMEOUT,
+                until: Instant::now() + shared.timeouts.offer,
                 admitted,
                 task,
             });
@@ -231,7 +231,7 @@ async fn serve(
         biased;
         denied = request.admitted.guard.stopped() => Err(FlowEnd::Revoked(denied)),
         error = request.local.reset_by_peer() => Err(FlowEnd::LocalLost(error)),
-        answered = open(&mut tunnel, number, &request) => Ok(answered),
+        answered = open(shared, &mut tunnel, number, &request) => Ok(answered),
     };
     let answer = match answered {
         Ok(answer) => answer,
@@ -268,6 +268,7 @@ async fn serve(
 /// long as an edge may take. Nothing of the server's is read meanwhile, so that a rejected
 /// connection has lost nothing.
 async fn open(
+    shared: &CoreContext,
     tunnel: &mut Tunnel,
     number: FlowNumber,
     request: &ServerFlow,
@@ -281,7 +282,9 @@ async fn open(
             tunnel.read_more().await?;
         }
     };
-    let until = request.until.max(Instant::now() + OFFER_ANSWER_TIMEOUT);
+    let until = request
+        .until
+        .max(Instant::now() + shared.timeouts.offer_answer);
     match tokio::time::timeout_at(until, answer).await {
         Ok(answered) => answered,
         Err(_) => Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into()),

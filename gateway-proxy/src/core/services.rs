@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use common::ids::{DeviceId, ServiceName};
@@ -12,7 +13,6 @@ use tokio::sync::Notify;
 use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
 use crate::flow::serve::ConnectTarget;
-use crate::limits::UPSTREAM_CONNECT_TIMEOUT;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::{LocalOptions, proxy_protocol};
 use crate::tunnel::frame::Open;
@@ -87,7 +87,7 @@ impl Services {
 
 impl ResolvedService {
     /// How to connect to the service for this flow.
-    pub(super) fn target(&self, open: &Open) -> ConnectTarget<'_> {
+    pub(super) fn target(&self, open: &Open, timeout: Duration) -> ConnectTarget<'_> {
         let service = &self.service;
         let options = LocalOptions::new(open.protocol, service.user_timeout);
         let header = service
@@ -100,7 +100,7 @@ impl ResolvedService {
             bounds: service.bounds.as_deref(),
             // A device's own TLS is not put into another.
             tls: self.tls.clone().filter(|_| open.protocol != Protocol::Tls),
-            ..ConnectTarget::to(&service.upstream, options, UPSTREAM_CONNECT_TIMEOUT)
+            ..ConnectTarget::to(&service.upstream, options, timeout)
         }
     }
 }

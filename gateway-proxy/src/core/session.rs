@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use archive::tap::FlowInfo;
 use common::address::network_prefix;
@@ -24,7 +25,7 @@ use crate::flow::serve::{
     ConnectError, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
     connect_for_peer, reject, serve_opened,
 };
-use crate::limits::{HANDSHAKE_TIMEOUT, REFUSAL_LINES_MAX};
+use crate::limits::REFUSAL_LINES_MAX;
 use crate::reporting::LocalPeer;
 use crate::socket::listener::IncomingConnection;
 use crate::telemetry;
@@ -37,12 +38,13 @@ pub(super) async fn establish(
     accepted: IncomingConnection,
     handshakes: KeyedLimiter<IpAddr>,
 ) -> Option<(Box<Tunnel>, Box<CertificateInfo>)> {
-    let Some(_permit) = handshake_permit(&accepted, &handshakes).await else {
+    let timeout = shared.timeouts.handshake;
+    let Some(_permit) = handshake_permit(&accepted, &handshakes, timeout).await else {
         telemetry::tunnel_refused("NO_HANDSHAKE");
         return None;
     };
     let (tls, source) = (shared.tls.load_full(), accepted.source);
-    match handshake::accept(accepted.tcp, tls).await {
+    match handshake::accept(accepted.tcp, tls, timeout).await {
         Ok((tunnel, certificate)) => Some((tunnel, Box::new(certificate))),
         Err(error) => {
             telemetry::tunnel_refused("HANDSHAKE");
@@ -80,13 +82,14 @@ static REFUSED: Repeats<IpAddr> = Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_
 async fn handshake_permit(
     accepted: &IncomingConnection,
     handshakes: &KeyedLimiter<IpAddr>,
+    timeout: Duration,
 ) -> Option<KeyedPermit<IpAddr>> {
     let permit = async {
         accepted.tcp.readable().await.ok()?;
         let network = network_prefix(accepted.source.ip());
         handshakes.acquire(network).await
     };
-    tokio::time::timeout(HANDSHAKE_TIMEOUT, permit).await.ok()?
+    tokio::time::timeout(timeout, permit).await.ok()?
 }
 
 /// Flow after flow, as long as each leaves the tunnel usable.
@@ -205,7 +208,7 @@ async fn connect(
     guard: &FlowGuard,
 ) -> Connected {
     let OpenedFlow { tunnel, open, .. } = opened;
-    let target = || service.target(open);
+    let target = || service.target(open, shared.timeouts.upstream_connect);
     let failed = |failure| report::not_connected(&info.device, open, failure);
     let mut connected = connect_for_peer(target(), tunnel, guard, failed).await;
     if let Err(ConnectError::Rejected(reason)) = connected

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::core_health::{CoreHealth, HealthRank};
 use super::pool::TunnelPool;
 use crate::flow::OpenOptions;
-use crate::limits::{CORE_TIMEOUT, CORES_MAX, HANDSHAKE_TIMEOUT};
+use crate::limits::{CORE_TIMEOUT, CORES_MAX};
 
 /// The cores of a route on one data thread, in the order in which its device prefers them.
 #[derive(Clone)]
@@ -97,13 +97,14 @@ impl<'a> Iterator for Candidates<'a> {
         Some(Candidate {
             pool,
             timeout: match is_left {
-                true => HANDSHAKE_TIMEOUT,
+                true => pool.timeouts().handshake,
                 false => CORE_TIMEOUT,
             },
             options: OpenOptions {
                 may_be_rejected: !is_last
                     && (rank == HealthRank::Away || pool.connector().has_refused()),
                 has_others: self.pools.len() > 1,
+                timeout: pool.timeouts().open,
             },
         })
     }
@@ -116,6 +117,7 @@ mod tests {
     use crate::edge::Credentials;
     use crate::edge::dial::DialError;
     use crate::edge::pool::CoreConnector;
+    use crate::timeouts::Timeouts;
 
     /// Which cores are tried, in their order, and with how many seconds of timeout. `away` are
     /// those that are known to be unreachable.
@@ -132,7 +134,8 @@ mod tests {
                     .begin_probe()
                     .failed(&DialError::Connect(refused.into()));
             }
-            let connector = CoreConnector::new(&device, Credentials::default(), health);
+            let connector =
+                CoreConnector::new(&device, Credentials::default(), health, Timeouts::default());
             Arc::new(TunnelPool::new(connector))
         });
         let choice = CoreSelector::new(pools);

@@ -46,6 +46,7 @@ use crate::flow::reject::{FirstBytes, Rejecter};
 use crate::socket::LocalConnection;
 use crate::socket::listener::Listener;
 use crate::socket::tls::device::DeviceTlsAcceptor;
+use crate::timeouts::Timeouts;
 
 /// What every data thread of an edge shares.
 #[derive(Clone)]
@@ -79,11 +80,11 @@ pub(crate) struct DeviceConnection {
 
 impl EdgeContext {
     /// Its flows enter through this table.
-    pub fn new(device_table: DeviceTable) -> Self {
+    pub fn new(device_table: DeviceTable, timeouts: Timeouts) -> Self {
         Self {
             admission: Admission::new(device_table),
-            rejecter: Rejecter::default(),
-            header_reader: HeaderReader::default(),
+            rejecter: Rejecter::new(timeouts.refusal),
+            header_reader: HeaderReader::new(timeouts.proxy_header),
         }
     }
 }

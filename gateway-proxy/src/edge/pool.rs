@@ -16,10 +16,11 @@ use super::dial::{DialError, dial};
 use crate::config::Core;
 use crate::drain::Drain;
 use crate::limits::{
-    CORE_REFUSAL_TIME, DIALS_PER_DEVICE_MAX, HANDSHAKE_TIMEOUT, IDLE_TUNNEL_AGE_MAX,
-    IDLE_TUNNELS_PER_DEVICE_MAX, POOL_SWEEP_INTERVAL, WARM_SPARE_AGE_MAX,
+    CORE_REFUSAL_TIME, DIALS_PER_DEVICE_MAX, IDLE_TUNNEL_AGE_MAX, IDLE_TUNNELS_PER_DEVICE_MAX,
+    POOL_SWEEP_INTERVAL, WARM_SPARE_AGE_MAX,
 };
 use crate::socket::fd_pressure;
+use crate::timeouts::Timeouts;
 use crate::tunnel::{Tunnel, TunnelError};
 
 /// How one device reaches one core; shared by its routes and by every data thread.
@@ -34,6 +35,7 @@ pub struct CoreConnector {
     idle: AtomicUsize,
     /// Places for tunnels that are being made, on all threads.
     dials: Semaphore,
+    timeouts: Timeouts,
 }
 
 /// See the module.
@@ -82,7 +84,12 @@ struct IdleSlot(Arc<CoreConnector>);
 impl CoreConnector {
     /// To the core of this pulse, which is shared by everything that reaches it, with these
     /// certificates.
-    pub fn new(device: &DeviceId, credentials: Credentials, health: Arc<CoreHealth>) -> Arc<Self> {
+    pub fn new(
+        device: &DeviceId,
+        credentials: Credentials,
+        health: Arc<CoreHealth>,
+        timeouts: Timeouts,
+    ) -> Arc<Self> {
         Arc::new(Self {
             credentials,
             health,
@@ -90,6 +97,7 @@ impl CoreConnector {
             refused: Mutex::default(),
             idle: AtomicUsize::new(0),
             dials: Semaphore::new(DIALS_PER_DEVICE_MAX),
+            timeouts,
         })
     }
 
@@ -201,6 +209,11 @@ impl TunnelPool {
         &self.connector
     }
 
+    /// Those of its tunnels and their flows.
+    pub(super) fn timeouts(&self) -> &Timeouts {
+        &self.connector.timeouts
+    }
+
     /// Its core.
     pub(super) fn core(&self) -> &Core {
         self.connector.health.core()
@@ -221,7 +234,7 @@ impl TunnelPool {
 
     /// A new tunnel, whether or not others are idle.
     pub(super) async fn connect_new(&self) -> Result<PooledTunnel, DialError> {
-        self.connector.dial(HANDSHAKE_TIMEOUT).await
+        self.connector.dial(self.timeouts().handshake).await
     }
 
     /// Whether a tunnel made so may still be used.

@@ -2,6 +2,7 @@
 //! device they belong to, so it is read before anything else is decided.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use sys::log::Line;
 use tokio::net::TcpStream;
@@ -15,20 +16,25 @@ use crate::socket::{LocalConnection, proxy_protocol};
 
 /// Places for connections whose header is awaited, shared by every data thread.
 #[derive(Clone, Debug)]
-pub(super) struct HeaderReader(Arc<Semaphore>);
-
-impl Default for HeaderReader {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(PROXY_HEADERS_MAX)))
-    }
+pub(super) struct HeaderReader {
+    permits: Arc<Semaphore>,
+    timeout: Duration,
 }
 
 impl HeaderReader {
+    /// Each header may take `timeout`.
+    pub(super) fn new(timeout: Duration) -> Self {
+        Self {
+            permits: Arc::new(Semaphore::new(PROXY_HEADERS_MAX)),
+            timeout,
+        }
+    }
+
     /// Takes the header off: the addresses in it are the connection's own from then on. `None`
     /// when the connection has ended.
     pub(super) async fn read(&self, passed_on: IncomingConnection) -> Option<IncomingConnection> {
         let proxy = passed_on.source;
-        let Ok(_permit) = self.0.try_acquire() else {
+        let Ok(_permit) = self.permits.try_acquire() else {
             let reason = RejectReason::Overloaded;
             crate::admission::refusal::flow_refused(reason);
             report::proxy_refused(proxy.ip(), passed_on.destination, reason);
@@ -37,7 +43,7 @@ impl HeaderReader {
             }
             return None;
         };
-        let addresses = match proxy_protocol::read_header(&passed_on.tcp).await {
+        let addresses = match proxy_protocol::read_header(&passed_on.tcp, self.timeout).await {
             Ok(addresses) => addresses,
             Err(error) => {
                 let reason = RejectReason::NoProxyHeader;

@@ -14,8 +14,8 @@ use super::dial::DialError;
 use super::pool::{PooledTunnel, TunnelPool};
 use crate::flow::{NextTunnel, ResumedTunnel, TunnelSource};
 use crate::limits::{
-    HANDSHAKE_TIMEOUT, RESUME_HOLD, RESUME_RETRY_INTERVAL, RESUME_RETRY_MAX, RESUME_TIMEOUT,
-    RESUME_TIMEOUT_WITH_ALTERNATIVE, RESUME_TRY_TIMEOUT,
+    RESUME_RETRY_INTERVAL, RESUME_RETRY_MAX, RESUME_TIMEOUT, RESUME_TIMEOUT_WITH_ALTERNATIVE,
+    RESUME_TRY_TIMEOUT,
 };
 use crate::socket;
 use crate::tunnel::frame::{ControlFrame, Open, Resume, ResumeKey};
@@ -101,11 +101,8 @@ impl ResumeClient {
         // Owned by the runtime; ends with its two tries, which have a timeout.
         sys::task::spawn("flow's end", async move {
             let sent = async {
-                if self
-                    .end_on(self.pool.check_out(HANDSHAKE_TIMEOUT).await)
-                    .await
-                    .is_err()
-                {
+                let taken = self.pool.check_out(self.pool.timeouts().handshake).await;
+                if self.end_on(taken).await.is_err() {
                     // That tunnel was idle, and may have been dead.
                     drop(self.end_on(self.pool.connect_new().await).await);
                 }
@@ -128,7 +125,7 @@ impl ResumeClient {
             }
             Ok::<_, TunnelError>(())
         };
-        let answered = timeout(HANDSHAKE_TIMEOUT, answered).await;
+        let answered = timeout(self.pool.timeouts().handshake, answered).await;
         answered.map_err(|_| Failed::Once)??;
         tunnel.inbox.end();
         self.pool.check_in(tunnel, made);
@@ -182,10 +179,10 @@ impl TunnelSource for ResumeClient {
                 // interruption of the edge's own network, the one that has the flow still gets its
                 // request.
                 let has_another = self.has_another(begun);
-                let is_held = begun.elapsed() < RESUME_HOLD;
+                let is_held = begun.elapsed() < self.pool.timeouts().resume_hold;
                 let limit = match is_held {
                     true => RESUME_TRY_TIMEOUT,
-                    false => HANDSHAKE_TIMEOUT,
+                    false => self.pool.timeouts().handshake,
                 };
                 match timeout(limit, self.request_resume(delivered)).await {
                     Ok(Ok(joined)) => {

@@ -27,9 +27,7 @@ use crate::flow::serve::{
     serve_opened,
 };
 use crate::flow::{LocalSide, TunnelReuse};
-use crate::limits::{
-    DEVICE_CONNECT_TIMEOUT, IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL,
-};
+use crate::limits::{IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL};
 use crate::reporting::LocalPeer;
 use crate::socket::LocalOptions;
 use crate::tunnel::frame::{ControlFrame, FlowNumber, Open};
@@ -186,7 +184,7 @@ impl OfferedTunnel {
             }
         };
         let options = LocalOptions::new(route.protocol, route.user_timeout);
-        let target = ConnectTarget::to(&route.target, options, DEVICE_CONNECT_TIMEOUT);
+        let target = ConnectTarget::to(&route.target, options, self.pool.timeouts().device_connect);
         let failed = |it: ConnectFailure| report::server_refused(route, it.reason, it.detail);
         let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard, failed).await;
         let device = connected

@@ -15,6 +15,7 @@ use super::tls_profiles::TlsProfiles;
 use super::{ReverseContext, RouteContext};
 use crate::config::{Core, EdgeConfig};
 use crate::socket::tls::files::FilesError;
+use crate::timeouts::Timeouts;
 
 /// See the module.
 #[derive(Clone, Default)]
@@ -57,7 +58,8 @@ impl EdgeRoutes {
                 true => CoreHealth::new(core.clone()),
                 false => CoreHealth::joining(core.clone()),
             });
-            let new = || CoreConnector::new(device, credentials, Arc::clone(health));
+            let new =
+                || CoreConnector::new(device, credentials, Arc::clone(health), Timeouts::default());
             Arc::clone(connectors.entry(key).or_insert_with(new))
         };
         let segments = TlsProfiles::open(&edge.routes, &before.segments);

@@ -50,8 +50,7 @@ use self::receive::ReceiveHalf;
 use self::send::SendHalf;
 use crate::admission::FlowGuard;
 use crate::limits::{
-    CORE_TIMEOUT, MEMORY_RETRY_INTERVAL, OPEN_CHECK_TIMEOUT, OPEN_TIMEOUT, PEER_TIMEOUT_MIN,
-    TUNNEL_USER_TIMEOUT,
+    CORE_TIMEOUT, MEMORY_RETRY_INTERVAL, OPEN_CHECK_TIMEOUT, PEER_TIMEOUT_MIN, TUNNEL_USER_TIMEOUT,
 };
 use crate::memory::MemoryReservation;
 use crate::socket::linger::StallLimit;
@@ -91,6 +90,8 @@ pub(crate) struct OpenOptions {
     /// There are other cores: a device that is reset soon is served sooner than one that waits for
     /// a core that is not reached any more.
     pub(crate) has_others: bool,
+    /// How long the answer may take.
+    pub(crate) timeout: Duration,
 }
 
 struct Flow<'a> {
@@ -140,7 +141,7 @@ pub(crate) fn run_opening(
     let (mut flow, next_tunnel) = Flow::new(parts, taps, LocalSide::Device);
     let timeout = match options.has_others {
         true => OPEN_CHECK_TIMEOUT,
-        false => OPEN_TIMEOUT,
+        false => options.timeout,
     };
     flow.unanswered = Some(Timer::after(timeout));
     flow.options = options;
@@ -397,7 +398,7 @@ impl Flow<'_> {
                 return Poll::Ready(FlowEnd::NoAnswer);
             }
             // It has received the OPEN, and may still be connecting to its service.
-            deadline.restart(OPEN_TIMEOUT - OPEN_CHECK_TIMEOUT);
+            deadline.restart(self.options.timeout.saturating_sub(OPEN_CHECK_TIMEOUT));
         }
         Poll::Pending
     }

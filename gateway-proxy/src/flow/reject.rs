@@ -15,14 +15,17 @@ use protocols::protocol::Protocol;
 use tokio::sync::Semaphore;
 
 use crate::admission::refusal::RejectReason;
-use crate::limits::{REFUSAL_TIMEOUT, REFUSALS_MAX};
+use crate::limits::REFUSALS_MAX;
 use crate::socket::tls::TlsVersionTap;
 use crate::socket::{LocalConnection, LocalStream};
 use crate::telemetry;
 
 /// Places for refusals that take time, shared by every data thread. Who finds none is reset.
 #[derive(Clone, Debug)]
-pub(crate) struct Rejecter(Arc<Semaphore>);
+pub(crate) struct Rejecter {
+    permits: Arc<Semaphore>,
+    timeout: Duration,
+}
 
 /// The first bytes of a device, as far as they are evaluated.
 #[derive(Clone, Debug)]
@@ -41,13 +44,15 @@ struct AssociationTap {
     over: bool,
 }
 
-impl Default for Rejecter {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(REFUSALS_MAX)))
-    }
-}
-
 impl Rejecter {
+    /// Each refusal may take `timeout`.
+    pub(crate) fn new(timeout: Duration) -> Self {
+        Self {
+            permits: Arc::new(Semaphore::new(REFUSALS_MAX)),
+            timeout,
+        }
+    }
+
     /// Ends a connection that is rejected, for this reason.
     pub(crate) async fn refuse(
         &self,
@@ -58,13 +63,13 @@ impl Rejecter {
         let (Some(why), FirstBytes::Dicom(request)) = (transient(reason), opening) else {
             return;
         };
-        let Ok(_permit) = self.0.try_acquire() else {
+        let Ok(_permit) = self.permits.try_acquire() else {
             return;
         };
         let request = *request.lock().unwrap_or_else(PoisonError::into_inner);
         // Boxed: it has two buffers, and few rejections come here.
         let rejected = Box::pin(reject(local.stream(), request, why));
-        if within_timeout(rejected).await {
+        if within(self.timeout, rejected).await {
             telemetry::association_rejected();
             close(local);
         }
@@ -72,10 +77,16 @@ impl Rejecter {
 
     /// Ends the connection of a device that has sent what its route's rules refuse.
     pub(crate) async fn reject_filtered(&self, mut local: LocalConnection) {
-        let (Some(message), Ok(_permit)) = (local.take_rejection(), self.0.try_acquire()) else {
+        let (Some(message), Ok(_permit)) = (local.take_rejection(), self.permits.try_acquire())
+        else {
             return;
         };
-        if within_timeout(Box::pin(send_rejection(local.stream(), &message))).await {
+        if within(
+            self.timeout,
+            Box::pin(send_rejection(local.stream(), &message)),
+        )
+        .await
+        {
             close(local);
         }
     }
@@ -126,8 +137,8 @@ impl Tap for AssociationTap {
 
 /// Whether the peer has received the message in time. Otherwise the connection is dropped, and so
 /// reset: the peer is slow, or has left, or speaks something else.
-async fn within_timeout(rejected: impl Future<Output = bool>) -> bool {
-    let rejected = tokio::time::timeout(REFUSAL_TIMEOUT, rejected).await;
+async fn within(timeout: Duration, rejected: impl Future<Output = bool>) -> bool {
+    let rejected = tokio::time::timeout(timeout, rejected).await;
     rejected.unwrap_or(false)
 }
 

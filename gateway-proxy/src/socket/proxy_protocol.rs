@@ -10,12 +10,12 @@ mod tests;
 
 use std::io;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use ppp::{HeaderResult, v1, v2};
 use tokio::net::TcpStream;
 
 use crate::config::file::ProxyVersion;
-use crate::limits::PROXY_HEADER_TIMEOUT;
 
 /// Who has connected, and where to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,8 +42,8 @@ pub enum HeaderError {
     #[error("the connection ended inside of the header")]
     Cut,
     /// The rest of it did not come in time.
-    #[error("the header did not arrive within {PROXY_HEADER_TIMEOUT:?}")]
-    Late,
+    #[error("the header did not arrive within {0:?}")]
+    Late(Duration),
     /// The connection has failed.
     #[error("the connection has failed")]
     Lost(#[from] io::Error),
@@ -54,10 +54,13 @@ pub enum HeaderError {
 ///
 /// # Errors
 /// Why there is none.
-pub(crate) async fn read_header(tcp: &TcpStream) -> Result<Option<Addresses>, HeaderError> {
-    match tokio::time::timeout(PROXY_HEADER_TIMEOUT, read(tcp)).await {
+pub(crate) async fn read_header(
+    tcp: &TcpStream,
+    timeout: Duration,
+) -> Result<Option<Addresses>, HeaderError> {
+    match tokio::time::timeout(timeout, read(tcp)).await {
         Ok(read) => read,
-        Err(_) => Err(HeaderError::Late),
+        Err(_) => Err(HeaderError::Late(timeout)),
     }
 }
 

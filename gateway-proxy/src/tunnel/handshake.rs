@@ -4,15 +4,14 @@
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use common::identity::CertificateInfo;
 use rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
-use tokio::time::error::Elapsed;
 
 use super::receive::TunnelSide;
 use super::{Tunnel, TunnelError};
-use crate::limits::HANDSHAKE_TIMEOUT;
 use crate::socket::ReadMode;
 use crate::socket::tls::session::TlsSession;
 
@@ -23,14 +22,15 @@ pub enum HandshakeError {
     #[error(transparent)]
     Failed(#[from] TunnelError),
     /// The peer was too slow.
-    #[error("the handshake took longer than {HANDSHAKE_TIMEOUT:?}")]
-    TooSlow(#[from] Elapsed),
+    #[error("the handshake took longer than {0:?}")]
+    TooSlow(Duration),
 }
 
 /// Makes the handshake as the edge. The session's verifier has checked the identity of the core.
+/// The caller limits the time, together with that of connecting.
 ///
 /// # Errors
-/// The core is not the one it must be, or refused us, or did not answer.
+/// The core is not the one it must be, or refused us.
 pub async fn connect(
     tcp: TcpStream,
     tls: Arc<ClientConfig>,
@@ -43,21 +43,23 @@ pub async fn connect(
 /// Makes the handshake as the core, and says whose device certificate the edge has shown.
 ///
 /// # Errors
-/// The peer has no certificate of this cluster, or did not finish the handshake.
+/// The peer has no certificate of this cluster, or did not finish the handshake in time.
 pub async fn accept(
     tcp: TcpStream,
     tls: Arc<ServerConfig>,
+    timeout: Duration,
 ) -> Result<(Box<Tunnel>, CertificateInfo), HandshakeError> {
     let session = TlsSession::core(tls).map_err(TunnelError::from)?;
-    run(Box::new(Tunnel::new(tcp, session, TunnelSide::Core))).await
+    let work = run(Box::new(Tunnel::new(tcp, session, TunnelSide::Core)));
+    let finished = tokio::time::timeout(timeout, work).await;
+    finished.map_err(|_elapsed| HandshakeError::TooSlow(timeout))?
 }
 
 async fn run(mut tunnel: Box<Tunnel>) -> Result<(Box<Tunnel>, CertificateInfo), HandshakeError> {
     // The connecting end sends first: without input, its session writes the ClientHello. Only once:
     // a second call would drop the part of a record that has come since.
     tunnel.open(&mut [])?;
-    let work = poll_fn(|context| poll(&mut tunnel, context));
-    tokio::time::timeout(HANDSHAKE_TIMEOUT, work).await??;
+    poll_fn(|context| poll(&mut tunnel, context)).await?;
     let peer = tunnel.session.peer().map_err(TunnelError::from)?;
     Ok((tunnel, peer))
 }

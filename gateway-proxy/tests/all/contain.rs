@@ -6,7 +6,6 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 use gateway_proxy::admission::{ContainmentState, DeviceTable};
-use gateway_proxy::limits::{HANDSHAKE_TIMEOUT, UPSTREAM_CONNECT_TIMEOUT};
 use kms_client::model::ContainLevel;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{Domain, Socket, Type};
@@ -207,6 +206,7 @@ fn a_flow_whose_tunnel_is_still_being_made_is_cut() {
         dialled: Some(silent.local_addr().unwrap()),
         ..Setup::default()
     }
+    .without_timeouts()
     .start();
     silent.set_nonblocking(true).unwrap();
     let mut dialled = Vec::new();
@@ -222,6 +222,7 @@ fn a_flow_whose_service_is_still_connected_to_is_cut() {
         upstream: Some(full.address),
         ..Setup::default()
     }
+    .without_timeouts()
     .start();
     let device_table = &pair.core_devices;
     order_while_opening(&pair, device_table, || {
@@ -236,9 +237,10 @@ fn no_tunnel_is_made_for_a_departed_device() {
         dialled: Some(silent.local_addr().unwrap()),
         ..Setup::default()
     }
+    .without_timeouts()
     .start();
     let device = pair.device();
-    over_before(HANDSHAKE_TIMEOUT / 2, device, &pair.edge_devices);
+    ends_with_its_device(device, &pair.edge_devices);
 }
 
 #[test]
@@ -248,23 +250,22 @@ fn no_service_is_connected_for_a_departed_device() {
         upstream: Some(full.address),
         ..Setup::default()
     }
+    .without_timeouts()
     .start();
     let device = pair.device();
-    over_before(UPSTREAM_CONNECT_TIMEOUT / 2, device, &pair.core_devices);
+    ends_with_its_device(device, &pair.core_devices);
 }
 
 /// The device resets while its flow is being opened: the attempt must not continue until its
 /// timeout.
-fn over_before(limit: Duration, device: TcpStream, device_table: &DeviceTable) {
+fn ends_with_its_device(device: TcpStream, device_table: &DeviceTable) {
     until("the flow is being opened", || {
         (device_table.live_flows() > 0).then_some(())
     });
-    let begun = sys::clock::monotonic();
     reset(device);
     until("the flow is over", || {
         (device_table.live_flows() == 0).then_some(())
     });
-    assert!(begun.elapsed() < limit, "{:?}", begun.elapsed());
 }
 
 #[test]

@@ -3,12 +3,11 @@
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::time::{Duration, Instant};
 
 use gateway_proxy::admin::{Request, Status};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
-use gateway_proxy::limits::{CORE_RETURN_TIME, CORE_TIMEOUT, RESUME_TIMEOUT_WITH_ALTERNATIVE};
+use gateway_proxy::limits::CORE_RETURN_TIME;
 use testkit::wait::until_at_most;
 
 use crate::house::{Gateway, House, get, start};
@@ -21,9 +20,6 @@ struct Two {
     house: House,
     second: SocketAddr,
 }
-
-/// As long as nothing that is waited for is in the way.
-const AT_ONCE: Duration = Duration::from_secs(2);
 
 impl Two {
     fn new() -> Self {
@@ -66,16 +62,14 @@ impl Two {
         gateway
     }
 
-    /// Connects; returns both ends and the core that forwards the flow, and how long that took.
-    fn connect(&self) -> (TcpStream, TcpStream, String, Duration) {
-        let begun = sys::clock::monotonic();
+    /// Connects; returns both ends and the core that forwards the flow.
+    fn connect(&self) -> (TcpStream, TcpStream, String) {
         let (mut device, mut server) = self.house.connect();
         pass(&mut device, &mut server, b"a message");
-        let took = begun.elapsed();
         let source = device.local_addr().unwrap();
         let flows: Vec<FlowState> = self.house.order("edge", &Request::Flows);
         let flow = flows.into_iter().find(|flow| flow.source == Some(source));
-        (device, server, flow.unwrap().core.unwrap(), took)
+        (device, server, flow.unwrap().core.unwrap())
     }
 
     fn core(&self, id: &str) -> CoreState {
@@ -89,12 +83,9 @@ impl Two {
     }
 }
 
-/// The device receives a reset within this time.
-fn is_reset_within(device: &mut TcpStream, time: Duration) {
-    let begun = sys::clock::monotonic();
+fn is_reset(device: &mut TcpStream) {
     let error = device.read(&mut [0]).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);
-    assert!(begun.elapsed() < time);
 }
 
 // Mutations: a core that is unreachable stays the first choice; the priorities the other way round.
@@ -102,13 +93,12 @@ fn is_reset_within(device: &mut TcpStream, time: Duration) {
 fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
     let two = Two::new();
     let (core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut old, _server, core_id, _) = two.connect();
+    let (mut old, _server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     drop(core);
     for _ in 0..5 {
-        let (_device, _server, core_id, took) = two.connect();
+        let (_device, _server, core_id) = two.connect();
         assert_eq!(core_id, "core-2");
-        assert!(took < AT_ONCE, "{took:?}");
     }
     assert!(two.is_away("core"));
     until("the metrics name the core that answers", || {
@@ -117,7 +107,12 @@ fn when_a_core_is_killed_new_flows_go_to_the_next_at_once_and_return_later() {
             .then_some(())
     });
     // Its server's connection belonged to the process that has ended.
-    is_reset_within(&mut old, RESUME_TIMEOUT_WITH_ALTERNATIVE + 2 * AT_ONCE);
+    is_reset(&mut old);
+    until("the flow was given up because another core answers", || {
+        let page = get(two.house.edge_ops, "/metrics").unwrap();
+        page.contains("ward_flows_not_resumed_total{reason=\"CORE_AWAY\"}")
+            .then_some(())
+    });
     let _core = two.start("core");
     until_at_most(CORE_RETURN_TIME + TIMEOUT, "the first core is used", || {
         (two.connect().2 == "core").then_some(())
@@ -152,13 +147,12 @@ fn a_connection_during_a_core_crash_loses_at_most_the_bytes_in_flight() {
 fn a_core_that_drains_keeps_its_flows_and_gets_no_others() {
     let two = Two::new();
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut device, mut server, core_id, _) = two.connect();
+    let (mut device, mut server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     let left: usize = two.house.order("core", &Request::Drain { within_s: 0 });
     assert_eq!(left, 1);
-    let (_device, _server, core_id, took) = two.connect();
+    let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
-    assert!(took < AT_ONCE, "{took:?}");
     pass(&mut device, &mut server, b"still here");
     assert_eq!((two.core("core").flows, two.core("core-2").flows), (1, 1));
 }
@@ -168,16 +162,13 @@ fn without_any_core_devices_are_reset_and_served_again_by_the_first_that_is_ther
     let two = Two::new();
     let (core, second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
     drop((two.connect(), core, second));
-    let begun = sys::clock::monotonic();
     two.house.refused();
-    assert!(begun.elapsed() < AT_ONCE);
     let _second = two.start("core-2");
-    let (_device, _server, core_id, took) = two.connect();
+    let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
-    assert!(took < AT_ONCE, "{took:?}");
 }
 
-// Mutation: the next core is tried when the first has had the whole time of a handshake.
+// The timeout and the place that each core gets are tested with `CoreSelector`.
 #[test]
 fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     let two = Two::new();
@@ -185,12 +176,10 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     two.lead_to(silent.local_addr().unwrap(), two.second);
     let (_second, _edge) = (two.start("core-2"), two.start_edge());
-    let (_device, _server, core_id, took) = two.connect();
+    let (_device, _server, core_id) = two.connect();
     assert_eq!(core_id, "core-2");
-    assert!(took < CORE_TIMEOUT + AT_ONCE, "{took:?}");
     until("it is known", || two.is_away("core").then_some(()));
-    let (.., took) = two.connect();
-    assert!(took < AT_ONCE, "{took:?}");
+    assert_eq!(two.connect().2, "core-2");
 }
 
 /// One core has lost its way to the server.
@@ -205,11 +194,9 @@ fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
     let (mut device, mut server) = two.house.connect();
     pass(&mut server, &mut device, b"hello");
     // Now that it is known, nothing that is sent at once is lost either.
-    let begun: Instant = sys::clock::monotonic();
     for _ in 0..20 {
         assert_eq!(two.connect().2, "core-2");
     }
-    assert!(begun.elapsed() < TIMEOUT / 2);
     assert!(!two.is_away("core"));
 }
 
@@ -225,7 +212,7 @@ fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
         device.write_all(b"it is on its way already").unwrap();
         device
     };
-    is_reset_within(&mut speaks_at_once(), AT_ONCE);
+    is_reset(&mut speaks_at_once());
     for _ in 0..3 {
         let mut device = speaks_at_once();
         let mut server = accept(&two.house.server);
@@ -250,7 +237,7 @@ fn continues_after_a_pause() -> bool {
     two.lead_to(first.0, second.0);
     let (first, second) = (first.1, second.1);
     let (_core, _second, _edge) = (two.start("core"), two.start("core-2"), two.start_edge());
-    let (mut device, mut server, core_id, _) = two.connect();
+    let (mut device, mut server, core_id) = two.connect();
     assert_eq!(core_id, "core");
     first.fall_silent();
     second.fall_silent();

@@ -7,12 +7,11 @@ use std::sync::{Arc, Mutex};
 
 use archive::tap::{FlowInfo, FlowTaps, NullTap, Tap, TapFactory};
 use common::ids::FlowId;
-use gateway_proxy::limits::HOLD_CHECK_TIMEOUT;
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
 use crate::contain::{due, order};
-use crate::pair::{Pair, Setup, TIMEOUT, accept, nobody, outlast_refusal, reset, until};
+use crate::pair::{Pair, Setup, accept, nobody, outlast_refusal, reset, until};
 
 const MESSAGES: usize = 5;
 
@@ -55,15 +54,14 @@ fn data_of_a_departed_device_waits_for_its_server() {
             replay_kib,
             ..Setup::default()
         }
+        .without_timeouts()
         .start();
         write_and_leave(&pair);
         // A device that is still connected is rejected at once, as by the server's own port.
-        let begun = sys::clock::monotonic();
         let mut device = pair.device();
         device.write_all(b"and waits").unwrap();
         let refused = device.read(&mut [0]).unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
-        assert!(begun.elapsed() < HOLD_CHECK_TIMEOUT + TIMEOUT / 10);
         let server = listen(upstream);
         assert_eq!(
             arrived(&server),

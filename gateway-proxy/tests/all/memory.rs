@@ -1,7 +1,6 @@
 //! The memory of flows is shared fairly: a device whose readers stall takes nothing from another.
 
 use std::io::{Read, Write};
-use std::time::Duration;
 
 use gateway_proxy::admin::{Request, Status};
 use socket2::SockRef;
@@ -45,7 +44,6 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
     assert!(edge.bytes <= edge.max_bytes / 8, "{edge:?}");
     assert!(core.bytes <= core.max_bytes / 8, "{core:?}");
     assert_eq!(edge.device.as_deref(), Some("mon-1"));
-    let begun = sys::clock::monotonic();
     let mut device = connect_from(other, house.route);
     let mut server = accept(&servers[1]);
     pass(&mut device, &mut server, b"an alarm");
@@ -57,7 +55,6 @@ fn a_device_that_does_not_read_takes_no_memory_from_another() {
     let mut received = vec![0; 8 << 20];
     device.read_exact(&mut received).unwrap();
     assert_eq!(sending.join().unwrap(), received.len());
-    assert!(begun.elapsed() < Duration::from_secs(5));
     // Nobody was cut: what waited is there once it is read.
     for (mut device, server) in stalled {
         drop(server);

@@ -4,11 +4,11 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 
 use gateway_proxy::config::file::ProxyVersion;
-use gateway_proxy::limits::PROXY_HEADER_TIMEOUT;
+use gateway_proxy::timeouts::Timeouts;
 use kms_client::model::ContainLevel;
 
 use crate::contain::{due, order, receives_reset};
-use crate::pair::{Pair, Setup, TIMEOUT, accept, pass};
+use crate::pair::{NO_TIMEOUTS, Pair, SHORT, Setup, TIMEOUT, accept, pass};
 
 const VERSIONS: [ProxyVersion; 2] = [ProxyVersion::V1, ProxyVersion::V2];
 const MARK: &[u8] = b"\r\n\r\n\0\r\nQUIT\n";
@@ -74,7 +74,12 @@ fn a_server_receives_the_device_s_address() {
 
 /// Behind a proxy that says whose connections it passes on.
 fn proxied() -> Pair {
+    proxied_with(NO_TIMEOUTS)
+}
+
+fn proxied_with(timeouts: Timeouts) -> Pair {
     Setup {
+        timeouts,
         accept_proxy: &["127.0.0.1"],
         from: &["192.0.2.7", "127.0.0.2"],
         send_proxy: Some(ProxyVersion::V1),
@@ -183,16 +188,25 @@ fn a_connection_without_its_header_is_reset() {
         if what == "cut" {
             device.shutdown(Shutdown::Write).unwrap();
         }
-        let begun = sys::clock::monotonic();
         is_reset(&mut device);
-        assert!(begun.elapsed() < PROXY_HEADER_TIMEOUT / 2, "{what}");
     }
-    // Nor is a slow one waited for, however regularly it says something.
+    receives_nothing(&pair.server);
+}
+
+#[test]
+fn a_connection_with_an_unfinished_header_is_reset_after_its_timeout() {
+    let pair = proxied_with(Timeouts {
+        proxy_header: SHORT,
+        ..NO_TIMEOUTS
+    });
     let begun = sys::clock::monotonic();
     let mut slow = pair.device();
-    slow.write_all(b"PROXY TCP4 192.0.2.7").unwrap();
-    is_reset(&mut slow);
-    assert!(begun.elapsed() >= PROXY_HEADER_TIMEOUT * 9 / 10);
+    // On a busy machine the reset may be there first.
+    match slow.write_all(b"PROXY TCP4 192.0.2.7") {
+        Ok(()) => is_reset(&mut slow),
+        Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset),
+    }
+    assert!(begun.elapsed() >= SHORT);
     receives_nothing(&pair.server);
 }
 
@@ -201,7 +215,6 @@ fn an_order_does_not_wait_for_a_header() {
     let pair = proxied();
     let mut silent = pair.device();
     let device_table = &pair.edge_devices;
-    let begun = sys::clock::monotonic();
     order(device_table, 1, ContainLevel::Isolate);
     due(device_table);
     // Only now it says whose it is.
@@ -210,7 +223,6 @@ fn an_order_does_not_wait_for_a_header() {
         .write_all(&header(ProxyVersion::V1, source, pair.edge))
         .unwrap();
     receives_reset("device", &silent);
-    assert!(begun.elapsed() < PROXY_HEADER_TIMEOUT / 2);
     receives_nothing(&pair.server);
 }
 

@@ -26,6 +26,7 @@ use gateway_proxy::socket;
 use gateway_proxy::socket::listener::Listener;
 use gateway_proxy::socket::tls::device::DeviceTlsAcceptor;
 use gateway_proxy::socket::tls::session::TUNNEL_PROTOCOLS;
+use gateway_proxy::timeouts::Timeouts;
 use protocols::rules::Rules;
 use socket2::SockRef;
 
@@ -34,6 +35,25 @@ use crate::relay::{Relay, RelayHandle};
 
 /// Everything waits at most this long; nothing is expected to take a hundredth of it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// See [`Setup::without_timeouts`].
+pub(crate) const NO_TIMEOUTS: Timeouts = {
+    let hour = Duration::from_secs(3_600);
+    Timeouts {
+        handshake: hour,
+        open: hour,
+        upstream_connect: hour,
+        device_connect: hour,
+        proxy_header: hour,
+        refusal: hour,
+        offer: hour,
+        offer_answer: hour,
+        resume_hold: hour,
+    }
+};
+
+/// For the timeout that a test waits for.
+pub(crate) const SHORT: Duration = Duration::from_millis(200);
 
 /// See the module.
 pub(crate) struct Pair {
@@ -98,6 +118,8 @@ pub(crate) struct Setup {
     pub(crate) capture: Arc<dyn TapFactory>,
     /// Whether either half is of a release that knows no urgent data: the edge, the core.
     pub(crate) old: [bool; 2],
+    /// Of both halves.
+    pub(crate) timeouts: Timeouts,
 }
 
 impl Default for Setup {
@@ -125,6 +147,7 @@ impl Default for Setup {
             plain: false,
             capture: Arc::new(NullTap),
             old: [false; 2],
+            timeouts: Timeouts::default(),
         }
     }
 }
@@ -167,6 +190,12 @@ impl Pair {
 }
 
 impl Setup {
+    /// No timeout ends during the test: whatever it sees has not waited for one.
+    pub(crate) fn without_timeouts(self) -> Self {
+        let timeouts = NO_TIMEOUTS;
+        Self { timeouts, ..self }
+    }
+
     /// Starts it with a relay between edge and core.
     pub(crate) fn relayed(self) -> (Relay, Pair) {
         let relay = Relay::start();
@@ -452,6 +481,7 @@ fn start_core(
         Arc::clone(&setup.capture),
         device_table,
         Lineage::read(identity.certificate()).unwrap(),
+        setup.timeouts,
     );
     let listener = socket::listen_tunnels(config.tunnel_listen).unwrap();
     let address = listener.local_addr().unwrap();
@@ -503,7 +533,8 @@ fn start_edge(
     };
     let listener = socket::listen_local(route.listen).unwrap();
     let address = listener.local_addr().unwrap();
-    let reach = CoreConnector::new(&route.device, credentials, CoreHealth::new(core.clone()));
+    let (health, timeouts) = (CoreHealth::new(core.clone()), setup.timeouts);
+    let reach = CoreConnector::new(&route.device, credentials, health, timeouts);
     let reverse = target.map(|target| ReverseRoute {
         device: route.device.clone(),
         protocol: route.protocol,
@@ -519,7 +550,13 @@ fn start_edge(
         let listener = Listener::new(listener.into()).unwrap();
         let routes = vec![(vec![route], listener)];
         let reverse = reverse.into_iter().collect();
-        edge::serve(EdgeContext::new(device_table), routes, reverse, drain).await;
+        edge::serve(
+            EdgeContext::new(device_table, timeouts),
+            routes,
+            reverse,
+            drain,
+        )
+        .await;
     });
     (half, address)
 }

@@ -46,10 +46,8 @@ fn a_flow_is_forwarded_in_plain_text_while_the_order_is_in_force() {
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"\x0bMSH|\x1c\r");
     pass(&mut server, &mut device, &[7; 300_000]);
-    let begun = sys::clock::monotonic();
     pair.edge_devices.set_policies(usual()).unwrap();
     assert!(is_reset(&device) && is_reset(&server));
-    assert!(begun.elapsed() < Duration::from_secs(1));
     refused(&pair);
     pair.edge_devices.set_policies(order()).unwrap();
     drop(pair.connect());

@@ -10,7 +10,7 @@ use common::crypto_provider::provider;
 use common::identity::Role;
 use common::ids::FlowId;
 use common::tls::{ALPN_H2, ExpectedPeer, client_config, server_name};
-use gateway_proxy::limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX};
+use gateway_proxy::limits::HANDSHAKES_MAX;
 use gateway_proxy::socket::ReadMode;
 use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber, Open, ResumeKey};
 use gateway_proxy::tunnel::receive::OpenResponse;
@@ -65,7 +65,7 @@ fn idle_clients_block_nobody(payload: &str) {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.current.map(|now| now.max(files));
     setrlimit(Resource::Nofile, limit).unwrap();
-    let pair = Pair::new();
+    let pair = Setup::default().without_timeouts().start();
     let clients: Vec<_> = (0..HANDSHAKES_MAX + 8)
         .map(|_| {
             let mut client = connect_from([127, 0, 0, 66], pair.core);
@@ -73,13 +73,8 @@ fn idle_clients_block_nobody(payload: &str) {
             client
         })
         .collect();
-    let begun = sys::clock::monotonic();
     let (mut device, mut server) = pair.connect();
     pass(&mut device, &mut server, b"a device with something to say");
-    assert!(
-        begun.elapsed() < HANDSHAKE_TIMEOUT / 2,
-        "it waited until the strangers were given up"
-    );
     drop(clients);
 }
 
@@ -186,11 +181,15 @@ fn a_core_must_have_the_configured_identity() {
 
 #[test]
 fn no_connection_is_made_without_a_flow() {
-    let pair = Pair::new();
+    let (relay, pair) = Setup::default().relayed();
     let (mut device, mut server) = pair.connect();
-    pass(&mut device, &mut server, b"the only flow");
-    // The warm spare exists by now or will: it must not affect the count.
-    drop((device, server));
+    pass(&mut device, &mut server, b"the first flow");
+    until("there is a spare tunnel", || {
+        (relay.connections() > 1).then_some(())
+    });
+    // This flow is the next connection, whichever tunnel it takes.
+    let (mut second, mut its_server) = pair.connect();
+    pass(&mut second, &mut its_server, b"another flow");
     not_connected(&pair.server);
 }
 

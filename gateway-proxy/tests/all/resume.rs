@@ -7,9 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use gateway_proxy::admission::DeviceTable;
-use gateway_proxy::limits::{
-    FLOW_PING_INTERVAL, MEMORY_DEFAULT_BYTES, REPLAY_KIB_MAX, RESUME_HOLD,
-};
+use gateway_proxy::limits::{MEMORY_DEFAULT_BYTES, REPLAY_KIB_MAX};
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
@@ -174,20 +172,18 @@ fn a_silently_dead_path_is_left_in_time() {
     exchange(&mut device, &mut server, 1);
     let before = relay.connections();
     relay.forget();
-    let begun = sys::clock::monotonic();
     // The server speaks: the edge has nothing to send that could go unanswered.
     server.write_all(b"an alarm").unwrap();
     let mut received = [0; 8];
     device.read_exact(&mut received).unwrap();
     assert_eq!(&received, b"an alarm");
-    assert!(begun.elapsed() < 4 * FLOW_PING_INTERVAL + Duration::from_secs(3));
     assert!(relay.connections() > before);
     finish(device, server);
 }
 
 /// A flow without a tunnel, and no way to another.
 fn between_tunnels() -> (Relay, Pair, TcpStream, TcpStream) {
-    let (relay, pair) = resumable().relayed();
+    let (relay, pair) = resumable().without_timeouts().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
     let before = relay.connections();
@@ -211,13 +207,11 @@ fn an_order_cuts_a_flow_between_its_tunnels_at_either_half() {
     ];
     for end in ends {
         let (_relay, pair, device, server) = between_tunnels();
-        let begun = sys::clock::monotonic();
         for (device_table, tcp) in [(&pair.edge_devices, &device), (&pair.core_devices, &server)] {
             end(device_table);
             due(device_table);
             receives_reset("leg", tcp);
         }
-        assert!(begun.elapsed() < RESUME_HOLD / 2);
     }
 }
 
@@ -246,6 +240,7 @@ fn a_reset_in_the_middle_of_a_stream_is_passed_on_at_once() {
             replay_kib,
             ..Setup::default()
         }
+        .without_timeouts()
         .start();
         for _ in 0..5 {
             let (mut device, mut server) = pair.connect();
@@ -253,10 +248,8 @@ fn a_reset_in_the_middle_of_a_stream_is_passed_on_at_once() {
                 device.write_all(&vec![7; 5 << 20]).unwrap();
                 reset_when_dropped(&device);
             });
-            let begun = sys::clock::monotonic();
             let end = server.read_to_end(&mut Vec::new()).unwrap_err();
             assert_eq!(end.kind(), ErrorKind::ConnectionReset);
-            assert!(begun.elapsed() < RESUME_HOLD / 2);
             sender.join().unwrap();
         }
     }
@@ -264,14 +257,12 @@ fn a_reset_in_the_middle_of_a_stream_is_passed_on_at_once() {
 
 #[test]
 fn a_gateway_that_ends_aborts_its_flows_at_once() {
-    let (_relay, mut pair) = resumable().relayed();
+    let (_relay, mut pair) = resumable().without_timeouts().relayed();
     let (mut device, mut server) = pair.connect();
     exchange(&mut device, &mut server, 1);
-    let begun = sys::clock::monotonic();
     pair.stop_core();
     is_reset(&mut device);
     is_reset(&mut server);
-    assert!(begun.elapsed() < RESUME_HOLD / 2);
 }
 
 #[test]

@@ -8,17 +8,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gateway_proxy::admission::DeviceTable;
-use gateway_proxy::limits::{
-    DEVICE_CONNECT_TIMEOUT, OFFER_ANSWER_TIMEOUT, OFFER_TIMEOUT, OFFERS_IDLE_MAX,
-    OFFERS_PER_ROUTE_MAX, OFFERS_SPARE_MAX, REFUSAL_TIMEOUT,
-};
+use gateway_proxy::limits::{OFFERS_IDLE_MAX, OFFERS_PER_ROUTE_MAX, OFFERS_SPARE_MAX};
+use gateway_proxy::timeouts::Timeouts;
 use gateway_proxy::tunnel::frame::{self, ControlFrame, FlowNumber};
 use gateway_proxy::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
 use crate::contain::{Full, allow, due, order, receives_reset};
-use crate::pair::{Pair, Setup, TIMEOUT, accept, device_tls, nobody, pass, reset, until};
+use crate::pair::{
+    NO_TIMEOUTS, Pair, SHORT, Setup, TIMEOUT, accept, device_tls, nobody, pass, reset, until,
+};
 
 fn reversed() -> Setup {
     Setup {
@@ -155,6 +155,7 @@ fn dicom_without_device() -> Pair {
         protocol: "dicom",
         ..towards(nobody())
     }
+    .without_timeouts()
     .start()
 }
 
@@ -177,13 +178,11 @@ fn a_dicom_server_may_try_again() {
 #[test]
 fn idle_servers_block_no_tunnel() {
     let pair = dicom_without_device();
-    let begun = sys::clock::monotonic();
     let mut silent = Vec::new();
     for _ in 0..2 * (OFFERS_IDLE_MAX + OFFERS_SPARE_MAX) {
         silent.push(server(&pair));
         expect_rejection(&pair);
     }
-    assert!(begun.elapsed() < REFUSAL_TIMEOUT / 2);
 }
 
 #[test]
@@ -282,7 +281,7 @@ fn a_tunnel_whose_certificate_expires_while_offered_is_not_used() {
     let lifetime = Duration::from_secs(3);
     let ending = device_tls(&authority.identity_until("device", "mon-1", lifetime));
     let ended_ms = sys::clock::wall_ms() + lifetime.as_millis() as u64;
-    let (pair, device) = without_certificate_of(authority);
+    let (pair, device) = without_certificate_of(authority, NO_TIMEOUTS);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut tunnel = runtime.block_on(offer(&pair, &ending, "back"));
     until("the certificate ends", || {
@@ -300,17 +299,18 @@ fn a_tunnel_whose_certificate_expires_while_offered_is_not_used() {
 /// The edge that came late has time to connect to its device.
 #[test]
 fn a_server_that_waited_long_for_a_tunnel_waits_for_the_answer_too() {
-    let (pair, device) = without_certificate();
-    let mut server = server(&pair);
-    let begun = sys::clock::monotonic();
-    receives_nothing_for(&mut server, OFFER_TIMEOUT - OFFER_ANSWER_TIMEOUT / 2);
+    let timeouts = Timeouts {
+        offer: Duration::from_secs(5),
+        ..NO_TIMEOUTS
+    };
+    let (pair, device) = without_certificate_of(Authority::new(), timeouts);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut tunnel = runtime.block_on(offer(&pair, &device, "back"));
+    let mut server = server(&pair);
     let Ok(TunnelRequest::Flow(number, _)) = runtime.block_on(next_request(&mut tunnel)) else {
         panic!("the core opens no flow");
     };
-    let rest = OFFER_TIMEOUT.saturating_sub(begun.elapsed());
-    receives_nothing_for(&mut server, rest + Duration::from_millis(500));
+    receives_nothing_for(&mut server, timeouts.offer + SHORT);
     tunnel.queue(number, &ControlFrame::OpenOk).unwrap();
     let mut data = frame::data_header(number, 4).to_vec();
     data.extend_from_slice(b"late");
@@ -390,13 +390,13 @@ fn an_order_at_either_half_cuts_the_flow_at_both_ends() {
 fn an_order_at_either_half_cuts_a_flow_that_is_being_opened() {
     for at_edge in [true, false] {
         let full = Full::new();
-        let pair = towards(full.address).start();
+        let pair = towards(full.address).without_timeouts().start();
         let server = server(&pair);
         until("the edge connects", || {
             (pair.edge_devices.live_flows() > 0).then_some(())
         });
         let device_table = [&pair.core_devices, &pair.edge_devices][usize::from(at_edge)];
-        is_cut(&server, device_table, DEVICE_CONNECT_TIMEOUT / 2);
+        is_cut(&server, device_table);
         until("both halves are done with it", || {
             let live = pair.edge_devices.live_flows() + pair.core_devices.live_flows();
             (live == 0).then_some(())
@@ -406,25 +406,29 @@ fn an_order_at_either_half_cuts_a_flow_that_is_being_opened() {
 
 #[test]
 fn an_order_cuts_a_connection_that_waits_for_a_tunnel() {
-    let pair = Setup::default().start();
+    let pair = Setup::default().without_timeouts().start();
     let server = server(&pair);
     let device_table = &pair.core_devices;
     until("the core waits", || {
         (device_table.live_flows() > 0).then_some(())
     });
-    is_cut(&server, device_table, OFFER_TIMEOUT / 2);
+    is_cut(&server, device_table);
 }
 
 /// Without a certificate the edge offers nothing yet.
 fn without_certificate() -> (Pair, Arc<rustls::ClientConfig>) {
-    without_certificate_of(Authority::new())
+    without_certificate_of(Authority::new(), NO_TIMEOUTS)
 }
 
-fn without_certificate_of(authority: Authority) -> (Pair, Arc<rustls::ClientConfig>) {
+fn without_certificate_of(
+    authority: Authority,
+    timeouts: Timeouts,
+) -> (Pair, Arc<rustls::ClientConfig>) {
     let device = device_tls(&authority.identity("device", "mon-1"));
     let setup = Setup {
         authority,
         enrolled: false,
+        timeouts,
         ..reversed()
     };
     (setup.start(), device)
@@ -439,11 +443,9 @@ fn a_departed_server_does_not_wait_for_a_tunnel() {
         (device_table.live_flows() > 0).then_some(())
     });
     reset(aborted);
-    let begun = sys::clock::monotonic();
     until("it waits no more", || {
         (device_table.live_flows() == 0).then_some(())
     });
-    assert!(begun.elapsed() < OFFER_TIMEOUT / 2);
     // Nothing is opened for it once there are tunnels: the device sees the next one first.
     pair.credentials.replace(device);
     exchange(&pair, 1);
@@ -452,14 +454,12 @@ fn a_departed_server_does_not_wait_for_a_tunnel() {
 #[test]
 fn a_server_that_leaves_while_its_flow_is_opened_ends_the_flow() {
     let full = Full::new();
-    let pair = towards(full.address).start();
+    let pair = towards(full.address).without_timeouts().start();
     let going = server(&pair);
     let live = || pair.edge_devices.live_flows() + pair.core_devices.live_flows();
     until("both halves have it", || (live() == 2).then_some(()));
     reset(going);
-    let begun = sys::clock::monotonic();
     until("neither has it", || (live() == 0).then_some(()));
-    assert!(begun.elapsed() < DEVICE_CONNECT_TIMEOUT / 2);
 }
 
 /// Its lease has ended, and no sweep has cut its flows yet.
@@ -480,46 +480,56 @@ fn a_device_whose_lease_has_ended_is_not_reached_by_a_waiting_server() {
 
 #[test]
 fn a_silently_dead_tunnel_costs_no_more_than_the_wait_for_one() {
-    let (relay, pair) = reversed().relayed();
-    exchange(&pair, 1);
+    let setup = Setup {
+        timeouts: Timeouts {
+            offer: SHORT,
+            offer_answer: SHORT,
+            ..NO_TIMEOUTS
+        },
+        ..reversed()
+    };
+    let (relay, pair) = setup.relayed();
+    until("a flow has come through", || {
+        drop(server(&pair));
+        pair.device_server.set_nonblocking(true).unwrap();
+        pair.device_server.accept().ok()
+    });
     relay.fall_silent();
-    let begun = sys::clock::monotonic();
     is_reset(server(&pair));
-    let took = begun.elapsed();
-    assert!(took < OFFER_TIMEOUT * 3 / 2, "{took:?}");
 }
 
 /// The edge says so while the core still listens, and the tunnel stays.
 #[test]
 fn a_device_that_does_not_answer_is_reported_in_time() {
     let full = Full::new();
-    let pair = towards(full.address).start();
+    let setup = Setup {
+        timeouts: Timeouts {
+            device_connect: SHORT,
+            ..NO_TIMEOUTS
+        },
+        ..towards(full.address)
+    };
+    let pair = setup.start();
     let begun = sys::clock::monotonic();
     is_reset(server(&pair));
-    let took = begun.elapsed();
-    assert!(took >= DEVICE_CONNECT_TIMEOUT, "{took:?}");
-    assert!(took < OFFER_TIMEOUT, "{took:?}");
+    assert!(begun.elapsed() >= SHORT);
 }
 
 #[test]
 fn a_drain_does_not_wait_for_a_tunnel() {
-    let mut pair = Setup::default().start();
+    let mut pair = Setup::default().without_timeouts().start();
     let waiting = server(&pair);
     let device_table = pair.core_devices.clone();
     until("the core waits", || {
         (device_table.live_flows() > 0).then_some(())
     });
-    let begun = sys::clock::monotonic();
     assert_eq!(pair.drain_core(), 0);
-    assert!(begun.elapsed() < OFFER_TIMEOUT / 2);
     is_reset(waiting);
 }
 
 /// An order cuts the flow at once, not when its opening times out.
-fn is_cut(server: &TcpStream, device_table: &DeviceTable, limit: Duration) {
-    let ordered = sys::clock::monotonic();
+fn is_cut(server: &TcpStream, device_table: &DeviceTable) {
     order(device_table, 1, ContainLevel::Isolate);
     due(device_table);
     receives_reset("server", server);
-    assert!(ordered.elapsed() < limit, "{:?}", ordered.elapsed());
 }

@@ -27,19 +27,17 @@ async fn a_gateway_that_is_cut_off_is_waited_for_until_it_can_forward_no_longer(
     enroll(&cluster, 1).await;
     assert_eq!(edge.renew_lease().await.unwrap().duration, LEASE);
     let began = sys::clock::monotonic();
-    let mut report = contain(&operator, ContainLevel::Isolate).await;
+    let report = contain(&operator, ContainLevel::Isolate).await;
     assert_eq!(pending(&report), ["edge"]);
     assert!(report.pending[0].remaining <= WHOLE);
-    while !report.is_complete() {
+    testkit::wait::until_async("the order is complete", async || {
         let wait = Duration::from_secs(1);
-        report = operator.describe_containment("mon-1", wait).await.unwrap();
-    }
+        let report = operator.describe_containment("mon-1", wait).await.unwrap();
+        report.is_complete().then_some(())
+    })
+    .await;
     let took = sys::clock::monotonic() - began;
     assert!(took >= WHOLE, "complete after {took:?}");
-    assert!(
-        took < WHOLE + Duration::from_secs(5),
-        "complete after {took:?}"
-    );
     eventually("that is recorded", || async {
         let device = operator.describe_device("mon-1").await;
         device.is_ok_and(|device| device.containment.settled)

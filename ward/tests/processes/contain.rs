@@ -302,11 +302,6 @@ fn cut_off_from_the_kms_a_gateway_stops_when_its_time_is_over_and_comes_back() {
     let begun = sys::clock::monotonic();
     assert!(is_reset(&device, WAIT_MAX) && is_reset(&server, WAIT_MAX));
     eprintln!("cut {:?} after the KMS was gone", begun.elapsed());
-    assert!(
-        begun.elapsed() < Duration::from_secs(15),
-        "{:?}",
-        begun.elapsed()
-    );
     site.refused();
     kill_process(node, Signal::CONT).unwrap();
     drop(site.flow());

@@ -339,14 +339,10 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
     let renamed = rig.path().with_extension("aside");
     std::fs::rename(rig.path(), &renamed).unwrap();
     rig.keys.rotate();
-    let begun = sys::clock::monotonic();
+    // If recording waited for the disk, this would not end: the folder comes back only below.
     for number in 1..200 {
         flow.taps.to_service.record(&message(number));
     }
-    assert!(
-        begun.elapsed() < Duration::from_secs(1),
-        "recording waits for nobody"
-    );
     // Long enough for the archive's thread to run into it; the queue is full by now.
     std::thread::park_timeout(Duration::from_millis(300));
     for number in 200..400 {

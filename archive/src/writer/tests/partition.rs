@@ -1,7 +1,5 @@
 //! The objects of a direction are its bytes, exactly.
 
-use std::time::Duration;
-
 use proptest::prelude::*;
 use protocols::protocol::Protocol;
 use protocols::testing::{associate, store};
@@ -65,6 +63,7 @@ fn a_message_that_ends_late_is_listed_where_it_began() {
     assert_eq!(listed, [first, rest]);
 }
 
+// The second is the sum of three intervals, which `limits` checks.
 #[test]
 fn an_object_is_listed_within_a_second_after_its_last_byte() {
     let rig = TestArchive::start();
@@ -72,11 +71,9 @@ fn an_object_is_listed_within_a_second_after_its_last_byte() {
     for _ in 0..3 {
         let listed = rig.objects().len();
         flow.taps.to_service.record(b"some bytes, then silence");
-        let begun = sys::clock::monotonic();
         until("the object", || {
             (rig.objects().len() > listed).then_some(())
         });
-        assert!(begun.elapsed() < Duration::from_secs(1));
     }
     let mut flow = rig.open(Protocol::Hl7);
     flow.taps.to_service.record(&message(1));

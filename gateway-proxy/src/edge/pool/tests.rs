@@ -11,7 +11,12 @@ fn pool(health: &Arc<CoreHealth>) -> Arc<TunnelPool> {
     let config = ClientConfig::builder().with_root_certificates(RootCertStore::empty());
     let credentials = Credentials::default();
     credentials.replace(Arc::new(config.with_no_client_auth()));
-    let connector = CoreConnector::new(&"mon-1".parse().unwrap(), credentials, health.clone());
+    let connector = CoreConnector::new(
+        &"mon-1".parse().unwrap(),
+        credentials,
+        health.clone(),
+        Timeouts::default(),
+    );
     Arc::new(TunnelPool::new(connector))
 }
 
@@ -35,7 +40,7 @@ async fn few_spares_are_made_at_a_time_and_no_flow_waits_behind_them() {
     assert_eq!(pools.iter().filter(is_dialling).count(), SPARE_DIALS_MAX);
 
     let waiting = pools.iter().find(|it| !is_dialling(it)).unwrap();
-    let mut flow = Box::pin(waiting.check_out(HANDSHAKE_TIMEOUT));
+    let mut flow = Box::pin(waiting.check_out(crate::limits::HANDSHAKE_TIMEOUT));
     assert!(flow.as_mut().now_or_never().is_none());
     assert!(is_dialling(&waiting));
 }

@@ -13,6 +13,7 @@ use crate::config::Core;
 use crate::drain::Drain;
 use crate::edge::{CoreHealth, Credentials};
 use crate::limits::{LOCAL_USER_TIMEOUT, PING_TIMEOUT};
+use crate::timeouts::Timeouts;
 use crate::tunnel::handshake;
 
 /// A tunnel that an edge has on offer, both ends of it.
@@ -42,11 +43,14 @@ async fn on_offer(drain: Drain) -> (OfferedTunnel, Box<Tunnel>, Box<Tunnel>) {
         &route.device,
         credentials,
         CoreHealth::new(route.core.clone()),
+        Timeouts::default(),
     );
     let pool = Arc::new(TunnelPool::new(Arc::clone(&connector)));
     let accept = async {
         let (tcp, _) = listener.accept().await.unwrap();
-        handshake::accept(tcp, Arc::new(core_tls)).await.unwrap()
+        handshake::accept(tcp, Arc::new(core_tls), Timeouts::default().handshake)
+            .await
+            .unwrap()
     };
     let (taken, (at_core, _)) = tokio::join!(pool.connect_new(), accept);
     let PooledTunnel {
@@ -54,7 +58,7 @@ async fn on_offer(drain: Drain) -> (OfferedTunnel, Box<Tunnel>, Box<Tunnel>) {
     } = taken.unwrap();
     tunnel.inbox.offer();
     let offered = OfferedTunnel {
-        shared: EdgeContext::new(DeviceTable::default()),
+        shared: EdgeContext::new(DeviceTable::default(), Timeouts::default()),
         reverse: ReverseContext::new(route, connector),
         pool,
         made,

@@ -43,6 +43,7 @@ use crate::limits::CERTIFICATE_CHECK_INTERVAL;
 use crate::process::health::Health;
 use crate::process::{BlockingKms, KmsDataKeys};
 use crate::socket::tls::session::TUNNEL_PROTOCOLS;
+use crate::timeouts::Timeouts;
 use crate::{reporting, telemetry};
 
 /// What the data threads do, and share.
@@ -347,7 +348,7 @@ impl ControlPlane {
 fn prepare_edge(config: &Config, identity: &Identity, client: Client) -> ControlPlane {
     let containment = ContainmentSync::load(config, &client);
     let role = DataPlane::Edge {
-        shared: EdgeContext::new(containment.device_table()),
+        shared: EdgeContext::new(containment.device_table(), Timeouts::default()),
         edge_routes: open_routes(
             config,
             identity,
@@ -381,7 +382,14 @@ fn prepare_core(
         containment.device_table(),
         Lineage::read(identity.certificate())?,
     );
-    let shared = CoreContext::new(core, Arc::clone(&tls), capture, device_table, own);
+    let shared = CoreContext::new(
+        core,
+        Arc::clone(&tls),
+        capture,
+        device_table,
+        own,
+        Timeouts::default(),
+    );
     let announcement = Announcement {
         role: GatewayRole::Core,
         address: Some(core.tunnel_listen.to_string()),

@@ -123,7 +123,7 @@ async fn nothing_after_the_header_is_consumed() {
                 }
                 sender.write_all(&more).await.unwrap();
             };
-            let (taken, ()) = tokio::join!(read_header(&tcp), send);
+            let (taken, ()) = tokio::join!(read_header(&tcp, Duration::from_secs(3_600)), send);
             assert_eq!(taken.unwrap(), Some(original));
             let mut left = [0; 64];
             tcp.readable().await.unwrap();

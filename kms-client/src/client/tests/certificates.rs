@@ -20,20 +20,11 @@ use crate::model::WatchEventKind;
 async fn refusal(cluster: &Cluster, identity: Identity) -> Error {
     let client = Client::builder()
         .identity(identity)
-        .endpoints(cluster.endpoints());
-    let began = sys::clock::monotonic();
-    let refused = client
-        .open()
-        .unwrap()
-        .describe_key("billing")
-        .await
-        .unwrap_err();
-    let took = sys::clock::monotonic() - began;
-    assert!(
-        took < Duration::from_secs(5),
-        "waiting mends no certificate: {took:?}"
-    );
-    refused
+        .endpoints(cluster.endpoints())
+        .deadline(Duration::from_secs(3_600));
+    let client = client.open().unwrap();
+    let answer = timeout(testkit::wait::DEADLINE, client.describe_key("billing")).await;
+    answer.expect("waiting mends no certificate").unwrap_err()
 }
 
 #[tokio::test]

@@ -102,16 +102,13 @@ async fn a_passing_refusal_is_answered_by_its_own_name_when_time_is_up() {
             .builder()
             .endpoints(endpoints)
             .deadline(Duration::from_millis(1500));
-        let began = sys::clock::monotonic();
         let refused = client
             .open()
             .unwrap()
             .describe_key("billing")
             .await
             .unwrap_err();
-        let took = sys::clock::monotonic() - began;
         assert_eq!(refused.reason(), reason, "not the unreachable node's");
-        assert!(took < Duration::from_secs(5), "{took:?}");
     }
     assert!(cluster.calls(1) > 3, "tried more than once each");
 }

@@ -93,8 +93,6 @@ fn jobs_end_soon_after_they_are_stopped() {
     let retention = retention::start(segments.clone(), clock(), None, |_| TestKey::new());
     let upload = upload::start(segments, settings, store.clone(), clock());
     crate::writer::tests::fixture::until("an upload", || (store.segments() == 1).then_some(()));
-    let begun = sys::clock::monotonic();
-    upload.unwrap().stop();
-    retention.unwrap().stop();
-    assert!(begun.elapsed() < Duration::from_secs(5));
+    let stopping = std::thread::spawn(|| [upload, retention].map(|job| job.unwrap().stop()));
+    testkit::wait::until("both have ended", || stopping.is_finished().then_some(()));
 }
