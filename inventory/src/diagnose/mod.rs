@@ -205,7 +205,7 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     Some(Diagnosis::new(
         Cause::RouteFailed,
         format!("its route to {service} is not in force{at}{gateway}: {message}."),
-        format!("Change the route (ward route edit --help), or the gateway's settings."),
+        "Change the route (ward route edit --help), or the gateway's settings.",
     ))
 }
 
