@@ -71,7 +71,7 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 10;
+const NEWEST: u32 = 11;
 /// The version that brought seals, backups and destruction.
 pub(crate) const FORMAT_BACKUPS: u32 = 7;
 
