@@ -142,6 +142,8 @@ const _: () = assert!(HANDSHAKE_TIMEOUT.as_secs() <= REQUEST_DEADLINE.as_secs())
 pub(crate) const KEY_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a member may take to try its seals, which may be in a slow token.
 pub(crate) const SEAL_TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a request waits for a PKCS#11 token: less than a client waits for one attempt.
+pub(crate) const TOKEN_TIMEOUT_IN_REQUEST: Duration = Duration::from_millis(2_500);
 
 /// One route or service, encoded.
 pub(crate) const ROUTE_ENTRY_BYTES_MAX: usize = 4 * 1_024;

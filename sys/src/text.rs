@@ -14,6 +14,21 @@ pub fn read(path: &Path) -> io::Result<String> {
     decode(std::fs::read(path)?)
 }
 
+/// For PEM, PINs and credentials, in which other charsets do no harm: converts UTF-16 to UTF-8, and
+/// removes the byte order mark at the start of each line, where joined files have theirs.
+#[must_use]
+pub fn without_byte_order_marks(bytes: &[u8]) -> Vec<u8> {
+    let is_utf_16 = matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+    let decoded = is_utf_16.then(|| decode(bytes.to_vec()).ok()).flatten();
+    let bytes = decoded.as_ref().map_or(bytes, String::as_bytes);
+    // It never grows, for that would leave a copy of a secret.
+    let mut text = Vec::with_capacity(bytes.len());
+    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        text.extend(line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line));
+    }
+    text
+}
+
 fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let sixteen = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let units = bytes.chunks(2).map(|pair| match pair {
@@ -56,6 +71,10 @@ mod tests {
             units().flat_map(u16::to_le_bytes).collect(),
             units().flat_map(u16::to_be_bytes).collect(),
         ] {
+            assert_eq!(
+                without_byte_order_marks(&bytes.repeat(2)),
+                text.repeat(2).as_bytes()
+            );
             assert_eq!(decode(bytes).unwrap(), text);
         }
         let error = decode(b"id = \"edge\"\n# St\xf6rung\n".to_vec()).unwrap_err();

@@ -16,7 +16,7 @@ use ward_proto::peer::v1::{
 
 use crate::api::context::NodeContext;
 use crate::api::write_tasks::blocking;
-use crate::limits::{KEY_PEER_TIMEOUT, SEAL_TRIAL_TIMEOUT};
+use crate::limits::{KEY_PEER_TIMEOUT, SEAL_TRIAL_TIMEOUT, TOKEN_TIMEOUT_IN_REQUEST};
 use crate::state::NodeId;
 use crate::state::commands::KeyUse;
 
@@ -51,7 +51,12 @@ pub(crate) async fn own_status(node: &Arc<NodeContext>, try_seals: bool) -> GetK
         if let Some(ring) = ring.as_ref().filter(|_| try_seals) {
             seals = ring.seal_kinds();
             seals.extend(ring.pending_seal.clone().map(|seal| (seal.name, seal.kind)));
-            seals.retain(|(name, kind)| keys.seals.secret(name, kind).is_ok());
+            // A slow token must not hide that the other seals open.
+            let begun = sys::clock::monotonic();
+            seals.retain(|(name, kind)| {
+                let left = TOKEN_TIMEOUT_IN_REQUEST.saturating_sub(begun.elapsed());
+                keys.seals.with_timeout(left).secret(name, kind).is_ok()
+            });
         }
         let newest = ring.map(|ring| ring.newest_term());
         let is_stored = |term: &u32| keys.erase_keys.load(*term).is_ok_and(|it| it.is_some());

@@ -260,6 +260,10 @@ impl From<BackupError> for ApiError {
 
 impl From<SealError> for ApiError {
     fn from(error: SealError) -> Self {
+        // Clients repeat the request, which then finds the slow token logged in.
+        if matches!(error, SealError::Token(crate::seal::TokenError::Timeout(_))) {
+            return Self::new(Reason::Unavailable, sys::talk::chain(&error));
+        }
         Self::invalid(sys::talk::chain(&error))
     }
 }

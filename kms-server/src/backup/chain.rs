@@ -120,7 +120,7 @@ impl Backup {
     pub fn secret(&self, settings: &SealSettings) -> Result<SealSecret, BackupError> {
         let seals = self.full.header.seal_records()?.into_iter();
         let seals: Vec<_> = seals.map(|seal| (seal.name, seal.kind)).collect();
-        settings.first_secret(&seals).map_err(BackupError::Seal)
+        settings.wait_for_secret(&seals).map_err(BackupError::Seal)
     }
 
     /// Decrypts every file, and opens sample keys. It installs nothing.

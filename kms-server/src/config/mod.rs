@@ -20,7 +20,7 @@ use thiserror::Error;
 
 use crate::containment::LEASE;
 use crate::raft::limits::{PROMOTION_DELAY, SNAPSHOT_ENTRIES};
-use crate::seal::SealSettings;
+use crate::seal::{SealSettings, TokenSettings};
 use crate::state::{Addresses, DESTRUCTION_WAIT_MIN_S};
 
 /// A node's settings, checked.
@@ -175,7 +175,7 @@ impl Config {
     pub fn from_file(file: ConfigFile) -> Result<Self, ConfigError> {
         let advertise = file.advertise.unwrap_or_default();
         Ok(Self {
-            data_dir: file.data_dir,
+            data_dir: file.data_dir.clone(),
             listen: Listen {
                 api: address("listen.api", &file.listen.api)?,
                 peer: address("listen.peer", &file.listen.peer)?,
@@ -189,7 +189,10 @@ impl Config {
             },
             seals: SealSettings {
                 file: file.seal.file.map(|file| file.path),
-                pkcs11: file.seal.pkcs11,
+                pkcs11: file.seal.pkcs11.map(|token| TokenSettings {
+                    data_dir: Some(file.data_dir),
+                    ..token
+                }),
             },
             backup: file.backup.as_ref().map(BackupSchedule::of).transpose()?,
             peers: file

@@ -160,7 +160,7 @@ fn add_file_seal(
     ring: &mut KeyRingRecord,
     now_ms: u64,
 ) -> Result<Option<String>, NodeError> {
-    let opens = settings.first_secret(&ring.seal_kinds()).is_ok();
+    let opens = settings.wait_for_secret(&ring.seal_kinds()).is_ok();
     let Some(path) = settings.file.as_ref().filter(|_| !opens) else {
         return Ok(None);
     };

@@ -1,6 +1,7 @@
 //! The seals that a node opens without a person, as `node.toml` names them.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use envelope::secret::SecretKey;
 
@@ -17,6 +18,24 @@ pub struct SealSettings {
 }
 
 impl SealSettings {
+    /// The same seals, with another limit on the wait for the token.
+    pub(crate) fn with_timeout(&self, timeout: Duration) -> Self {
+        let pkcs11 = self.pkcs11.clone();
+        Self {
+            file: self.file.clone(),
+            pkcs11: pkcs11.map(|token| TokenSettings { timeout, ..token }),
+        }
+    }
+
+    /// As [`Self::first_secret`], for a caller that asks only once and serves nobody meanwhile.
+    pub(crate) fn wait_for_secret(
+        &self,
+        seals: &[(String, SealKind)],
+    ) -> Result<SealSecret, SealError> {
+        self.with_timeout(Duration::from_secs(120))
+            .first_secret(seals)
+    }
+
     /// Reads the secret of the first of `seals`, by name and kind, that can be opened here. Files
     /// come first, since a token may be slow.
     ///

@@ -328,13 +328,28 @@ fn a_node_with_a_token_alone_starts_and_opens_backups() {
     std::fs::write(&config, format!("{without_file}{token}")).unwrap();
     assert_prints(nodes.ward(&check), &["ok    seal.pkcs11"]);
     nodes.start(1, Path::new(WARD));
-    nodes.json(&["seal", "rotate", "pkcs11", "--key-label", "next"]);
+    nodes.json(&["seal", "rotate", "pkcs11", "--key-label", "Ward_KEK 2"]);
     let file = nodes.text("a.wbk");
     assert_prints(
         nodes.ward(&["backup", "save", &file]),
         &["opens with: PKCS#11 seal\n"],
     );
     nodes.json(&["backup", "verify", &file, "--config", &config]);
+
+    let manual = include_str!("../../../docs/seals.md");
+    let (_, example) = manual.rsplit_once("```toml").unwrap();
+    let (example, out) = (example.split("```").next().unwrap(), nodes.text("restored"));
+    let example = example
+        .replace("/var/lib/ward/node", &out)
+        .replace("/etc/ward/pin", &pin);
+    std::fs::create_dir(&out).unwrap();
+    std::fs::write(
+        format!("{out}/node.toml"),
+        example.replace("10.20.0.1", "127.0.0.1"),
+    )
+    .unwrap();
+    let restored = nodes.json(&["init", "--restore", &file, "--out", &out]);
+    assert!(restored["added_seal"].is_null(), "{restored}");
 }
 
 const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";

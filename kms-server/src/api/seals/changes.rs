@@ -12,6 +12,7 @@ use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::api::write_tasks::blocking;
 use crate::api::{convert, key_peers, key_ring_change};
+use crate::limits::TOKEN_TIMEOUT_IN_REQUEST;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::seal::{KeyRingChange, RootKey, SealSecret, Share, ShareError, ShareSet};
 use crate::state::{PendingSeal, SealKind, SealRecord, is_id};
@@ -66,7 +67,8 @@ struct NewSeal {
 }
 
 async fn new_seal(call: &RequestContext, request: &AddSealRequest) -> Result<NewSeal, ApiError> {
-    let (seals, label) = (call.node.keys.seals.clone(), request.key_label.clone());
+    let seals = call.node.keys.seals.with_timeout(TOKEN_TIMEOUT_IN_REQUEST);
+    let label = request.key_label.clone();
     let (secret, kind, shares) = match request.kind() {
         proto::SealKind::Shares => {
             let small = |number: u32| u8::try_from(number).map_err(|_| ShareError::Counts);
@@ -79,13 +81,13 @@ async fn new_seal(call: &RequestContext, request: &AddSealRequest) -> Result<New
             SealKind::File,
             Vec::new(),
         ),
-        proto::SealKind::Pkcs11 if is_id(&label) => {
+        proto::SealKind::Pkcs11 if is_key_label(&label) => {
             let (secret, kind) = blocking(move || seals.new_token_secret(&label)).await?;
             (secret, kind, Vec::new())
         }
         proto::SealKind::Pkcs11 => {
             return Err(ApiError::invalid(
-                "a key label has 1 to 64 of a-z 0-9 - . _",
+                "a key label has 1 to 128 bytes and no control characters",
             ));
         }
         proto::SealKind::Unspecified => return Err(ApiError::invalid("name the kind of the seal")),
@@ -95,6 +97,11 @@ async fn new_seal(call: &RequestContext, request: &AddSealRequest) -> Result<New
         kind,
         shares,
     })
+}
+
+/// The key may have been made with the vendor's tool, so its label need not be an id of Ward.
+fn is_key_label(label: &str) -> bool {
+    (1..=128).contains(&label.len()) && !label.contains(sys::talk::is_obeyed)
 }
 
 /// Serves ProveSeal. Repeated for a seal that counts already, it only proves it again.
@@ -156,7 +163,7 @@ async fn secret_of(
         .or(ring.seal(&name).map(|it| &it.kind));
     let kind = kind.ok_or_else(no_such_seal)?.clone();
     let SealKind::Shares { threshold, count } = kind else {
-        let seals = call.node.keys.seals.clone();
+        let seals = call.node.keys.seals.with_timeout(TOKEN_TIMEOUT_IN_REQUEST);
         return Ok(blocking(move || seals.secret(&name, &kind)).await?);
     };
     let mut shares = ShareSet::default();

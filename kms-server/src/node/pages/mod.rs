@@ -110,8 +110,8 @@ async fn ready(State(ops): State<Ops>) -> (StatusCode, String) {
 
 fn sealed(since: &str) -> String {
     format!(
-        "sealed since {since}: only the cluster's status is served; put the seal's secret back (the \
-         path is in the node's log), the node unseals by itself"
+        "sealed since {since}: only the cluster's status is served; the node unseals by itself \
+         when its seal file or its token is back; `ward cluster status` says what is missing"
     )
 }
 

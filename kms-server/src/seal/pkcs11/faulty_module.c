@@ -1,14 +1,29 @@
-/* SoftHSM with faults, for tests. Files in the working directory control it: with `full` it opens
- * no session, with `slow` it hangs. It appends a letter for each call to `calls`. */
+/* SoftHSM with faults, and with the behaviour that vendors describe of their modules. A file in the
+ * working directory switches each on. It appends a letter for each call to `calls`. */
 #include <dlfcn.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 typedef unsigned long word;
 typedef word (*function)(word, word, word, word, word);
 
-/* Positions in CK_FUNCTION_LIST, and CKR_SESSION_COUNT. */
-enum { OPEN_SESSION = 12, CLOSE_SESSION = 13, LOGIN = 18, FUNCTIONS = 68, SESSION_COUNT = 0xb1 };
+/* Positions in CK_FUNCTION_LIST. */
+enum { TOKEN_INFO = 6, OPEN_SESSION = 12, CLOSE_SESSION = 13, LOGIN = 18, ENCRYPT_INIT = 29,
+       ENCRYPT = 30, DECRYPT_INIT = 33, RANDOM = 64, FUNCTIONS = 68 };
+enum { CKR_GENERAL_ERROR = 5, CKR_FUNCTION_FAILED = 6, CKR_MECHANISM_INVALID = 0x70,
+       CKR_MECHANISM_PARAM_INVALID = 0x71, CKR_SESSION_COUNT = 0xb1 };
+enum { CKM_AES_GCM = 0x1087, CKF_RW_SESSION = 2, CKF_USER_PIN_FINAL_TRY = 0x20000 };
+
+#define IS_ON(name) (access(name, F_OK) == 0)
+
+typedef struct { unsigned char *iv; word iv_bytes, iv_bits, rest[3]; } gcm_parameters;
+typedef struct { word type; gcm_parameters *gcm; word bytes; } mechanism;
+typedef struct { char names[96]; word flags; } token;
+
+/* The IV that follows the output of the present encryption. */
+static unsigned char own_iv[16];
+static word own_iv_bytes;
 
 static struct list { unsigned char version[2]; function at[FUNCTIONS]; } real, faulty;
 
@@ -19,9 +34,10 @@ static void note(char call) {
 }
 
 static word open_session(word a, word b, word c, word d, word e) {
-    if (access("full", F_OK) == 0) return SESSION_COUNT;
+    if (IS_ON("full")) return CKR_SESSION_COUNT;
+    if (IS_ON(b & CKF_RW_SESSION ? "no-rw-session" : "no-ro-session")) return CKR_FUNCTION_FAILED;
     note('(');
-    while (access("slow", F_OK) == 0) usleep(1000);
+    while (IS_ON("slow")) usleep(1000);
     return real.at[OPEN_SESSION](a, b, c, d, e);
 }
 
@@ -35,6 +51,45 @@ static word login(word a, word b, word c, word d, word e) {
     return real.at[LOGIN](a, b, c, d, e);
 }
 
+static word token_info(word a, word info, word c, word d, word e) {
+    word result = real.at[TOKEN_INFO](a, info, c, d, e);
+    if (IS_ON("final-try")) ((token *)info)->flags |= CKF_USER_PIN_FINAL_TRY;
+    return result;
+}
+
+static word encrypt_init(word session, word requested, word key, word d, word e) {
+    mechanism used = *(mechanism *)requested;
+    gcm_parameters gcm;
+    own_iv_bytes = 0;
+    if (IS_ON(used.type == CKM_AES_GCM ? "no-gcm" : "no-cbc")) return CKR_MECHANISM_INVALID;
+    if (used.type == CKM_AES_GCM) {
+        static const char zeros[12];
+        gcm = *used.gcm;
+        used.gcm = &gcm;
+        if (IS_ON("needs-zeros") && (gcm.iv_bytes != 12 || memcmp(gcm.iv, zeros, 12)))
+            return CKR_MECHANISM_PARAM_INVALID;
+        if (IS_ON("needs-no-iv") && gcm.iv_bytes) return CKR_MECHANISM_PARAM_INVALID;
+        if (IS_ON("appends-iv")) {
+            gcm.iv = own_iv;
+            gcm.iv_bytes = own_iv_bytes = gcm.iv_bytes ? gcm.iv_bytes : 16;
+        }
+        if (IS_ON("makes-iv")) real.at[RANDOM](session, (word)gcm.iv, gcm.iv_bytes, 0, 0);
+    }
+    return real.at[ENCRYPT_INIT](session, (word)&used, key, d, e);
+}
+
+static word encrypt_data(word a, word b, word c, word output, word bytes) {
+    word result = real.at[ENCRYPT](a, b, c, output, bytes);
+    if (result) return result;
+    if (output) memcpy((char *)output + *(word *)bytes, own_iv, own_iv_bytes);
+    *(word *)bytes += own_iv_bytes;
+    return 0;
+}
+
+static word decrypt_init(word a, word b, word c, word d, word e) {
+    return IS_ON("defect") ? CKR_GENERAL_ERROR : real.at[DECRYPT_INIT](a, b, c, d, e);
+}
+
 word C_GetFunctionList(struct list **list) {
     word (*get)(struct list **) = dlsym(dlopen(SOFTHSM, RTLD_NOW), "C_GetFunctionList");
     get(list);
@@ -42,6 +97,10 @@ word C_GetFunctionList(struct list **list) {
     faulty.at[OPEN_SESSION] = open_session;
     faulty.at[CLOSE_SESSION] = close_session;
     faulty.at[LOGIN] = login;
+    faulty.at[TOKEN_INFO] = token_info;
+    faulty.at[ENCRYPT_INIT] = encrypt_init;
+    faulty.at[ENCRYPT] = encrypt_data;
+    faulty.at[DECRYPT_INIT] = decrypt_init;
     *list = &faulty;
     return 0;
 }

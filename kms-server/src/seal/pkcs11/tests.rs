@@ -3,9 +3,10 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::process::Command;
 
-use cryptoki::object::AttributeType;
+use cryptoki::object::{Attribute, AttributeType};
 
 use super::*;
 
@@ -19,6 +20,8 @@ fn token() -> Option<TokenSettings> {
             module: "./faulty.so".into(),
             token: "ward".to_owned(),
             pin_file: "pin".into(),
+            data_dir: Some(".".into()),
+            timeout: Duration::from_secs(3_600),
         });
     }
     if !Path::new(SOFTHSM).exists() {
@@ -96,8 +99,8 @@ fn one_key_is_generated_and_cannot_be_extracted() {
         }
     });
     assert_eq!(calls(), "(L)".repeat(4));
-    let attributes = token.call(Access::Read, |_, session| {
-        let [key] = find_keys(session, "seal").unwrap()[..] else {
+    let attributes = session::with_session(&token, |session| {
+        let [key] = cipher::find_keys(session, "seal").unwrap()[..] else {
             panic!("not exactly one key");
         };
         let types = [AttributeType::Sensitive, AttributeType::Extractable];
@@ -116,9 +119,12 @@ fn a_wrong_pin_is_tried_once_until_its_file_changes() {
         let error = refusal(&token, "seal", &ciphertext);
         assert!(matches!(error, TokenError::WrongPin(_)), "{error}");
         assert!(!format!("{error} {error:?}").contains("wrong-pin"));
+        // As after a restart.
+        lock(&pin::REFUSED).clear();
     }
     assert_eq!(calls(), "(L)");
-    fs::write("pin", PIN).unwrap();
+    let from_windows = format!("\u{feff}{PIN}\r\n");
+    sys::file::write_atomic(Path::new("pin"), from_windows.as_bytes(), 0o600).unwrap();
     token.decrypt("seal", &ciphertext).unwrap();
 }
 
@@ -163,16 +169,75 @@ fn a_module_that_hangs_blocks_one_thread_and_no_caller() {
     let Some(token) = token() else { return };
     let ciphertext = encrypted(&token);
     fs::write("slow", "").unwrap();
+    let impatient = TokenSettings {
+        timeout: Duration::from_nanos(4),
+        ..token.clone()
+    };
+    drop(Permit::acquire(token.timeout));
     std::thread::scope(|scope| {
         for _ in 0..3 {
             scope.spawn(|| {
-                let error = refusal(&token, "seal", &ciphertext);
+                let error = refusal(&impatient, "seal", &ciphertext);
                 assert!(matches!(error, TokenError::Timeout(_)), "{error}");
             });
         }
     });
-    assert_eq!(calls(), "(");
     fs::remove_file("slow").unwrap();
-    token.decrypt("seal", &ciphertext).unwrap();
-    assert_eq!(calls(), "L)(L)");
+    drop(Permit::acquire(token.timeout));
+    assert_eq!(calls(), "(L");
+
+    token.encrypt("seal", &SecretKey::generate()).unwrap();
+    assert_eq!(calls(), "", "the slow login is used again");
+    // The late answer is given once, without the module.
+    fs::write("defect", "").unwrap();
+    impatient.decrypt("seal", &ciphertext).unwrap();
+    let error = refusal(&token, "seal", &ciphertext);
+    assert!(matches!(error, TokenError::Failed { .. }), "{error}");
+    assert_eq!(calls(), ")(L)", "a failure ends the kept session");
+}
+
+#[test]
+fn the_last_attempt_of_a_pin_is_left_to_a_person() {
+    let Some(token) = token() else { return };
+    let ciphertext = encrypted(&token);
+    fs::write("final-try", "").unwrap();
+    let error = refusal(&token, "seal", &ciphertext);
+    assert!(matches!(error, TokenError::LastAttempt(_)), "{error}");
+    assert_eq!(calls(), "");
+}
+
+#[test]
+fn modules_work_as_their_vendors_describe_them() {
+    let Some(token) = token() else { return };
+    let secret = SecretKey::generate();
+    token.encrypt("other", &secret).unwrap();
+    for (module, switches, bytes) in [
+        ("CloudHSM", "no-ro-session needs-zeros makes-iv", 60),
+        ("Luna in FIPS mode", "needs-no-iv makes-iv appends-iv", 64),
+        ("ProtectServer in FIPS mode", "makes-iv appends-iv", 60),
+        ("YubiHSM 2", "no-gcm", 80),
+        ("write-protected", "no-rw-session", 60),
+        ("one that would use an IV of zeros", "needs-zeros", 80),
+    ] {
+        switches
+            .split(' ')
+            .for_each(|name| fs::write(name, "").unwrap());
+        let ciphertext = token.encrypt("seal", &secret).expect(module);
+        assert_eq!(ciphertext.len(), bytes, "{module}");
+        assert_ne!(token.encrypt("seal", &secret).unwrap(), ciphertext);
+        let decrypted = token.decrypt("seal", &ciphertext).expect(module);
+        assert_eq!(decrypted.expose(), secret.expose(), "{module}");
+        let error = refusal(&token, "other", &ciphertext);
+        assert!(
+            matches!(error, TokenError::WrongKey(_)),
+            "{module}: {error}"
+        );
+        switches
+            .split(' ')
+            .for_each(|name| fs::remove_file(name).unwrap());
+    }
+    fs::write("no-gcm", "").unwrap();
+    fs::write("no-cbc", "").unwrap();
+    let error = token.encrypt("seal", &secret).unwrap_err();
+    assert!(matches!(error, TokenError::NoMechanism { .. }), "{error}");
 }

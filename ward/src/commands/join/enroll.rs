@@ -184,7 +184,8 @@ impl Output for EnrollView {
         let mut text = format!("{} of role {} is in {out}\n", self.identity, self.role);
         if let Some(seal) = self.seal.as_ref().filter(|seal| !seal.exists()) {
             text += &format!(
-                "Its root seal is missing: copy that of another node to {}, mode 600.\n",
+                "Its root seal is missing: copy that of another node to {}, mode 600. With an HSM, \
+                 replace [seal.file] in its settings by [seal.pkcs11] instead.\n",
                 seal.display()
             );
         }

@@ -1,0 +1,116 @@
+//! Encrypts and decrypts a seal's secret with an AES key that never leaves a PKCS#11 token.
+//!
+//! A module is foreign code that may hang. Each call runs on a thread of its own, one at a time in
+//! the process, and the caller waits for a limited time. The answer to a decryption that comes later
+//! goes to the next caller, so a node that keeps asking unseals however slow its token is.
+
+mod cipher;
+mod error;
+mod pin;
+mod session;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::{self, SendError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use cryptoki::session::Session;
+use envelope::secret::SecretKey;
+pub use error::TokenError;
+pub use settings::TokenSettings;
+use zeroize::Zeroizing;
+
+type Answer = Result<cipher::Bytes, TokenError>;
+
+impl TokenSettings {
+    /// Encrypts `secret` under the token's key `key_label`. Where there is no such key, generates
+    /// one that is sensitive and cannot be extracted.
+    ///
+    /// # Errors
+    /// The token cannot be used, or does not answer in time.
+    pub fn encrypt(&self, key_label: &str, secret: &SecretKey) -> Result<Vec<u8>, TokenError> {
+        let (label, secret) = (key_label.to_owned(), Zeroizing::new(*secret.expose()));
+        let ciphertext = self.call(None, move |settings, session| {
+            cipher::encrypt(settings, session, &label, secret.as_slice())
+        })?;
+        Ok(ciphertext.to_vec())
+    }
+
+    /// Decrypts what [`encrypt`](Self::encrypt) returned.
+    ///
+    /// # Errors
+    /// The token cannot be used, lacks the key, or does not answer in time.
+    pub fn decrypt(&self, key_label: &str, ciphertext: &[u8]) -> Result<SecretKey, TokenError> {
+        let (label, ciphertext) = (key_label.to_owned(), ciphertext.to_vec());
+        let secret = self.call(Some(ciphertext.clone()), move |settings, session| {
+            cipher::decrypt(settings, session, &label, &ciphertext)
+        })?;
+        SecretKey::from_slice(&secret).map_err(|_| TokenError::WrongKey(key_label.to_owned()))
+    }
+
+    /// Runs `work` in a session, on another thread. Calls with the same `id` have the same answer.
+    fn call(
+        &self,
+        id: Option<Vec<u8>>,
+        work: impl Fn(&Self, &Session) -> Answer + Send + 'static,
+    ) -> Answer {
+        let begun = sys::clock::monotonic();
+        let timeout = || TokenError::Timeout(self.token.clone());
+        let permit = Permit::acquire(self.timeout);
+        if let Some(late) = id.as_ref().and_then(|id| lock(&LATE_ANSWERS).remove(id)) {
+            return late;
+        }
+        let permit = permit.ok_or_else(timeout)?;
+        // Without a buffer, so that the thread learns whether the caller took the answer.
+        let (sender, receiver) = mpsc::sync_channel(0);
+        let settings = self.clone();
+        let run = move || {
+            let answer = session::with_session(&settings, |session| work(&settings, session));
+            if let Err(SendError(late)) = sender.send(answer)
+                && let Some(id) = id
+            {
+                lock(&LATE_ANSWERS).insert(id.clone(), late);
+                drop(permit);
+                std::thread::sleep(LATE_ANSWER_AGE_MAX);
+                lock(&LATE_ANSWERS).remove(&id);
+            }
+        };
+        let thread = std::thread::Builder::new().name("pkcs11".to_owned());
+        thread.spawn(run).map_err(|error| self.failed(&error))?;
+        let left = self.timeout.saturating_sub(begun.elapsed());
+        receiver.recv_timeout(left).map_err(|_| timeout())?
+    }
+}
+
+/// The right to call a module; the process has one.
+struct Permit(());
+
+impl Permit {
+    fn acquire(timeout: Duration) -> Option<Self> {
+        let waited = RELEASED.wait_timeout_while(lock(&IS_BUSY), timeout, |is_busy| *is_busy);
+        let (mut is_busy, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        (!std::mem::replace(&mut *is_busy, true)).then(|| Self(()))
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        *lock(&IS_BUSY) = false;
+        RELEASED.notify_all();
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+static IS_BUSY: Mutex<bool> = Mutex::new(false);
+static RELEASED: Condvar = Condvar::new();
+/// By ciphertext.
+static LATE_ANSWERS: Mutex<BTreeMap<Vec<u8>, Answer>> = Mutex::new(BTreeMap::new());
+
+/// After this time a secret that nobody took is wiped.
+const LATE_ANSWER_AGE_MAX: Duration = Duration::from_secs(60);
