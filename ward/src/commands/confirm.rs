@@ -1,4 +1,4 @@
-//! Confirmation before a revocation or retirement: lists what stops, and asks for the id again.
+//! Confirmation before a revocation, a retirement or sealing: says what stops, and asks.
 //! Scripts have no terminal and are not asked.
 
 use std::io::IsTerminal;
@@ -54,6 +54,24 @@ pub(super) fn confirm_identity(name: &str) -> Result<(), Failure> {
         "After this every request of {name} is refused, until it enrols again with a new token."
     ));
     confirm("revoke", name)
+}
+
+/// Confirms that the cluster is sealed by hand.
+pub(super) fn confirm_seal() -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    print_note(
+        "This stops all use of keys until `ward unseal`, and cuts devices off when their offline \
+         allowance ends. `ward seal --help` lists the commands for seals.",
+    );
+    if prompt("To seal the cluster, type seal: ")?.trim() != "seal" {
+        return Err(Failure::new(
+            Reason::INVALID_ARGUMENT,
+            "the cluster was not sealed",
+        ));
+    }
+    Ok(())
 }
 
 /// Confirms that a secret, or one of its versions, is deleted.

@@ -266,3 +266,29 @@ fn help_is_no_failure() {
         assert_eq!(parse(line).unwrap_err().exit_code(), 0, "{line}");
     }
 }
+
+#[test]
+fn the_version_of_ward_is_not_printed_in_place_of_a_change() {
+    for line in [
+        "ward node -V",
+        "ward --data-dir d --output=json device --version",
+    ] {
+        assert_eq!(parse(line).unwrap_err().exit_code(), 0, "{line}");
+    }
+    for (line, advice) in [
+        (
+            "ward device update pump-1 --version 4.1",
+            "--software-version",
+        ),
+        ("ward device enroll -V 4.1 pump-1", "--software-version"),
+        (
+            "ward patch set F-1 installed --version 4.1",
+            "--new-version",
+        ),
+        ("ward key rotate k --version", "nothing was done"),
+    ] {
+        let error = parse(line).unwrap_err();
+        assert_eq!(error.exit_code(), 2, "{line}");
+        assert!(error.to_string().contains(advice), "{error}");
+    }
+}

@@ -17,6 +17,9 @@ pub(crate) fn with_hint(
     mut root: Command,
     args: &[OsString],
 ) -> clap::Error {
+    if error.kind() == ErrorKind::DisplayVersion {
+        return misplaced_version(root, args).unwrap_or(error);
+    }
     if !error.use_stderr() {
         return error;
     }
@@ -55,6 +58,32 @@ pub(crate) fn with_hint(
     error
 }
 
+/// Refuses Ward's own `--version` in a line that was meant to do something: it would do nothing and
+/// exit with 0.
+fn misplaced_version(mut root: Command, args: &[OsString]) -> Option<clap::Error> {
+    root.build();
+    let typed = Typed::find(&root, args, "");
+    if typed.other_arguments <= 1 {
+        return None;
+    }
+    let mut problem =
+        "--version prints the version of Ward and takes no other arguments; nothing was done"
+            .to_owned();
+    let options = typed
+        .command
+        .get_arguments()
+        .filter_map(clap::Arg::get_long);
+    for meant in options.filter(|name| name.ends_with("-version")) {
+        problem += &format!("\n\n  tip: write --{meant}");
+    }
+    Some(
+        typed
+            .command
+            .clone()
+            .error(ErrorKind::ArgumentConflict, problem),
+    )
+}
+
 /// `--wait 5` leaves a stray argument 5, since the value of --wait is optional.
 pub(crate) fn wait_apart(args: &[OsString]) -> Option<String> {
     let number = |arg: &OsString| arg.to_str().is_some_and(|arg| arg.parse::<u32>().is_ok());
@@ -68,6 +97,8 @@ struct Typed<'a> {
     /// Such as `route add`.
     path: String,
     command: &'a Command,
+    /// How many arguments are neither commands nor global options.
+    other_arguments: usize,
 }
 
 impl<'a> Typed<'a> {
@@ -75,19 +106,29 @@ impl<'a> Typed<'a> {
     fn find(root: &'a Command, args: &[OsString], unknown: &str) -> Self {
         let (mut path, mut command) = (String::new(), root);
         let mut args = args.iter().skip(1).map(|arg| arg.to_string_lossy());
+        let mut other_arguments = 0;
         while let Some(arg) = args.next() {
-            let option = arg
-                .strip_prefix("--")
-                .and_then(|it| find_option(command, it));
-            if option.is_some_and(|option| option.get_action().takes_values()) {
-                args.next();
-            } else if let Some(below) = command.find_subcommand(&*arg) {
+            if let Some(below) = command.find_subcommand(&*arg) {
                 (path, command) = (path_below(&path, below.get_name()), below);
+                continue;
+            }
+            let name = arg
+                .strip_prefix("--")
+                .and_then(|rest| rest.split('=').next());
+            let option = name.and_then(|name| find_option(command, name));
+            other_arguments += usize::from(!option.is_some_and(clap::Arg::is_global_set));
+            if option.is_some_and(|option| option.get_action().takes_values()) && !arg.contains('=')
+            {
+                args.next();
             } else if arg == unknown {
                 break;
             }
         }
-        Self { path, command }
+        Self {
+            path,
+            command,
+            other_arguments,
+        }
     }
 
     fn command_tip(&self, name: &str) -> Option<String> {

@@ -4,11 +4,13 @@ use kms_client::Client;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
+use crate::commands::confirm::confirm_seal;
 use crate::error::Failure;
 use crate::output::{Output, print};
 
-/// Seals the cluster. It is for emergencies and can be undone, so nothing is asked.
+/// Seals the cluster. At a terminal it asks, since every other noun alone only lists its commands.
 pub(super) async fn seal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
+    confirm_seal()?;
     client.seal_cluster().await?;
     let sealed_by_hand = true;
     print(global.format(), &ManualSealView { sealed_by_hand })
