@@ -1,13 +1,17 @@
 //! CSV for the bulk import of devices into NetBox.
 
+use std::collections::BTreeMap;
+
 use super::{declared_make, table};
 use crate::field::Field;
 use crate::row::{Row, State};
 
 /// The enrolled devices among `rows`, at this site. NetBox requires a manufacturer and a device
 /// type: where nobody has declared one, it is `Unknown`. What was observed is in `comments`.
+///
+/// Also returns a warning for each value for which NetBox would refuse the whole file.
 #[must_use]
-pub fn netbox(rows: &[&Row], site: &str) -> String {
+pub fn netbox(rows: &[&Row], site: &str) -> (String, Vec<String>) {
     let devices = rows.iter().filter(|row| row.is_enrolled()).map(|row| {
         let make = declared_make(row).map(|it| if it.is_empty() { "Unknown" } else { it });
         let cells = [
@@ -25,7 +29,34 @@ pub fn netbox(rows: &[&Row], site: &str) -> String {
         cells.map(str::to_owned).to_vec()
     });
     let header = COLUMNS.map(str::to_owned).to_vec();
-    table([header].into_iter().chain(devices))
+    (table([header].into_iter().chain(devices)), warnings(rows))
+}
+
+fn warnings(rows: &[&Row]) -> Vec<String> {
+    let (mut warnings, mut owners) = (Vec::new(), BTreeMap::new());
+    for row in rows.iter().filter(|row| row.is_enrolled()) {
+        let (id, tag) = (&row.id, row.declared.get(Field::AssetNumber));
+        let [vendor, model] = declared_make(row);
+        for (column, value, limit) in [
+            ("serial", row.declared.get(Field::Serial), 50),
+            ("asset_tag", tag, 50),
+            ("manufacturer", vendor, 100),
+            ("device_type", model, 100),
+            ("location", &row.place, 100),
+        ] {
+            if value.chars().count() > limit {
+                warnings.push(format!(
+                    "NetBox refuses the {column} of {id}: shorten it to {limit} characters"
+                ));
+            }
+        }
+        if let Some(other) = owners.insert(tag, id).filter(|_| !tag.is_empty()) {
+            warnings.push(format!(
+                "NetBox refuses the same asset_tag for {other} and {id}: change one of them"
+            ));
+        }
+    }
+    warnings
 }
 
 fn status(state: State) -> &'static str {

@@ -29,8 +29,16 @@ fn no_cell_is_a_formula() {
         "=1", "+1", "-1", "@a", "\ta", "\ra", " =1", "'a", "a;=1", "a\"b", "a-b",
     ];
     let text = export::table([cells.map(String::from).to_vec()].into_iter());
-    let expected = "'=1,'+1,'-1,'@a,\"'\ta\",\"'\ra\",' =1,''a,\"a;=1\",\"a\"\"b\",a-b\n";
+    let expected = "'=1,'+1,'-1,'@a,\"'\ta\",\"'\ra\",' =1,''a,\"a;'=1\",\"a\"\"b\",a-b\n";
     assert_eq!(text, expected);
+    for (cell, marked) in [
+        ("ICU;=1+1;bed 4", "ICU;'=1+1;bed 4"),
+        ("a\t@b\r\n -c", "a\t'@b\r\n' -c"),
+        ("a;\"=1\";'=2", "a;'\"=1\";''=2"),
+    ] {
+        assert_eq!(export::mark_as_text(cell), marked);
+        assert_eq!(export::without_text_marks(marked), cell);
+    }
     let snapshot = site().snapshot();
     let text = export::csv(&snapshot.select(&Query::default()));
     assert!(
@@ -42,12 +50,21 @@ fn no_cell_is_a_formula() {
 #[test]
 fn netbox_gets_what_it_requires_and_no_observed_value_as_a_declared_one() {
     let snapshot = site().snapshot();
-    let text = export::netbox(&snapshot.select(&Query::default()), "North");
+    let (text, warnings) = export::netbox(&snapshot.select(&Query::default()), "North");
     let lines: Vec<_> = text.lines().collect();
     assert!(lines[0].starts_with("name,role,manufacturer,device_type,status,site,"));
     let expected = "mon-2,Medical device,Unknown,Unknown,active,North,,,A2,Observed by Ward: \
                     model `=1+1`";
     assert_eq!(lines[2..], [expected]);
+    assert!(warnings.is_empty(), "{warnings:?}");
+
+    let rows = snapshot.select(&Query::default());
+    let first = *rows.iter().find(|row| row.id == "mon-2").unwrap();
+    let mut second = first.clone();
+    (second.id, second.place) = ("mon-3".into(), "x".repeat(101));
+    let (_, warnings) = export::netbox(&[first, &second], "North");
+    assert!(warnings[0].contains("location of mon-3"), "{warnings:?}");
+    assert!(warnings[1].contains("asset_tag for mon-2 and mon-3"));
 }
 
 /// What the validator of the CycloneDX project objects to; `None` where it is not installed.

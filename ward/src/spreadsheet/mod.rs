@@ -158,7 +158,10 @@ fn cell(text: &str) -> String {
     let between = |begin, end| text.strip_prefix(begin)?.strip_suffix::<&str>(end);
     // Quotation marks are left where a blank follows the separator.
     let inner = between("=\"", "\"").or_else(|| between("\"", "\""));
-    let inner = inner.or_else(|| text.strip_prefix('\'')).unwrap_or(text);
+    let inner = inner.map_or_else(
+        || inventory::export::without_text_marks(text),
+        str::to_owned,
+    );
     inner.trim_matches(is_blank).to_owned()
 }
 
@@ -207,9 +210,9 @@ mod tests {
 
     #[test]
     fn formulas_are_written_as_text_and_read_back() {
-        let rows = [["a", "b"], ["=1+1", "+/x, 'y"]].map(|row| row.map(String::from).to_vec());
+        let rows = [["a", "b"], ["=1;=1", "+/x, 'y"]].map(|row| row.map(String::from).to_vec());
         let text = write(rows.iter().cloned());
-        assert_eq!(text, "a,b\n'=1+1,\"'+/x, 'y\"\n");
+        assert_eq!(text, "a,b\n\"'=1;'=1\",\"'+/x, 'y\"\n");
         assert_eq!(find(&text).unwrap().unwrap().rows[0].cells, rows[1]);
     }
 }

@@ -8,7 +8,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use super::filter::Filter;
 use super::notices::print_notices;
 use crate::error::{Failure, Reason};
-use crate::output::{Format, json, stored};
+use crate::output::{Format, json, print_note, stored};
 
 /// Which devices, in which format.
 #[derive(Args, Debug)]
@@ -41,7 +41,13 @@ pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<
     rows.retain(|row| row.is_enrolled() || arguments.filter.wants_hosts());
     stored(&match arguments.format {
         ExportFormat::Csv => export::csv(&rows),
-        ExportFormat::Netbox => export::netbox(&rows, &arguments.site),
+        ExportFormat::Netbox => {
+            let (text, warnings) = export::netbox(&rows, &arguments.site);
+            for warning in warnings {
+                print_note(format_args!("warning: {warning}"));
+            }
+            text
+        }
         ExportFormat::Cyclonedx => {
             json(&export::cyclonedx(&rows, snapshot.now_ms, random()?))? + "\n"
         }
