@@ -7,9 +7,11 @@ mod document;
 mod evidence;
 mod load;
 mod mitigation;
+mod revision;
 mod statement;
 mod subject;
 
 pub use document::{Publisher, Vex};
 pub use load::{Subjects, load};
+pub use revision::continue_versions;
 pub use subject::Subject;

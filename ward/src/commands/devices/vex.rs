@@ -111,8 +111,18 @@ fn write(
         .iter()
         .filter_map(|it| Vex::new(it, publisher))
     {
+        let path = folder.join(&vex.file);
+        if let Ok(former) = std::fs::read(&path) {
+            let former = serde_json::from_slice(&former).unwrap_or_default();
+            if findings::vex::continue_versions(&mut vex.document, &former).is_none() {
+                print_note(format_args!(
+                    "warning: {} was no earlier version of this document; it begins at 1 again",
+                    vex.file
+                ));
+            }
+        }
         let text = format!("{:#}\n", vex.document.take());
-        sys::file::write_atomic(&folder.join(&vex.file), text.as_bytes(), 0o600).map_err(failed)?;
+        sys::file::write_atomic(&path, text.as_bytes(), 0o600).map_err(failed)?;
         outdated.remove(&vex.file);
         documents.push(vex);
     }
