@@ -16,6 +16,7 @@ pub mod log;
 pub mod memory;
 pub mod notify;
 pub mod port;
+pub mod private_file;
 pub mod scheduling;
 pub mod shutdown;
 pub mod talk;

@@ -11,7 +11,6 @@ mod exchange;
 mod limits;
 mod oidc;
 mod overview;
-mod pem;
 mod privileges;
 mod secret;
 mod server;

@@ -46,6 +46,7 @@ impl IdentityDir {
     /// [`Reason::CertificateForeign`] when they do not belong together.
     pub fn load(&self) -> Result<Identity, Error> {
         let key = pem::parse_key(&self.read(KEY)?).ok_or_else(|| self.malformed(KEY))?;
+        sys::private_file::warn_if_public(&self.path.join(KEY));
         let chain = self.read_certificates(CERTIFICATE)?;
         let ca = self.read_certificates(AUTHORITY)?;
         let certificate = chain
@@ -213,7 +214,7 @@ impl IdentityDir {
                 _ => Err(io::Error::new(io::ErrorKind::FileTooLarge, "too large")),
             })
             .map_err(|error| self.storage("read", name, error))?;
-        Ok(Zeroizing::new(bytes))
+        Ok(sys::text::without_byte_order_marks(&Zeroizing::new(bytes)).into())
     }
 
     fn write(&self, name: &str, bytes: &[u8], mode: u32) -> Result<(), Error> {

@@ -13,6 +13,7 @@ mod config;
 #[cfg(feature = "pq")]
 mod hybrid;
 mod join;
+pub mod pem_file;
 mod pinned;
 mod signatures;
 #[cfg(test)]

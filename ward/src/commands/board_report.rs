@@ -62,7 +62,7 @@ pub(super) async fn run(
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let written = std::fs::write(path, bytes);
+    let written = sys::private_file::write(path, bytes);
     written.map_err(|error| Failure::io(format_args!("cannot write {}", path.display()), &error))
 }
 

@@ -138,10 +138,23 @@ fn a_revocation_at_a_terminal_must_be_confirmed() {
         assert!(printed.contains("type mon-1 again"), "{printed}");
         assert_eq!(state(), "active", "{printed}");
     }
+    let printed = typed("seal", "y\n").unwrap();
+    assert!(printed.contains("the cluster was not sealed"), "{printed}");
+    stack.json(&["key", "create", "while-unsealed"]);
     let printed = typed("cluster revoke-gateway edge", "\n").unwrap();
     assert!(printed.contains("nothing was revoked"), "{printed}");
     let printed = typed("device revoke mon-1", "mon-1\n").unwrap();
     assert_eq!(state(), "revoked", "{printed}");
+    let key = stack.dir().join("operator/key.pem");
+    let from_windows = [b"\xef\xbb\xbf".to_vec(), std::fs::read(&key).unwrap()].concat();
+    sys::file::write_atomic(&key, &from_windows, 0o644).unwrap();
+    let printed = typed("key list", "").unwrap();
+    assert!(printed.contains("while-unsealed"), "{printed}");
+    assert_eq!(
+        printed.matches("key.pem: chmod 600").count(),
+        1,
+        "{printed}"
+    );
     // A script has no terminal, and is not asked.
     let revoke = ["cluster", "revoke-gateway", "edge"];
     succeeded(&revoke, stack.ward(&revoke));

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use common::error::{Error, with_causes};
 use common::reason::Reason;
+use common::tls::pem_file;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::RequestBuilder;
 use rustls::{ClientConfig, RootCertStore};
@@ -15,7 +16,6 @@ use zeroize::Zeroizing;
 
 use super::id_token::KeySet;
 use crate::limits::{PROVIDER_BYTES_MAX, PROVIDER_CALL_MAX};
-use crate::pem;
 
 /// A provider whose endpoints are known.
 pub(super) struct Provider {
@@ -114,7 +114,7 @@ impl Provider {
 fn http_client(ca: Option<&Path>) -> Result<reqwest::Client, Error> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(match ca {
-        Some(path) => pem::certificates(path)?,
+        Some(path) => pem_file::certificates(path)?,
         None => rustls_native_certs::load_native_certs().certs,
     });
     let failed = || Error::new(Reason::Internal, "cannot make a client for the provider");

@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use common::error::Error;
 use common::reason::Reason;
+use common::tls::pem_file;
 use rustls::ServerConfig;
 use tokio_rustls::TlsAcceptor;
 
 use crate::limits::TLS_RELOAD_INTERVAL;
-use crate::pem;
 
 /// The files of the certificate and its key, and what they last held.
 pub(crate) struct Tls {
@@ -46,7 +46,10 @@ impl Tls {
 }
 
 fn read(certificate: &Path, key: &Path) -> Result<Arc<ServerConfig>, Error> {
-    let (chain, private_key) = (pem::certificates(certificate)?, pem::private_key(key)?);
+    let (chain, private_key) = (
+        pem_file::certificates(certificate)?,
+        pem_file::private_key(key)?,
+    );
     let config = ServerConfig::builder_with_provider(common::crypto_provider::provider())
         .with_safe_default_protocol_versions()
         .and_then(|it| {

@@ -181,7 +181,7 @@ impl S3Store {
             .with_timeout(REQUEST_TIMEOUT)
             .with_connect_timeout(CONNECT_TIMEOUT);
         if let Some(pem) = self.settings.trusted()? {
-            let trusted = Certificate::from_pem_bundle(&pem);
+            let trusted = Certificate::from_pem_bundle(&sys::text::without_byte_order_marks(&pem));
             let trusted = trusted.map_err(|error| self.unusable(&error))?;
             options = options.with_no_system_certificates(true);
             options = trusted

@@ -160,9 +160,9 @@ fn read_secret(path: &Path) -> io::Result<String> {
         let message = "others may read it; chmod 600 it, and change the credentials";
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
     }
-    let mut text = String::new();
-    file.take(FILE_BYTES_MAX).read_to_string(&mut text)?;
-    Ok(text)
+    let mut bytes = Vec::new();
+    file.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&sys::text::without_byte_order_marks(&bytes)).into_owned())
 }
 
 fn unusable(what: &str, path: &Path, why: &str) -> Error {

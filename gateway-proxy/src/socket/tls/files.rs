@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use arc_swap::ArcSwapOption;
+use common::tls::pem_file;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, RootCertStore};
-use rustls_pki_types::pem::{self, PemObject};
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use rustls_pki_types::CertificateDer;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::config::CertificateFiles;
@@ -37,19 +37,8 @@ pub trait CertificateSource: Send + Sync + 'static {
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
     /// One cannot be read, or is no PEM.
-    #[error("{path} cannot be read: give the gateway's user a PEM file that it may read")]
-    Unreadable {
-        /// The file.
-        path: PathBuf,
-        /// Why.
-        source: pem::Error,
-    },
-    /// There is no certificate in it.
-    #[error("{path} contains no certificate: write the certificate first, then its issuers")]
-    Empty {
-        /// The file.
-        path: PathBuf,
-    },
+    #[error("{0}: give the gateway's user a PEM file that it may read")]
+    Unreadable(#[from] common::error::Error),
     /// The key is another certificate's, or of a kind that TLS does not know.
     #[error("{key} is not the key of the first certificate in {chain}")]
     WrongKey {
@@ -200,18 +189,7 @@ fn stamps(source: &impl CertificateSource) -> Vec<Option<Stamp>> {
 /// # Errors
 /// There are none.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FilesError> {
-    let unreadable = |source| FilesError::Unreadable {
-        path: path.to_owned(),
-        source,
-    };
-    let found = CertificateDer::pem_file_iter(path).map_err(unreadable)?;
-    let found: Vec<_> = found.collect::<Result<_, _>>().map_err(unreadable)?;
-    if found.is_empty() {
-        return Err(FilesError::Empty {
-            path: path.to_owned(),
-        });
-    }
-    Ok(found)
+    Ok(pem_file::certificates(path)?)
 }
 
 /// What a certificate says of itself.
@@ -262,11 +240,7 @@ pub(super) fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
 /// They cannot be used.
 pub fn certified(files: &CertificateFiles) -> Result<CertifiedKey, FilesError> {
     let chain = certificates(&files.chain)?;
-    let key = PrivateKeyDer::from_pem_file(&files.key);
-    let key = key.map_err(|source| FilesError::Unreadable {
-        path: files.key.clone(),
-        source,
-    })?;
+    let key = pem_file::private_key(&files.key)?;
     let provider = common::crypto_provider::provider();
     CertifiedKey::from_der(chain, key, &provider).map_err(|source| FilesError::WrongKey {
         chain: files.chain.clone(),

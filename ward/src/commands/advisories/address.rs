@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use clap::Args;
 use collector_api::{CollectorClient, v1};
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::{self, PemObject};
 
 use super::summary::{Kind, Summary};
 use crate::duration;
@@ -99,17 +97,11 @@ async fn first_attempt(collector: &CollectorClient, name: &str) -> Result<v1::Fe
 
 /// Only certificates leave this host, also if the file has a key.
 fn certificates(path: &Path) -> Result<Vec<Vec<u8>>, Failure> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
-    let shown = path.display();
-    match found {
-        Ok(all) if !all.is_empty() => Ok(all.iter().map(|it| it.to_vec()).collect()),
-        Err(pem::Error::Io(error)) => Err(Failure::io(format!("cannot read {shown}"), &error)),
-        // The other errors quote the file.
-        Ok(_) | Err(_) => {
-            let sentence = format!("{shown} has no certificate in PEM format");
-            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
-        }
-    }
+    let found = common::tls::pem_file::certificates(path)?;
+    Ok(found
+        .iter()
+        .map(|certificate| certificate.to_vec())
+        .collect())
 }
 
 const EVERY_DEFAULT: Duration = Duration::from_hours(6);

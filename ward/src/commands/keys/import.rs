@@ -85,6 +85,7 @@ impl FromStr for ImportIdArgument {
 pub(super) async fn import(client: &Client, arguments: ImportArguments) -> Result<Key, Failure> {
     let ImportedKey { name, key_type } = arguments.key;
     let material = der(read(&arguments.from)?)?;
+    sys::private_file::warn_if_public(&arguments.from);
     check_bytes(&material, key_type.0)?;
     let parameters = client.get_import_parameters(&name, key_type.0, None);
     let parameters = parameters.await?;
@@ -137,10 +138,12 @@ fn read(path: &Path) -> Result<SecretBytes, Failure> {
 
 /// Decodes a private key in PEM, which openssl writes by default.
 fn der(file: SecretBytes) -> Result<SecretBytes, Failure> {
-    if !file.expose().starts_with(b"-----BEGIN ") {
+    let text = Zeroizing::new(sys::text::without_byte_order_marks(file.expose()));
+    // `openssl pkcs12` writes attributes above the key.
+    if memchr::memmem::find(&text, b"-----BEGIN ").is_none() {
         return Ok(file);
     }
-    match PrivatePkcs8KeyDer::from_pem_slice(file.expose()) {
+    match PrivatePkcs8KeyDer::from_pem_slice(&text) {
         Ok(key) => Ok(SecretBytes::new(key.secret_pkcs8_der().to_vec())),
         Err(_) => Err(unfit(
             "the file named by --from is PEM without a PRIVATE KEY; `openssl pkcs8 -topk8 -nocrypt` \
@@ -202,7 +205,9 @@ mod tests {
     fn a_private_key_is_taken_out_of_pem_and_other_files_are_as_they_are() {
         let pem = "-----BEGIN PRIVATE KEY-----\nBwcHBwcHBwc=\n-----END PRIVATE KEY-----\n";
         let read = |text: &str| der(SecretBytes::new(text.into()));
-        assert_eq!(read(pem).unwrap().expose(), [7; 8]);
+        for before in ["", "\u{feff}", "\r\n", "Bag Attributes\n"] {
+            assert_eq!(read(&format!("{before}{pem}")).unwrap().expose(), [7; 8]);
+        }
         assert_eq!(read("-----").unwrap().expose(), b"-----");
         for other in ["ENCRYPTED PRIVATE KEY", "EC PRIVATE KEY", "CERTIFICATE"] {
             let refused = read(&pem.replace("PRIVATE KEY", other)).err().unwrap();

@@ -22,6 +22,7 @@ pub(super) fn read(
         None => read_bounded(io::stdin())
             .map_err(|error| Failure::io("cannot read standard input", &error))?,
         Some(file) => File::open(file)
+            .inspect(|_| sys::private_file::warn_if_public(file))
             .and_then(read_bounded)
             .map_err(|error| Failure::io(format!("cannot read {}", file.display()), &error))?,
     };

@@ -140,6 +140,8 @@ async function aColleagueIsAuditedOnceForEachViewAndCannotChange(shared) {
   await page.getByRole("heading", { name: "Who it is" }).waitFor();
   assert.deepEqual(await viewsOf("eng-1"), ["cluster", "mon-1"]);
   await page.getByText("Name of eng-1").waitFor();
+  const record = (await auditRecords()).find((it) => it.subject === "eng-1");
+  assert.equal(record.account, "Name of eng-1");
   assert.equal(await page.getByRole("main").getByRole("button").count(), 0);
   assert.equal(await statusOf(page, "device?id=mon-1"), 200);
   assert.equal(await statusOf(page, "overview"), 200);

@@ -1,14 +1,13 @@
 //! TLS to the receiver of a replay, which is no process of Ward: its authority is the hospital's.
 
 use std::io;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use collector::ServerVerifier;
+use common::tls::pem_file::{certificates, private_key};
 use rustls::{ClientConfig, Error};
-use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls_pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -41,8 +40,7 @@ impl TlsClient {
         let config = match arguments.cert.as_ref().zip(arguments.key.as_ref()) {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
-                let secret = PrivateKeyDer::from_pem_file(key);
-                let secret = secret.map_err(|error| invalid(key.display(), error))?;
+                let secret = private_key(key)?;
                 let config = builder.with_client_auth_cert(certificates(chain)?, secret);
                 config.map_err(|error| invalid("--key with --cert", error))?
             }
@@ -73,14 +71,6 @@ impl TlsClient {
                 format!("no TLS with the receiver: {error}; {remedy}"),
             )
         })
-    }
-}
-
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Failure> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    match read.map_err(|error| invalid(path.display(), error))? {
-        found if found.is_empty() => Err(invalid(path.display(), "it has no certificate in PEM")),
-        found => Ok(found),
     }
 }
 

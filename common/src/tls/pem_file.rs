@@ -1,0 +1,70 @@
+//! Reads the hospital's certificates and keys from PEM files.
+
+use std::path::Path;
+
+use rustls_pki_types::pem::PemObject;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use zeroize::Zeroizing;
+
+use crate::error::Error;
+use crate::reason::Reason;
+
+/// Reads all certificates of a file.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` if the file cannot be read, has none, or has a malformed one.
+pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(path)?).collect();
+    let found = found.ok().filter(|all| !all.is_empty());
+    found.ok_or_else(|| missing(path, "certificate"))
+}
+
+/// Reads a private key, and warns if others may read it.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` if the file cannot be read or has no unencrypted key.
+pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
+    let key = PrivateKeyDer::from_pem_slice(&read(path)?);
+    let key = key.map_err(|_| missing(path, "unencrypted private key"))?;
+    sys::private_file::warn_if_public(path);
+    Ok(key)
+}
+
+fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
+    let bytes = Zeroizing::new(std::fs::read(path).map_err(|error| {
+        let message = format!("cannot read {}: {error}", path.display());
+        Error::new(Reason::InvalidArgument, message)
+    })?);
+    Ok(sys::text::without_byte_order_marks(&bytes).into())
+}
+
+/// Without the parser's error, which quotes the file.
+fn missing(path: &Path, what: &str) -> Error {
+    let message = format!("{} has no {what} in PEM format", path.display());
+    Error::new(Reason::InvalidArgument, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_from_windows_are_read_whole_also_when_joined() {
+        let block =
+            |kind| format!("\u{feff}-----BEGIN {kind}-----\r\nBwcH\r\n-----END {kind}-----\r\n");
+        let text = ["CERTIFICATE", "CERTIFICATE", "PRIVATE KEY"]
+            .map(block)
+            .concat();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for bytes in [
+            text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            text.into_bytes(),
+        ] {
+            std::fs::write(&file, bytes).unwrap();
+            assert_eq!(certificates(file.path()).unwrap().len(), 2);
+            assert_eq!(private_key(file.path()).unwrap().secret_der(), [7; 3]);
+        }
+    }
+}
