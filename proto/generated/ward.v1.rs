@@ -8200,6 +8200,9 @@ pub struct RecordViewRequest {
     /// The device that is shown, or empty for all.
     #[prost(string, tag = "2")]
     pub device_id: ::prost::alloc::string::String,
+    /// How the provider's directory names the person, if the subject does not; at most 255 bytes.
+    #[prost(string, tag = "3")]
+    pub account: ::prost::alloc::string::String,
 }
 /// The audit record is on disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -44,6 +44,8 @@ pub(crate) struct Session {
 pub(crate) struct Person {
     /// The claim `sub`.
     pub(crate) subject: String,
+    /// For the audit log: the claims by which the directory knows the person. May be empty.
+    pub(crate) account: String,
     /// For display.
     pub(crate) name: String,
 }
@@ -131,7 +133,7 @@ impl Sessions {
 }
 
 impl Session {
-    pub(crate) fn subject(&self) -> Option<&str> {
+    fn subject(&self) -> Option<&str> {
         self.person.as_ref().map(|person| person.subject.as_str())
     }
 
@@ -173,6 +175,7 @@ mod tests {
     fn log_in(sessions: &Sessions, subject: &str) -> Credentials {
         let person = Person {
             subject: subject.to_owned(),
+            account: String::new(),
             name: String::new(),
         };
         sessions.start(Some(person)).unwrap().1

@@ -34,7 +34,23 @@ impl Client {
     /// `DENIED` without `ReadObservations`; `INVALID_ARGUMENT` for an empty subject or one over 255
     /// bytes.
     pub async fn record_view(&self, subject: &str, device_id: Option<&str>) -> Result<(), Error> {
+        self.record_account_view(subject, "", device_id).await
+    }
+
+    /// As [`Self::record_view`], with the name of the `account`: the subjects of some providers
+    /// appear in no directory.
+    ///
+    /// # Errors
+    ///
+    /// The same, also for an account over 255 bytes.
+    pub async fn record_account_view(
+        &self,
+        subject: &str,
+        account: &str,
+        device_id: Option<&str>,
+    ) -> Result<(), Error> {
         let request = v1::RecordViewRequest {
+            account: account.to_owned(),
             subject: subject.to_owned(),
             device_id: device_id.unwrap_or_default().to_owned(),
         };

@@ -69,10 +69,10 @@ pub(crate) async fn record_view(
     request: RecordViewRequest,
 ) -> Result<RecordViewResponse, ApiError> {
     let (subject, device_id) = (request.subject, request.device_id);
-    if subject.is_empty() || subject.len() > SUBJECT_BYTES_MAX || subject.contains(char::is_control)
-    {
+    let is_valid = |text: &str| text.len() <= SUBJECT_BYTES_MAX && !text.contains(char::is_control);
+    if subject.is_empty() || !is_valid(&subject) || !is_valid(&request.account) {
         return Err(ApiError::invalid(
-            "a subject has 1 to 255 bytes and no control characters",
+            "a subject has 1 to 255 bytes, an account at most 255, and neither has control characters",
         ));
     }
     let resource = match device_id.is_empty() {
@@ -81,6 +81,7 @@ pub(crate) async fn record_view(
     };
     let mut record = call.record(Action::ReadObservations.name(), resource);
     record.subject = Some(subject);
+    record.account = Some(request.account).filter(|account| !account.is_empty());
     call.authorize_read(record, Action::ReadObservations)
         .await?;
     let applied = convert::applied(call.node.replica.applied_index());

@@ -156,6 +156,7 @@ pub(super) fn call(record: &AuditRecord, head: &mut ChainHead) -> Vec<u8> {
         order: record.order.as_deref().map(cut),
         read: record.read.as_deref(),
         subject: record.subject.as_deref().map(cut),
+        account: record.account.as_deref().map(cut),
         policies: record
             .policies
             .iter()
@@ -270,6 +271,8 @@ struct CallLine<'a> {
     read: Option<&'a ArchiveRead>,
     #[serde(skip_serializing_if = "Option::is_none")]
     subject: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    account: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     policies: Vec<Cow<'a, str>>,
     applied_index: u64,

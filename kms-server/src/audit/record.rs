@@ -43,6 +43,8 @@ pub struct AuditRecord {
     pub read: Option<Box<ArchiveRead>>,
     /// The subject of the login for which a console made the call.
     pub subject: Option<String>,
+    /// How the directory of the login's provider names that person.
+    pub account: Option<String>,
     /// The policies that decided.
     pub policies: Vec<String>,
     /// The node's applied index when it was decided.
@@ -117,6 +119,7 @@ impl AuditRecord {
             order: None,
             read: None,
             subject: None,
+            account: None,
             policies: Vec::new(),
             applied_index: 0,
             text: None,

@@ -48,8 +48,8 @@ pub(super) async fn complete(state: &State, request: &Request) -> Result<Respons
         }
     })?;
     state.privileges.check().await?;
-    Box::pin(state.client.record_view(&person.subject, None)).await?;
-    tracing::info!(subject = ?person.subject, "logged in");
+    super::page::write_record(state, &person, None).await?;
+    tracing::info!(subject = ?person.subject, account = ?person.account, "logged in");
     let (session, credentials) = state.sessions.start(Some(person))?;
     session.set_recorded(None);
     let cookie = state.site.set_cookie(Cookie::Login, "");

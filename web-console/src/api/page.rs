@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::cache::Current;
 use crate::exchange::{self, Response};
 use crate::limits::TABLE_ROWS_MAX;
-use crate::session::Session;
+use crate::session::{Person, Session};
 use crate::state::State;
 
 /// The data of a page, and what all pages say about their data.
@@ -59,16 +59,28 @@ pub(super) async fn record_view(
     session: &Session,
     id: Option<&str>,
 ) -> Result<(), Error> {
-    let Some(subject) = session.subject().filter(|_| !session.is_recorded(id)) else {
+    let Some(person) = session.person.as_ref().filter(|_| !session.is_recorded(id)) else {
         return Ok(());
     };
-    let recorded = Box::pin(state.client.record_view(subject, id)).await;
+    let recorded = write_record(state, person, id).await;
     recorded.map_err(|error| {
         let message = format!("this page is shown only with an audit record: {error}");
         Error::new(error.reason(), message)
     })?;
     session.set_recorded(id);
     Ok(())
+}
+
+/// Records in the audit log that a person sees one device, or all.
+pub(super) async fn write_record(
+    state: &State,
+    person: &Person,
+    id: Option<&str>,
+) -> Result<(), Error> {
+    let Person {
+        subject, account, ..
+    } = person;
+    Box::pin(state.client.record_account_view(subject, account, id)).await
 }
 
 pub(super) fn page(
@@ -89,8 +101,8 @@ pub(super) fn page(
 
 /// Each download has an audit record of its own.
 pub(super) async fn record_download(state: &State, session: &Session) -> Result<(), Error> {
-    match session.subject() {
-        Some(subject) => Box::pin(state.client.record_view(subject, None)).await,
+    match &session.person {
+        Some(person) => write_record(state, person, None).await,
         None => Ok(()),
     }
 }

@@ -1,4 +1,4 @@
-//! The claims by which a hospital admits only some people.
+//! The claims by which a hospital admits only some people, and by which it knows them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -26,6 +26,34 @@ impl RequiredClaim {
             Value::Null | Value::Array(_) | Value::Object(_) => false,
         })
     }
+
+    /// The end of a refusal's sentence, if the token says that it lacks this claim (OpenID Connect
+    /// Core, section 5.6.2).
+    pub(super) fn omission(&self, claims: &Value) -> Option<String> {
+        let name = &self.name;
+        let is_omitted = !claims["_claim_names"][name].is_null()
+            || (name == "groups" && claims["hasgroups"] == true);
+        is_omitted.then(|| {
+            format!(
+                ", and the provider left out `{name}`, as Entra ID does for a person in more than \
+                 200 groups; let it send only the groups that are assigned to this application, or \
+                 require an application role"
+            )
+        })
+    }
+}
+
+/// The name of the account, and its permanent id in Entra ID; at most 255 bytes.
+pub(super) fn account<'a>(claim: impl Fn(&str) -> Option<&'a str>) -> String {
+    let names = ["preferred_username", "upn", "unique_name", "email", "name"];
+    let name = names
+        .into_iter()
+        .filter_map(&claim)
+        .find(|name| !name.is_empty());
+    let name = name.map(|name| name[..name.floor_char_boundary(200)].to_owned());
+    let id = claim("oid").map(|id| format!("oid={}", &id[..id.floor_char_boundary(50)]));
+    let parts: Vec<_> = name.into_iter().chain(id).collect();
+    parts.join(" ").replace(char::is_control, " ")
 }
 
 impl FromStr for RequiredClaim {
@@ -51,6 +79,43 @@ impl fmt::Display for RequiredClaim {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_account_is_named_as_its_directory_names_it() {
+        let long = "ü".repeat(300);
+        for (claims, expected) in [
+            (
+                serde_json::json!({"name": "N", "preferred_username": "n@h", "oid": "7c"}),
+                "n@h oid=7c",
+            ),
+            (
+                serde_json::json!({"preferred_username": "", "upn": "n\n@h"}),
+                "n @h",
+            ),
+            (serde_json::json!({"name": long}), &long[..200]),
+            (serde_json::json!({"sub": "s"}), ""),
+        ] {
+            assert_eq!(account(|name| claims[name].as_str()), expected);
+        }
+    }
+
+    #[test]
+    fn omitted_groups_are_told_from_missing_ones() {
+        let required: RequiredClaim = "groups=a".parse().unwrap();
+        for (claims, is_omitted) in [
+            (
+                serde_json::json!({"_claim_names": {"groups": "src1"}}),
+                true,
+            ),
+            (serde_json::json!({"hasgroups": true}), true),
+            (
+                serde_json::json!({"_claim_names": {"roles": "src1"}, "groups": ["b"]}),
+                false,
+            ),
+        ] {
+            assert_eq!(required.omission(&claims).is_some(), is_omitted, "{claims}");
+        }
+    }
 
     #[test]
     fn a_claim_matches_by_its_whole_value() {

@@ -153,11 +153,21 @@ impl Oidc {
         let has_required = |claims| self.required.iter().any(|it| it.is_in(claims));
         let mut user_info = Value::Null;
         if !self.required.is_empty() && !has_required(claims) {
-            user_info = self.provider.user_info(tokens).await?;
+            let fetched = self.provider.user_info(tokens).await;
+            let omitted = self
+                .required
+                .iter()
+                .find_map(|required| required.omission(claims));
+            // The omission explains more than a failed request for the user info.
+            user_info = if omitted.is_some() {
+                fetched.unwrap_or_default()
+            } else {
+                fetched?
+            };
             if user_info["sub"] != claims["sub"] || !has_required(&user_info) {
                 let required: Vec<_> = self.required.iter().map(ToString::to_string).collect();
-                let required = required.join(" or ");
-                let message = format!("this console admits only accounts with {required}");
+                let (required, why) = (required.join(" or "), omitted.unwrap_or_default());
+                let message = format!("this console admits only accounts with {required}{why}");
                 return Err(Error::new(Reason::Denied, message));
             }
         }
@@ -166,6 +176,7 @@ impl Oidc {
         let name = names.into_iter().find_map(claim).unwrap_or_default();
         Ok(Person {
             subject: claim("sub").unwrap_or_default().to_owned(),
+            account: claim::account(claim),
             name: format!("{name:.100}"),
         })
     }
@@ -177,6 +188,7 @@ fn read_secret(path: &Path) -> Result<Zeroizing<String>, Error> {
         Error::new(Reason::InvalidArgument, message)
     };
     let text = Zeroizing::new(sys::text::read(path).map_err(|error| failed(&error))?);
+    sys::private_file::warn_if_public(path);
     match text.trim() {
         "" => Err(failed(&"the file is empty")),
         secret => Ok(Zeroizing::new(secret.to_owned())),
