@@ -5,6 +5,7 @@
 
 use collector_api::v1::Refused;
 use collector_api::{event, refusal};
+use common::dates::is_future;
 
 use crate::cluster::view::{Absences, ClusterView};
 use crate::limits::HOUR_MS;
@@ -81,10 +82,16 @@ impl Check<'_> {
             return false;
         };
         let ordered_ms = self.view.devices.get(id).map_or(0, |it| it.ordered_ms);
-        let from_ms = (from_ms.max(device.last_seen_ms))
-            .max(last_attempt_ms(device))
-            .max(edge.resumed_ms)
-            .max(ordered_ms);
+        let events_ms = [
+            device.last_seen_ms,
+            last_attempt_ms(device),
+            edge.resumed_ms,
+            ordered_ms,
+        ];
+        let past_ms = events_ms
+            .into_iter()
+            .filter(|ms| !is_future(*ms, self.now_ms));
+        let from_ms = past_ms.fold(from_ms, u64::max);
         // Only until the edge's last complete report is anything known.
         let pause_ms = edge.caught_up_ms.saturating_sub(from_ms);
         edge.is_caught_up(self.now_ms)

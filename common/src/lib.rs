@@ -7,11 +7,14 @@ pub mod archive_read;
 pub mod backoff;
 pub mod case_id;
 pub mod crypto_provider;
+pub mod dates;
 pub mod decision;
 pub mod document;
 pub mod error;
 #[cfg(feature = "flow-policy")]
 pub mod flow_policy;
+#[cfg(feature = "flow-policy")]
+pub mod flow_policy_end;
 pub mod generation;
 pub mod identity;
 pub mod ids;

@@ -839,7 +839,7 @@ pub struct GetNodeStatusResponse {
     /// The newest state format that its program supports.
     #[prost(uint32, tag = "3")]
     pub format_known: u32,
-    /// Whether its clock is far behind the time that the cluster has recorded, so that a node with a
+    /// Whether its clock is far behind or ahead of those of most voters, so that a node with a
     /// better clock should be the leader, if there is one.
     #[prost(bool, tag = "4")]
     pub clock_behind: bool,

@@ -4558,7 +4558,7 @@ pub enum Ailment {
     AuditUnavailable = 5,
     /// Its disk is full.
     StorageFull = 6,
-    /// Its clock is far behind the time that the cluster has recorded.
+    /// Its clock is far behind those of most voters.
     ClockBehind = 7,
     /// It has lost the tail of its log; it votes again when it has caught up.
     LogTorn = 8,
@@ -4566,6 +4566,8 @@ pub enum Ailment {
     Stopping = 9,
     /// It is being removed.
     Leaving = 10,
+    /// Its clock is far ahead of those of most voters.
+    ClockAhead = 11,
 }
 impl Ailment {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -4585,6 +4587,7 @@ impl Ailment {
             Self::LogTorn => "AILMENT_LOG_TORN",
             Self::Stopping => "AILMENT_STOPPING",
             Self::Leaving => "AILMENT_LEAVING",
+            Self::ClockAhead => "AILMENT_CLOCK_AHEAD",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -4601,6 +4604,7 @@ impl Ailment {
             "AILMENT_LOG_TORN" => Some(Self::LogTorn),
             "AILMENT_STOPPING" => Some(Self::Stopping),
             "AILMENT_LEAVING" => Some(Self::Leaving),
+            "AILMENT_CLOCK_AHEAD" => Some(Self::ClockAhead),
             _ => None,
         }
     }

@@ -6,16 +6,18 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 24] = [
+const MODULES: [&str; 26] = [
     "address",
     "archive_read",
     "backoff",
     "case_id",
     "crypto_provider",
+    "dates",
     "decision",
     "document",
     "error",
     "flow_policy",
+    "flow_policy_end",
     "generation",
     "identity",
     "ids",

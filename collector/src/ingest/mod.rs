@@ -127,6 +127,7 @@ pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, repo
             && let Some(device) = observations.devices.get_mut(&id.device_id)
             && let Some(index) = device.find(id)
         {
+            device.replace_future_times(report.received_ms);
             device.mark_active(index, time_ms);
             device.set_edge(index, &report.gateway);
             if !observations.unsaved.contains(&id.device_id) {
@@ -183,6 +184,7 @@ impl Ingest<'_> {
         let relation = self.scope.relation(device_id, service, time_ms);
         let relation = relation.ok_or(Ignored::Unserved)?;
         let (id, mut device) = self.changes.take_device(self.observations, device_id);
+        device.replace_future_times(self.now_ms);
         change(self, &mut device, relation);
         self.changes.put_device(id, device);
         Ok(())
@@ -215,7 +217,7 @@ impl Ingest<'_> {
         self.report_clock(clock.offset_ms);
         self.report_ignored();
         let (mut reporter, now_ms) = (self.reporter, self.now_ms);
-        let pause_ms = now_ms.saturating_sub(reporter.last_report_ms);
+        let pause_ms = now_ms.abs_diff(reporter.last_report_ms);
         if reporter.last_report_ms != 0 && pause_ms > OUTAGE_MS {
             reporter.resumed_ms = now_ms;
         }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use collector_api::v1::{ConversationId, Event, ObservedCertificate, ObservedFact};
+use common::dates::is_future;
 
 use super::active_hours::ActiveHours;
 use super::passwords::Passwords;
-use crate::limits::{COUNT_MAX, HOUR_MS};
+use crate::limits::{COUNT_MAX, DAY_MS, HOUR_MS};
 
 /// One device. Times are 0 for never.
 #[derive(Clone, Debug, Default)]
@@ -89,6 +90,36 @@ impl Device {
         self.first_seen_ms = self.first_seen_ms.min(time_ms);
         self.last_seen_ms = self.last_seen_ms.max(time_ms);
         self.active_hours.mark(time_ms / HOUR_MS);
+    }
+
+    /// Replaces times that a clock which was ahead has written. They would hide all activity and
+    /// every pause until their date.
+    pub(crate) fn replace_future_times(&mut self, now_ms: u64) {
+        let conversations = self.conversations.iter_mut().map(|it| &mut it.last_seen_ms);
+        let facts = self.facts.iter_mut().map(|it| &mut it.last_seen_ms);
+        let certificates = self.certificates.iter_mut().map(|it| &mut it.last_seen_ms);
+        let refusal = self.last_refusal.iter_mut().map(|it| &mut it.time_ms);
+        let own = [
+            &mut self.last_seen_ms,
+            &mut self.silent_since_ms,
+            &mut self.last_archive_gap_ms,
+        ];
+        let times = conversations
+            .chain(facts)
+            .chain(certificates)
+            .chain(refusal)
+            .chain(own);
+        for time_ms in times.filter(|ms| is_future(**ms, now_ms)) {
+            *time_ms = now_ms;
+        }
+        for conversation in &mut self.conversations {
+            conversation
+                .recent
+                .retain(|(hour, _)| !is_future(hour * HOUR_MS, now_ms));
+        }
+        if is_future(self.active_hours.to_stored().0 * HOUR_MS, now_ms + DAY_MS) {
+            self.active_hours = ActiveHours::default();
+        }
     }
 
     /// Records the edge that serves the conversation at `index`.

@@ -1,5 +1,6 @@
 //! Gateways that report, their event logs, and which edge a device is or was assigned to.
 
+use common::dates::is_future;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::REPORT_OVERDUE_MS;
@@ -66,10 +67,12 @@ impl Reporter {
     /// Whether its reports arrive.
     pub(crate) fn is_reporting(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.last_report_ms) <= REPORT_OVERDUE_MS
+            && !is_future(self.last_report_ms, now_ms)
     }
 
     /// Whether the collector knows all that it has seen until a moment ago.
     pub(crate) fn is_caught_up(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.caught_up_ms) <= REPORT_OVERDUE_MS
+            && !is_future(self.caught_up_ms, now_ms)
     }
 }

@@ -57,7 +57,8 @@ impl Collector {
         if now_ms + DAY_MS >= self.client.identity().facts().not_before_ms {
             return Ok(());
         }
-        let message = "the collector's clock is before the start of its certificate: set it";
+        let message = "the collector's clock is before the start of its certificate: set it, or the \
+                       nodes' clocks if those are ahead";
         Err(Error::new(Reason::Unavailable, message))
     }
 

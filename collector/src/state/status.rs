@@ -85,7 +85,11 @@ impl Collector {
 
 fn warning(reporter: &Reporter, now_ms: u64) -> Option<String> {
     let (gateway, offset_ms) = (&reporter.gateway, reporter.clock_offset_ms.unsigned_abs());
-    if !reporter.is_reporting(now_ms) {
+    if common::dates::is_future(reporter.last_report_ms, now_ms) {
+        Some(format!(
+            "{gateway} has not reported since the collector's clock was set back."
+        ))
+    } else if !reporter.is_reporting(now_ms) {
         let pause = duration_text(now_ms - reporter.last_report_ms);
         Some(format!("{gateway} has not reported for {pause}."))
     } else if offset_ms > CLOCK_WRONG_MS {

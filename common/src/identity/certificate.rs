@@ -8,6 +8,7 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
 use super::spiffe::SpiffeId;
+use crate::dates;
 use crate::error::Error;
 use crate::reason::Reason;
 
@@ -52,11 +53,13 @@ impl CertificateInfo {
     }
 
     /// Whether the certificate should be renewed: two fifths of its lifetime have elapsed, which
-    /// leaves time for several tries before half of it has.
+    /// leaves time for several tries before half of it has. Or it begins in the future: a
+    /// clock that was ahead has dated it, and it would be valid for too long.
     #[must_use]
     pub fn is_due_for_renewal(&self, now_ms: u64) -> bool {
         let lifetime_ms = self.not_after_ms.saturating_sub(self.not_before_ms);
         now_ms > self.not_before_ms.saturating_add(lifetime_ms / 5 * 2)
+            || dates::is_set(now_ms) && dates::is_future(self.not_before_ms, now_ms)
     }
 }
 

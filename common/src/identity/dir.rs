@@ -367,6 +367,10 @@ mod tests {
         assert!(facts.is_expired(facts.not_after_ms + 1));
         assert!(!facts.is_due_for_renewal(facts.not_before_ms + lifetime_ms / 3));
         assert!(facts.is_due_for_renewal(facts.not_before_ms + lifetime_ms / 9 * 4));
+        let mut future = facts.clone();
+        (future.not_before_ms, future.not_after_ms) = (1_800_000_000_000, 1_800_090_000_000);
+        assert!(future.is_due_for_renewal(1_799_999_000_000));
+        assert!(!future.is_due_for_renewal(60_000), "this clock is not set");
     }
 
     #[test]

@@ -3,11 +3,13 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use common::decision::DecisionOutcome;
 use common::error::Error;
 use common::flow_policy::{Flow, FlowPolicies};
+use common::flow_policy_end;
 use common::ids::{DeviceId, ServiceName};
 use protocols::protocol::Protocol;
 
@@ -21,6 +23,7 @@ pub(super) struct FlowAuthorizer(ArcSwapOption<Current>);
 #[derive(Debug)]
 struct Current {
     policies: FlowPolicies,
+    ends: Ends,
     connect: Mutex<DecisionCache>,
     plain: Mutex<DecisionCache>,
 }
@@ -58,6 +61,7 @@ impl FlowAuthorizer {
             return Ok(false);
         }
         let current = Current {
+            ends: Ends::of(&texts, sys::clock::wall_ms(), sys::clock::boottime()),
             policies: FlowPolicies::read(texts)?,
             connect: Mutex::default(),
             plain: Mutex::default(),
@@ -109,7 +113,7 @@ impl Current {
 
     fn permit(&self, key: DecisionKey) -> bool {
         let plaintext = key.target.plaintext;
-        let now_ms = sys::clock::wall_ms();
+        let now_ms = sys::clock::wall_ms().max(self.ends.passed_ms(sys::clock::boottime()));
         let second = match self.depends_on_time(plaintext) {
             true => now_ms / 1_000,
             false => 0,
@@ -145,6 +149,29 @@ impl Current {
     }
 }
 
+/// The ends of policies, each with the boot time at which it comes. A wall clock that is set back
+/// neither lengthens nor revives a policy.
+#[derive(Debug)]
+struct Ends(Vec<(u64, Duration)>);
+
+impl Ends {
+    fn of(texts: &[String], now_ms: u64, boottime: Duration) -> Self {
+        let ends = texts.iter().filter_map(|text| {
+            let ends_ms = flow_policy_end::read(text)?;
+            // One that has ended on arrival is left to the wall clock, which may be ahead.
+            let remaining = Duration::from_millis(ends_ms.checked_sub(now_ms)?);
+            Some((ends_ms, boottime + remaining))
+        });
+        Self(ends.collect())
+    }
+
+    /// The latest end that has come; 0 if none has.
+    fn passed_ms(&self, boottime: Duration) -> u64 {
+        let passed = self.0.iter().filter(|(_, at)| *at <= boottime);
+        passed.map(|(ends_ms, _)| *ends_ms).max().unwrap_or(0)
+    }
+}
+
 /// Gives access to the decisions of this second.
 fn with_cache<T>(
     cache: &Mutex<DecisionCache>,
@@ -157,4 +184,18 @@ fn with_cache<T>(
         cache.permitted.clear();
     }
     at(&mut cache.permitted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ends_come_by_the_monotonic_clock_too() {
+        let permit = "permit (principal, action, resource);";
+        let texts = [4_000, 7_000, 9_000].map(|ends_ms| flow_policy_end::add(permit, ends_ms));
+        let ends = Ends::of(&texts, 5_000, Duration::from_secs(100));
+        let passed = [101, 102, 104].map(|seconds| ends.passed_ms(Duration::from_secs(seconds)));
+        assert_eq!(passed, [0, 7_000, 9_000]);
+    }
 }

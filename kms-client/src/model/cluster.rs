@@ -62,7 +62,7 @@ pub enum NodeProblem {
     AuditUnavailable,
     /// Its disk is full.
     StorageFull,
-    /// Its clock is far behind what the cluster has recorded.
+    /// Its clock is far behind those of most voters.
     ClockBehind,
     /// Its log lost its end; it votes again when it has caught up.
     LogTorn,
@@ -72,6 +72,8 @@ pub enum NodeProblem {
     Leaving,
     /// A problem that this version does not know.
     Other,
+    /// Its clock is far ahead of those of most voters.
+    ClockAhead,
 }
 
 impl NodeProblem {
@@ -86,6 +88,7 @@ impl NodeProblem {
             Self::AuditUnavailable => "audit_unavailable",
             Self::StorageFull => "storage_full",
             Self::ClockBehind => "clock_behind",
+            Self::ClockAhead => "clock_ahead",
             Self::LogTorn => "log_torn",
             Self::Stopping => "stopping",
             Self::Leaving => "leaving",
@@ -321,6 +324,7 @@ fn problem_from_wire(problem: i32) -> NodeProblem {
         Ok(v1::Ailment::AuditUnavailable) => NodeProblem::AuditUnavailable,
         Ok(v1::Ailment::StorageFull) => NodeProblem::StorageFull,
         Ok(v1::Ailment::ClockBehind) => NodeProblem::ClockBehind,
+        Ok(v1::Ailment::ClockAhead) => NodeProblem::ClockAhead,
         Ok(v1::Ailment::LogTorn) => NodeProblem::LogTorn,
         Ok(v1::Ailment::Stopping) => NodeProblem::Stopping,
         Ok(v1::Ailment::Leaving) => NodeProblem::Leaving,

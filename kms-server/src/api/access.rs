@@ -49,7 +49,7 @@ fn peer(call: &RequestContext, certificate: &[u8]) -> Result<Caller, ApiError> {
     let facts = CertificateInfo::read(&CertificateDer::from(certificate)).ok();
     let facts = facts.filter(|it| it.id.trust_domain() == call.caller.id.trust_domain());
     let facts = facts.ok_or_else(|| ApiError::invalid("this is no certificate of this cluster"))?;
-    if facts.is_expired(sys::clock::wall_ms()) {
+    if facts.is_expired(call.node.replica.agreed_ms()) {
         return Err(ApiError::new(
             Reason::Denied,
             "the certificate has expired; renew it",

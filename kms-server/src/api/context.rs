@@ -12,6 +12,7 @@ use common::reason::Reason;
 use envelope::id::ClusterId;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
+use ward_proto::v1::Ailment;
 
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
@@ -129,7 +130,7 @@ impl NodeContext {
     /// # Errors
     /// As any write.
     pub(crate) async fn propose(&self, command: Command) -> Result<Applied, ApiError> {
-        let proposal = Proposal::internal(sys::clock::wall_ms(), command);
+        let proposal = Proposal::internal(self.replica.now_ms(), command);
         Ok(self.replica.propose(proposal).await?)
     }
 
@@ -162,25 +163,28 @@ impl NodeContext {
 
 impl NodeContext {
     /// How well this node can do what a leader must: open the state, write the audit log and the
-    /// Raft log, and date certificates.
+    /// Raft log, and date backups.
     pub(crate) fn fitness(&self) -> LeaderFitness {
         if self.crypto.is_sealed() || self.replica.is_stopping() {
             return LeaderFitness::Unable;
         }
         let can_store = self.replica.has_space() && !self.keys.memory().store_failed;
         let able = self.audit.is_available() && can_store;
-        match (able, self.is_clock_behind()) {
+        match (able, self.clock_problem().is_some()) {
             (false, _) => LeaderFitness::Unfit,
-            (true, true) => LeaderFitness::ClockBehind,
+            (true, true) => LeaderFitness::ClockWrong,
             (true, false) => LeaderFitness::Fit,
         }
     }
 
-    /// Whether this node's clock is far behind a time that the cluster has recorded. Certificates
-    /// that it dates would have expired for everybody else.
-    pub(crate) fn is_clock_behind(&self) -> bool {
-        let recorded_ms = self.replica.read(|index| index.counters().time_ms);
-        sys::clock::wall_ms().saturating_add(CLOCK_BEHIND_MAX_MS) < recorded_ms
+    /// Whether this node's clock is far from those of most voters, and in which direction.
+    pub(crate) fn clock_problem(&self) -> Option<Ailment> {
+        let (own_ms, agreed_ms) = (sys::clock::wall_ms(), self.replica.agreed_ms());
+        let problem = match own_ms < agreed_ms {
+            true => Ailment::ClockBehind,
+            false => Ailment::ClockAhead,
+        };
+        (own_ms.abs_diff(agreed_ms) > CLOCK_OFFSET_MAX_MS).then_some(problem)
     }
 }
 
@@ -216,9 +220,9 @@ impl NodeContext {
     }
 }
 
-/// How far a leader's clock may be behind what the cluster has recorded. Certificates for a day are
-/// still useful then; a clock without a battery is decades behind.
-const CLOCK_BEHIND_MAX_MS: u64 = 6 * 60 * 60 * 1_000;
+/// How far a healthy node's clock may be from the agreed time. It decides no limit, but dates the
+/// node's audit records and backups.
+const CLOCK_OFFSET_MAX_MS: u64 = 6 * 60 * 60 * 1_000;
 
 /// What callers and `ward cluster status` read while the cluster is sealed by hand.
 pub(crate) const SEALED_BY_HAND: &str =

@@ -224,7 +224,7 @@ async fn authenticate(
     certificate: Option<&CertificateInfo>,
     verb: Verb,
 ) -> Result<Caller, ApiError> {
-    let now_ms = sys::clock::wall_ms();
+    let now_ms = node.replica.agreed_ms();
     let certificate = check_certificate(certificate, verb, now_ms)?;
     let caller = Caller {
         id: certificate.id.clone(),

@@ -62,7 +62,7 @@ impl NodeClients {
         match tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await {
             Ok(Ok(response)) if response.get_ref().unable_to_lead => LeaderFitness::Unable,
             Ok(Ok(response)) if response.get_ref().unfit_to_lead => LeaderFitness::Unfit,
-            Ok(Ok(response)) if response.get_ref().clock_behind => LeaderFitness::ClockBehind,
+            Ok(Ok(response)) if response.get_ref().clock_behind => LeaderFitness::ClockWrong,
             Ok(Ok(_)) => LeaderFitness::Fit,
             Ok(Err(_)) | Err(_) => LeaderFitness::Unable,
         }

@@ -10,19 +10,22 @@ use crate::api::error::ApiError;
 use crate::policy::{PolicyError, PolicySet, PolicyText};
 use crate::state::RecordPath;
 
-/// Loads the state's policies if their epoch is not the engine's. Usually this compares two
-/// numbers.
+/// Loads the state's policies if their epoch is not the engine's, or one of them has ended. Usually
+/// this compares a few numbers.
 ///
 /// # Errors
 /// When a stored policy cannot be decrypted: then nothing is permitted.
 pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
+    let now_ms = node.replica.now_ms();
     let epoch = node.replica.read(|index| index.counters().policy_epoch);
-    node.policies.ensure_epoch(epoch, |current| {
-        let (epoch, opened) = open(node)?;
-        let set = current.then(&texts(&opened)?, epoch).map_err(|error| {
-            tracing::error!(%error, "the stored policies are refused");
-            ApiError::internal("the stored policies are refused")
-        })?;
+    node.policies.ensure_current(epoch, now_ms, |current| {
+        let stored = open(node)?;
+        let set = current
+            .then(&texts(&stored.texts)?, stored.epoch)
+            .map_err(|error| {
+                tracing::error!(%error, "the stored policies are refused");
+                ApiError::internal("the stored policies are refused")
+            })?;
         for (policy, why) in set.unreadable() {
             tracing::error!(
                 policy,
@@ -31,7 +34,7 @@ pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
                  replace or delete it"
             );
         }
-        Ok(set)
+        Ok(set.with_ends(&stored.ends_ms, stored.now_ms))
     })
 }
 
@@ -56,7 +59,11 @@ impl From<ApiError> for PutError {
 /// # Errors
 /// When the policy is invalid or too long, or a stored one cannot be decrypted.
 pub(crate) fn try_policy(node: &NodeContext, id: &str, text: &str) -> Result<PolicySet, PutError> {
-    let (epoch, opened) = open(node)?;
+    let StoredPolicies {
+        epoch,
+        texts: opened,
+        ..
+    } = open(node)?;
     let mut texts = texts(&opened)?;
     texts.retain(|stored| stored.name != id);
     let bytes: usize = texts.iter().map(|stored| stored.text.len()).sum();
@@ -68,22 +75,41 @@ pub(crate) fn try_policy(node: &NodeContext, id: &str, text: &str) -> Result<Pol
     node.policies.with_current(set).map_err(PutError::Refused)
 }
 
-/// The stored policies by name, and their epoch.
-fn open(node: &NodeContext) -> Result<(u64, BTreeMap<String, SecretBytes>), ApiError> {
-    let (epoch, sealed) = node.replica.read(|index| {
+/// The stored policies at one time.
+struct StoredPolicies {
+    epoch: u64,
+    now_ms: u64,
+    /// Of those that have not ended, by name.
+    texts: BTreeMap<String, SecretBytes>,
+    /// Of all that have an end, by name.
+    ends_ms: BTreeMap<String, u64>,
+}
+
+fn open(node: &NodeContext) -> Result<StoredPolicies, ApiError> {
+    let (epoch, mut sealed, ends_ms) = node.replica.read(|index| {
         let sealed: Vec<_> = index
             .policies()
             .map(|policy| (policy.policy_id.clone(), policy.sealed.clone()))
             .collect();
-        (index.counters().policy_epoch, sealed)
+        let ends = index.ended_policies(u64::MAX);
+        let ends_ms: BTreeMap<_, _> = ends.map(|(ms, name)| (name.to_owned(), ms)).collect();
+        (index.counters().policy_epoch, sealed, ends_ms)
     });
+    let now_ms = node.replica.now_ms();
+    sealed.retain(|(name, _)| ends_ms.get(name).is_none_or(|ends_ms| now_ms < *ends_ms));
     let opened = sealed.into_iter().map(|(name, record)| {
         let text = node
             .crypto
             .open_record(&RecordPath::policy(&name), &record)?;
         Ok((name, text))
     });
-    Ok((epoch, opened.collect::<Result<_, ApiError>>()?))
+    let texts = opened.collect::<Result<_, ApiError>>()?;
+    Ok(StoredPolicies {
+        epoch,
+        now_ms,
+        texts,
+        ends_ms,
+    })
 }
 
 fn texts(opened: &BTreeMap<String, SecretBytes>) -> Result<Vec<PolicyText<'_>>, ApiError> {

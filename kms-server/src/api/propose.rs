@@ -179,7 +179,7 @@ pub(crate) async fn propose_recorded(
             WriteStep::RequestApproval(command) => (command, None),
         };
         let proposal = Proposal {
-            time_ms: sys::clock::wall_ms(),
+            time_ms: call.now_ms(),
             idempotency,
             guard: Some(call.guard(&authorized)),
             command,

@@ -175,7 +175,7 @@ impl RequestContext {
         policy_refresh::refresh(&self.node)?;
         let principal = principal(&self.node, &self.caller);
         let circumstances = RequestEnvironment {
-            now_ms: sys::clock::wall_ms(),
+            now_ms: self.node.replica.agreed_ms(),
             approved: self.approved.load(Ordering::Relaxed),
         };
         let request = crate::policy::Request {
@@ -215,7 +215,7 @@ impl RequestContext {
                 role: Role::Operator.as_str(),
             },
             circumstances: RequestEnvironment {
-                now_ms: sys::clock::wall_ms(),
+                now_ms: self.node.replica.agreed_ms(),
                 approved: self.approved.load(Ordering::Relaxed),
             },
         };
@@ -282,11 +282,9 @@ impl RequestContext {
         Ok(())
     }
 
-    /// The time that decides whether something has expired. The state's clock may be ahead of this
-    /// node's, and then counts.
+    /// The time that decides whether something has expired.
     pub(crate) fn now_ms(&self) -> u64 {
-        let state_ms = self.node.replica.read(|index| index.counters().time_ms);
-        sys::clock::wall_ms().max(state_ms)
+        self.node.replica.now_ms()
     }
 
     /// What must still hold when a write that this caller was permitted is applied.

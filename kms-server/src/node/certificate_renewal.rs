@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::dates::is_future;
 use common::identity::{Identity, IdentityDir};
 use rustls_pki_types::CertificateDer;
 
@@ -28,12 +29,23 @@ pub(super) async fn renewal_loop(
     configs: &TlsConfigs,
 ) {
     let (mut pause, mut retry) = (INTERVAL, INTERVAL);
+    let (mut begun_at, mut earliest_ms) = (sys::clock::monotonic(), u64::MAX);
     loop {
         tokio::select! {
             () = node.draining.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
         pause = INTERVAL;
+        let (now_ms, begins_ms) = (
+            node.replica.agreed_ms(),
+            node.identity.load().facts().not_before_ms,
+        );
+        earliest_ms = earliest_ms.min(begins_ms);
+        if !is_future(earliest_ms, now_ms) {
+            begun_at = sys::clock::monotonic();
+        } else if begun_at.elapsed() < EARLIER_TIME_WAIT {
+            continue;
+        }
         // Without a leader nothing can be renewed, and there is nothing to log.
         if !is_due(node) || node.replica.leader().is_none() {
             continue;
@@ -55,7 +67,10 @@ pub(super) async fn renewal_loop(
 
 fn is_due(node: &NodeContext) -> bool {
     let identity = node.identity.load();
-    identity.facts().is_due_for_renewal(sys::clock::wall_ms()) || lacks_names(node, &identity)
+    identity
+        .facts()
+        .is_due_for_renewal(node.replica.agreed_ms())
+        || lacks_names(node, &identity)
 }
 
 /// Whether the certificate lacks the name or address of this node, which TLS clients without SPIFFE
@@ -74,7 +89,7 @@ async fn renew_own(
 ) -> Result<(), NodeError> {
     let facts = node.identity.load().facts().clone();
     let caller = Caller {
-        expired: facts.is_expired(sys::clock::wall_ms()),
+        expired: facts.is_expired(node.replica.agreed_ms()),
         id: facts.id,
         role: Role::Node,
         spki_sha256: facts.spki_sha256,
@@ -124,3 +139,6 @@ const NAMES_SINCE: u32 = 6;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(60);
+/// How long the clocks must show a time before every certificate of this process. If they are
+/// wrong, a new certificate may have expired for all clients.
+const EARLIER_TIME_WAIT: Duration = Duration::from_secs(30);

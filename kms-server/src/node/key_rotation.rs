@@ -28,8 +28,7 @@ pub(super) async fn rotation_loop(node: &Arc<NodeContext>) {
             () = node.draining.cancelled() => return,
             _ = tick.tick() => {}
         }
-        let able =
-            node.leads() && !node.is_sealed() && node.fitness() >= LeaderFitness::ClockBehind;
+        let able = node.leads() && !node.is_sealed() && node.fitness() >= LeaderFitness::ClockWrong;
         let overdue = match able {
             true => rotate_some(node, &mut failed).await,
             false => 0,

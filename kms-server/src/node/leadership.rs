@@ -1,5 +1,5 @@
 //! A background job of the leader: transfers leadership if this node is sealed, its audit log
-//! cannot be written, its disk is full, or its clock is far behind.
+//! cannot be written, its disk is full, or its clock is far from the others'.
 
 use std::time::Duration;
 

@@ -27,6 +27,7 @@ pub(crate) mod run;
 mod running_servers;
 mod submit_share;
 mod term_rotation;
+mod time_job;
 mod unseal;
 
 pub(crate) use containment_job::settle_loop;

@@ -22,7 +22,7 @@ use crate::node::pages::Ops;
 use crate::node::running_servers::RunningServers;
 use crate::node::{
     NodeError, audit_anchoring, backup_job, certificate_renewal, destruction_job, genesis_file,
-    key_rotation, leadership, removal, term_rotation, unseal,
+    key_rotation, leadership, removal, term_rotation, time_job, unseal,
 };
 
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
@@ -150,6 +150,8 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
     let NodeParts { node, configs, .. } = assembled;
     let tls = IdentityDir::new(layout.tls());
     tokio::join!(
+        time_job::comparison_loop(&node),
+        time_job::correction_loop(&node),
         unseal::unseal_loop(&node),
         unseal::erase_loop(&node),
         term_rotation::rotation_loop(&node),

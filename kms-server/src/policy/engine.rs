@@ -50,21 +50,23 @@ impl Engine {
     }
 
     /// Decides with the policies of this epoch, or of a later one, from now on; requests being
-    /// decided keep the set they began with. In the usual case it compares two numbers; otherwise
-    /// one caller loads the set after the current one, and the others wait for it.
+    /// decided keep the set they began with. If the current set is older, or is not the one for
+    /// this time, one caller loads the next, and the others wait for it.
     ///
     /// # Errors
     /// What `load` answers; the set stays as it was.
-    pub fn ensure_epoch<E>(
+    pub fn ensure_current<E>(
         &self,
         epoch: u64,
+        now_ms: u64,
         load: impl FnOnce(&PolicySet) -> Result<PolicySet, E>,
     ) -> Result<(), E> {
-        if self.epoch() >= epoch {
+        let is_current = |set: &PolicySet| set.epoch >= epoch && set.period_ms.contains(&now_ms);
+        if self.with_current(is_current) {
             return Ok(());
         }
         let _alone = self.loading.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.epoch() >= epoch {
+        if self.with_current(is_current) {
             return Ok(());
         }
         let current = Current {

@@ -1,6 +1,8 @@
 //! A set of policies that has been parsed, named and validated against the schema.
 //! The engine decides with one; `PutPolicy` validates with one before it proposes.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use cedar_policy::{Schema, ValidationMode};
@@ -19,6 +21,8 @@ pub struct PolicySet {
     pub(super) policies: cedar_policy::PolicySet,
     pub(super) schema: &'static Schema,
     pub(super) epoch: u64,
+    /// The times at which exactly these policies of the epoch are in force.
+    pub(super) period_ms: Range<u64>,
     pub(super) relevance: RelevantAttributes,
     /// What was added to the built-in ones.
     pub(super) files: Vec<Arc<ParsedFile>>,
@@ -74,6 +78,25 @@ impl PolicySet {
         Self::of(files, epoch)
     }
 
+    /// Adds the ends of the stored files to the set of those that are in force at `now_ms`.
+    #[must_use]
+    pub fn with_ends(mut self, ends_ms: &BTreeMap<String, u64>, now_ms: u64) -> Self {
+        let ends = || ends_ms.values().copied();
+        let last_ms = ends().filter(|ms| *ms <= now_ms).max();
+        let next_ms = ends().filter(|ms| *ms > now_ms).min();
+        self.period_ms = last_ms.unwrap_or(0)..next_ms.unwrap_or(u64::MAX);
+        let added: usize = self.files.iter().map(|file| file.flows.len()).sum();
+        let mut texts = self.flows[..self.flows.len() - added].to_vec();
+        for file in &self.files {
+            texts.extend(file.flows.iter().map(|text| match ends_ms.get(&file.name) {
+                Some(ends_ms) => common::flow_policy_end::add(text, *ends_ms),
+                None => text.clone(),
+            }));
+        }
+        self.flows = texts.into();
+        self
+    }
+
     fn files_of(&self, stored: &[PolicyText<'_>]) -> Result<Vec<Arc<ParsedFile>>, PolicyError> {
         let files = stored.iter().map(|text| {
             let known = self.files.iter().find(|file| file.is(text));
@@ -97,6 +120,7 @@ impl PolicySet {
             policies,
             schema: validator(FORMAT_VERSION)?.schema(),
             epoch,
+            period_ms: 0..u64::MAX,
             relevance,
             files,
             flows: flows.into(),

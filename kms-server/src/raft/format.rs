@@ -56,7 +56,8 @@ impl Membership {
             version,
             next_node_id,
         });
-        let proposal = Proposal::internal(sys::clock::wall_ms(), command);
+        // Undated, so that it leaves the state's time as it is.
+        let proposal = Proposal::internal(0, command);
         match self.raft.client_write(proposal).await {
             Ok(_) => tracing::info!(version, "every member knows a newer format; it is raised"),
             Err(error) => tracing::warn!(%error, "the format is not raised yet"),
@@ -66,7 +67,7 @@ impl Membership {
     /// Writes a command that only a newer program can read, as soon as the format allows it.
     #[cfg(feature = "rehearse-upgrade")]
     async fn rehearse(&self) {
-        let proposal = Proposal::internal(sys::clock::wall_ms(), Command::Rehearsal(Rehearsal));
+        let proposal = Proposal::internal(0, Command::Rehearsal(Rehearsal));
         if let Err(error) = self.raft.client_write(proposal).await {
             tracing::debug!(%error, "the rehearsal is not written yet");
         }

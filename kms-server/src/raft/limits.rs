@@ -232,3 +232,15 @@ const _: () = assert!(QUORUM_RESERVE_BYTES_MAX < DISK_RESERVE_BYTES_MAX);
 pub const JOURNAL_RECORDS_MAX: usize = 20_000;
 /// How long a snapshot and the purge of the log after it may take before they are tried again.
 pub const PURGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long a voter may take to report its clock.
+pub const CLOCK_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A greater difference between two readings of clocks is not caused by the time that they took.
+pub const CLOCK_JUMP_MS: u64 = 1_000;
+
+/// How far the cluster time may be ahead of the voters' clocks before it is set back.
+pub const TIME_AHEAD_MAX_MS: u64 = 5_000;
+
+const _: () = assert!((CLOCK_TIMEOUT.as_millis() as u64) < CLOCK_JUMP_MS);
+const _: () = assert!(2 * CLOCK_JUMP_MS < TIME_AHEAD_MAX_MS);

@@ -3,6 +3,7 @@
 pub(crate) mod applied;
 mod candidacy;
 mod catch_up;
+mod clock;
 mod config;
 mod contact;
 mod disk;
@@ -66,6 +67,7 @@ use tokio::task::JoinHandle;
 pub use types::{ApplyResult, Member, TypeConfig};
 
 use self::candidacy::Candidacy;
+use self::clock::Clock;
 use self::disk::Disk;
 use self::membership::Membership;
 use self::open::OpenedStorage;
@@ -91,6 +93,7 @@ struct Inner {
     peers: Arc<PeerChannels>,
     rounds: ReadIndexQueue,
     recent: Recent,
+    clock: Clock,
     membership: Arc<Membership>,
     disk: Disk,
     floor: LogFloor,
@@ -179,6 +182,7 @@ impl Replica {
             peers,
             rounds,
             recent: Recent::default(),
+            clock: Clock::default(),
             membership,
             disk: Disk::new(config.dir, shared.clone()),
             floor,
@@ -244,6 +248,7 @@ impl Replica {
         {
             Ok(()) => {
                 self.inner.recent.passed(began);
+                self.ensure_agreed_time().await;
                 Ok(ReadBarrier::passed(index))
             }
             Err(WaitError::TimedOut { .. }) => Err(BarrierError::Behind),

@@ -44,9 +44,8 @@ pub enum LeaderFitness {
     Unable,
     /// Its disk is full, or its audit log cannot be written.
     Unfit,
-    /// Its clock is far behind the time that the cluster has recorded: another node should lead if
-    /// one can.
-    ClockBehind,
+    /// Its clock is far from those of most voters: another node should lead if one can.
+    ClockWrong,
     /// Nothing is wrong with it.
     Fit,
 }

@@ -22,12 +22,20 @@ pub struct Applied {
 
 impl Replica {
     /// Proposes a write; returns once it is durable on a quorum and applied here. An urgent write
-    /// also succeeds on a full disk.
+    /// also succeeds on a full disk. No entry is dated after the cluster time.
     ///
     /// # Errors
     ///
     /// [`ProposeError`]; after some of them it is unknown whether the write happened.
-    pub async fn propose(&self, proposal: Proposal) -> Result<Applied, ProposeError> {
+    pub async fn propose(&self, mut proposal: Proposal) -> Result<Applied, ProposeError> {
+        self.check_writable(&proposal).await?;
+        let _dating = self.inner.clock.dating.read().await;
+        self.ensure_agreed_time().await;
+        proposal.time_ms = proposal.time_ms.min(self.now_ms());
+        self.append(proposal).await
+    }
+
+    pub(super) async fn check_writable(&self, proposal: &Proposal) -> Result<(), ProposeError> {
         if self.inner.candidacy.is_sealed() {
             return Err(ProposeError::Sealed);
         }
@@ -38,7 +46,10 @@ impl Replica {
         }
         // Not only when it is applied: a node that does not know the command cannot even read its
         // entry.
-        self.read(|index| check_format(index, &proposal.command))?;
+        Ok(self.read(|index| check_format(index, &proposal.command))?)
+    }
+
+    pub(super) async fn append(&self, proposal: Proposal) -> Result<Applied, ProposeError> {
         let writing = self.inner.raft.client_write(proposal);
         match tokio::time::timeout(PROPOSE_TIMEOUT, writing).await {
             Err(_) => Err(ProposeError::NoQuorum),

@@ -27,7 +27,7 @@ pub(crate) struct ApplyEffect {
 /// the same writes on every replica.
 pub(crate) fn apply(index: &Index, log_index: u64, proposal: &Proposal) -> ApplyEffect {
     let mut counters = index.counters();
-    // A leader's clock may be behind its predecessor's; the state's clock never goes back.
+    // A leader's clock may be behind its predecessor's; only `SetTimeBack` lowers the time.
     counters.time_ms = counters.time_ms.max(proposal.time_ms);
     let now_ms = counters.time_ms;
 

@@ -13,8 +13,7 @@ pub(super) struct ApplyContext<'a> {
     pub(super) cluster_id: ClusterId,
     /// The state's clock at this entry.
     pub(super) now_ms: u64,
-    /// The leader's time. Used for dates that must be reached: the state's clock does not go back
-    /// after a leader whose clock was far ahead.
+    /// The entry's own time, which may be before the state's.
     pub(super) leader_time_ms: u64,
     /// The caller, if there was one.
     pub(super) caller: Option<&'a Precondition>,

@@ -13,6 +13,7 @@ pub(crate) mod policies;
 mod roles;
 mod routes;
 mod secrets;
+mod time;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -270,7 +271,8 @@ impl Index {
         })
     }
 
-    fn tokens(&self) -> impl Iterator<Item = ([u8; 16], &TokenRecord)> {
+    /// All join tokens, used or not.
+    pub(crate) fn tokens(&self) -> impl Iterator<Item = ([u8; 16], &TokenRecord)> {
         self.records
             .range(RecordId::Token([0; 16])..=RecordId::Token([0xff; 16]))
             .filter_map(|(id, record)| {

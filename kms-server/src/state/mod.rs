@@ -78,6 +78,9 @@ pub(crate) const FORMAT_BACKUPS: u32 = 7;
 /// The version that brought routes and roles.
 pub(crate) const FORMAT_ROUTES: u32 = 8;
 
+/// The version from which the time can be set back.
+pub(crate) const FORMAT_TIME: u32 = 11;
+
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;
 

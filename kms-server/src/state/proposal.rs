@@ -10,8 +10,8 @@ use crate::state::context::Precondition;
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
-    /// The leader's wall clock, milliseconds since 1970-01-01 UTC; the state's clock never goes
-    /// back, whatever this says.
+    /// The leader's cluster time, milliseconds since 1970-01-01 UTC. An earlier time than the
+    /// state's does not set that back.
     pub time_ms: u64,
     /// Present when a repetition shall get the first answer.
     pub idempotency: Option<Idempotency>,

@@ -1,9 +1,11 @@
 //! Turns the state of a backup into the first state of a new generation.
 
-use crate::state::commands::FirstIdentity;
+use common::dates::{is_future, is_set};
+
+use crate::state::commands::{Command, FirstIdentity, SetTimeBack};
 use crate::state::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
-    IdentityState, Index, KeyRingRecord, NodeRecord, Record, RecordId, Role,
+    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Role, apply,
 };
 
 /// What the new generation has that the backup had not.
@@ -75,6 +77,21 @@ impl NewGeneration {
                 Record::Backup(Box::new(backup)),
             );
         }
+        set_time_back(index, self.now_ms);
+    }
+}
+
+/// Corrects the time of a backup that is from the future, before the first request is dated by it.
+fn set_time_back(index: &mut Index, now_ms: u64) {
+    let counters = index.counters();
+    if is_set(now_ms) && is_future(counters.time_ms, now_ms) {
+        let command = Command::SetTimeBack(SetTimeBack {
+            to_ms: now_ms,
+            policy_epoch: counters.policy_epoch,
+            measured: false,
+        });
+        let effect = apply(index, 0, &Proposal::internal(now_ms, command));
+        index.put_all(effect.writes.into_vec());
     }
 }
 

@@ -66,6 +66,7 @@ fn record_ids_keep_their_bytes() {
         super::routes::ids(),
         super::documents::ids(),
         super::secrets::ids(),
+        vec![RecordId::LatestDate],
     ];
     check("RecordId", &[&ids[..], &later.concat()].concat());
 }
@@ -102,6 +103,7 @@ fn records_keep_their_bytes() {
     records.extend(super::routes::records());
     records.extend(super::documents::records());
     records.extend(super::secrets::records());
+    records.push(Record::LatestDate(1));
     check("Record", &records);
 }
 

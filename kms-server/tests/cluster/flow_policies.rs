@@ -148,3 +148,25 @@ async fn plain_text_takes_an_end_within_a_day_and_two_operators() {
     operator.put_policy("a", &forbids).await.unwrap();
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_grant_ends_on_time_on_a_quiet_cluster() {
+    let cluster = Cluster::of_one().await;
+    let (operator, app) = (
+        cluster.operator(),
+        cluster.enlist(Role::App, "portal").await,
+    );
+    operator.create_key("lab").await.unwrap();
+    let grant = r#"@id("a") permit (principal == Ward::App::"portal",
+        action == Ward::Action::"DescribeKey", resource);"#;
+    let put = |seconds| operator.put_ending_policy("a", grant, Duration::from_secs(seconds));
+    put(3_600).await.unwrap();
+    app.describe_key("lab").await.unwrap();
+    // A slow node refuses an end that has passed before it is stored.
+    let ends_ms =
+        testkit::wait::until_async("a short grant", async || put(2).await.ok()?.ends_ms).await;
+    testkit::wait::until_true("its end", || sys::clock::wall_ms() > ends_ms).await;
+    let refused = app.describe_key("lab").await.unwrap_err();
+    assert_eq!(refused.reason(), Reason::Denied);
+    cluster.stop().await;
+}

@@ -148,14 +148,14 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
     wait_for_rotation_check(&stack, "due-2");
     assert_eq!(leader(&stack), Some(3));
     assert_eq!(primary(&stack, "not-due"), 1);
-    // Rotations are dated by the majority's time: before anything that is created now.
+    // Periods begin at the majority's time, two hours ahead, and end before the one of six hours.
     stack.json(&["key", "create", "made-now", "--rotate-every", "1h"]);
     let next = |key: &str| {
         let described = stack.json(&["key", "describe", key]);
         described["rotation"]["next"].as_str().unwrap().to_owned()
     };
-    let ahead = next("made-now");
-    for key in ["due-1", "due-2"] {
-        assert!(next(key) < ahead, "{key} {} {ahead}", next(key));
+    let later = next("not-due");
+    for key in ["due-1", "due-2", "made-now"] {
+        assert!(next(key) < later, "{key} {} {later}", next(key));
     }
 }

@@ -70,6 +70,8 @@ pub(super) enum FaultGroup {
     Disks,
     /// Wrong clocks.
     Clocks,
+    /// One clock, the leader's and all clocks jump by 400 days, both ways, and return.
+    ClockJumps,
     /// No faults.
     None,
 }
@@ -83,6 +85,7 @@ impl FaultGroup {
             Self::Network => &ClusterFault::NETWORK,
             Self::Disks => &ClusterFault::DISKS,
             Self::Clocks => &ClusterFault::CLOCKS,
+            Self::ClockJumps => &ClusterFault::CLOCK_JUMPS,
             Self::None => &[],
         }
     }

@@ -226,7 +226,13 @@ pub(super) fn to_answer(result: Result<u64, Error>) -> Answer {
 /// Whether an error for this reason implies nothing about the state, nor whether a write took
 /// effect. All others are refusals, correct or not.
 fn is_inconclusive(reason: Reason) -> bool {
-    reason.may_pass() || [Reason::StorageFull, Reason::Internal].contains(&reason)
+    // While clocks jump, a renewed certificate may have expired at once.
+    let others = [
+        Reason::StorageFull,
+        Reason::Internal,
+        Reason::CertificateExpired,
+    ];
+    reason.may_pass() || others.contains(&reason)
 }
 
 const SECRET: &[u8] = b"what a history seals";

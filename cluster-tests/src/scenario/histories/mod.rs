@@ -6,6 +6,7 @@
 
 mod calls;
 mod client;
+mod clock_jumps;
 mod final_read;
 mod gateway;
 mod nemesis;
@@ -33,6 +34,7 @@ use crate::history::check::{Evidence, Verdict, check};
 use crate::history::record::{self, Answer, Call, Recorder};
 use crate::process::tool::path_text;
 use crate::process::wait;
+pub use clock_jumps::Clocks;
 pub use nemesis::ClusterFault;
 
 /// The size of a history, and its faults.
@@ -62,6 +64,7 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
     let shared = Arc::clone(&load.shared);
     let gateway_joined = load.gateway_joined;
     let mut nemesis = Nemesis::new(size);
+    let jumped = nemesis.jump_clocks(&runtime, &cluster);
     let mut recovers = true;
     while recovers && recorder.count() < size.calls {
         nemesis.round(&mut cluster);
@@ -80,6 +83,9 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
         logs: &read_logs(&cluster),
         disks_were_full: size.faults.contains(&ClusterFault::DiskFull),
     });
+    if let Err(what) = jumped {
+        verdict.found("time", &what);
+    }
     add_process_failures(
         &mut verdict,
         &mut nemesis,
@@ -145,7 +151,7 @@ fn plan(ward: &Path, root: &Path, size: &Size) -> Plan {
             network: needs(&ClusterFault::NETWORK),
             disk_bytes: needs(&ClusterFault::DISKS).then_some(DISK_BYTES),
             failing_disks: false,
-            clocks: needs(&ClusterFault::CLOCKS),
+            clocks: needs(&ClusterFault::CLOCKS) || needs(&ClusterFault::CLOCK_JUMPS),
             snapshot_entries: Some(SNAPSHOT_ENTRIES),
         },
     }

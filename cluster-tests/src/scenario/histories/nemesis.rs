@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sys::crash::Point;
+use tokio::runtime::Runtime;
 
 use super::Size;
+use super::clock_jumps::{Clocks, Jump};
 use crate::cluster::Cluster;
 use crate::process::wait;
 
@@ -32,6 +34,10 @@ pub enum ClusterFault {
     DiskFull,
     /// Its wall clock is set wrong.
     WrongClock,
+    /// Clocks are 400 days ahead for some seconds.
+    ClocksAhead(Clocks),
+    /// Clocks are 400 days behind for some seconds.
+    ClocksBehind(Clocks),
     /// It ends at one of its named points.
     Crash,
     /// The leadership is transferred to another node.
@@ -53,6 +59,15 @@ impl ClusterFault {
     pub const DISKS: [Self; 3] = [Self::PowerCut, Self::Blackout, Self::DiskFull];
     /// What needs clocks of their own.
     pub const CLOCKS: [Self; 1] = [Self::WrongClock];
+    /// Jumps of clocks. Each is injected once, before the other faults, and has its own checks.
+    pub const CLOCK_JUMPS: [Self; 6] = [
+        Self::ClocksAhead(Clocks::Follower),
+        Self::ClocksAhead(Clocks::Leader),
+        Self::ClocksAhead(Clocks::All),
+        Self::ClocksBehind(Clocks::Follower),
+        Self::ClocksBehind(Clocks::Leader),
+        Self::ClocksBehind(Clocks::All),
+    ];
 }
 
 /// Injects faults, and repairs them.
@@ -76,6 +91,33 @@ impl Nemesis {
             crashes: BTreeMap::new(),
             ended: Vec::new(),
         }
+    }
+
+    /// Injects each jump of clocks once, in a random order, until one shows a violation.
+    pub(super) fn jump_clocks(
+        &mut self,
+        runtime: &Runtime,
+        cluster: &Cluster,
+    ) -> Result<(), String> {
+        let jumps = self
+            .kinds
+            .extract_if(.., |it| ClusterFault::CLOCK_JUMPS.contains(it));
+        let mut jumps: Vec<_> = jumps.collect();
+        self.random.shuffle(&mut jumps);
+        for fault in jumps {
+            if let ClusterFault::ClocksAhead(clocks) | ClusterFault::ClocksBehind(clocks) = fault {
+                *self.done.entry(fault).or_default() += 1;
+                let ahead = fault == ClusterFault::ClocksAhead(clocks);
+                let jump = Jump {
+                    runtime,
+                    cluster,
+                    clocks,
+                    ahead,
+                };
+                jump.run().map_err(|what| format!("{fault:?}: {what}"))?;
+            }
+        }
+        Ok(())
     }
 
     /// Injects one or two faults for a while, and repairs them.
@@ -134,6 +176,7 @@ impl Nemesis {
             ClusterFault::Crash => return self.crash(cluster, node),
             ClusterFault::Transfer => return cluster.transfer_leadership(node),
             ClusterFault::Replace => cluster.replace(node),
+            ClusterFault::ClocksAhead(_) | ClusterFault::ClocksBehind(_) => return false,
             ClusterFault::WrongClock => {
                 let by = Duration::from_secs(self.random.u64(1..300));
                 cluster.skew_clock(node, by, self.random.bool());
@@ -179,7 +222,10 @@ impl Nemesis {
                 self.start_missing(cluster);
             }
             ClusterFault::Pause => cluster.resume(node),
-            ClusterFault::Transfer | ClusterFault::Replace => {}
+            ClusterFault::Transfer
+            | ClusterFault::Replace
+            | ClusterFault::ClocksAhead(_)
+            | ClusterFault::ClocksBehind(_) => {}
             ClusterFault::Isolate
             | ClusterFault::Mute
             | ClusterFault::Deaf

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::histories::{self, ClusterFault, Report, Size};
+use cluster_tests::scenario::histories::{self, Clocks, ClusterFault, Report, Size};
 
 /// Runs one history, and expects no violation and enough calls to check.
 fn check(faults: &[ClusterFault]) -> Option<Report> {
@@ -50,6 +50,15 @@ fn answers_around_power_cuts_are_consistent() {
 fn answers_are_consistent_while_nodes_crash_at_any_point() {
     let report = check(&ClusterFault::CRASHES);
     assert!(report.is_none_or(|report| !report.crashes.is_empty()));
+}
+
+#[test]
+fn clocks_that_jump_and_return_do_no_lasting_harm() {
+    check(&[
+        ClusterFault::ClocksAhead(Clocks::Leader),
+        ClusterFault::ClocksAhead(Clocks::All),
+        ClusterFault::ClocksBehind(Clocks::All),
+    ]);
 }
 
 const CALLS: usize = 1_200;

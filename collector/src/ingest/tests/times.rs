@@ -46,3 +46,17 @@ fn only_a_long_pause_of_the_reports_is_an_outage() {
         assert_eq!(resumed_ms == site.now_ms, is_outage, "after {pause_ms} ms");
     }
 }
+
+#[test]
+fn times_of_a_collector_that_was_ahead_do_not_hide_later_ones() {
+    let mut site = Site::new();
+    let ahead_ms = START_MS + 400 * DAY_MS;
+    site.now_ms = ahead_ms;
+    site.report("edge-1", &[seen(1, ahead_ms, "")]);
+    assert!(!site.observations.reporters["edge-1"].is_reporting(START_MS));
+    site.now_ms = START_MS;
+    site.report("edge-1", &[seen(2, START_MS, "")]);
+    assert_eq!(site.pump().last_seen_ms, START_MS);
+    assert!(site.pump().active_hours.iter().eq([START_MS / HOUR_MS]));
+    assert_eq!(site.observations.reporters["edge-1"].resumed_ms, START_MS);
+}

@@ -19,10 +19,11 @@ pub(crate) async fn list(
     _: ListApprovalsRequest,
 ) -> Result<ListApprovalsResponse, ApiError> {
     authorize(call, "ListApprovals", "cluster").await?;
-    let approvals = call.node.replica.read(|index| {
-        let now_ms = index.counters().time_ms;
-        index.approvals(now_ms).map(approval_message).collect()
-    });
+    let now_ms = call.now_ms();
+    let approvals = call
+        .node
+        .replica
+        .read(|index| index.approvals(now_ms).map(approval_message).collect());
     let applied = convert::applied(call.node.replica.applied_index());
     Ok(ListApprovalsResponse { approvals, applied })
 }
@@ -55,8 +56,8 @@ pub(super) fn unexpired(
     call: &RequestContext,
     id: &ApprovalId,
 ) -> Result<ApprovalRecord, ApiError> {
+    let now_ms = call.now_ms();
     let found = call.node.replica.read(|index| {
-        let now_ms = index.counters().time_ms;
         let found = index.approval(id).filter(|it| it.expires_ms > now_ms);
         found.cloned()
     });

@@ -1,5 +1,6 @@
 //! ListBackups, ConfirmBackup and DeleteBackup, and what the cluster's status says of backups.
 
+use common::dates::is_future;
 use std::sync::Arc;
 
 use common::reason::Reason;
@@ -117,9 +118,11 @@ pub(crate) async fn remove_files(
 
 /// What the backups cover, as this node knows it.
 pub(crate) fn status(node: &NodeContext, gateways: &[GatewayStatus]) -> BackupStatus {
+    let now_ms = node.replica.agreed_ms();
     let (verified_through_ms, unsaved_changes) = node.replica.read(|index| {
         let verified = index.backups().filter(|backup| backup.verified_ms > 0);
-        let through_ms = verified.map(|backup| backup.through.time_ms).max();
+        let through_ms = verified.map(|backup| backup.through.time_ms);
+        let through_ms = through_ms.filter(|ms| !is_future(*ms, now_ms)).max();
         (through_ms.unwrap_or_default(), index.unsaved_changes())
     });
     let without_store = gateways.iter().filter(|gateway| {

@@ -58,7 +58,7 @@ pub(crate) async fn fitness_of(node: &NodeContext, member: NodeId) -> LeaderFitn
 mod tests {
     use std::future::{pending, ready};
 
-    use LeaderFitness::{ClockBehind, Fit, Unable, Unfit};
+    use LeaderFitness::{ClockWrong, Fit, Unable, Unfit};
     use futures::FutureExt;
     use futures::future::Either;
     use tokio::sync::Barrier;
@@ -82,13 +82,9 @@ mod tests {
     fn the_first_of_the_fittest_is_chosen_if_it_is_fitter_than_the_leader() {
         check(&[], Unable, None);
         check(&[Unable, Unable], Unable, None);
-        check(
-            &[Unfit, ClockBehind, Unable],
-            Unable,
-            Some((ClockBehind, 2)),
-        );
-        check(&[Unfit, ClockBehind], ClockBehind, None);
-        check(&[ClockBehind, Fit, Fit], ClockBehind, Some((Fit, 2)));
+        check(&[Unfit, ClockWrong, Unable], Unable, Some((ClockWrong, 2)));
+        check(&[Unfit, ClockWrong], ClockWrong, None);
+        check(&[ClockWrong, Fit, Fit], ClockWrong, Some((Fit, 2)));
         check(&[Unfit, Unfit], Unable, Some((Unfit, 1)));
     }
 

@@ -35,12 +35,14 @@ fn ailments(node: &NodeContext) -> Vec<Ailment> {
         (node.is_sealed(), Ailment::Sealed),
         (!node.audit.is_available(), Ailment::AuditUnavailable),
         (!node.replica.has_space(), Ailment::StorageFull),
-        (node.is_clock_behind(), Ailment::ClockBehind),
         (!node.replica.may_vote(), Ailment::LogTorn),
         (node.replica.is_stopping(), Ailment::Stopping),
     ];
     let found = checks.into_iter().filter(|(is_so, _)| *is_so);
-    found.map(|(_, problem)| problem).collect()
+    found
+        .map(|(_, problem)| problem)
+        .chain(node.clock_problem())
+        .collect()
 }
 
 fn role(role: ReplicaRole) -> NodeRole {

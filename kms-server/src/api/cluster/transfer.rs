@@ -144,13 +144,13 @@ fn shortcoming(fitness: LeaderFitness, leaders: LeaderFitness) -> Option<&'stati
         "is less healthy than the leader: it cannot write its audit log or has no space on its \
          disk; check that node"
     } else {
-        "is less healthy than the leader: its clock is far behind the others'; correct it"
+        "is less healthy than the leader: its clock is far from the others'; correct it"
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use LeaderFitness::{ClockBehind, Fit, Unable, Unfit};
+    use LeaderFitness::{ClockWrong, Fit, Unable, Unfit};
 
     use super::*;
 
@@ -170,13 +170,13 @@ mod tests {
             Fit,
             Some("less healthy than the leader: it cannot write"),
         );
-        check(Unfit, ClockBehind, Some("no space on its disk"));
+        check(Unfit, ClockWrong, Some("no space on its disk"));
         check(
-            ClockBehind,
+            ClockWrong,
             Fit,
             Some("less healthy than the leader: its clock"),
         );
-        for leaders in [Unable, Unfit, ClockBehind, Fit] {
+        for leaders in [Unable, Unfit, ClockWrong, Fit] {
             check(
                 Unable,
                 leaders,
@@ -189,10 +189,10 @@ mod tests {
     fn a_node_that_is_at_least_as_fit_as_the_leader_takes_over() {
         for (fitness, leaders) in [
             (Fit, Fit),
-            (Fit, ClockBehind),
+            (Fit, ClockWrong),
             (Fit, Unable),
-            (ClockBehind, ClockBehind),
-            (ClockBehind, Unfit),
+            (ClockWrong, ClockWrong),
+            (ClockWrong, Unfit),
             (Unfit, Unfit),
             (Unfit, Unable),
         ] {

@@ -66,9 +66,6 @@ async fn open(
     let facts = RequestAttributes::Secret { name, reason };
     let authorized = call.authorize_recorded(record, action, Resource::Cluster, facts);
     let authorized = authorized.map_err(|denied| with_remedy(call, denied))?;
-    if has_ended(call, &authorized)? {
-        return Err(with_remedy(call, denial(DenialReason::NoPolicy)));
-    }
     charge_quota(call, action, facts)?;
     let (version, version_in_use, sealed) = call.node.replica.read(|index| {
         let secret = index.secret(name)?;
@@ -86,26 +83,6 @@ async fn open(
         version_in_use,
         authorized,
     })
-}
-
-/// Whether each permit is in a policy whose time is over. Only the next entry of the log deletes
-/// such a policy, and an idle cluster writes none.
-fn has_ended(call: &RequestContext, authorized: &Authorized) -> Result<bool, ApiError> {
-    let now_ms = call.now_ms();
-    let ended: Vec<_> = call.node.replica.read(|index| {
-        let ended = index.ended_policies(now_ms);
-        ended
-            .filter_map(|(_, id)| index.policy(id).cloned())
-            .collect()
-    });
-    let mut permits: Vec<_> = authorized.policies().iter().collect();
-    for policy in ended {
-        let path = RecordPath::policy(&policy.policy_id);
-        let text = call.node.crypto.open_record(&path, &policy.sealed)?;
-        let text = String::from_utf8_lossy(text.expose());
-        permits.retain(|id| !text.contains(&format!("@id(\"{id}\")")));
-    }
-    Ok(permits.is_empty())
 }
 
 /// Adds how the action is granted, where only a grant is missing.

@@ -34,8 +34,7 @@ pub(crate) async fn create(
     check_options(role, &request)?;
     let replaces = (request.replaces != 0).then_some(NodeId(request.replaces));
     let roles = parse_roles(&request.operator_roles)?;
-    let token = new_token(call, role, &request)?;
-    let expires_ms = token.expires_ms;
+    let (mut token, ttl_ms) = new_token(call, role, &request)?;
     let resource = match replaces {
         Some(former) => format!("{role}/ in place of node/{former}"),
         None => format!("{role}/{}", request.id),
@@ -60,12 +59,14 @@ pub(crate) async fn create(
                     RequestAttributes::None,
                 )?);
             }
+            // For each decision: the time may have been set back since the last one.
+            token.expires_ms = call.now_ms().saturating_add(ttl_ms);
             let token = CreateJoinToken {
                 secret_sha256: secret_hash(&token.secret),
                 role: role.into(),
                 id: request.id.clone(),
                 replaces,
-                expires_ms,
+                expires_ms: token.expires_ms,
             };
             Ok((authorized, invitation(token, roles)))
         },
@@ -78,7 +79,7 @@ pub(crate) async fn create(
     let applied = convert::applied(made.index);
     Ok(CreateJoinTokenResponse {
         token: text.as_str().to_owned(),
-        expires_ms,
+        expires_ms: token.expires_ms,
         applied,
     })
 }
@@ -116,11 +117,12 @@ fn check_id(call: &RequestContext, role: Role, id: &str) -> Result<(), ApiError>
         .map_err(|error| ApiError::invalid(error.message()))
 }
 
+/// A token that has no end yet, and its lifetime in milliseconds.
 fn new_token(
     call: &RequestContext,
     role: Role,
     request: &CreateJoinTokenRequest,
-) -> Result<JoinToken, ApiError> {
+) -> Result<(JoinToken, u64), ApiError> {
     let number = role
         .code()
         .ok_or_else(|| ApiError::invalid("devices do not join: enrol them"))?;
@@ -140,14 +142,15 @@ fn new_token(
     let newest = CertificateDer::from(newest.ok_or_else(authority::not_begun)?);
     let ca_spki_sha256 = spki_sha256(&newest)
         .map_err(|_| ApiError::internal("the authority's certificate is malformed"))?;
-    Ok(JoinToken {
+    let token = JoinToken {
         cluster_id: call.node.cluster_id,
         role: number,
         id: request.id.clone(),
         secret: SecretKey::generate(),
         ca_spki_sha256,
-        expires_ms: call.now_ms().saturating_add(ttl_ms),
-    })
+        expires_ms: 0,
+    };
+    Ok((token, ttl_ms))
 }
 
 /// The hash of a token's secret, which the cluster stores.

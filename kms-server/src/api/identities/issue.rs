@@ -154,7 +154,7 @@ impl Subject {
         let authorized = self.authorize(call)?;
         let opened = authority::open(&call.node)?;
         let marks = marks::of_renewed(&call.node, &self.id, &call.caller);
-        let now_ms = sys::clock::wall_ms();
+        let now_ms = call.node.replica.agreed_ms();
         let issued = opened
             .authority
             .issue_marked(&self.request, &self.id, &marks, now_ms)?;

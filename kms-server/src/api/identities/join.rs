@@ -90,11 +90,10 @@ pub(crate) async fn on_leader(
     node: &NodeContext,
     attempt: &JoinAttempt,
 ) -> Result<(JoinResult, u64), ApiError> {
-    let now_ms = sys::clock::wall_ms();
-    let mut record = AuditRecord::new(now_ms, "anonymous", "Join", "cluster");
+    let mut record = AuditRecord::new(sys::clock::wall_ms(), "anonymous", "Join", "cluster");
     record.peer = source(attempt.peer);
     record.applied_index = node.replica.applied_index();
-    let made = admit(node, attempt, now_ms, &mut record).await;
+    let made = admit(node, attempt, &mut record).await;
     let (made, _durable) = finish(node, record, made).await?;
     Ok(made)
 }
@@ -102,7 +101,6 @@ pub(crate) async fn on_leader(
 async fn admit(
     node: &NodeContext,
     attempt: &JoinAttempt,
-    now_ms: u64,
     record: &mut AuditRecord,
 ) -> Result<(JoinResult, u64), ApiError> {
     let token = JoinToken::decode(&attempt.token).map_err(|_| token_invalid())?;
@@ -122,8 +120,8 @@ async fn admit(
     };
     // Checked before a proposal, so that guessed tokens add nothing to the log.
     node.replica.read_barrier().await?;
+    let (now_ms, agreed_ms) = (node.replica.now_ms(), node.replica.agreed_ms());
     let replaces = node.replica.read(|index| {
-        let now_ms = now_ms.max(index.counters().time_ms);
         let token = holder.usable_token(index, now_ms)?;
         // For a repeated join, this was checked the first time.
         Ok::<_, Refusal>(token.replaces.filter(|_| token.consumed.is_none()))
@@ -137,7 +135,7 @@ async fn admit(
         secret_sha256,
         role: role.into(),
         spki_sha256,
-        not_after_ms: Authority::not_after_ms(role, now_ms),
+        not_after_ms: Authority::not_after_ms(role, agreed_ms),
         node: (role == Role::Node)
             .then(|| node_join(attempt, &request))
             .transpose()?,
@@ -156,7 +154,7 @@ async fn admit(
         .map_err(|_| ApiError::internal("a token has a malformed id"))?;
     record.resource = id.to_string();
     record.order = incarnation(node, &id);
-    let certificate = certify(node, attempt, &request, &id, now_ms)?;
+    let certificate = certify(node, attempt, &request, &id, agreed_ms)?;
     Ok((
         JoinResult {
             certificate,

@@ -134,7 +134,7 @@ impl ExplainedRequest {
             circumstances: RequestEnvironment {
                 approved: request.approved,
                 now_ms: match request.now_ms {
-                    0 => sys::clock::wall_ms(),
+                    0 => call.node.replica.agreed_ms(),
                     now_ms => now_ms,
                 },
             },
@@ -236,7 +236,7 @@ fn explain_flow(
         service,
         protocol: &request.protocol,
         now_ms: match request.now_ms {
-            0 => sys::clock::wall_ms(),
+            0 => call.node.replica.agreed_ms(),
             now_ms => now_ms,
         },
     };

@@ -43,7 +43,7 @@ pub(crate) async fn census(
         keys,
         gateways: replica.read(messages::archives),
         next_page_token,
-        now_ms: sys::clock::wall_ms(),
+        now_ms: call.node.replica.agreed_ms(),
         applied,
     })
 }

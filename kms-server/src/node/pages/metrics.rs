@@ -82,7 +82,7 @@ fn backups(status: &GetClusterStatusResponse) {
     let backups = status.backups.clone().unwrap_or_default();
     let age_s = match backups.verified_through_ms {
         0 => f64::INFINITY,
-        through_ms => count(sys::clock::wall_ms().saturating_sub(through_ms)) / 1_000.0,
+        through_ms => count(sys::clock::wall_ms().abs_diff(through_ms)) / 1_000.0,
     };
     gauge!("ward_backup_verified_age_seconds").set(age_s);
     gauge!("ward_backup_unsaved_changes").set(count(backups.unsaved_changes));
@@ -103,7 +103,7 @@ fn audit(node: &NodeContext) {
     let behind = node.audit.head().sequence.saturating_sub(line);
     gauge!("ward_audit_unanchored_lines").set(count(behind));
     if time_ms > 0 {
-        let age_ms = sys::clock::wall_ms().saturating_sub(time_ms);
+        let age_ms = sys::clock::wall_ms().abs_diff(time_ms);
         gauge!("ward_audit_anchored_age_seconds").set(count(age_ms) / 1_000.0);
     }
 }

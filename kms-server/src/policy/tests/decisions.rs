@@ -65,12 +65,12 @@ fn an_added_policy_can_decide_by_the_encryption_context() {
     assert!(unwrap(&[("study", "7")]).is_err());
 
     engine
-        .ensure_epoch(5, |_| PolicySet::with(&added, 5))
+        .ensure_current(5, 0, |_| PolicySet::with(&added, 5))
         .unwrap();
 
     assert_eq!(engine.epoch(), 5);
     // Whoever read an older epoch meanwhile loads nothing, and takes nothing back.
-    let older = engine.ensure_epoch(4, |_| -> Result<_, PolicyError> { panic!("loaded") });
+    let older = engine.ensure_current(4, 0, |_| -> Result<_, PolicyError> { panic!("loaded") });
     older.unwrap();
     assert_eq!(engine.epoch(), 5);
     assert_eq!(
@@ -201,7 +201,7 @@ fn a_cached_decision_is_valid_until_the_policies_change() {
         text,
     };
     engine
-        .ensure_epoch(1, |_| PolicySet::with(&[stop], 1))
+        .ensure_current(1, 0, |_| PolicySet::with(&[stop], 1))
         .unwrap();
     let no = authorize(&engine, &operator(), Action::Decrypt, device_key()).unwrap_err();
     assert_eq!(*no.policies, ["stop"]);
@@ -292,7 +292,7 @@ fn a_set_is_loaded_once_however_many_need_it() {
                     loads.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
                     PolicySet::built_in(7)
                 };
-                engine.ensure_epoch(7, load).unwrap();
+                engine.ensure_current(7, 0, load).unwrap();
                 assert_eq!(engine.epoch(), 7);
             });
         }

@@ -79,3 +79,33 @@ fn plain_text_is_permitted_by_an_order_for_one_device_and_nothing_else() {
         );
     }
 }
+
+#[test]
+fn gateways_and_nodes_know_the_end_of_a_policy() {
+    use common::decision::DecisionOutcome::{Allowed, Forbidden};
+    use common::flow_policy::{Flow, FlowPolicies};
+
+    let text = r#"@id("a") forbid (principal, action == Ward::Action::"Connect", resource)
+        unless { context.protocol == "http" } // before the semicolon
+        ; // after it"#;
+    let ends_ms = [("x".to_owned(), 9_000), ("ended".to_owned(), 2_000)].into();
+    let engine = Engine::new(put(text).unwrap().with_ends(&ends_ms, 5_000));
+    let policies = FlowPolicies::read(engine.flow_policies()).unwrap();
+    for (now_ms, ruling, is_current) in [
+        (1_999, Forbidden, false),
+        (2_000, Forbidden, true),
+        (8_999, Forbidden, true),
+        (9_000, Allowed, false),
+    ] {
+        let flow = Flow {
+            device: "pump-7",
+            gateway: None,
+            service: "lab",
+            protocol: "hl7",
+            now_ms,
+        };
+        assert_eq!(policies.decide(&flow).ruling, ruling, "{now_ms}");
+        let ensured = engine.ensure_current(1, now_ms, |_| Err("loaded again"));
+        assert_eq!(ensured.is_ok(), is_current, "{now_ms}");
+    }
+}

@@ -168,8 +168,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         }
         RecordId::Acknowledgement(device_id, _) => Some(Event::Acknowledged(device_id.clone())),
         RecordId::FormerGateway(gateway_id) => Some(Event::FormerGateway(gateway_id.clone())),
-        // Other roles are other permissions.
-        RecordId::Policy(_) | RecordId::OperatorRoles(_) => Some(Event::Policy),
+        RecordId::Policy(_) | RecordId::OperatorRoles(_) => Some(Event::Policy), // Roles permit.
         RecordId::RoutesRevision => Some(Event::Routes),
         RecordId::ManualSeal => Some(Event::Everything), // Caches must drop every key.
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
@@ -226,6 +225,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::Secret(_)
         | RecordId::SecretValue(..)
         | RecordId::SecretBytes
+        | RecordId::LatestDate
         | RecordId::RouteReport(_)
         | RecordId::TokenRoles(_) => None,
     }

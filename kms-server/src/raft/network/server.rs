@@ -247,7 +247,7 @@ impl PeerService for PeerApi {
             format_known: self.replica.format_known(),
             unfit_to_lead: fitness <= LeaderFitness::Unfit,
             unable_to_lead: fitness == LeaderFitness::Unable,
-            clock_behind: fitness == LeaderFitness::ClockBehind,
+            clock_behind: fitness == LeaderFitness::ClockWrong,
             leader_view: self.replica.leader_view(),
             wall_ms: sys::clock::wall_ms(),
             gateways: self.handler.gateways(),

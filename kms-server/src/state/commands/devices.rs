@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::incarnations::begin_next_of_device;
 use super::keys::DEVICE_PREFIX;
+use super::time::ordered_date_ms;
 use super::{CreateKey, RotateKey, sealed};
 use crate::state::context::ApplyContext;
 use crate::state::names::is_id;
@@ -51,6 +52,7 @@ impl EnrollDevice {
                 .writes
                 .put(id, Record::Containment(Box::new(initial)));
         }
+        let enrolled_ms = ordered_date_ms(context);
         context.writes.put(
             RecordId::Device(self.device_id.clone()),
             Record::Device(Box::new(DeviceRecord {
@@ -58,7 +60,7 @@ impl EnrollDevice {
                 state: DeviceState::Active,
                 key_id: self.key.key_id,
                 gateway: self.gateway.clone(),
-                enrolled_ms: context.now_ms,
+                enrolled_ms,
                 revision: 1,
                 sealed,
             })),
@@ -109,7 +111,7 @@ impl ReenrollDevice {
         let device = DeviceRecord {
             state: DeviceState::Active,
             gateway: self.gateway.clone(),
-            enrolled_ms: context.now_ms,
+            enrolled_ms: ordered_date_ms(context),
             revision: former.revision + 1,
             sealed,
             ..former.clone()

@@ -46,7 +46,7 @@ impl WriteDocument {
         };
         let document = DocumentRecord {
             revision: self.expected_revision + 1,
-            written_ms: context.now_ms,
+            written_ms: super::time::ordered_date_ms(context),
             author: self.author.clone(),
             sealed,
         };

@@ -1,5 +1,6 @@
 //! Join tokens, the identities that are made of them, and certificates.
 
+use common::dates::is_future;
 use serde::{Deserialize, Serialize};
 
 use super::gateways::revoked_record;
@@ -9,9 +10,9 @@ use crate::state::context::ApplyContext;
 use crate::state::limits::{ADDRESS_BYTES_MAX, IDENTITY_KEYS_MAX, PUBLIC_KEY_BYTES_MAX};
 use crate::state::names::is_id;
 use crate::state::{
-    Addresses, Consumption, DeviceState, FORMAT_ROUTES, HeldKey, IdentityKey, IdentityRecord,
-    IdentityState, IncarnationRecord, Index, NodeId, NodeRecord, Outcome, Record, RecordId,
-    Refusal, Role, SpkiHash, TokenRecord,
+    Addresses, Consumption, DeviceState, FORMAT_ROUTES, FORMAT_TIME, HeldKey, IdentityKey,
+    IdentityRecord, IdentityState, IncarnationRecord, Index, NodeId, NodeRecord, Outcome, Record,
+    RecordId, Refusal, Role, SpkiHash, TokenRecord,
 };
 
 /// A joiner with the hash of its token's secret.
@@ -340,6 +341,13 @@ impl RecordCertificate {
             .iter_mut()
             .find(|key| key.spki_sha256 == self.spki_sha256);
         match known {
+            // A clock that was ahead has dated the former certificate.
+            Some(key)
+                if context.index.format_version() >= FORMAT_TIME
+                    && is_future(key.not_after_ms, self.not_after_ms) =>
+            {
+                key.not_after_ms = self.not_after_ms
+            }
             Some(key) => key.not_after_ms = key.not_after_ms.max(self.not_after_ms),
             None => identity.keys.push(IdentityKey {
                 spki_sha256: self.spki_sha256,

@@ -115,7 +115,7 @@ impl AdvanceRotation {
         let mut ring = context.index.key_ring().ok_or(Refusal::NotBegun)?;
         match self {
             Self::Activate { term, records } if ring.staged_term == Some(*term) => {
-                activate(&mut ring, *term, *records, context.now_ms);
+                activate(&mut ring, *term, *records, context);
                 supersede_departed(context, *term);
             }
             Self::Rewrap(records) => {
@@ -150,9 +150,9 @@ impl AdvanceRotation {
     }
 }
 
-fn activate(ring: &mut KeyRingRecord, term: u32, records: u64, now_ms: u64) {
+fn activate(ring: &mut KeyRingRecord, term: u32, records: u64, context: &ApplyContext<'_>) {
     if ring.active_term < FIRST_ERASABLE_TERM {
-        ring.unerasable_until_ms = now_ms;
+        ring.unerasable_until_ms = context.index.after_all_versions_ms(context.now_ms);
     }
     if ring.active_term != ring.oldest_term {
         ring.middle_terms.push(ring.active_term);
@@ -168,7 +168,7 @@ fn supersede_departed(context: &mut ApplyContext<'_>, term: u32) {
     let departed = context.index.departed_nodes();
     for node in departed.filter(|it| it.superseded_ms.is_none() && it.newest_term < term) {
         let superseded = Record::DepartedNode(DepartedNode {
-            superseded_ms: Some(context.now_ms),
+            superseded_ms: Some(context.index.after_all_versions_ms(context.now_ms)),
             ..node.clone()
         });
         context

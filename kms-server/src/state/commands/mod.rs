@@ -41,6 +41,7 @@ mod table;
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+mod time;
 mod urgency;
 
 pub use approvals::{ApproveRequest, Approved, RejectRequest, RequestApproval};
@@ -82,6 +83,7 @@ pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, ReportRoutes};
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
 use table::{none, urgent, waits};
+pub use time::SetTimeBack;
 
 // A row: number in the log and name in logs and metrics, command, format of the state that brought
 // it, whether it waits for space on a full disk, and the revision of what it changes. No row may
@@ -244,9 +246,11 @@ commands! {
     /// Deletes a secret or one of its versions.
     61 delete_secret: DeleteSecret(DeleteSecret), 10, waits,
         |it, index| index.secret_revision(&it.name);
+    /// Sets the state's time back to that of the voters' clocks.
+    62 set_time_back: SetTimeBack(SetTimeBack), 11, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    62 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    63 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
 }
 
 impl Command {

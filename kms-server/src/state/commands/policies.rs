@@ -82,13 +82,7 @@ impl PutEndingPolicy {
             return Err(Refusal::EndInvalid);
         }
         let outcome = self.put.apply(context)?;
-        let id = &self.put.policy_id;
-        let (end, ending) = (
-            RecordId::PolicyEnd(id.clone()),
-            RecordId::PolicyEnding(ends_ms, id.clone()),
-        );
-        context.writes.put(end, Record::PolicyEnd(ends_ms));
-        context.writes.put(ending, Record::PolicyEnding);
+        put_end(&mut context.writes, &self.put.policy_id, ends_ms);
         Ok(outcome)
     }
 }
@@ -115,7 +109,20 @@ pub(crate) fn sweep(index: &Index, counters: &mut Counters, writes: &mut Writes)
     }
 }
 
-fn remove(index: &Index, writes: &mut Writes, id: &str) {
+/// Stores the end of a policy.
+pub(super) fn put_end(writes: &mut Writes, id: &str, ends_ms: u64) {
+    writes.put(
+        RecordId::PolicyEnd(id.to_owned()),
+        Record::PolicyEnd(ends_ms),
+    );
+    writes.put(
+        RecordId::PolicyEnding(ends_ms, id.to_owned()),
+        Record::PolicyEnding,
+    );
+}
+
+/// Deletes a policy.
+pub(super) fn remove(index: &Index, writes: &mut Writes, id: &str) {
     forget_end(index, writes, id);
     writes.remove(RecordId::Policy(id.to_owned()));
     let last = Record::DeletedPolicy(index.policy_revision(id));

@@ -2,6 +2,8 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
+use common::dates::is_future;
+
 use crate::state::{BackupId, BackupRecord, Index, Record, RecordId};
 
 impl Index {
@@ -27,7 +29,8 @@ impl Index {
     pub fn is_saved(&self, created_ms: u64) -> bool {
         let changes = self.changes();
         let mut complete = self.backups().filter(|backup| backup.bytes > 0);
-        complete.any(|it| it.through.changes >= changes || it.through.time_ms > created_ms)
+        let is_later = |ms| ms > created_ms && !is_future(ms, self.counters().time_ms);
+        complete.any(|it| it.through.changes >= changes || is_later(it.through.time_ms))
     }
 
     /// A backup.

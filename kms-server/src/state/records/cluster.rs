@@ -41,7 +41,8 @@ pub struct ClusterRecord {
 /// What moves with the log; written by every applied command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counters {
-    /// The state's clock: the greatest proposal time so far, milliseconds since 1970-01-01 UTC.
+    /// The state's clock: the greatest proposal time since it was last set back, milliseconds
+    /// since 1970-01-01 UTC.
     pub time_ms: u64,
     /// Moves with every change of a policy.
     pub policy_epoch: u64,

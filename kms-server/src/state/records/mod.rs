@@ -171,6 +171,8 @@ pub enum RecordId {
     SecretValue(String, u32),
     /// The size of all secrets.
     SecretBytes,
+    /// The latest date of a document or enrolment, while it is after the state's time.
+    LatestDate,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -303,6 +305,8 @@ pub enum Record {
     SecretValue(Sealed),
     /// The size of all secrets.
     SecretBytes(u64),
+    /// Milliseconds since 1970-01-01 UTC.
+    LatestDate(u64),
 }
 
 impl RecordId {
@@ -355,7 +359,7 @@ macro_rules! sealed_field {
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
-            | Record::SecretBytes(_) => None,
+            | Record::SecretBytes(_) | Record::LatestDate(_) => None,
         }
     };
 }

@@ -61,6 +61,7 @@ fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String 
         NodeProblem::AuditUnavailable => "cannot write its audit log",
         NodeProblem::StorageFull => "disk full",
         NodeProblem::ClockBehind => "clock far behind",
+        NodeProblem::ClockAhead => "clock far ahead",
         NodeProblem::LogTorn => "log lost its end, catching up",
         NodeProblem::Stopping => "stopping",
         NodeProblem::Leaving => "being removed",

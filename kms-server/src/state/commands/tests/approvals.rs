@@ -10,7 +10,7 @@ use crate::state::{
 const ID: ApprovalId = [7; 16];
 
 /// A cluster with these operators; each one's key is its first letter.
-fn operators(ids: &[&str]) -> State {
+pub(super) fn operators(ids: &[&str]) -> State {
     let mut state = State::begun();
     for id in ids {
         join(&mut state, id);
@@ -37,7 +37,7 @@ fn key_of(id: &str) -> [u8; 32] {
 }
 
 /// What an operator does.
-fn by(state: &mut State, operator: &str, command: Command) -> Result<Outcome, Refusal> {
+pub(super) fn by(state: &mut State, operator: &str, command: Command) -> Result<Outcome, Refusal> {
     let guard = Precondition {
         policy_epoch: state.index.counters().policy_epoch,
         role: Role::Operator,
@@ -61,7 +61,7 @@ fn change() -> Command {
     })
 }
 
-fn request_command(state: &State, id: ApprovalId) -> Command {
+pub(super) fn request_command(state: &State, id: ApprovalId) -> Command {
     let former = state.index.approval(&id);
     let revision = former.map_or(1, |former| former.sealed.revision + 1);
     Command::RequestApproval(Box::new(RequestApproval {

@@ -6,7 +6,7 @@ use crate::state::commands::{CreateImport, ImportKey};
 
 const HOUR_MS: u64 = 3_600_000;
 
-fn begin_import(number: u8, name: &str) -> CreateImport {
+pub(super) fn begin_import(number: u8, name: &str) -> CreateImport {
     CreateImport {
         import_id: [number; 16],
         name: name.to_owned(),

@@ -18,6 +18,7 @@ mod quotas;
 mod rewraps;
 mod rotation;
 mod sealed;
+mod time;
 mod tokens;
 mod typed_keys;
 mod versions;

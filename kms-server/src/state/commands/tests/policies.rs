@@ -20,7 +20,7 @@ fn a_policy_is_only_replaced_at_its_expected_revision() {
     );
 }
 
-fn ending(id: &str, expected_revision: u64, ends_ms: u64) -> Command {
+pub(super) fn ending(id: &str, expected_revision: u64, ends_ms: u64) -> Command {
     let Command::PutPolicy(put) = policy(id, expected_revision) else {
         panic!("another command");
     };

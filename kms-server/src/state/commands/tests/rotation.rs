@@ -8,7 +8,7 @@ use crate::state::{KeyRotation, PERIOD_MAX_S, PERIOD_MIN_S};
 const HOUR_S: u32 = 3_600;
 const HOUR_MS: u64 = 3_600_000;
 
-fn every(number: u64, period_s: u32, early_s: u32) -> Command {
+pub(super) fn every(number: u64, period_s: u32, early_s: u32) -> Command {
     Command::SetKeyRotation(SetKeyRotation {
         key_id: key_id(number),
         period_s,
@@ -17,7 +17,7 @@ fn every(number: u64, period_s: u32, early_s: u32) -> Command {
 }
 
 /// The times in the index, whatever the record says.
-fn awaited(state: &State) -> Vec<(u64, u64)> {
+pub(super) fn awaited(state: &State) -> Vec<(u64, u64)> {
     let due = state.index.rotations_due(u64::MAX);
     let number = |id: [u8; 16]| u64::from_be_bytes(id[8..].try_into().unwrap());
     due.map(|(due_ms, id)| (due_ms, number(*id.as_bytes())))
