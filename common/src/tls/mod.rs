@@ -10,6 +10,7 @@
 mod authority;
 mod coalescing;
 mod config;
+mod foreign;
 #[cfg(feature = "pq")]
 mod hybrid;
 mod join;
@@ -29,6 +30,7 @@ pub use config::{
     ALPN_H2, ALPN_TUNNEL, client_config, client_verifier, join_client_config, join_server_config,
     pinned_client_config, pinned_server_config, server_config, server_config_with, server_name,
 };
+pub use foreign::{PinnedCertificate, certified_key};
 pub use pinned::TrustedKeys;
 use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls_pki_types::CertificateDer;

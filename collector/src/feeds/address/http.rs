@@ -1,5 +1,7 @@
 //! One conditional request, within limits of time and size. No error has a part of the response.
 
+use std::sync::Arc;
+
 use advisories::FILE_BYTES_MAX;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -18,6 +20,7 @@ use crate::feeds::limits::{
     RETRY_AFTER_MAX_MS,
 };
 use crate::model::{FeedAddress, Validators};
+use crate::siem::ServerVerifier;
 
 /// The client of one feed.
 pub(super) struct Http {
@@ -42,16 +45,18 @@ impl Http {
         let root = Url::parse(&address.url).map_err(|_| failed("address"))?;
         let own = address.ca_certificates.iter();
         let own = own.filter_map(|it| Some(STANDARD.decode(it).ok()?.into()));
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(match address.ca_certificates.is_empty() {
-            true => rustls_native_certs::load_native_certs().certs,
-            false => own.collect(),
-        });
         let tls = ClientConfig::builder_with_provider(common::crypto_provider::provider())
             .with_safe_default_protocol_versions()
-            .map_err(|_| failed("TLS"))?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+            .map_err(|_| failed("TLS"))?;
+        let tls = if address.ca_certificates.is_empty() {
+            let mut roots = RootCertStore::empty();
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            tls.with_root_certificates(roots)
+        } else {
+            let verifier = ServerVerifier::new(Some(own.collect()), Vec::new);
+            let verifier = Arc::new(verifier.ok_or_else(|| failed("authority"))?);
+            tls.dangerous().with_custom_certificate_verifier(verifier)
+        };
         let origin = root.clone();
         let redirects = Policy::custom(move |attempt| {
             if attempt.previous().len() > REDIRECTS_MAX {
@@ -63,7 +68,7 @@ impl Http {
             }
         });
         let builder = Client::builder()
-            .tls_backend_preconfigured(tls)
+            .tls_backend_preconfigured(tls.with_no_client_auth())
             .redirect(redirects)
             .referer(false)
             .user_agent(concat!("ward/", env!("CARGO_PKG_VERSION")))

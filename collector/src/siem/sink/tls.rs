@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use common::error::Error;
 use common::reason::Reason;
+use common::tls::certified_key;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::SingleCertAndKey;
 use tokio_rustls::TlsConnector;
 
 use super::verifier::ServerVerifier;
@@ -35,8 +37,13 @@ pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
             let secret = std::fs::read(key).map_err(|error| unusable(key, error))?;
             let secret = PrivateKeyDer::from_pem_slice(&secret);
             let secret = secret.map_err(|_| unusable(key, "it has no unencrypted key in PEM"))?;
-            let tls = builder.with_client_auth_cert(certificates(chain)?, secret);
-            tls.map_err(|error| unusable(key, error))?
+            let own = certified_key(certificates(chain)?, secret).map_err(|error| {
+                if matches!(error, rustls::Error::InvalidCertificate(_)) {
+                    return unusable(chain, "its first certificate is malformed");
+                }
+                unusable(key, error)
+            })?;
+            builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
         }
     };
     // Each connection checks the receiver's certificate.

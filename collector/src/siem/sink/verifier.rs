@@ -1,19 +1,20 @@
-//! Verifies a server that is no process of Ward: a SIEM, or the receiver of a replay.
+//! Verifies a server that is no process of Ward: a SIEM, a feed, or the receiver of a replay.
 
 use std::sync::Arc;
 
+use common::tls::PinnedCertificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
-/// The usual verification, which also accepts a self-signed certificate that is itself trusted:
-/// OpenSSL marks those as authorities, and webpki lets no authority be a server.
+/// The usual verification, which also accepts a certificate that the user has named itself,
+/// whoever has issued it (RFC 5425, 5.1). Its alternative names are checked if it has any.
 #[derive(Debug)]
 pub struct ServerVerifier {
     webpki: Arc<WebPkiServerVerifier>,
-    named: Vec<CertificateDer<'static>>,
+    named: Vec<PinnedCertificate>,
 }
 
 impl ServerVerifier {
@@ -30,8 +31,16 @@ impl ServerVerifier {
         let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
         Some(Self {
             webpki: webpki.ok()?,
-            named: named.unwrap_or_default(),
+            named: named
+                .iter()
+                .flatten()
+                .filter_map(PinnedCertificate::read)
+                .collect(),
         })
+    }
+
+    fn pinned(&self, server: &CertificateDer<'_>) -> Option<&PinnedCertificate> {
+        self.named.iter().find(|it| it.der == *server)
     }
 }
 
@@ -44,19 +53,16 @@ impl ServerCertVerifier for ServerVerifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        match self
-            .webpki
-            .verify_server_cert(server, issuers, name, ocsp, now)
-        {
-            // Its dates were checked before that, and have errors of their own.
-            Err(Error::InvalidCertificate(CertificateError::Other(_)))
-                if self.named.contains(server) =>
-            {
-                verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
-                Ok(ServerCertVerified::assertion())
-            }
-            verified => verified,
+        let Some(pinned) = self.pinned(server) else {
+            return self
+                .webpki
+                .verify_server_cert(server, issuers, name, ocsp, now);
+        };
+        pinned.check_dates(now)?;
+        if pinned.has_names {
+            verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
         }
+        Ok(ServerCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -65,8 +71,12 @@ impl ServerCertVerifier for ServerVerifier {
         server: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki
-            .verify_tls12_signature(message, server, signature)
+        match self.pinned(server) {
+            Some(pinned) => pinned.verify_tls12(message, signature),
+            None => self
+                .webpki
+                .verify_tls12_signature(message, server, signature),
+        }
     }
 
     fn verify_tls13_signature(
@@ -75,8 +85,12 @@ impl ServerCertVerifier for ServerVerifier {
         server: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki
-            .verify_tls13_signature(message, server, signature)
+        match self.pinned(server) {
+            Some(pinned) => pinned.verify_tls13(message, signature),
+            None => self
+                .webpki
+                .verify_tls13_signature(message, server, signature),
+        }
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

@@ -2,35 +2,21 @@
 //! replaced. Its name and dates were checked when it was written into the settings, so only its key
 //! counts: such certificates are often of version 1, or have expired long ago.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use common::tls::PinnedCertificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
-use rustls::{CertificateError, DigitallySignedStruct, PeerMisbehaved, SignatureScheme};
-use rustls_pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
-use x509_parser::der_parser::asn1_rs::{FromDer as _, Sequence};
-use x509_parser::prelude::X509Certificate;
-use x509_parser::public_key::PublicKey;
+use rustls::crypto::WebPkiSupportedAlgorithms;
+use rustls::{CertificateError, DigitallySignedStruct, SignatureScheme};
+use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
 use super::files::{FilesError, certificates};
 
 /// See the module.
 #[derive(Debug)]
 pub(super) struct Pinned {
-    certificates: Vec<Certificate>,
+    certificates: Vec<PinnedCertificate>,
     algorithms: WebPkiSupportedAlgorithms,
-}
-
-/// A pinned certificate, with its key.
-#[derive(Debug)]
-struct Certificate {
-    whole: CertificateDer<'static>,
-    /// Its SubjectPublicKeyInfo, DER.
-    key_info: Vec<u8>,
-    /// Of that, which algorithm the key is for, as the TLS library has it.
-    algorithm: Vec<u8>,
-    /// The key itself.
-    key: Vec<u8>,
 }
 
 /// Makes sure that a server can be known by each certificate in a file. Returns how many there are.
@@ -39,11 +25,8 @@ struct Certificate {
 /// The first that is of no use, and why.
 pub fn check(path: &Path) -> Result<usize, FilesError> {
     let all = certificates(path)?;
-    let algorithms = common::crypto_provider::provider().signature_verification_algorithms;
-    let read = |whole| Certificate::read(path, whole, &algorithms).map(drop);
-    let count = all.len();
-    all.into_iter().try_for_each(read)?;
-    Ok(count)
+    all.iter().try_for_each(|der| usable(path, der).map(drop))?;
+    Ok(all.len())
 }
 
 impl Pinned {
@@ -56,7 +39,7 @@ impl Pinned {
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Result<Self, FilesError> {
         let all = certificates(path)?.into_iter();
-        let all = all.map(|whole| Certificate::read(path, whole, &algorithms));
+        let all = all.map(|der| usable(path, &der));
         let (good, bad): (Vec<_>, Vec<_>) = all.partition(Result::is_ok);
         let certificates: Vec<_> = good.into_iter().flatten().collect();
         match bad.into_iter().find_map(Result::err) {
@@ -68,52 +51,27 @@ impl Pinned {
         }
     }
 
-    fn find(&self, shown: &CertificateDer<'_>) -> Result<&Certificate, rustls::Error> {
+    fn find(&self, shown: &CertificateDer<'_>) -> Result<&PinnedCertificate, rustls::Error> {
         let mut pinned = self.certificates.iter();
         pinned
-            .find(|pinned| pinned.whole == *shown)
+            .find(|pinned| pinned.der == *shown)
             .ok_or_else(|| CertificateError::ApplicationVerificationFailure.into())
     }
 }
 
-impl Certificate {
-    fn read(
-        path: &Path,
-        whole: CertificateDer<'static>,
-        algorithms: &WebPkiSupportedAlgorithms,
-    ) -> Result<Self, FilesError> {
-        let unusable = |error: CertificateError| FilesError::Unusable {
-            path: path.to_owned(),
-            source: error.into(),
-        };
-        let malformed = || unusable(CertificateError::BadEncoding);
-        let (_, parsed) = X509Certificate::from_der(&whole).map_err(|_| malformed())?;
-        let info = parsed.public_key();
-        if let Ok(PublicKey::RSA(key)) = info.parsed()
-            && key.key_size() < RSA_BITS_MIN
-        {
-            return Err(FilesError::SmallKey {
-                path: PathBuf::from(path),
-                bits: key.key_size(),
-            });
-        }
-        let (_, sequence) = Sequence::from_der(info.raw).map_err(|_| malformed())?;
-        let (_, algorithm) = Sequence::from_der(&sequence.content).map_err(|_| malformed())?;
-        let algorithm = algorithm.content.to_vec();
-        let known = algorithms.all.iter();
-        let mut known = known.map(|it| it.public_key_alg_id());
-        if !known.any(|it| *it == *algorithm) {
-            return Err(FilesError::UnknownKey {
-                path: PathBuf::from(path),
-            });
-        }
-        Ok(Self {
-            key_info: info.raw.to_vec(),
-            key: info.subject_public_key.data.to_vec(),
-            algorithm,
-            whole,
-        })
+fn usable(path: &Path, der: &CertificateDer<'_>) -> Result<PinnedCertificate, FilesError> {
+    let path = path.to_owned();
+    let Some(pinned) = PinnedCertificate::read(der) else {
+        let source = CertificateError::BadEncoding.into();
+        return Err(FilesError::Unusable { path, source });
+    };
+    if let Some(bits @ ..RSA_BITS_MIN) = pinned.rsa_bits {
+        return Err(FilesError::SmallKey { path, bits });
     }
+    if !pinned.is_supported() {
+        return Err(FilesError::UnknownKey { path });
+    }
+    Ok(pinned)
 }
 
 impl ServerCertVerifier for Pinned {
@@ -129,28 +87,13 @@ impl ServerCertVerifier for Pinned {
             .map(|_| ServerCertVerified::assertion())
     }
 
-    /// The TLS library would read the certificate for that, and takes none of version 1.
     fn verify_tls12_signature(
         &self,
         message: &[u8],
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let pinned = self.find(certificate)?;
-        let mut schemes = self.algorithms.mapping.iter();
-        let (_, algorithms) = schemes
-            .find(|(scheme, _)| *scheme == signed.scheme)
-            .ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
-        let is_signed = algorithms.iter().any(|algorithm| {
-            *algorithm.public_key_alg_id() == *pinned.algorithm
-                && algorithm
-                    .verify_signature(&pinned.key, message, signed.signature())
-                    .is_ok()
-        });
-        match is_signed {
-            true => Ok(HandshakeSignatureValid::assertion()),
-            false => Err(CertificateError::BadSignature.into()),
-        }
+        self.find(certificate)?.verify_tls12(message, signed)
     }
 
     fn verify_tls13_signature(
@@ -159,9 +102,7 @@ impl ServerCertVerifier for Pinned {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let pinned = self.find(certificate)?;
-        let key = SubjectPublicKeyInfoDer::from(pinned.key_info.as_slice());
-        verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
+        self.find(certificate)?.verify_tls13(message, signed)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
