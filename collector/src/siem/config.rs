@@ -1,5 +1,6 @@
 //! The tables `[[siem]]` of `collector.toml`: as they are written, and as they are checked.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::format::Format;
 use super::limits::{
-    CONFIRM_SECONDS_DEFAULT, DESTINATIONS_MAX, FILE_MIB, FILE_MIB_DEFAULT, NAME_BYTES_MAX, SECONDS,
-    TIMEOUT_SECONDS_DEFAULT,
+    CONFIRM_SECONDS_DEFAULT, DESTINATIONS_MAX, FILE_MIB, FILE_MIB_DEFAULT, MESSAGE_BYTES,
+    NAME_BYTES_MAX, SECONDS, TIMEOUT_SECONDS_DEFAULT,
 };
 use super::record::StreamKind;
 
@@ -25,6 +26,10 @@ pub struct SiemSection {
     format: Option<Format>,
     streams: Option<Vec<StreamKind>>,
     start: Option<Start>,
+    message_max_bytes: Option<usize>,
+    framing: Option<Framing>,
+    tls: Option<bool>,
+    confirm_by: Option<ConfirmBy>,
     ca_file: Option<PathBuf>,
     server_name: Option<String>,
     certificate_file: Option<PathBuf>,
@@ -42,6 +47,24 @@ pub(super) enum Start {
     Now,
 }
 
+/// How a receiver finds the end of a message (RFC 6587, 3.4). Both end it with a line feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Framing {
+    OctetCounting,
+    Lines,
+}
+
+/// What shows that a receiver has records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum ConfirmBy {
+    /// It has closed their connection after us.
+    Close,
+    /// Its kernel has acknowledged them.
+    Tcp,
+}
+
 /// The checked settings of a destination.
 #[derive(Clone, Debug)]
 pub struct DestinationConfig {
@@ -51,6 +74,8 @@ pub struct DestinationConfig {
     pub(super) format: Format,
     pub(super) streams: Vec<StreamKind>,
     pub(super) start: Start,
+    /// Of a record with its header and framing.
+    pub(super) message_bytes_max: Option<usize>,
 }
 
 /// Where records go.
@@ -60,10 +85,14 @@ pub(super) enum Target {
     File(FileConfig),
 }
 
-/// A receiver of syslog over TLS.
+/// A receiver of syslog.
 #[derive(Clone, Debug)]
 pub(super) struct SyslogConfig {
     pub(super) address: HostPort,
+    pub(super) framing: Framing,
+    pub(super) confirm_by: ConfirmBy,
+    /// False only on loopback.
+    pub(super) has_tls: bool,
     pub(super) server_name: ServerName<'static>,
     /// Without it, the authorities of the system.
     pub(super) ca_file: Option<PathBuf>,
@@ -113,6 +142,13 @@ impl SiemSection {
         if self.streams.as_ref().is_some_and(Vec::is_empty) {
             return Err("`streams` needs one of \"events\", \"findings\", \"audit\"".to_owned());
         }
+        if self
+            .message_max_bytes
+            .is_some_and(|it| !MESSAGE_BYTES.contains(&it))
+        {
+            let (min, max) = MESSAGE_BYTES.into_inner();
+            return Err(format!("`message_max_bytes` must be from {min} to {max}"));
+        }
         let target = match (&self.syslog, &self.file) {
             (Some(address), None) => Target::Syslog(self.syslog(address, folder)?),
             (None, Some(path)) => Target::File(self.file(folder.join(path))?),
@@ -126,6 +162,7 @@ impl SiemSection {
             format: self.format.unwrap_or(Format::Ocsf),
             streams: self.streams.as_deref().unwrap_or(&StreamKind::ALL).to_vec(),
             start: self.start.unwrap_or(Start::Beginning),
+            message_bytes_max: self.message_max_bytes,
         })
     }
 
@@ -136,6 +173,10 @@ impl SiemSection {
         let address: HostPort = (address.parse()).map_err(|error| format!("`syslog`: {error}"))?;
         if address.port() == 0 {
             return Err("`syslog` needs a port other than 0; the usual one is 6514".to_owned());
+        }
+        let has_tls = self.tls.unwrap_or(true);
+        if !has_tls {
+            self.check_plain(address.host())?;
         }
         let name = self.server_name.as_deref().unwrap_or(address.host());
         let server_name = ServerName::try_from(name.to_owned()).map_err(
@@ -152,6 +193,9 @@ impl SiemSection {
         let timeout = self.timeout_seconds.unwrap_or(TIMEOUT_SECONDS_DEFAULT);
         Ok(SyslogConfig {
             address,
+            framing: self.framing.unwrap_or(Framing::OctetCounting),
+            confirm_by: self.confirm_by.unwrap_or(ConfirmBy::Close),
+            has_tls,
             server_name,
             ca_file: self.ca_file.as_ref().map(|file| folder.join(file)),
             client,
@@ -160,8 +204,22 @@ impl SiemSection {
         })
     }
 
+    fn check_plain(&self, host: &str) -> Result<(), &'static str> {
+        if host != "localhost" && !host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
+            return Err("`tls = false` is only for loopback: run a forwarder on 127.0.0.1 or ::1");
+        }
+        let files = [&self.ca_file, &self.certificate_file, &self.key_file];
+        if self.server_name.is_some() || files.iter().any(|it| it.is_some()) {
+            return Err("`tls = false` takes no certificates and no `server_name`: remove them");
+        }
+        Ok(())
+    }
+
     fn file(&self, path: PathBuf) -> Result<FileConfig, String> {
         let of_syslog = [
+            ("framing", self.framing.is_some()),
+            ("tls", self.tls.is_some()),
+            ("confirm_by", self.confirm_by.is_some()),
             ("ca_file", self.ca_file.is_some()),
             ("server_name", self.server_name.is_some()),
             ("certificate_file", self.certificate_file.is_some()),

@@ -12,11 +12,12 @@ use tokio::time::sleep;
 
 use super::audit::{NodeLog, read_after};
 use super::blocking::blocking;
-use super::config::Start;
+use super::config::{Start, Target};
 use super::destination::{Destination, count_failures, count_sent};
 use super::entries::Entries;
 use super::limits::{AUDIT_PAUSE, BATCH_RECORDS, POLL, RETRY_FIRST, RETRY_MAX};
 use super::record::{Record, Stream};
+use super::sent;
 use super::sink::Sink;
 use crate::store::{Cursor, Cursors};
 
@@ -28,6 +29,8 @@ pub(super) struct Delivery {
     destination: Arc<Destination>,
     save: SaveCursors,
     backoff: Backoff,
+    /// What `sent` has noted since cursors were last stored.
+    unsaved: Cursors,
     /// The audit logs that could not be read, and when.
     paused: BTreeMap<u64, Instant>,
 }
@@ -38,14 +41,19 @@ impl Delivery {
             destination,
             save,
             backoff: Backoff::new(RETRY_FIRST, RETRY_MAX),
+            unsaved: Cursors::new(),
             paused: BTreeMap::new(),
         }
     }
 
     /// Runs until it is dropped, which is safe at any time.
     pub(super) async fn run(mut self) {
+        let mut sink = Sink::new(&self.destination.config);
+        self.restart(&mut sink);
         loop {
-            let Err(error) = Box::pin(self.deliver()).await;
+            let Err(error) = Box::pin(self.deliver(&mut sink)).await;
+            self.restart(&mut sink);
+            self.store_sent().await;
             let (destination, problem) = (&self.destination.config.name, error.to_string());
             count_failures(destination, 1);
             if (self.destination.progress().problem.replace(problem)).is_none() {
@@ -55,8 +63,11 @@ impl Delivery {
         }
     }
 
-    async fn deliver(&mut self) -> Result<Infallible, Error> {
-        let mut sink = Sink::new(&self.destination.config);
+    fn restart(&self, sink: &mut Sink) {
+        sink.restart(sent::has_unconfirmed(&self.destination.progress().cursors));
+    }
+
+    async fn deliver(&mut self, sink: &mut Sink) -> Result<Infallible, Error> {
         let mut streams = BTreeMap::new();
         loop {
             let destination = Arc::clone(&self.destination);
@@ -72,18 +83,38 @@ impl Delivery {
                 if entries.is_empty() && entries.cursor().number != end.number {
                     self.read(stream, end.number, entries).await?;
                 }
-                if let Some((records, cursor)) = entries.take(BATCH_RECORDS) {
+                if let Some((records, cursor)) = entries.take(sink.capacity()) {
                     is_idle = false;
                     sink.send(&records, (stream.to_string(), cursor)).await?;
-                    count_sent(&self.destination.config.name, records.len());
+                    self.note_sent(stream, &records).await;
                     self.store_delivered(sink.confirm().await?).await?;
                 }
             }
             if is_idle {
                 self.store_delivered(sink.confirm().await?).await?;
+                if let Some(problem) = sink.problem() {
+                    self.destination.progress().problem = Some(problem.to_string());
+                }
                 sleep(POLL).await;
             }
         }
+    }
+
+    async fn note_sent(&mut self, stream: Stream, records: &[Record]) {
+        count_sent(&self.destination.config.name, records.len());
+        let is_first = !sent::has_unconfirmed(&self.destination.progress().cursors);
+        let changed = sent::note(&mut self.destination.progress().cursors, stream, records);
+        self.unsaved.extend(changed);
+        // Otherwise a collector that crashes at each start would send the backlog each time.
+        if is_first && matches!(self.destination.config.target, Target::Syslog(_)) {
+            self.store_sent().await;
+        }
+    }
+
+    /// A store that fails is reported with the next confirmation.
+    async fn store_sent(&mut self) {
+        let unsaved = std::mem::take(&mut self.unsaved);
+        drop(self.store(unsaved).await);
     }
 
     /// With `start = "now"`, stores a cursor at the end of each stream that has none. The logs of
@@ -168,6 +199,7 @@ impl Delivery {
         for cursor in cursors.values_mut() {
             cursor.delivered_ms = sys::clock::wall_ms();
         }
+        cursors.append(&mut self.unsaved);
         self.backoff.reset();
         if let Err(error) = self.store(cursors).await {
             // The sink works, and the next cursors include these.

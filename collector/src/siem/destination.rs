@@ -9,6 +9,7 @@ use metrics::{counter, gauge};
 use super::audit::AuditLogs;
 use super::config::DestinationConfig;
 use super::record::{Stream, StreamKind};
+use super::sent;
 use crate::store::{Cursor, Cursors, Reader};
 
 /// Shared by its task and by requests for the status.
@@ -23,7 +24,7 @@ pub(super) struct Destination {
 /// What its task has achieved.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// What counts as delivered.
+    /// What counts as delivered, and the numbers of `sent`.
     pub(super) cursors: Cursors,
     /// Why the last attempt failed, until something is delivered again.
     pub(super) problem: Option<String>,
@@ -113,6 +114,7 @@ impl Destination {
                 .map(|it| it.missing)
                 .fold(0, u64::saturating_add),
             last_delivery_ms: cursors.map(|it| it.delivered_ms).max().unwrap_or(0),
+            repeated: sent::repeated(&progress.cursors),
             error: problems.join("; "),
             streams,
         }
@@ -125,6 +127,7 @@ pub(crate) fn update_metrics(status: &v1::SiemDestination) {
     gauge!("ward_collector_siem_backlog_records", &labels).set(status.backlog as f64);
     gauge!("ward_collector_siem_failing", &labels).set(u8::from(!status.error.is_empty()));
     counter!("ward_collector_siem_missing_total", &labels).absolute(status.missing);
+    counter!("ward_collector_siem_repeated_total", &labels).absolute(status.repeated);
     // Alerts on an increase need a first value.
     count_sent(&status.name, 0);
     count_failures(&status.name, 0);

@@ -19,6 +19,8 @@ pub(super) const ROTATED_FILES: u32 = 4;
 
 /// With its syslog header a record fits into 8 096 bytes, the default limit of rsyslog.
 pub(super) const RECORD_BYTES_MAX: usize = 7_600;
+/// Every receiver takes the smallest of these (RFC 5425, 4.3.1).
+pub(super) const MESSAGE_BYTES: RangeInclusive<usize> = 2_048..=65_536;
 /// Fields of an audit line that a record has, and the length of their names.
 pub(super) const DETAILS_MAX: usize = 32;
 pub(super) const DETAIL_NAME_BYTES_MAX: usize = 32;
@@ -31,6 +33,12 @@ pub(super) const BATCH_RECORDS: usize = 256;
 pub(super) const CONNECTION_RECORDS_MAX: usize = 8_192;
 /// Connections get more records while the receiver reads the rest of each within this time.
 pub(super) const CLOSE_FAST: Duration = Duration::from_secs(1);
+/// A receiver that closes by a reset has this long to refuse records, before we close.
+pub(super) const REFUSAL_WAIT: Duration = Duration::from_millis(250);
+/// Unconfirmed records at most, for each of `confirm_seconds`.
+pub(super) const WINDOW_RECORDS_PER_SECOND: usize = 65_536;
+/// After a failure, each round of confirmations multiplies the window by this.
+pub(super) const WINDOW_GROWTH: usize = 16;
 pub(super) const POLL: Duration = Duration::from_millis(100);
 pub(super) const RETRY_FIRST: Duration = Duration::from_millis(100);
 pub(super) const RETRY_MAX: Duration = Duration::from_secs(5);

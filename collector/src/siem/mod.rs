@@ -13,7 +13,10 @@ mod entries;
 mod format;
 mod limits;
 mod record;
+mod sent;
 mod sink;
+#[cfg(test)]
+mod tests;
 
 use std::convert::Infallible;
 use std::sync::Arc;

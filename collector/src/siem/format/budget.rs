@@ -11,22 +11,28 @@ pub(super) struct Budget {
     text_bytes: usize,
     vulnerabilities: usize,
     details: usize,
+    /// Whether texts have the characters that a format must escape.
+    has_escapes: bool,
     is_truncated: Cell<bool>,
 }
 
 impl Budget {
     /// The last one lets every record fit, whatever must be escaped in it.
-    pub(super) fn descending() -> [Self; 4] {
+    pub(super) fn descending() -> [Self; 7] {
         let limits = [
-            (2_048, 16, DETAILS_MAX),
-            (512, 8, DETAILS_MAX),
-            (128, 4, DETAILS_MAX),
-            (64, 1, 12),
+            (2_048, 16, DETAILS_MAX, true),
+            (512, 8, DETAILS_MAX, true),
+            (128, 4, DETAILS_MAX, true),
+            (64, 1, 12, true),
+            (64, 1, 5, false),
+            (48, 1, 5, false),
+            (48, 0, 0, false),
         ];
-        limits.map(|(text_bytes, vulnerabilities, details)| Self {
+        limits.map(|(text_bytes, vulnerabilities, details, has_escapes)| Self {
             text_bytes,
             vulnerabilities,
             details,
+            has_escapes,
             is_truncated: Cell::new(false),
         })
     }
@@ -37,6 +43,10 @@ impl Budget {
         let mut cut = String::with_capacity(text.len().min(self.text_bytes));
         for letter in text.chars() {
             let letter = match letter {
+                _ if !self.has_escapes && "\t\n\r\"'\\&<>=|".contains(letter) => {
+                    self.is_truncated.set(true);
+                    ' '
+                }
                 '\t' | '\n' | '\r' => letter,
                 '\u{fffe}' | '\u{ffff}' => char::REPLACEMENT_CHARACTER,
                 _ if is_obeyed(letter) => char::REPLACEMENT_CHARACTER,

@@ -31,6 +31,12 @@ impl Format {
     /// are cut as far as that needs, and the line is then marked as truncated.
     #[must_use]
     pub fn render(self, record: &Record) -> String {
+        self.render_within(record, RECORD_BYTES_MAX)
+    }
+
+    /// As [`Self::render`], with another limit of at least 1 900 bytes.
+    #[must_use]
+    pub fn render_within(self, record: &Record, bytes_max: usize) -> String {
         let summary = Summary::of(record);
         let mut line = String::new();
         for budget in Budget::descending() {
@@ -39,7 +45,7 @@ impl Format {
                 Self::Cef => cef::render(record, &summary, &budget),
                 Self::Atna => atna::render(record, &summary, &budget),
             };
-            if line.len() <= RECORD_BYTES_MAX {
+            if line.len() <= bytes_max {
                 break;
             }
         }

@@ -2,9 +2,9 @@
 //!
 //! The file is opened for each batch, so logrotate may move it away without a signal.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use common::error::Error;
@@ -12,9 +12,9 @@ use common::reason::Reason;
 use rustix::fs::{Access, access};
 
 use crate::siem::blocking::blocking;
-use crate::siem::config::FileConfig;
+use crate::siem::config::{DestinationConfig, FileConfig};
 use crate::siem::format::Format;
-use crate::siem::limits::ROTATED_FILES;
+use crate::siem::limits::{RECORD_BYTES_MAX, ROTATED_FILES};
 use crate::siem::record::Record;
 use crate::store::{Cursor, Cursors};
 
@@ -22,14 +22,18 @@ use crate::store::{Cursor, Cursors};
 pub(in crate::siem) struct FileSink {
     config: FileConfig,
     format: Format,
+    record_bytes_max: usize,
     synced: Cursors,
 }
 
 impl FileSink {
-    pub(super) fn new(config: FileConfig, format: Format) -> Self {
+    pub(super) fn new(destination: &DestinationConfig, config: FileConfig) -> Self {
         Self {
             config,
-            format,
+            format: destination.format,
+            record_bytes_max: destination
+                .message_bytes_max
+                .map_or(RECORD_BYTES_MAX, |it| it - "\n".len()),
             synced: Cursors::new(),
         }
     }
@@ -39,7 +43,9 @@ impl FileSink {
         records: &[Record],
         after: (String, Cursor),
     ) -> Result<(), Error> {
-        let lines = records.iter().map(|it| self.format.render(it) + "\n");
+        let lines = records
+            .iter()
+            .map(|it| self.format.render_within(it, self.record_bytes_max) + "\n");
         let (lines, config): (String, _) = (lines.collect(), self.config.clone());
         let write = move || append(&config, &lines).map_err(|it| failed(&config.path, &it));
         blocking(write).await?;
@@ -89,8 +95,14 @@ fn append(config: &FileConfig, lines: &str) -> io::Result<()> {
 /// The file and its size. Opened for reading too, a named pipe does not wait for a reader.
 fn open(path: &Path) -> io::Result<(File, u64)> {
     let mut options = OpenOptions::new();
-    let options = options.read(true).append(true).create(true).mode(0o640);
+    let options = options.read(true).append(true).create(true).mode(MODE);
+    let is_new = !path.exists();
     let file = options.open(path)?;
+    if is_new {
+        // The unit's umask protects the store, and would hide this file from a forwarder. Some
+        // file servers refuse modes.
+        drop(file.set_permissions(Permissions::from_mode(MODE)));
+    }
     let metadata = file.metadata()?;
     match metadata.is_file() {
         true => Ok((file, metadata.len())),
@@ -128,6 +140,8 @@ fn failed(path: &Path, error: &io::Error) -> Error {
     let message = format!("cannot write {} ({error}): {remedy}", path.display());
     Error::new(reason, message)
 }
+
+const MODE: u32 = 0o640;
 
 #[cfg(test)]
 mod tests {

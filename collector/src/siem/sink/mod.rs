@@ -11,10 +11,11 @@ use self::file::FileSink;
 use self::syslog::SyslogSink;
 pub use self::verifier::ServerVerifier;
 use super::config::{DestinationConfig, Target};
+use super::limits::BATCH_RECORDS;
 use super::record::Record;
 use crate::store::{Cursor, Cursors};
 
-/// It must not be used after an error.
+/// It must be restarted after an error.
 pub(super) enum Sink {
     Syslog(Box<SyslogSink>),
     File(FileSink),
@@ -24,8 +25,32 @@ impl Sink {
     /// Opens nothing before the first records.
     pub(super) fn new(config: &DestinationConfig) -> Self {
         match config.target.clone() {
-            Target::Syslog(to) => Self::Syslog(Box::new(SyslogSink::new(to, config.format))),
-            Target::File(to) => Self::File(FileSink::new(to, config.format)),
+            Target::Syslog(to) => Self::Syslog(Box::new(SyslogSink::new(config, to))),
+            Target::File(to) => Self::File(FileSink::new(config, to)),
+        }
+    }
+
+    /// Forgets what is unconfirmed. `is_repeating` if the next records were sent before.
+    pub(super) fn restart(&mut self, is_repeating: bool) {
+        match self {
+            Self::Syslog(sink) => sink.restart(is_repeating),
+            Self::File(_) => {}
+        }
+    }
+
+    /// How many records the next batch may have; 0 while too many are unconfirmed.
+    pub(super) fn capacity(&self) -> usize {
+        match self {
+            Self::Syslog(sink) => sink.capacity().min(BATCH_RECORDS),
+            Self::File(_) => BATCH_RECORDS,
+        }
+    }
+
+    /// Why nothing is confirmed although records can be written.
+    pub(super) fn problem(&self) -> Option<Error> {
+        match self {
+            Self::Syslog(sink) => sink.problem(),
+            Self::File(_) => None,
         }
     }
 
@@ -58,6 +83,7 @@ impl Sink {
 /// When a certificate or key cannot be used, or the file cannot be written.
 pub fn check_destination(config: &DestinationConfig) -> Result<(), Error> {
     match &config.target {
+        Target::Syslog(syslog) if !syslog.has_tls => Ok(()),
         Target::Syslog(syslog) => tls::connector(syslog).map(drop),
         Target::File(file) => file::check(&file.path),
     }

@@ -85,6 +85,7 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
         "LAST DELIVERY",
         "BACKLOG",
         "MISSING",
+        "REPEATED",
     ];
     let mut table = Table::new(&heading);
     for siem in &status.siem {
@@ -105,6 +106,7 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
             },
             grouped(siem.backlog),
             grouped(siem.missing),
+            grouped(siem.repeated),
         ]);
     }
     format!("\n{}", table.text())
