@@ -86,7 +86,8 @@ def atna(lines):
     order = {
         "AuditMessage": "EventIdentification (ActiveParticipant )+AuditSourceIdentification "
         "(ParticipantObjectIdentification )+",
-        "EventIdentification": "EventID EventTypeCode EventOutcomeDescription ",
+        "EventIdentification": "EventID (EventTypeCode )+EventOutcomeDescription ",
+        "ActiveParticipant": "(RoleIDCode )?",
         "AuditSourceIdentification": "AuditSourceTypeCode ",
         "ParticipantObjectIdentification": "ParticipantObjectIDTypeCode ParticipantObjectName "
         "(ParticipantObjectDetail )*",

@@ -4,6 +4,7 @@ use advisories::Product;
 use collector_api::fact;
 use collector_api::finding::STATED_VERSION;
 use collector_api::v1::Occurrence;
+use common::networks::parse_network;
 use findings::same_version;
 use inventory::{Field, Row};
 
@@ -31,6 +32,7 @@ pub(super) fn is_named(row: &Row) -> bool {
 /// An occurrence that only describes the device.
 pub(super) fn occurrence(row: &Row) -> Occurrence {
     let (vendor, model) = make(row);
+    let macs = [row.observed_value(Field::Mac), row.declared.get(Field::Mac)];
     Occurrence {
         device_id: row.id.clone(),
         enrolled_ms: row.enrolled_ms,
@@ -42,8 +44,26 @@ pub(super) fn occurrence(row: &Row) -> Occurrence {
         },
         fingerprint: row.fingerprint().to_owned(),
         criticality: row.criticality.clone(),
+        address: address(row).unwrap_or_default(),
+        mac: macs
+            .into_iter()
+            .find_map(fact::normal_mac)
+            .unwrap_or_default(),
+        location: row.declared.get(Field::Location).to_owned(),
         ..Occurrence::default()
     }
+}
+
+/// Where it was last seen, or else the only address that its routes permit.
+fn address(row: &Row) -> Option<String> {
+    if !row.address.is_empty() {
+        return Some(row.address.clone());
+    }
+    let permitted = row.routes.iter().flat_map(|it| &it.from);
+    let mut permitted = permitted.filter_map(|it| parse_network(it).ok());
+    let first = permitted.next()?;
+    let is_single = first.prefix_len() == first.max_prefix_len() && permitted.all(|it| it == first);
+    is_single.then(|| first.addr().to_string())
 }
 
 /// Vendor and model: declared, else of its class, else its own. The holder of its MAC address is

@@ -35,6 +35,7 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
         let key = if source.is_ipv4() { "src" } else { "c6a2" };
         add(key, &source.to_string());
     }
+    add("smac", &summary.source_mac);
     if let Some(port) = summary.source_port {
         add("spt", &port.to_string());
     }

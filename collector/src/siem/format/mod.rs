@@ -1,6 +1,7 @@
 //! Turns a record into one line of OCSF, CEF or ATNA, of bounded size.
 
 mod atna;
+mod atna_codes;
 mod budget;
 mod cef;
 mod ocsf;

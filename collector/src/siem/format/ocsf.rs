@@ -106,7 +106,7 @@ fn endpoints(event: &v1::Event, service: &str, summary: &Summary) -> Value {
     let listen = event.refused.as_ref().map(|it| &it.listen);
     let listen = listen.and_then(|it| it.parse::<SocketAddr>().ok());
     json!({
-        "src_endpoint": { "uid": event.device_id, "ip": summary.source },
+        "src_endpoint": { "uid": event.device_id, "ip": summary.source, "mac": summary.source_mac },
         "dst_endpoint": {
             "name": summary.reporter,
             "svc_name": service,
@@ -147,6 +147,7 @@ fn device(record: &Record, summary: &Summary) -> Value {
         device["vendor_name"] = json!(occurrence.vendor);
         device["model"] = json!(occurrence.model);
         device["ip"] = json!(summary.source);
+        device["mac"] = json!(summary.source_mac);
     }
     device
 }

@@ -18,6 +18,7 @@ pub(super) struct Summary {
     pub(super) reporter: String,
     pub(super) device_id: String,
     pub(super) source: Option<IpAddr>,
+    pub(super) source_mac: String,
     pub(super) source_port: Option<u16>,
     /// For a call to a node.
     pub(super) call: Option<Call>,
@@ -108,6 +109,7 @@ impl Summary {
         summary.device_id.clone_from(&event.device_id);
         if let Some(refused) = &event.refused {
             summary.source = refused.source.parse().ok();
+            summary.source_mac.clone_from(&refused.source_mac);
             let details = json!({
                 "reason": refused.reason,
                 "count": refused.count,
@@ -133,6 +135,8 @@ impl Summary {
             "rule": finding.rule,
             "state": occurrence.state,
             "known_exploited": vulnerabilities.iter().any(|it| it.known_exploited),
+            "location": occurrence.location,
+            "mac": occurrence.mac,
             "title": finding.title,
             "subject": finding.subject,
             "why": occurrence.why,
@@ -151,7 +155,8 @@ impl Summary {
         let mut summary = Self::notice(&code, change.message.clone(), details);
         summary.device_id.clone_from(&occurrence.device_id);
         let host = occurrence.device_id.strip_prefix('?');
-        summary.source = host.and_then(|address| address.parse().ok());
+        summary.source = host.unwrap_or(&occurrence.address).parse().ok();
+        summary.source_mac.clone_from(&occurrence.mac);
         summary
     }
 

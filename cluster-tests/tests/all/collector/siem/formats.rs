@@ -88,14 +88,64 @@ fn a_finding_has_the_worst_vulnerabilities_of_its_device() {
     assert_eq!(ids.split(',').count(), 39, "one does not concern it");
 }
 
-/// Checks that each is one line within rsyslog's limit.
+#[test]
+fn a_finding_has_the_addresses_and_the_location_of_its_device() {
+    let record = finding("clear-password", change::OPENED, "ICU");
+    for (format, part) in [
+        (Format::Ocsf, r#""ip":"192.0.2.8""#),
+        (Format::Ocsf, r#""mac":"02:00:00:00:00:08""#),
+        (Format::Ocsf, r#""location":"ICU""#),
+        (Format::Cef, " src=192.0.2.8 smac=02:00:00:00:00:08 "),
+        (Format::Cef, " wardLocation=ICU "),
+        (Format::Atna, r#"NetworkAccessPointID="192.0.2.8""#),
+        (Format::Atna, r#"type="location" value="SUNV""#),
+    ] {
+        assert!(format.render(&record).contains(part), "{part}");
+    }
+}
+
+#[test]
+fn atna_has_the_codes_of_dicom() {
+    let allowed = |action| call(action, "allowed", "a");
+    for (record, codes, outcome) in [
+        (allowed("ReadAudit"), "110101 ReadAudit", 0),
+        (allowed("PutPolicy"), "110113 PutPolicy 110129", 0),
+        (allowed("ContainDevice"), "110113 ContainDevice 110135", 0),
+        (allowed("Decrypt"), "call Decrypt", 0),
+        (
+            call("ReadAudit", "denied", "a"),
+            "110113 ReadAudit 110132",
+            4,
+        ),
+        (
+            event(event::GATEWAY_STARTED, "a"),
+            "110100 gateway_started 110120",
+            0,
+        ),
+    ] {
+        let xml = Format::Atna.render(&record);
+        let head = xml.split_once("</EventIdentification>").unwrap().0;
+        let found = head.split("csd-code=\"").skip(1);
+        let found: Vec<_> = found.filter_map(|it| it.split('"').next()).collect();
+        assert_eq!(found.join(" "), codes);
+        assert!(head.contains(&format!("Indicator=\"{outcome}\"")), "{xml}");
+    }
+}
+
+/// Checks that each is one line within rsyslog's limit, and fits the smallest limit too.
 fn all_lines(format: Format) -> Vec<String> {
     let long = ["\"", "\\", "\u{1f600}"].map(|letter| letter.repeat(5_000));
     let texts = ["ct-2", "", "?192.0.2.9", HOSTILE].into_iter();
     let records = texts
         .chain(long.iter().map(String::as_str))
         .flat_map(records);
-    let lines: Vec<_> = records.map(|it| format.render(&it)).collect();
+    let mut lines = Vec::new();
+    for record in records {
+        let (usual, small) = (format.render(&record), format.render_within(&record, 1_900));
+        assert!(small.len() <= 1_900, "{} {small}", small.len());
+        lines.extend((small != usual).then_some(small));
+        lines.push(usual);
+    }
     for line in &lines {
         assert!(line.len() <= 7_600, "{line}");
         assert!(!line.contains(sys::talk::is_obeyed), "{line}");
@@ -122,6 +172,7 @@ fn records(text: &str) -> Vec<Record> {
     records.push(Record::change(v1::FindingChange::default()));
     for action in [
         "CreateKey",
+        "ReadAudit",
         "ReadSecret",
         "ContainDevice",
         "RemoveNode",
@@ -181,6 +232,9 @@ fn finding(rule: &str, kind: &str, text: &str) -> Record {
     };
     let occurrence = v1::Occurrence {
         device_id: text.into(),
+        address: "192.0.2.8".into(),
+        mac: "02:00:00:00:00:08".into(),
+        location: text.into(),
         vendor: text.into(),
         model: text.into(),
         version: text.into(),

@@ -24,6 +24,18 @@ fn wrong_settings_and_unusable_files_are_named() {
         (format!("{syslog}\nconfirm_seconds = 0"), "from 1 to 300"),
         (format!("{syslog}\nca_file = 'absent.pem'"), "absent.pem"),
         (format!("{syslog}\nca_file = 'empty.pem'"), "no certificate"),
+        (
+            "syslog = '192.0.2.1:514'\ntls = false".into(),
+            "only for loopback",
+        ),
+        (
+            format!("{syslog}\ntls = false\nca_file = 'a'"),
+            "takes no certificates",
+        ),
+        (
+            format!("{syslog}\nmessage_max_bytes = 2047"),
+            "from 2048 to",
+        ),
         ("file = 'a'\nca_file = 'b'".into(), "belongs to `syslog`"),
         ("file = 'a'\nfile_max_mib = 0".into(), "from 1 to"),
         ("file = 'absent/a'".into(), "may write to its folder"),
