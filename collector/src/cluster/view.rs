@@ -47,6 +47,12 @@ pub(crate) struct Routes {
 pub(crate) type Absences = HashMap<String, Vec<Range<u64>>>;
 
 impl ClusterView {
+    /// Whether an edge may serve a device now.
+    pub(crate) fn is_assigned(&self, device_id: &str, edge: &str) -> bool {
+        let device = self.devices.get(device_id);
+        device.is_some_and(|device| device.gateway.is_empty() || device.gateway == edge)
+    }
+
     /// Whether a device is enrolled and not revoked.
     pub(crate) fn is_in_service(&self, device_id: &str) -> bool {
         self.devices.get(device_id).is_some_and(|it| !it.is_revoked)

@@ -1,6 +1,6 @@
 //! Reads a file of another tool into hosts.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::net::IpAddr;
 
 use collector_api::alert;
@@ -8,11 +8,13 @@ use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
 use common::error::Error;
 use common::networks::parse_network;
 use common::reason::Reason;
+use inventory::phrases::first_of;
 use ipnet::IpNet;
 
 use super::formats::Format;
 use super::matching;
 use super::routed::Routed;
+use super::scope::ForeignHosts;
 use crate::cluster::view::ClusterView;
 use crate::limits::{HOSTS_MAX, NETWORKS_MAX};
 use crate::model::{Changes, Host, Observations, Scan, Sighting, Source};
@@ -108,6 +110,28 @@ impl Import {
         Ok(import)
     }
 
+    /// Leaves out the hosts that the caller may not describe, and names them.
+    pub(crate) fn exclude(&mut self, foreign: &ForeignHosts) {
+        let skipped = self
+            .hosts
+            .extract_if(|address, host| foreign.contains(*address, host.mac.as_deref()));
+        let skipped: BTreeSet<_> = skipped.map(|(address, _)| address).collect();
+        if skipped.is_empty() {
+            return;
+        }
+        for (mut addresses, count) in std::mem::take(&mut self.entries) {
+            addresses.retain(|it| !skipped.contains(it));
+            *self.entries.entry(addresses).or_default() += count;
+        }
+        let skipped: Vec<_> = skipped.iter().map(ToString::to_string).collect();
+        self.response.hosts = self.hosts.len() as u64;
+        self.response.warnings.push(format!(
+            "not stored, since this gateway is not the edge of their devices: {}; import those as \
+             an operator or an application",
+            first_of(&skipped, SKIPPED_SHOWN)
+        ));
+    }
+
     /// Adds its hosts to those that are stored. The answer lacks the findings.
     pub(crate) fn apply(
         mut self,
@@ -149,3 +173,5 @@ impl Import {
         Some(address)
     }
 }
+
+const SKIPPED_SHOWN: usize = 20;

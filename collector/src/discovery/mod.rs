@@ -6,5 +6,6 @@ pub(crate) mod import;
 pub(crate) mod list;
 mod matching;
 mod routed;
+pub(crate) mod scope;
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,7 @@ use common::ids::is_service_name;
 use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
+use crate::discovery::scope::ForeignHosts;
 use crate::limits::{COUNT_MAX, NETWORKS_MAX};
 use crate::model::{Host, Sighting, Source, Transport};
 
@@ -45,11 +46,26 @@ impl Ingest<'_> {
                 }
             })?;
         }
-        if let Some(sighting) = sighting {
+        if let Some(sighting) = sighting.filter(|it| self.may_add(it)) {
             let (address, host) = (sighting.address, Host::sighted(sighting, self.now_ms));
             self.changes.add_host(self.observations, address, host);
         }
         Ok(())
+    }
+
+    /// A device of another edge may be refused here. That must not change what other tools have
+    /// seen of it, nor displace it: its findings depend on that.
+    fn may_add(&mut self, sighting: &Sighting) -> bool {
+        let foreign = self.foreign.get_or_insert_with(|| {
+            let declared = self.declarations.map_or(&[][..], |it| &it.declared.devices);
+            let (view, gateway) = (self.scope.view, self.scope.gateway);
+            let foreign = ForeignHosts::of(self.observations, view, declared, gateway);
+            self.changes.protected_hosts.clone_from(&foreign.addresses);
+            foreign
+        });
+        let stored = self.observations.hosts.get(&sighting.address);
+        stored.is_none_or(|host| host.sources.iter().all(|it| *it == Source::Route))
+            || !foreign.contains(sighting.address, sighting.mac.as_deref())
     }
 
     /// The source of a refusal, if no route permits it.

@@ -15,6 +15,8 @@ pub(crate) mod scope;
 mod tests;
 mod validate;
 
+use std::sync::Arc;
+
 use collector_api::event;
 use collector_api::v1::record::Event as Content;
 use collector_api::v1::{Activity, Event, Record, ReportRequest};
@@ -24,7 +26,9 @@ use prost::Message;
 
 use self::clock::{Clock, RecordTime};
 use self::scope::{Relation, Scope};
+use crate::cluster::declarations::Declarations;
 use crate::cluster::view::ClusterView;
+use crate::discovery::scope::ForeignHosts;
 use crate::limits::{CLOCK_WRONG_MS, COUNT_MAX, OUTAGE_MS, REPEATED_EVENT_MS, SEQUENCE_MAX};
 use crate::model::{Changes, Device, Observations, Reporter, duration_text};
 use crate::store::Store;
@@ -35,6 +39,8 @@ pub(crate) struct Report {
     pub(crate) request: ReportRequest,
     /// By the collector's clock.
     pub(crate) received_ms: u64,
+    /// As they were last read, for the MAC addresses of devices.
+    pub(crate) declarations: Option<Arc<Declarations>>,
 }
 
 /// What became of the records of a report.
@@ -53,6 +59,9 @@ pub(crate) struct Tally {
 struct Ingest<'a> {
     observations: &'a Observations,
     scope: Scope<'a>,
+    declarations: Option<&'a Declarations>,
+    /// Made when the first host is sighted.
+    foreign: Option<ForeignHosts>,
     changes: &'a mut Changes,
     reporter: Reporter,
     now_ms: u64,
@@ -84,6 +93,8 @@ pub(crate) fn records(
     let mut ingest = Ingest {
         observations,
         scope: Scope::new(observations, view, &report.gateway, role),
+        declarations: report.declarations.as_deref(),
+        foreign: None,
         changes,
         reporter: reporter.cloned().unwrap_or_default(),
         now_ms: report.received_ms,
@@ -122,7 +133,7 @@ pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, repo
         let Some(id) = conversation else {
             continue;
         };
-        if scope::is_assigned(view, &id.device_id, &report.gateway)
+        if view.is_assigned(&id.device_id, &report.gateway)
             && let Some(time_ms) = clock.before_now(*age_ms)
             && let Some(device) = observations.devices.get_mut(&id.device_id)
             && let Some(index) = device.find(id)

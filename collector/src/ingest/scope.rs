@@ -47,7 +47,7 @@ impl<'a> Scope<'a> {
         time_ms: u64,
     ) -> Option<Relation> {
         match self.role {
-            GatewayRole::Edge if is_assigned(self.view, device_id, self.gateway) => {
+            GatewayRole::Edge if self.view.is_assigned(device_id, self.gateway) => {
                 Some(Relation::Edge)
             }
             GatewayRole::Edge => {
@@ -93,12 +93,6 @@ impl<'a> Scope<'a> {
                 }
             }
     }
-}
-
-/// Whether an edge may serve a device now.
-pub(super) fn is_assigned(view: &ClusterView, device_id: &str, edge: &str) -> bool {
-    let device = view.devices.get(device_id);
-    device.is_some_and(|device| device.gateway.is_empty() || device.gateway == edge)
 }
 
 /// The changes that record which devices were enrolled or moved since the last call.

@@ -66,6 +66,8 @@ pub(crate) struct Changes {
     pub(crate) hosts: HashMap<IpAddr, Host>,
     /// Removed after `hosts` are written.
     pub(crate) removed_hosts: Vec<IpAddr>,
+    /// Those that `hosts` displace last.
+    pub(crate) protected_hosts: HashSet<IpAddr>,
     pub(crate) reporters: Vec<Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
     pub(crate) events: Vec<Event>,
@@ -108,6 +110,7 @@ impl Changes {
             removed_devices: Vec::new(),
             hosts: HashMap::new(),
             removed_hosts: Vec::new(),
+            protected_hosts: HashSet::new(),
             reporters: Vec::new(),
             assignments: HashMap::new(),
             events: Vec::new(),
@@ -167,14 +170,18 @@ impl Changes {
             .hosts
             .iter()
             .filter(|it| !self.hosts.contains_key(it.0));
-        let all = unchanged
-            .chain(&self.hosts)
-            .map(|(address, host)| (host.stored_ms, *address));
+        let all = unchanged.chain(&self.hosts).map(|(address, host)| {
+            (
+                self.protected_hosts.contains(address),
+                host.stored_ms,
+                *address,
+            )
+        });
         let mut all: Vec<_> = all.collect();
         all.sort_unstable();
         all.truncate(all.len().saturating_sub(HOSTS_MAX));
         self.removed_hosts
-            .extend(all.into_iter().map(|(_, address)| address));
+            .extend(all.into_iter().map(|(_, _, address)| address));
     }
 
     /// Adds an event, and returns it with its id.

@@ -7,6 +7,7 @@ use collector_api::v1::query_service_server::QueryService;
 use collector_api::v1::report_service_server::ReportService;
 use collector_api::{to_status, v1};
 use common::error::Error;
+use common::identity::Role;
 use common::reason::Reason;
 use tonic::{Request, Response, Status};
 
@@ -37,8 +38,7 @@ impl Api {
 #[tonic::async_trait]
 impl ReportService for Api {
     async fn report(&self, request: Request<v1::ReportRequest>) -> Answer<v1::ReportResponse> {
-        let peer = request.extensions().get::<Arc<Peer>>().cloned();
-        let peer = peer.ok_or_else(|| Status::unauthenticated("no certificate"))?;
+        let peer = peer(&request)?;
         match self.0.report(peer.id.id(), request.into_inner()).await {
             Ok(()) => Ok(Response::new(v1::ReportResponse {})),
             Err(error) => Err(to_status(&error)),
@@ -101,7 +101,9 @@ impl DiscoveryService for Api {
         &self,
         request: Request<v1::ImportSightingsRequest>,
     ) -> Answer<v1::ImportSightingsResponse> {
-        let result = Box::pin(self.0.import(request.into_inner())).await;
+        let (peer, request) = (peer(&request)?, request.into_inner());
+        let gateway = (peer.id.role() == Role::Gateway).then(|| peer.id.id().to_owned());
+        let result = Box::pin(self.0.import(gateway, request)).await;
         result.map(Response::new).map_err(|error| to_status(&error))
     }
 
@@ -114,6 +116,12 @@ impl DiscoveryService for Api {
         })
         .await
     }
+}
+
+/// The caller.
+pub(super) fn peer<T>(request: &Request<T>) -> Result<Arc<Peer>, Status> {
+    let peer = request.extensions().get::<Arc<Peer>>().cloned();
+    peer.ok_or_else(|| Status::unauthenticated("no certificate"))
 }
 
 fn summarise<T>(collector: &Collector, work: impl FnOnce(&Summaries<'_>) -> T) -> T {

@@ -68,10 +68,14 @@ impl Evaluator {
         self.register.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// What was last read of the cluster.
+    pub(super) fn declarations(&self) -> Option<Arc<Declarations>> {
+        locked(&self.declarations).clone()
+    }
+
     /// What findings were last evaluated from, unless they are out of date.
     pub(super) fn current_declarations(&self) -> Option<Arc<Declarations>> {
-        let declarations = locked(&self.declarations).clone();
-        declarations.filter(|_| self.problems().is_empty())
+        self.declarations().filter(|_| self.problems().is_empty())
     }
 
     /// Why findings are out of date; sentences for people.

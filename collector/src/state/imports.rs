@@ -9,18 +9,22 @@ use collector_api::v1::{
     ImportSightingsRequest, ImportSightingsResponse, ImportedFindings, ListFindingsRequest,
 };
 use common::error::Error;
+use common::reason::Reason;
 
 use super::Collector;
 use crate::discovery::formats::Format;
 use crate::discovery::import::{Entries, Import, Known};
 use crate::discovery::list::identify;
+use crate::discovery::scope::ForeignHosts;
 use crate::findings::rules;
 use crate::model::Changes;
 
 impl Collector {
-    /// Returns when the hosts are on disk, and the findings are evaluated.
+    /// Returns when the hosts are on disk, and the findings are evaluated. `gateway` is the caller,
+    /// if that is one.
     pub(crate) async fn import(
         self: &Arc<Self>,
+        gateway: Option<String>,
         request: ImportSightingsRequest,
     ) -> Result<ImportSightingsResponse, Error> {
         let format = Format::of(&request.content)?;
@@ -37,7 +41,10 @@ impl Collector {
                 .view_since(sys::clock::monotonic())
                 .await
                 .is_ok();
-        let stored = self.blocking(move |it| it.store_import(&request, format));
+        if let Some(gateway) = &gateway {
+            self.read_scope(gateway, format).await?;
+        }
+        let stored = self.blocking(move |it| it.store_import(gateway.as_deref(), &request, format));
         let (mut response, entries) = stored.await?;
         if is_counted {
             self.refresh_findings().await;
@@ -51,9 +58,23 @@ impl Collector {
         Ok(response)
     }
 
+    /// Reads what decides which hosts a gateway may describe. The frequent imports of kernel sets
+    /// use what was last read.
+    async fn read_scope(self: &Arc<Self>, gateway: &str, format: Format) -> Result<(), Error> {
+        let view = self.directory.view();
+        if view.is_none_or(|it| !it.routes.roles.contains_key(gateway)) {
+            self.directory.view_since(sys::clock::monotonic()).await?;
+        }
+        if format != Format::Nftables || self.evaluator.declarations().is_none() {
+            self.refresh_findings().await;
+        }
+        Ok(())
+    }
+
     /// The file is read before reports have to wait.
     fn store_import(
         &self,
+        gateway: Option<&str>,
         request: &ImportSightingsRequest,
         format: Format,
     ) -> Result<(ImportSightingsResponse, Entries), Error> {
@@ -61,10 +82,20 @@ impl Collector {
         self.check_clock(now_ms)?;
         let view = self.directory.view().unwrap_or_default();
         let known = Known::new(&self.observations(), &view);
-        let import = Import::read(request, format, &known, now_ms)?;
+        let mut import = Import::read(request, format, &known, now_ms)?;
         let mut writer = self.writer();
         let observations = self.observations();
         let mut changes = Changes::to(&observations);
+        if let Some(gateway) = gateway {
+            let declarations = self.evaluator.declarations().ok_or_else(|| {
+                let message = "the collector has not read the cluster's devices yet: try again";
+                Error::new(Reason::Unavailable, message)
+            })?;
+            let declared = &declarations.declared.devices;
+            let foreign = ForeignHosts::of(&observations, &view, declared, gateway);
+            import.exclude(&foreign);
+            changes.protected_hosts = foreign.addresses;
+        }
         let applied = import.apply(&observations, &mut changes);
         drop(observations);
         self.commit(&mut writer, changes, now_ms)?;

@@ -33,6 +33,7 @@ impl Collector {
             gateway: gateway.to_owned(),
             request,
             received_ms,
+            declarations: self.evaluator.declarations(),
         });
         let first = Arc::clone(&report);
         if self

@@ -185,3 +185,65 @@ async fn nothing_is_dropped_while_the_list_of_devices_cannot_be_read() {
     edge.send_all().await;
     assert_eq!(site.bytes_sent("mon-1").await, 1);
 }
+
+#[tokio::test]
+async fn a_gateway_changes_no_host_of_a_device_that_it_does_not_serve() {
+    let dir = folder();
+    let site = Site::start(&dir).await;
+    let (mut edge, mac) = (site.gateway("edge-1").await, "02:00:00:00:00:09");
+    site.enroll("edge-1", &["ct-1", "ct-2"]).await;
+    site.stack.json(&["device", "update", "ct-2", "--mac", mac]);
+    edge.log(site.now_ms, "ct-1", facts(&[(fact::ADDRESS, "10.7.0.1")]));
+    edge.send_all().await;
+    for own in [scan(1, "", "open", 1), scan(2, mac, "open", 1)] {
+        assert_eq!(edge.collector.import_sightings(own).await.unwrap().hosts, 1);
+    }
+    let hosts = async || {
+        site.collector
+            .list_hosts(v1::ListHostsRequest {})
+            .await
+            .unwrap()
+    };
+    let before = hosts().await;
+    for id in ["edge-2", "core-1"] {
+        let mut other = site.gateway(id).await;
+        for file in [
+            scan(1, "", "closed", 2),
+            scan(2, "", "closed", 2),
+            scan(3, mac, "open", 2),
+        ] {
+            let answer = other.collector.import_sightings(file).await.unwrap();
+            assert_eq!(answer.hosts, 0);
+            assert!(answer.warnings[0].contains("10.7.0."), "{answer:?}");
+        }
+        let refused = v1::Refused {
+            reason: collector_api::refusal::SOURCE_NOT_PERMITTED.to_owned(),
+            source: "10.7.0.2".to_owned(),
+            source_mac: "02:00:00:00:00:01".to_owned(),
+            ..Default::default()
+        };
+        other.log(site.now_ms, "", v1::record::Event::Refused(refused));
+        other.send_all().await;
+        assert_eq!(hosts().await, before);
+    }
+    for (caller, host) in [(&edge.collector, 4), (&site.collector, 1)] {
+        let answer = caller.import_sightings(scan(host, "", "closed", 2)).await;
+        assert_eq!(answer.unwrap().hosts, 1);
+    }
+}
+
+/// nmap's XML about the Telnet port of a host.
+fn scan(host: u8, mac: &str, state: &str, time_s: u64) -> v1::ImportSightingsRequest {
+    let mac = Some(mac).filter(|it| !it.is_empty());
+    let mac = mac.map(|it| format!(r#"<address addr="{it}" addrtype="mac"/>"#));
+    let xml = format!(
+        r#"<nmaprun start="{time_s}"><scaninfo type="syn" protocol="tcp" services="23"/><host>
+        <status state="up"/><address addr="10.7.0.{host}" addrtype="ipv4"/>{}<ports>
+        <port protocol="tcp" portid="23"><state state="{state}"/></port></ports></host></nmaprun>"#,
+        mac.unwrap_or_default()
+    );
+    v1::ImportSightingsRequest {
+        content: xml.into(),
+        networks: Vec::new(),
+    }
+}

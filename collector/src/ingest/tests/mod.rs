@@ -85,6 +85,7 @@ impl Site {
                 ..ReportRequest::default()
             },
             received_ms: self.now_ms,
+            declarations: None,
         };
         let role = match gateway.starts_with("core") {
             true => GatewayRole::Core,
