@@ -44,6 +44,8 @@ pub const RECORDS_IGNORED: &str = "records_ignored";
 pub const FEED_ADDED: &str = "feed_added";
 /// Somebody has removed the feed `subject`, or an advisory of it.
 pub const FEED_REMOVED: &str = "feed_removed";
+/// A file has other content for the advisory `subject`; `before` and `after` are SHA-256 in hex.
+pub const ADVISORY_CHANGED: &str = "advisory_changed";
 /// The store or its disk is full, and its oldest detail was deleted early.
 pub const DETAIL_DELETED: &str = "detail_deleted";
 
@@ -71,5 +73,6 @@ pub const ALL: &[&str] = &[
     RECORDS_IGNORED,
     FEED_ADDED,
     FEED_REMOVED,
+    ADVISORY_CHANGED,
     DETAIL_DELETED,
 ];

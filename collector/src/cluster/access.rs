@@ -75,6 +75,24 @@ impl Access {
         result
     }
 
+    /// Returns when the audit log has what a caller is about to change. The cluster decides again.
+    pub(crate) async fn record_change(
+        &self,
+        certificate: &CertificateDer<'static>,
+        change: &str,
+    ) -> Result<(), Error> {
+        match timeout(
+            REVIEW_TIMEOUT,
+            self.client.review_change(certificate, change),
+        )
+        .await
+        {
+            Ok(Err(error)) if !is_refusal(&error) => Err(undecided(&error.to_string())),
+            Ok(decided) => decided,
+            Err(_) => Err(undecided("no node answers")),
+        }
+    }
+
     fn remember(&self, key: Key, decision: Decision) {
         let mut decisions = self.locked();
         if decisions.len() >= DECISIONS_MAX {

@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use advisories::Document;
-use collector_api::v1::{FeedContent, FileRemark, UploadFeedFilesResponse};
+use collector_api::event;
+use collector_api::v1::{Event, FeedContent, FileRemark, UploadFeedFilesResponse};
 use common::error::Error;
 use common::reason::Reason;
+use sys::talk::visible_value;
 
 use super::entry::{
     Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, revision, variant_key,
 };
 use super::limits::{DATE_AHEAD_MAX_MS, DOCUMENTS_MAX, FEEDS_MAX, NAME_BYTES_MAX, REMARKS_MAX};
-use crate::model::{Feed, FeedChange, FeedFile, FeedSource, FeedStatus, Remark};
+use crate::model::{Feed, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, own_event};
 
 /// A copy of a feed that is being changed.
 pub(crate) struct Draft {
@@ -28,6 +30,8 @@ pub(crate) struct Draft {
     pub(crate) changes_catalog: bool,
     /// The kind and the message of the event that reports it.
     pub(crate) event: Option<(&'static str, String)>,
+    /// An event for each known advisory that gets other content.
+    pub(crate) changed_advisories: Vec<Event>,
     pub(crate) now_ms: u64,
 }
 
@@ -54,6 +58,7 @@ impl Draft {
             removed_keys: Vec::new(),
             changes_catalog: false,
             event: None,
+            changed_advisories: Vec::new(),
             now_ms,
         }
     }
@@ -246,11 +251,43 @@ impl Draft {
             ));
         }
         *usage = after;
-        self.changes_catalog |= same.is_none();
-        entry.documents.insert(file.key.clone(), Arc::new(new));
+        let (has_changed, new) = (same.is_none(), Arc::new(new));
+        entry.documents.insert(file.key.clone(), Arc::clone(&new));
+        if has_changed {
+            self.changes_catalog = true;
+            self.changed_advisories.extend(self.change_event(&new));
+        }
         self.removed_keys.retain(|it| *it != file.key);
         self.files.push(file);
         Ok(())
+    }
+
+    /// Whoever can write to a followed folder or address changes findings without any request.
+    fn change_event(&self, new: &Parsed) -> Option<Event> {
+        let Document::Advisory(advisory) = &new.document else {
+            return None;
+        };
+        let key = advisory_key(&advisory.id);
+        let known = self.before.values().filter_map(|it| it.documents.get(&key));
+        let former = known
+            .filter(|it| it.sha256 != new.sha256)
+            .max_by_key(|it| date_ms(&it.document))?;
+        let [new_day, former_day] = [&new.document, &former.document].map(|it| day(date_ms(it)));
+        let (file, id, feed) = (
+            visible_value(&new.name),
+            visible_value(&advisory.id),
+            &self.name,
+        );
+        let message = format!(
+            "{file} in the feed {feed} has {id} of {new_day}, which differs from that of \
+             {former_day}."
+        );
+        Some(Event {
+            subject: id.to_string(),
+            before: hex::encode(&former.sha256),
+            after: hex::encode(&new.sha256),
+            ..own_event(event::ADVISORY_CHANGED, "", self.now_ms, message)
+        })
     }
 
     fn delete(&mut self, key: &str) -> Option<Arc<Parsed>> {

@@ -7,11 +7,12 @@ use collector_api::v1::{Finding, Occurrence, PatchStatus};
 use findings::patch::Patches;
 use findings::{Outcome, same_version};
 use inventory::Row;
+use inventory::phrases::make;
 
 use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
-use super::transition::{Detected, Step, advance, resolve};
+use super::transition::{Detected, Step, advance, date, resolve};
 use super::{product, rating};
 use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 
@@ -198,12 +199,21 @@ impl Evaluation<'_> {
             (None, _) => "The advisory was removed from the collector.".to_owned(),
             (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
             _ if !same_version(&former.version, &device.version) => {
-                format!("The version has changed to \"{}\".", device.version)
+                let (before, after) = (&former.version, &device.version);
+                format!("The version has changed to \"{after}\" from \"{before}\".")
+            }
+            _ if (&former.vendor, &former.model) != (&device.vendor, &device.model) => {
+                let [before, after] = [former, &device].map(|it| make(&it.vendor, &it.model));
+                format!("The model has changed to \"{after}\" from \"{before}\".")
             }
             (_, Some(it)) if it.outcome == Outcome::Affected.as_str() => {
                 format!("Affected, says {}: {}", it.author, it.reason)
             }
-            _ => "The advisory, the model or an answer has changed.".to_owned(),
+            (Some(it), _) => format!(
+                "The advisory or an answer has changed; {} is now that of {}.",
+                it.id,
+                date(it.updated_ms)
+            ),
         }
     }
 

@@ -176,7 +176,8 @@ fn patch_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
     Some((change::UPDATED, text))
 }
 
-fn date(ms: u64) -> String {
+/// A time for the history.
+pub(super) fn date(ms: u64) -> String {
     let time = jiff::Timestamp::from_millisecond(ms.try_into().unwrap_or(0)).unwrap_or_default();
     time.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }

@@ -1,7 +1,5 @@
 //! The handlers of `FeedService`.
 
-use std::sync::Arc;
-
 use collector_api::v1::feed_service_server::FeedService;
 use collector_api::{to_status, v1};
 use common::error::Error;
@@ -9,8 +7,8 @@ use common::identity::Role;
 use common::reason::Reason;
 use tonic::Request;
 
-use super::connection::Peer;
-use super::services::{Answer, Api};
+use super::audited::Audited;
+use super::services::{Answer, Api, peer};
 use crate::state::Collector;
 
 #[tonic::async_trait]
@@ -74,19 +72,18 @@ impl FeedService for Api {
 impl Api {
     /// Runs a change with the caller's name. Gateways have `ImportObservations` for their own
     /// sightings; with feeds, one that was taken over could hide findings.
-    async fn change<Q: Send + 'static, A: Send + 'static>(
+    async fn change<Q: Audited, A: Send + 'static>(
         &self,
         request: Request<Q>,
         work: impl FnOnce(&Collector, &str, Q) -> Result<A, Error> + Send + 'static,
     ) -> Answer<A> {
-        let peer = request.extensions().get::<Arc<Peer>>();
-        let Some(peer) = peer.filter(|it| matches!(it.id.role(), Role::Operator | Role::App))
-        else {
+        let peer = peer(&request)?;
+        if !matches!(peer.id.role(), Role::Operator | Role::App) {
             let message = "only operators and applications change feeds";
             return Err(to_status(&Error::new(Reason::Denied, message)));
-        };
+        }
         let caller = format!("{}:{}", peer.id.role().as_str(), peer.id.id());
-        let body = request.into_inner();
+        let body = self.audit(&peer, request.into_inner()).await?;
         self.answer(move |collector| work(collector, &caller, body))
             .await
     }

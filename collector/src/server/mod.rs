@@ -2,6 +2,7 @@
 //! and `services` answers them.
 
 mod accept;
+mod audited;
 mod connection;
 mod feeds;
 mod findings;

@@ -11,6 +11,7 @@ use common::identity::Role;
 use common::reason::Reason;
 use tonic::{Request, Response, Status};
 
+use super::audited::Audited;
 use super::connection::Peer;
 use crate::discovery;
 use crate::limits::{HOURS_RETENTION_MS, RETENTION_MS};
@@ -25,6 +26,21 @@ pub(super) struct Api(pub(super) Arc<Collector>);
 pub(super) type Answer<T> = Result<Response<T>, Status>;
 
 impl Api {
+    /// Returns the request when the audit log has what it changes.
+    pub(super) async fn audit<Q: Audited>(&self, peer: &Peer, request: Q) -> Result<Q, Status> {
+        let described = self
+            .answer(move |_| Ok((request.describe(), request)))
+            .await?;
+        let (changes, request) = described.into_inner();
+        for change in changes {
+            let recorded = self.0.access.record_change(&peer.certificate, &change);
+            Box::pin(recorded)
+                .await
+                .map_err(|error| to_status(&error))?;
+        }
+        Ok(request)
+    }
+
     /// Answers with the result of `work`, which may block.
     pub(super) async fn answer<T: Send + 'static>(
         &self,
@@ -101,7 +117,8 @@ impl DiscoveryService for Api {
         &self,
         request: Request<v1::ImportSightingsRequest>,
     ) -> Answer<v1::ImportSightingsResponse> {
-        let (peer, request) = (peer(&request)?, request.into_inner());
+        let peer = peer(&request)?;
+        let request = self.audit(&peer, request.into_inner()).await?;
         let gateway = (peer.id.role() == Role::Gateway).then(|| peer.id.id().to_owned());
         let result = Box::pin(self.0.import(gateway, request)).await;
         result.map(Response::new).map_err(|error| to_status(&error))

@@ -22,6 +22,26 @@ impl Client {
         let request = v1::ReviewAccessRequest {
             certificate: certificate.to_vec().into(),
             action: action.as_str().to_owned(),
+            change: String::new(),
+        };
+        self.call(request).await.map(drop)
+    }
+
+    /// As [`Self::review_access`] for `ImportObservations`, and records in the audit log what the
+    /// holder of `certificate` is about to change: a line, and details in further lines.
+    ///
+    /// # Errors
+    ///
+    /// As [`Self::review_access`].
+    pub async fn review_change(
+        &self,
+        certificate: &CertificateDer<'_>,
+        change: &str,
+    ) -> Result<(), Error> {
+        let request = v1::ReviewAccessRequest {
+            certificate: certificate.to_vec().into(),
+            action: CollectorAction::ImportObservations.as_str().to_owned(),
+            change: change.to_owned(),
         };
         self.call(request).await.map(drop)
     }

@@ -11,7 +11,7 @@ use ward_proto::v1::{
 use crate::api::caller::Caller;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::request::{RequestContext, principal};
+use crate::api::request::{RequestContext, principal, record_text};
 use crate::policy::{Action, RequestAttributes, Resource};
 
 /// Serves ReviewAccess. A refusal and a permitted import are audited. Permitted reports and queries
@@ -37,7 +37,12 @@ pub(crate) async fn review(
     };
     if decided.is_err() || action == Action::ImportObservations {
         let mut record = call.record(Action::ReviewAccess.name(), &peer.caller.id.to_string());
-        record.order = Some(action.name().to_owned());
+        let change = request.change.as_str();
+        let (summary, details) = change.split_once('\n').unwrap_or((change, ""));
+        record.order = Some(format!("{} {summary}", action.name()).trim_end().to_owned());
+        if decided.is_ok() && !details.is_empty() {
+            record_text(&call.node, &record, details).await?;
+        }
         call.finish(record, decided).await?;
     }
     let applied = convert::applied(call.node.replica.applied_index());

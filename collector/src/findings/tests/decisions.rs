@@ -187,3 +187,18 @@ fn a_resolved_finding_has_its_number_for_a_year_and_no_other_gets_it() {
     site.enroll("n", "Vitalux", "1.0");
     assert_eq!(site.evaluate(), ["F-3 n opened"]);
 }
+
+#[test]
+fn the_history_says_what_has_resolved_a_finding() {
+    let mut site = accepted();
+    site.row("a").declared.set(Field::SoftwareVersion, "3.0");
+    site.row("b").declared.set(Field::Model, "Other");
+    site.advise("NV-2", "Cardiosan", &[("CVE-2024-1002", 5.0)]);
+    site.evaluate();
+    let expected = [
+        r#"The version has changed to "3.0" from "2.1"."#,
+        r#"The model has changed to "Norvane Other" from "Norvane Dosimax"."#,
+        "The advisory or an answer has changed; NV-2 is now that of 2024-01-03 00:00 UTC.",
+    ];
+    assert_eq!(site.messages, expected);
+}

@@ -155,6 +155,9 @@ impl Collector {
                 ..own_event(kind, "", now_ms, message)
             });
         }
+        for event in draft.changed_advisories.drain(..) {
+            changes.push_event(event);
+        }
         self.commit(&mut writer, changes, now_ms)?;
         let changes_catalog = draft.changes_catalog;
         self.feeds.apply(draft);

@@ -25,6 +25,7 @@ pub(crate) async fn update(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), id);
     let inventory = request.inventory.clone().unwrap_or_default();
+    let mut changed = None;
     let made = propose(call, &intent, OnConflict::Refuse, &mut record, |_barrier| {
         let device = resource::of(call, id);
         let authorized = call.authorize(action, device.as_resource(), RequestAttributes::None)?;
@@ -32,6 +33,12 @@ pub(crate) async fn update(
         if reads::unopened(call, device).revision != request.revision {
             return Err(Refusal::Conflict.into());
         }
+        // An inventory that does not open can still be replaced.
+        let former = reads::opened(call, device).ok().and_then(|it| it.inventory);
+        changed = Some(reads::changed_fields(
+            &former.unwrap_or_default(),
+            &inventory,
+        ));
         let revision = device.sealed.revision + 1;
         let command = UpdateDevice {
             device_id: id.clone(),
@@ -40,6 +47,14 @@ pub(crate) async fn update(
         Ok((authorized, Command::UpdateDevice(command)))
     });
     let made = made.await;
+    if let Some(changed) = changed {
+        let approval = record.order.take().unwrap_or_default();
+        record.order = Some(
+            format!("changed={changed} {approval}")
+                .trim_end()
+                .to_owned(),
+        );
+    }
     let (made, _durable) = call.finish(record, made).await?;
     Ok(UpdateDeviceResponse {
         device: Some(reads::unopened(call, resource::of(call, id).record()?)),

@@ -103,18 +103,10 @@ pub(super) fn seal(
     inventory: &Inventory,
     revision: u64,
 ) -> Result<Vec<u8>, ApiError> {
-    let fields = [
-        &inventory.vendor,
-        &inventory.model,
-        &inventory.serial,
-        &inventory.software_version,
-        &inventory.mac,
-        &inventory.location,
-        &inventory.owner,
-        &inventory.criticality,
-        &inventory.data_sensitivity,
-    ];
-    if fields.iter().any(|field| field.len() > FIELD_BYTES_MAX) {
+    if fields(inventory)
+        .iter()
+        .any(|(_, field)| field.len() > FIELD_BYTES_MAX)
+    {
         return Err(ApiError::invalid(
             "an inventory field has at most 256 bytes",
         ));
@@ -143,6 +135,28 @@ pub(super) fn opened(
         inventory: Some(inventory),
         ..unopened(call, record)
     })
+}
+
+/// The names of the fields that differ. Their values are sealed, and stay out of the audit log.
+pub(super) fn changed_fields(former: &Inventory, new: &Inventory) -> String {
+    let pairs = fields(former).into_iter().zip(fields(new));
+    let changed = pairs.filter(|(former, new)| former != new);
+    let names: Vec<_> = changed.map(|((name, _), _)| name).collect();
+    names.join(",")
+}
+
+fn fields(inventory: &Inventory) -> [(&'static str, &str); 9] {
+    [
+        ("vendor", &inventory.vendor),
+        ("model", &inventory.model),
+        ("serial", &inventory.serial),
+        ("software_version", &inventory.software_version),
+        ("mac", &inventory.mac),
+        ("location", &inventory.location),
+        ("owner", &inventory.owner),
+        ("criticality", &inventory.criticality),
+        ("data_sensitivity", &inventory.data_sensitivity),
+    ]
 }
 
 /// A device without its inventory. This has no secrets and cannot fail, so it can be returned in an

@@ -139,7 +139,9 @@ async fn a_file_gets_each_number_or_a_notice_about_it() {
     assert!(of("events", &now)[0]["metadata"]["sequence"].as_u64() > Some(last));
 
     cause_alerts(&site, &edge.client).await;
-    with_text(&file, "finding_opened").await;
+    for text in RECORDED {
+        with_text(&file, text).await;
+    }
     let resumed = with_text(&file, "ContainDevice").await;
     let is_old = |it: &Value| it["metadata"]["sequence"].as_u64() <= Some(last);
     assert!(!of("events", &resumed).iter().any(is_old));
@@ -165,6 +167,18 @@ async fn a_file_gets_each_number_or_a_notice_about_it() {
     destination(&site, "file", |it| it.error.is_empty()).await;
 }
 
+/// Parts of the records that `cause_alerts` leaves.
+const RECORDED: [&str; 8] = [
+    "finding_opened",
+    "02:00:00:00:00:07",
+    "bed-4",
+    "advisory_changed",
+    "add feed=copy",
+    "  edited.json",
+    "remove feed=copy",
+    "changed=software_version,owner",
+];
+
 /// Does what Sigma rules match; the last call is a `ContainDevice`.
 async fn cause_alerts(site: &Site, gateway: &kms_client::Client) {
     let run = |line: &str| {
@@ -187,10 +201,21 @@ async fn cause_alerts(site: &Site, gateway: &kms_client::Client) {
     let kev = json!({ "catalogVersion": "1", "dateReleased": "2024-01-01T00:00:00Z",
                       "vulnerabilities": [{ "cveID": "CVE-2024-1001" }] });
     run("device enroll pump-1 --vendor Norvane --model Dosimax --software-version 2.1");
+    run("device update pump-1 --mac 02:00:00:00:00:07 --location bed-4");
+    run("finding list");
     for (name, document) in [("kev.json", kev), ("nv-1.json", advisory)] {
         fs::write(site.path(name), document.to_string()).unwrap();
         run(&format!("advisory add {}", site.path(name).display()));
     }
+    run("finding list");
+    let edited = fs::read_to_string(site.path("nv-1.json")).unwrap() + "\n";
+    fs::write(site.path("edited.json"), edited).unwrap();
+    run(&format!(
+        "advisory add --name copy {}",
+        site.path("edited.json").display()
+    ));
+    run("advisory remove copy");
+    run("device update pump-1 --software-version 2.2 --owner ICU");
     run("secret put device/pump-1/admin --generate");
     let operator = site.operator.id();
     run(&format!(
