@@ -34,6 +34,9 @@ pub const GATEWAY_STARTED: &str = "gateway_started";
 pub const SEQUENCE_GAP: &str = "sequence_gap";
 /// A gateway reports that it has lost events; `subject` is the reason.
 pub const EVENTS_LOST: &str = "events_lost";
+/// The store lacks records that a collector has acknowledged: it is new, or was restored. `before`
+/// is the first of their numbers, `after` the last.
+pub const STORE_LOST: &str = "store_lost";
 /// A gateway uses numbers again for other records, as after a restore from a copy.
 pub const LOG_RESTORED: &str = "log_restored";
 /// A gateway's clock differs from the collector's by more than a minute.
@@ -68,6 +71,7 @@ pub const ALL: &[&str] = &[
     GATEWAY_STARTED,
     SEQUENCE_GAP,
     EVENTS_LOST,
+    STORE_LOST,
     LOG_RESTORED,
     CLOCK_WRONG,
     RECORDS_IGNORED,

@@ -15,6 +15,7 @@ detection:
         metadata.event_code:
             - events_lost
             - sequence_gap
+            - store_lost
             - stream_gap
             - stream_rewound
     condition: selection

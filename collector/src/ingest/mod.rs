@@ -53,6 +53,8 @@ pub(crate) struct Tally {
     /// Whether something was ignored that a newer view of the cluster may permit.
     pub(crate) has_unserved: bool,
     pub(crate) lost: u64,
+    /// As in the answer to the report.
+    pub(crate) store_lost_ms: u64,
 }
 
 /// The work on one report.
@@ -103,6 +105,7 @@ pub(crate) fn records(
         claims: Vec::new(),
         tally: Tally::default(),
     };
+    ingest.tally.store_lost_ms = ingest.check_store(store, &report.request)?;
     let encoded = &report.request.records;
     let decoded: Vec<_> = encoded.iter().map(|bytes| decode(bytes)).collect();
     let times = clock.correct(decoded.iter().map(|it| it.as_ref().map(|it| it.time_ms)));

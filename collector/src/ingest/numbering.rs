@@ -2,16 +2,51 @@
 
 use collector_api::event;
 use collector_api::v1::record::Event as Content;
-use collector_api::v1::{EventsLost, GatewayStarted, Record};
+use collector_api::v1::{EventsLost, GatewayStarted, Record, ReportRequest};
 use common::error::Error;
 use ring::digest::{SHA256, digest};
 
 use super::{Ingest, validate};
-use crate::limits::{COUNT_MAX, LOGS_MAX};
+use crate::limits::{COUNT_MAX, LOGS_MAX, SEQUENCE_MAX};
 use crate::model::{Log, RecordKey};
 use crate::store::Store;
 
 impl Ingest<'_> {
+    /// Notices that the store lacks records which the gateway was acknowledged. Returns when that
+    /// was last so.
+    pub(super) fn check_store(
+        &mut self,
+        store: &Store,
+        request: &ReportRequest,
+    ) -> Result<u64, Error> {
+        let acknowledged = request.acknowledged.min(SEQUENCE_MAX);
+        let known = self
+            .reporter
+            .logs
+            .iter()
+            .find(|it| it.log_id == request.log_id);
+        let known = known.cloned().unwrap_or_default();
+        let last = known.last_sequence.max(known.store_lost_sequence);
+        // A copy of the gateway may have set the last number back.
+        if acknowledged <= last || store.has_sequence(known.number, acknowledged)? {
+            return Ok(known.store_lost_ms);
+        }
+        let mut log = self.take_log(request.log_id);
+        (log.store_lost_ms, log.store_lost_sequence) = (self.now_ms, acknowledged);
+        self.reporter.logs.push(log);
+        let (first, last) = ((last + 1).to_string(), acknowledged.to_string());
+        let message = format!(
+            "The collector's store is new or was restored: it lacks records {first} to {last} of \
+             {}, which were acknowledged.",
+            self.scope.gateway
+        );
+        self.push(
+            self.event(event::STORE_LOST, "", message),
+            ["", &first, &last],
+        );
+        Ok(self.now_ms)
+    }
+
     /// Whether the record arrives for the first time; it is then the latest of its log.
     pub(super) fn is_new(
         &mut self,

@@ -36,6 +36,11 @@ pub(crate) struct Log {
     pub(crate) last_sequence: u64,
     /// As in [`RecordKey`].
     pub(crate) last_hash: i64,
+    /// When the store was last found to lack acknowledged records, and the last of those.
+    #[serde(default)]
+    pub(crate) store_lost_ms: u64,
+    #[serde(default)]
+    pub(crate) store_lost_sequence: u64,
 }
 
 /// What is stored of a record, so that it counts once.

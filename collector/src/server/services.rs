@@ -55,10 +55,8 @@ impl Api {
 impl ReportService for Api {
     async fn report(&self, request: Request<v1::ReportRequest>) -> Answer<v1::ReportResponse> {
         let peer = peer(&request)?;
-        match self.0.report(peer.id.id(), request.into_inner()).await {
-            Ok(()) => Ok(Response::new(v1::ReportResponse {})),
-            Err(error) => Err(to_status(&error)),
-        }
+        let result = self.0.report(peer.id.id(), request.into_inner()).await;
+        result.map(Response::new).map_err(|error| to_status(&error))
     }
 }
 

@@ -178,6 +178,7 @@ fn event_severity(kind: &str) -> Severity {
         event::PLAINTEXT_FALLBACK
         | event::ARCHIVE_GAP
         | event::SEQUENCE_GAP
+        | event::STORE_LOST
         | event::EVENTS_LOST => Severity::High,
         _ => Severity::Low,
     }

@@ -126,6 +126,7 @@ impl Collector {
     pub(crate) fn findings(&self, request: &v1::ListFindingsRequest) -> v1::ListFindingsResponse {
         let now_ms = sys::clock::wall_ms();
         let mut warnings = self.evaluator.problems();
+        warnings.extend(self.loss_warning(now_ms));
         warnings.extend(self.feeds.warnings(now_ms));
         let unreadable = locked(&self.evaluator.declarations)
             .as_ref()

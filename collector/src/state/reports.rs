@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use collector_api::limits::REPORT_BYTES_MAX;
-use collector_api::v1::ReportRequest;
+use collector_api::v1::{ReportRequest, ReportResponse};
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::model::GatewayRole;
@@ -22,7 +22,7 @@ impl Collector {
         self: &Arc<Self>,
         gateway: &str,
         request: ReportRequest,
-    ) -> Result<(), Error> {
+    ) -> Result<ReportResponse, Error> {
         let (arrived, received_ms) = (sys::clock::monotonic(), sys::clock::wall_ms());
         self.check_clock(received_ms)?;
         if request.records.iter().map(Vec::len).sum::<usize>() > REPORT_BYTES_MAX {
@@ -36,18 +36,14 @@ impl Collector {
             declarations: self.evaluator.declarations(),
         });
         let first = Arc::clone(&report);
-        if self
-            .blocking(move |it| it.store_report(&first, false))
-            .await?
-        {
-            return Ok(());
+        let stored = self.blocking(move |it| it.store_report(&first, false));
+        if let Some(response) = stored.await? {
+            return Ok(response);
         }
         self.directory.view_since(arrived).await?;
-        if self
-            .blocking(move |it| it.store_report(&report, true))
-            .await?
-        {
-            return Ok(());
+        let stored = self.blocking(move |it| it.store_report(&report, true));
+        if let Some(response) = stored.await? {
+            return Ok(response);
         }
         let message = format!("{gateway} has not announced itself to the cluster yet");
         Err(Error::new(Reason::Unavailable, message))
@@ -80,12 +76,16 @@ impl Collector {
         Ok(())
     }
 
-    /// Answers false, and stores nothing, if it needs a newer view of the cluster.
-    fn store_report(&self, report: &Report, is_view_new: bool) -> Result<bool, Error> {
+    /// Answers none, and stores nothing, if it needs a newer view of the cluster.
+    fn store_report(
+        &self,
+        report: &Report,
+        is_view_new: bool,
+    ) -> Result<Option<ReportResponse>, Error> {
         let mut writer = self.writer();
         let view = self.directory.view().unwrap_or_default();
         let Some(&role) = view.routes.roles.get(&report.gateway) else {
-            return Ok(false);
+            return Ok(None);
         };
         self.store_assignments(&mut writer, &view, report.received_ms)?;
         let observations = self.observations();
@@ -94,7 +94,7 @@ impl Collector {
         let tally = ingest::records(stored, (&view, role), report, &mut changes)?;
         drop(observations);
         if tally.has_unserved && !is_view_new {
-            return Ok(false);
+            return Ok(None);
         }
         match changes.needs_commit() {
             true => self.commit(&mut writer, changes, report.received_ms)?,
@@ -104,7 +104,8 @@ impl Collector {
             ingest::activity(&mut self.observations_mut(&mut writer), &view, report);
         }
         count(tally);
-        Ok(true)
+        let store_lost_ms = tally.store_lost_ms;
+        Ok(Some(ReportResponse { store_lost_ms }))
     }
 }
 

@@ -14,6 +14,7 @@ impl Collector {
         let (now_ms, view) = (sys::clock::wall_ms(), self.directory.view());
         let mut warnings = self.faults();
         warnings.extend(self.directory.problem().filter(|_| view.is_some()));
+        warnings.extend(self.loss_warning(now_ms));
         let siem = self.siem.status();
         let failing = siem.iter().filter(|it| !it.error.is_empty());
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
@@ -36,6 +37,22 @@ impl Collector {
             siem,
             reporters: reporters.map(|it| reporter(it, now_ms)).collect(),
         }
+    }
+
+    /// For a week after a gateway has shown that the store lacks its records.
+    pub(super) fn loss_warning(&self, now_ms: u64) -> Option<String> {
+        let observations = self.observations();
+        let logs = observations.reporters.values().flat_map(|it| &it.logs);
+        let lost_ms = logs
+            .map(|it| it.store_lost_ms)
+            .filter(|it| *it != 0 && now_ms.abs_diff(*it) < DELETION_WARNING_MS)
+            .max()?;
+        Some(format!(
+            "The collector's store was lost or restored (noticed {} ago), so findings may be \
+             missing. Gateways report their active devices again. Add what `ward advisory feeds` \
+             lacks, and import scans again.",
+            duration_text(now_ms.saturating_sub(lost_ms))
+        ))
     }
 
     /// Why it cannot store reports now; empty if it is ready.

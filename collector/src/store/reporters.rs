@@ -11,6 +11,13 @@ use crate::limits::{HASHES_PER_SEQUENCE_MAX, RECORD_HASHES_MAX};
 use crate::model::{Assignment, Changes, RecordKey, Reporter};
 
 impl Store {
+    /// Whether any record of a log was stored under this number.
+    pub(crate) fn has_sequence(&self, log: u64, sequence: u64) -> Result<bool, Error> {
+        let select = "SELECT 1 FROM records WHERE log = ? AND sequence = ?";
+        let mut select = self.connection.prepare_cached(select).map_err(failed)?;
+        select.exists([int(log), int(sequence)]).map_err(failed)
+    }
+
     /// Whether this record was stored before.
     pub(crate) fn has_record(&self, key: RecordKey) -> Result<bool, Error> {
         let select = "SELECT 1 FROM records WHERE log = ? AND sequence = ? AND hash = ?";

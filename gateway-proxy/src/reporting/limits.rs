@@ -43,6 +43,9 @@ pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 /// What is still observed is logged again after this time.
 pub(super) const REPEAT_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 
+/// A collector that has lost its store gets everything again, at most this often.
+pub(super) const RESEND_INTERVAL: Duration = Duration::from_secs(10);
+
 /// What was not observed for so long is forgotten.
 pub(super) const UNUSED_TIME: Duration = Duration::from_secs(48 * 3_600);
 

@@ -9,8 +9,8 @@ use super::devices::Devices;
 use super::events::Events;
 use super::flows::Flows;
 use super::limits::{
-    DRAIN_OBSERVATIONS_MAX, HOUR, SCAN_INTERVAL, SWEEP_INTERVAL, TALLY_INTERVAL_MAX, TICK_INTERVAL,
-    UNUSED_TIME,
+    DRAIN_OBSERVATIONS_MAX, HOUR, RESEND_INTERVAL, SCAN_INTERVAL, SWEEP_INTERVAL,
+    TALLY_INTERVAL_MAX, TICK_INTERVAL, UNUSED_TIME,
 };
 use super::neighbours::Neighbours;
 use super::observation::{Incident, Observation};
@@ -47,6 +47,8 @@ struct Observer<'a> {
     hour_ms: u64,
     /// Everything is repeated after a loss, but not before this: the repetition may be lost, too.
     repeat_at: Instant,
+    /// The collector's loss after which everything was last repeated, and when the next may be.
+    resent: (u64, Instant),
     /// When the open flows are announced again, because the queue may have dropped one of them.
     announce_at: Option<Instant>,
 }
@@ -109,6 +111,7 @@ impl<'a> Observer<'a> {
             hour_ms: hour_of(events.now_ms),
             announce_at: None,
             repeat_at: now,
+            resent: (0, now),
         }
     }
 
@@ -141,10 +144,7 @@ impl<'a> Observer<'a> {
         self.flows.log_news(events);
         self.count(is_last, events);
         let interval_max = TALLY_INTERVAL_MAX.max(self.counters_interval);
-        let is_forced = now >= self.repeat_at && self.shared.spool().take_has_lost();
-        if is_forced {
-            self.repeat_at = now + HOUR;
-        }
+        let is_forced = self.take_loss(now);
         if is_forced || now >= self.scanned_at + SCAN_INTERVAL {
             self.scanned_at = now;
             let begin = events.records.len();
@@ -170,6 +170,23 @@ impl<'a> Observer<'a> {
         if has_news {
             self.shared.appended.notify_one();
         }
+    }
+
+    /// Whether everything is to be logged again, because this gateway or the collector has lost
+    /// records. It waits for an empty log, so that the repetition displaces nothing.
+    fn take_loss(&mut self, now: Instant) -> bool {
+        if now >= self.repeat_at && self.shared.spool().take_has_lost() {
+            self.repeat_at = now + HOUR;
+            return true;
+        }
+        let lost_ms = self.shared.store_lost_ms.load(Ordering::Relaxed);
+        let (resent_ms, allowed_at) = self.resent;
+        let is_due =
+            lost_ms != resent_ms && now >= allowed_at && self.shared.spool().backlog() == 0;
+        if is_due {
+            self.resent = (lost_ms, now + RESEND_INTERVAL);
+        }
+        is_due
     }
 
     /// Reads the counters of flows, and logs them when it is time.

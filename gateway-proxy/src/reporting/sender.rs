@@ -1,5 +1,6 @@
 //! The sender's thread: sends the spool's records until they are acknowledged, and what is active.
 
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use collector_api::{CollectorClient, v1};
@@ -64,7 +65,19 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
 async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> {
     let report = async |request: v1::ReportRequest| {
         let now_ms = sys::clock::wall_ms();
-        let answer = client.report(v1::ReportRequest { now_ms, ..request }).await;
+        let (log_id, acknowledged) = shared.spool().delivered();
+        let request = v1::ReportRequest {
+            now_ms,
+            log_id,
+            acknowledged,
+            ..request
+        };
+        let answer = client.report(request).await;
+        let answer = answer.map(|it| {
+            shared
+                .store_lost_ms
+                .store(it.store_lost_ms, Ordering::Relaxed)
+        });
         answer.map_err(|error| format!("{}: {}", error.reason(), error.message()))
     };
     // No batch is read and encoded for a collector that is away.

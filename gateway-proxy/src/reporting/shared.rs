@@ -1,7 +1,7 @@
 //! What the observer's and the sender's threads share.
 
 use std::collections::HashMap;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
@@ -19,6 +19,8 @@ pub(super) struct Shared {
     /// When each conversation was active that no answered report has named since.
     active: Mutex<HashMap<ConversationKey, Instant>>,
     pub(super) state: Arc<ReportingState>,
+    /// When the collector last lost records of this gateway, by its answers; 0 for never.
+    pub(super) store_lost_ms: AtomicU64,
     /// Wakes the sender.
     pub(super) appended: Notify,
     /// The observer is to log what it has, and to end.
@@ -33,6 +35,7 @@ impl Shared {
             spool: Mutex::new(spool),
             active: Mutex::default(),
             state,
+            store_lost_ms: AtomicU64::new(0),
             appended: Notify::new(),
             is_stopping: AtomicBool::new(false),
             closed: CancellationToken::new(),

@@ -126,6 +126,11 @@ impl Spool {
         self.backlog() == 0 && std::mem::take(&mut self.has_lost)
     }
 
+    /// The id of this process's log, and its last record that the collector has acknowledged.
+    pub(super) fn delivered(&self) -> (u64, u64) {
+        self.own.as_ref().map_or((0, 0), EventLog::delivered)
+    }
+
     /// How many events the collector lacks.
     pub(super) fn backlog(&self) -> u64 {
         let logged: u64 = self.logs().map(EventLog::backlog).sum();

@@ -13,7 +13,8 @@ use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
 
 /// The events that say that others are missing.
-pub(super) const LOSSES: [&str; 3] = [
+pub(super) const LOSSES: [&str; 4] = [
+    event::STORE_LOST,
     event::SEQUENCE_GAP,
     event::EVENTS_LOST,
     event::DETAIL_DELETED,

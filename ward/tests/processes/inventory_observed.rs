@@ -285,3 +285,33 @@ fn assert_no_output_has_the_canary(stack: &Stack) {
         assert!(!line.ends_with("export") || !text.contains(",=N"), "{text}");
     }
 }
+
+#[test]
+fn a_collector_that_lost_its_store_says_so_and_gets_the_names_again() {
+    let (stack, _lab) = with_lab();
+    let listen = connect(&stack, "mon-1");
+    // The second report shows that the gateway has the answer to the first.
+    for version in ["4.1", "4.2"] {
+        send_messages(listen, &[message("M3", version)]);
+        observed(&stack, "mon-1", |it| {
+            it["comparison"][2]["observed"] == version
+        });
+    }
+    let (before, collector) = (
+        fingerprint(&stack, "mon-1"),
+        stack.pid("collector").unwrap(),
+    );
+    let warning = "store was lost or restored";
+    assert!(!assert_prints(run(&stack, "collector status"), &[]).contains(warning));
+    kill_process(collector, Signal::STOP).unwrap();
+    for end in ["", "-wal", "-shm"] {
+        std::fs::remove_file(stack.dir().join(format!("collector/collector.db{end}"))).unwrap();
+    }
+    kill_process(collector, Signal::KILL).unwrap();
+    assert_eq!(fingerprint(&stack, "mon-1"), before);
+    for command in ["collector status", "finding list", "device list"] {
+        let output = run(&stack, command);
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(text.contains(warning), "{command}: {text}");
+    }
+}

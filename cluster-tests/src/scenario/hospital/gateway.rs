@@ -94,6 +94,7 @@ impl SimulatedGateway {
             now_ms: sys::clock::wall_ms().saturating_add_signed(self.clock_offset_ms),
             backlog: (self.unsent.len() - count) as u64 + more,
             activity,
+            ..ReportRequest::default()
         };
         self.collector.report(request).await?;
         self.unsent.drain(..count);

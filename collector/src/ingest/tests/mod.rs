@@ -25,6 +25,8 @@ struct Site {
     now_ms: u64,
     /// How far the gateways' clocks are ahead.
     offset_ms: i64,
+    /// The last number that the gateways say was acknowledged.
+    acknowledged: u64,
 }
 
 impl Site {
@@ -43,6 +45,7 @@ impl Site {
             store,
             now_ms,
             offset_ms: 0,
+            acknowledged: 0,
         }
     }
 
@@ -82,6 +85,8 @@ impl Site {
             request: ReportRequest {
                 now_ms: self.now_ms.saturating_add_signed(self.offset_ms),
                 records: sent,
+                log_id: 7,
+                acknowledged: self.acknowledged,
                 ..ReportRequest::default()
             },
             received_ms: self.now_ms,

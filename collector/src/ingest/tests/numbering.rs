@@ -62,3 +62,33 @@ fn ignored_records_make_one_event_an_hour() {
         assert_eq!(site.events(event::RECORDS_IGNORED).len(), events);
     }
 }
+
+#[test]
+fn a_store_that_lacks_acknowledged_records_reports_it_once_and_answers_so_each_time() {
+    for (stored, first) in [(vec![], "1"), (vec![counted(1, START_MS, 1)], "2")] {
+        let mut site = Site::new();
+        site.report("edge-1", &stored);
+        site.acknowledged = stored.len() as u64;
+        assert_eq!(site.report("edge-1", &[]).store_lost_ms, 0);
+        for _ in 0..2 {
+            site.acknowledged = 5;
+            assert_eq!(site.report("edge-1", &[]).store_lost_ms, START_MS);
+            site.now_ms += 1;
+            site = site.restart();
+        }
+        let events = site.events(event::STORE_LOST);
+        let events: Vec<_> = events.iter().map(|it| (&*it.before, &*it.after)).collect();
+        assert_eq!(events, [(first, "5")]);
+    }
+}
+
+#[test]
+fn a_copy_of_a_gateway_is_no_loss_of_the_store() {
+    let mut site = Site::new();
+    site.report(
+        "edge-1",
+        &[counted(5, START_MS, 1), counted(2, START_MS, 1)],
+    );
+    site.acknowledged = 5;
+    assert_eq!(site.report("edge-1", &[]).store_lost_ms, 0);
+}

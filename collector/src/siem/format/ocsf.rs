@@ -92,6 +92,7 @@ fn event_class(record: &Record, event: &v1::Event, summary: &Summary) -> Class {
         }
         event::ARCHIVE_GAP
         | event::SEQUENCE_GAP
+        | event::STORE_LOST
         | event::EVENTS_LOST
         | event::LOG_RESTORED
         | event::CLOCK_WRONG

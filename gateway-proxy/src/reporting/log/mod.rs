@@ -28,6 +28,8 @@ pub(super) struct EventLog {
     segments: VecDeque<Segment>,
     head: Head,
     acknowledged: u64,
+    /// The last of those numbers that was a record, and not a lost one; 0 if that is unknown.
+    delivered: u64,
     /// The first number of a segment, and where its unacknowledged records begin.
     position: (u64, u64),
     /// Whether its end was damaged when it was opened.
@@ -43,6 +45,8 @@ pub(super) struct Batch {
     log_id: u64,
     /// The last number that it has or names as lost.
     last: u64,
+    /// The number of its last record.
+    last_record: Option<u64>,
     position: (u64, u64),
 }
 
@@ -59,6 +63,7 @@ impl EventLog {
             bytes_max,
             head: Head::random(),
             acknowledged: 0,
+            delivered: 0,
             position: (0, 0),
             was_torn: false,
         };
@@ -71,6 +76,7 @@ impl EventLog {
             log.segments.drain(..).for_each(|it| log.folder.remove(it));
             (log.head, log.acknowledged, log.was_torn) = (Head::random(), 0, false);
         }
+        log.delivered = saved.unwrap_or(0).min(log.acknowledged);
         log.save_acknowledged(false);
         Ok(log)
     }
@@ -83,6 +89,11 @@ impl EventLog {
     /// Sets or removes the mark of a running process. Returns whether it was there.
     pub(super) fn mark_running(&self, is_running: bool) -> bool {
         self.folder.mark_running(is_running)
+    }
+
+    /// Its id, and the number of the last record that the collector has acknowledged.
+    pub(super) fn delivered(&self) -> (u64, u64) {
+        (self.head.log_id, self.delivered)
     }
 
     /// How many numbers the collector lacks.
@@ -154,6 +165,7 @@ impl EventLog {
             }
             batch.skip_to(sequence, "log-damaged");
             batch.records.push(frame.record.to_vec());
+            batch.last_record = Some(sequence);
             (batch.last, batch.position) = (sequence, (segment.first, offset + frame.end as u64));
         }
         batch.skip_to(self.last_of(index) + 1, "log-damaged");
@@ -171,6 +183,7 @@ impl EventLog {
             return;
         }
         (self.acknowledged, self.position) = (batch.last.min(self.head.sequence), batch.position);
+        self.delivered = batch.last_record.unwrap_or(self.delivered);
         let is_sent = |log: &Self| log.segments.len() > 1 && log.last_of(0) <= log.acknowledged;
         // Otherwise a power cut would make what is deleted here appear as lost.
         self.save_acknowledged(is_sent(self));

@@ -254,7 +254,7 @@ impl ReportService for Service {
         };
         self.0.1.notify_all();
         match mode {
-            Mode::Answer => Ok(Response::new(ReportResponse {})),
+            Mode::Answer => Ok(Response::new(ReportResponse::default())),
             Mode::Refuse | Mode::LoseAnswer => Err(Status::unavailable("switched off")),
             Mode::Hang => std::future::pending().await,
         }
