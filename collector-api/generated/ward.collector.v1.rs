@@ -16,11 +16,22 @@ pub struct ReportRequest {
     /// The conversations that carried bytes or opened a flow since the last answered request.
     #[prost(message, repeated, tag = "4")]
     pub activity: ::prost::alloc::vec::Vec<Activity>,
+    /// The log that the gateway writes.
+    #[prost(fixed64, tag = "5")]
+    pub log_id: u64,
+    /// The last record of that log that a collector has acknowledged; 0 if none is known.
+    #[prost(uint64, tag = "6")]
+    pub acknowledged: u64,
 }
 /// The records are stored.
 #[derive(serde::Serialize)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ReportResponse {}
+pub struct ReportResponse {
+    /// When the collector last found that it lacks acknowledged records of that log; 0 for never.
+    /// When this changes, the gateway reports again what it knows of devices.
+    #[prost(uint64, tag = "1")]
+    pub store_lost_ms: u64,
+}
 /// When a conversation was last active. It is not logged, and not counted.
 #[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -626,6 +637,9 @@ pub struct SiemDestination {
     /// An audit log is listed once its node has answered.
     #[prost(message, repeated, tag = "8")]
     pub streams: ::prost::alloc::vec::Vec<SiemStream>,
+    /// Records that were sent again because they were not confirmed.
+    #[prost(uint64, tag = "9")]
+    pub repeated: u64,
 }
 /// A sequence of records with numbers of its own.
 #[derive(serde::Serialize)]
@@ -2403,6 +2417,15 @@ pub struct Occurrence {
     /// What to do on this device; empty if that is the finding's remedy.
     #[prost(string, tag = "17")]
     pub remedy: ::prost::alloc::string::String,
+    /// The device's latest IP address, or else the only one that its routes permit; or empty.
+    #[prost(string, tag = "18")]
+    pub address: ::prost::alloc::string::String,
+    /// Its observed MAC address, or else the declared one; or empty.
+    #[prost(string, tag = "19")]
+    pub mac: ::prost::alloc::string::String,
+    /// Its declared location, or empty.
+    #[prost(string, tag = "20")]
+    pub location: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

@@ -8185,6 +8185,10 @@ pub struct ReviewAccessRequest {
     /// `ReportEvents`, `ReadObservations` or `ImportObservations`.
     #[prost(string, tag = "2")]
     pub action: ::prost::alloc::string::String,
+    /// With `ImportObservations`: what the peer is about to change, for the audit log. The first line
+    /// becomes part of the record, further lines its text.
+    #[prost(string, tag = "3")]
+    pub change: ::prost::alloc::string::String,
 }
 /// The peer is permitted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,13 +1,17 @@
-//! What is printed of the delivery to rsyslog.
+//! What is printed of the delivery to rsyslog or syslog-ng.
 
 use std::path::Path;
 
 use clap::{Args, value_parser};
+use cluster_tests::scenario::siem::receiver::Program;
 use cluster_tests::scenario::siem::{self, Size};
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Kills of rsyslog.
+    /// What receives.
+    #[arg(long, default_value = "rsyslog")]
+    receiver: Program,
+    /// Kills of the receiver.
     #[arg(default_value_t = 20)]
     kills: usize,
     /// Events that wait for its first start; the rate is measured with them.
@@ -34,12 +38,13 @@ pub(super) fn run(ward: &Path, dir: &Path, arguments: &Arguments) {
     };
     println!("{size:?}");
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-    let report = runtime.block_on(Box::pin(siem::run(ward, dir, size)));
-    let report = report.expect("the packages rsyslog and rsyslog-gnutls are installed");
+    let report = runtime.block_on(Box::pin(siem::run(ward, dir, arguments.receiver, size)));
+    let report = report.expect("the receiver is installed, as .ci/run does it");
     println!(
         "{} kills: {} records received, {} missing, {} duplicates, {} out of order",
         size.kills, report.received, report.missing, report.duplicates, report.out_of_order
     );
+    println!("the collector counts {} as repeated", report.repeated);
     let (backlog, rate) = (size.backlog, report.events_per_second);
     println!("a backlog of {backlog} events arrived at {rate:.0} events/s");
     assert_eq!(report.missing, 0, "records are missing");

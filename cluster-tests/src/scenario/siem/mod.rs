@@ -1,7 +1,7 @@
-//! The collector sends to rsyslog, which is killed again and again while a gateway reports. The
-//! collector is killed once. Afterwards rsyslog's file must have every number of every stream.
+//! The collector sends to a receiver that is killed again and again while a gateway reports. The
+//! collector is killed once. Afterwards the receiver's file must have every number of every stream.
 
-pub mod rsyslog;
+pub mod receiver;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
@@ -14,16 +14,16 @@ use kms_client::model::GatewayRole;
 use testkit::wait::until_async as until;
 use tokio::time::sleep;
 
-use self::rsyslog::Rsyslog;
+use self::receiver::{Program, Receiver};
 use super::hospital::gateway::{SimulatedGateway, connect};
 use crate::stack::{Plan, Stack};
 
 /// How large a run is.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
-    /// Of rsyslog.
+    /// Of the receiver.
     pub kills: usize,
-    /// Events that wait for rsyslog's first start; the rate is measured with them.
+    /// Events that wait for the receiver's first start; the rate is measured with them.
     pub backlog: usize,
     /// While it is killed.
     pub events_per_second: usize,
@@ -33,7 +33,7 @@ pub struct Size {
     pub seed: u64,
 }
 
-/// What rsyslog has written.
+/// What the receiver has written.
 #[derive(Debug, Default)]
 pub struct Report {
     /// Distinct records of all streams.
@@ -42,19 +42,21 @@ pub struct Report {
     pub missing: usize,
     /// Further copies of records.
     pub duplicates: usize,
+    /// Records that the collector says it has sent again.
+    pub repeated: u64,
     /// Records that first appear after one with a greater number.
     pub out_of_order: usize,
     /// How fast the backlog arrived.
     pub events_per_second: f64,
 }
 
-/// Runs it; none without rsyslog.
+/// Runs it; none without the receiver.
 ///
 /// # Panics
 /// When records stop arriving.
-pub async fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
-    let mut rsyslog = Rsyslog::prepare(&dir.join("rsyslog"), "gtls")?;
-    let (table, confirm) = (rsyslog.table("soc"), size.confirm_seconds);
+pub async fn run(ward: &Path, dir: &Path, program: Program, size: Size) -> Option<Report> {
+    let mut receiver = Receiver::prepare(&dir.join("receiver"), program)?;
+    let (table, confirm) = (receiver.table("soc"), size.confirm_seconds);
     let settings = format!("listen = \"127.0.0.1:1\"\n{table}confirm_seconds = {confirm}\n");
     let home = dir.join("data/collector");
     std::fs::create_dir_all(&home).expect("a folder of ours");
@@ -69,7 +71,7 @@ pub async fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
     let mut edge = SimulatedGateway::join(&operator, &home, "edge-1", GatewayRole::Edge).await;
 
     report_refusals(&mut edge, size.backlog).await;
-    let events_per_second = measure_rate(&mut rsyslog, size.backlog).await;
+    let events_per_second = measure_rate(&mut receiver, size.backlog).await;
     let load = async {
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
         loop {
@@ -79,25 +81,28 @@ pub async fn run(ward: &Path, dir: &Path, size: Size) -> Option<Report> {
     };
     tokio::select! {
         () = load => {}
-        () = kill(&mut rsyslog, &stack, size) => {}
+        () = kill(&mut receiver, &stack, size) => {}
     }
     let collector = connect(&operator, &operator).await;
-    let streams = until("the end of the backlog", async || {
+    let (streams, repeated) = until("the end of the backlog", async || {
         let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
-        let streams = status.await.ok()?.siem.pop()?.streams;
+        let v1::SiemDestination {
+            streams, repeated, ..
+        } = status.await.ok()?.siem.pop()?;
         // The audit log never stops growing.
         let is_done = |it: &v1::SiemStream| match it.name.starts_with("audit") {
             true => it.delivered > 0,
             false => it.backlog == 0,
         };
-        (streams.len() == 3 && streams.iter().all(is_done)).then_some(streams)
+        (streams.len() == 3 && streams.iter().all(is_done)).then_some((streams, repeated))
     })
     .await;
-    rsyslog.kill();
+    receiver.kill();
     stack.stop();
     Some(Report {
         events_per_second,
-        ..count(&rsyslog.output(), &streams)
+        repeated,
+        ..count(&receiver.output(), &streams)
     })
 }
 
@@ -120,10 +125,10 @@ pub async fn report_refusals(edge: &mut SimulatedGateway, count: usize) {
     edge.send_all().await;
 }
 
-/// From the first line that rsyslog writes to the last one of the backlog.
-async fn measure_rate(rsyslog: &mut Rsyslog, backlog: usize) -> f64 {
-    rsyslog.start();
-    let output = std::fs::File::open(rsyslog.output()).expect("a file of ours");
+/// From the first line that the receiver writes to the last one of the backlog.
+async fn measure_rate(receiver: &mut Receiver, backlog: usize) -> f64 {
+    receiver.start();
+    let output = std::fs::File::open(receiver.output()).expect("a file of ours");
     let (mut output, mut line) = (BufReader::new(output), Vec::new());
     let (mut events, mut begun) = (0, None);
     until("the backlog", async || {
@@ -138,9 +143,9 @@ async fn measure_rate(rsyslog: &mut Rsyslog, backlog: usize) -> f64 {
     begun.map_or(0.0, |begun| backlog as f64 / begun.elapsed().as_secs_f64())
 }
 
-async fn kill(rsyslog: &mut Rsyslog, stack: &Stack, size: Size) {
+async fn kill(receiver: &mut Receiver, stack: &Stack, size: Size) {
     let mut random = fastrand::Rng::with_seed(size.seed);
-    let output = rsyslog.output();
+    let output = receiver.output();
     let bytes = || output.metadata().expect("a file of ours").len();
     for round in 0..size.kills {
         let before = bytes();
@@ -152,8 +157,8 @@ async fn kill(rsyslog: &mut Rsyslog, stack: &Stack, size: Size) {
         if round == size.kills / 2 {
             stack.kill("collector");
         }
-        rsyslog.kill();
-        rsyslog.start();
+        receiver.kill();
+        receiver.start();
     }
 }
 
@@ -180,7 +185,7 @@ fn count(output: &Path, streams: &[v1::SiemStream]) -> Report {
     report
 }
 
-/// The stream and the number in a line of rsyslog; none if a kill has cut the line.
+/// The stream and the number in a line of the receiver; none if a kill has cut the line.
 fn position(line: &[u8]) -> Option<(String, u64)> {
     let message = line.splitn(3, |byte| *byte == b' ').nth(2)?;
     let record: serde_json::Value = serde_json::from_slice(message).ok()?;

@@ -44,9 +44,7 @@ fn alert_type(name: &str) -> Option<Code> {
     Some(match name {
         "OrderPlain" | event::PLAINTEXT_FALLBACK => ("110127", "Emergency Override Started"),
         "EndPlain" => ("110138", "Emergency Override Stopped"),
-        "PutRoutes" | "PutServices" | "RedirectService" | "MoveDevice" | event::PEER_CHANGED => {
-            ("110128", "Network Configuration")
-        }
+        "ChangeRoutes" | "MoveDevice" | event::PEER_CHANGED => ("110128", "Network Configuration"),
         "PutPolicy"
         | "DeletePolicy"
         | "PutQuota"

@@ -97,3 +97,96 @@ impl ServerCertVerifier for ServerVerifier {
         self.webpki.supported_verify_schemes()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::process::Command;
+
+    use common::crypto_provider::provider;
+    use common::tls::certified_key;
+    use rustls::pki_types::PrivateKeyDer;
+    use rustls::pki_types::pem::PemObject;
+    use rustls::sign::{CertifiedKey, SingleCertAndKey};
+    use rustls::{ClientConfig, ServerConfig};
+    use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_named_certificate_needs_its_key_and_its_dates_but_no_alternative_name() {
+        let dir = tempfile::tempdir().unwrap();
+        let request = "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=siem";
+        for line in [
+            format!("{request} -keyout v1.key -out v1.csr"),
+            "x509 -req -in v1.csr -signkey v1.key -out v1.pem".to_owned(),
+            format!("{request} -x509 -keyout v3.key -out v3.pem"),
+            format!("{request} -x509 -keyout b.key -out b.pem -addext subjectAltName=DNS:b"),
+        ] {
+            let mut openssl = Command::new("openssl");
+            if openssl
+                .current_dir(&dir)
+                .args(line.split(' '))
+                .output()
+                .is_err()
+            {
+                return testkit::skip("openssl");
+            }
+        }
+        assert!(read(dir.path(), "v1", "v3").is_err());
+        let [v1, v3, named] = ["v1", "v3", "b"].map(|it| read(dir.path(), it, it).unwrap());
+        let copied = CertifiedKey::new(v1.cert.clone(), Arc::clone(&v3.key));
+        for (trusted, shown, expected) in [
+            (&v1, &v1, true),
+            (&v3, &v3, true),
+            (&v1, &v3, false),
+            (&v1, &copied, false),
+            (&named, &named, false),
+        ] {
+            assert_eq!(handshakes(trusted, shown).await, [expected; 2]);
+        }
+        let verifier = ServerVerifier::new(Some(v1.cert.clone()), Vec::new).unwrap();
+        for seconds in [0, 1 << 40] {
+            let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(seconds));
+            assert!(
+                verifier
+                    .verify_server_cert(&v1.cert[0], &[], &name(), &[], now)
+                    .is_err()
+            );
+        }
+    }
+
+    fn name() -> ServerName<'static> {
+        "siem".try_into().unwrap()
+    }
+
+    fn read(dir: &Path, chain: &str, key: &str) -> Result<CertifiedKey, Error> {
+        let der = CertificateDer::from_pem_file(dir.join(format!("{chain}.pem")));
+        let key = PrivateKeyDer::from_pem_file(dir.join(format!("{key}.key")));
+        certified_key(vec![der.unwrap()], key.unwrap())
+    }
+
+    /// Whether it succeeds, with each version of TLS.
+    async fn handshakes(trusted: &CertifiedKey, shown: &CertifiedKey) -> Vec<bool> {
+        let mut results = Vec::new();
+        for version in rustls::ALL_VERSIONS {
+            let verifier = ServerVerifier::new(Some(trusted.cert.clone()), Vec::new).unwrap();
+            let client = ClientConfig::builder_with_provider(provider())
+                .with_protocol_versions(&[version])
+                .unwrap()
+                .dangerous()
+                .with_custom_certificate_verifier(Arc::new(verifier))
+                .with_no_client_auth();
+            let server = ServerConfig::builder_with_provider(provider())
+                .with_safe_default_protocol_versions()
+                .unwrap()
+                .with_no_client_auth()
+                .with_cert_resolver(Arc::new(SingleCertAndKey::from(shown.clone())));
+            let (near, far) = tokio::io::duplex(1 << 16);
+            let connect = TlsConnector::from(Arc::new(client)).connect(name(), near);
+            let accept = TlsAcceptor::from(Arc::new(server)).accept(far);
+            results.push(tokio::join!(connect, accept).0.is_ok());
+        }
+        results
+    }
+}

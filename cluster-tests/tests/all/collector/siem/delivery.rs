@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use cluster_tests::peers::authority::Issued;
-use cluster_tests::scenario::siem::rsyslog::Rsyslog;
+use cluster_tests::scenario::siem::receiver::{Program, Receiver};
 use cluster_tests::scenario::siem::{self, Size, report_refusals};
 use collector_api::v1;
 use rustls::pki_types::pem::PemObject;
@@ -20,16 +20,25 @@ use crate::collector::site::{Site, folder, until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn kills_of_rsyslog_and_of_the_collector_lose_no_number() {
+    assert_no_loss(Program::Rsyslog, 3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_network_source_of_syslog_ng_gets_each_record_as_a_line() {
+    assert_no_loss(Program::SyslogNg, 1).await;
+}
+
+async fn assert_no_loss(program: Program, kills: usize) {
     let size = Size {
-        kills: 3,
+        kills,
         backlog: 1_000,
         events_per_second: 200,
         confirm_seconds: 1,
         seed: fastrand::u64(..),
     };
     let (dir, ward) = (folder(), Path::new(env!("CARGO_BIN_EXE_ward-cluster")));
-    let Some(report) = Box::pin(siem::run(ward, dir.path(), size)).await else {
-        return skip("rsyslog with GnuTLS");
+    let Some(report) = Box::pin(siem::run(ward, dir.path(), program, size)).await else {
+        return skip(&format!("the receiver {program:?}"));
     };
     assert!(report.received > size.backlog, "{size:?} {report:?}");
     let faults = (report.missing, report.out_of_order);
@@ -39,7 +48,8 @@ async fn kills_of_rsyslog_and_of_the_collector_lose_no_number() {
 #[tokio::test(flavor = "multi_thread")]
 async fn failing_destinations_are_reported_and_delay_no_other() {
     let dir = folder();
-    let Some(mut rsyslog) = Rsyslog::prepare(&dir.path().join("rsyslog"), "ossl") else {
+    let Some(mut rsyslog) = Receiver::prepare(&dir.path().join("rsyslog"), Program::RsyslogOpenssl)
+    else {
         return skip("rsyslog with OpenSSL");
     };
     rsyslog.start();
