@@ -7,10 +7,9 @@ use std::sync::Arc;
 use common::error::Error;
 use common::reason::Reason;
 use common::tls::certified_key;
+use common::tls::pem_file::{certificates, private_key};
 use rustls::ClientConfig;
 use rustls::client::Resumption;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::SingleCertAndKey;
 use tokio_rustls::TlsConnector;
 
@@ -33,10 +32,7 @@ pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
     let mut tls = match &config.client {
         None => builder.with_no_client_auth(),
         Some((chain, key)) => {
-            // The parser's error may quote the file.
-            let secret = std::fs::read(key).map_err(|error| unusable(key, error))?;
-            let secret = PrivateKeyDer::from_pem_slice(&secret);
-            let secret = secret.map_err(|_| unusable(key, "it has no unencrypted key in PEM"))?;
+            let secret = private_key(key)?;
             let own = certified_key(certificates(chain)?, secret).map_err(|error| {
                 if matches!(error, rustls::Error::InvalidCertificate(_)) {
                     return unusable(chain, "its first certificate is malformed");
@@ -49,13 +45,6 @@ pub(super) fn connector(config: &SyslogConfig) -> Result<TlsConnector, Error> {
     // Each connection checks the receiver's certificate.
     tls.resumption = Resumption::disabled();
     Ok(Arc::new(tls).into())
-}
-
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let pem = std::fs::read(path).map_err(|error| unusable(path, error))?;
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem).collect();
-    let found = found.ok().filter(|found| !found.is_empty());
-    found.ok_or_else(|| unusable(path, "it has no certificate in PEM"))
 }
 
 fn unusable(path: &Path, why: impl Display) -> Error {
