@@ -26,6 +26,8 @@ pub enum DocumentKind {
     Decision,
     /// The state of an advisory's fix on devices.
     Patch,
+    /// The time that an operator has confirmed.
+    Clock,
 }
 
 impl DocumentKind {
@@ -39,6 +41,7 @@ impl DocumentKind {
         Self::Collector,
         Self::Decision,
         Self::Patch,
+        Self::Clock,
     ];
 
     /// Its name in requests and policies.
@@ -53,6 +56,7 @@ impl DocumentKind {
             Self::Collector => "collector",
             Self::Decision => "decision",
             Self::Patch => "patch",
+            Self::Clock => "clock",
         }
     }
 }

@@ -6,6 +6,7 @@ pub mod address;
 pub mod archive_read;
 pub mod backoff;
 pub mod case_id;
+pub mod confirmed_time;
 pub mod crypto_provider;
 pub mod dates;
 pub mod decision;

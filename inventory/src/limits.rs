@@ -14,6 +14,8 @@ pub const PEER_CURRENT_MS: u64 = 30 * DAY_MS;
 /// A certificate needs attention so long before it expires.
 pub const CERTIFICATE_WARNING_MS: u64 = 30 * DAY_MS;
 
+/// A device is not archived if it has a gap so shortly before its last traffic.
+pub(crate) const ARCHIVE_GAP_RECENT_MS: u64 = 15 * 60 * 1_000;
 /// A gap in an archive needs attention for so long.
 pub const ARCHIVE_GAP_WARNING_MS: u64 = 7 * DAY_MS;
 

@@ -114,6 +114,7 @@
     "/ward.peer.v1.KeyPeerService/OfferRoot",
     "/ward.peer.v1.KeyPeerService/SubmitShare",
     "/ward.peer.v1.KeyPeerService/GetUsedKeys",
+    "/ward.peer.v1.KeyPeerService/GetRetention",
     "/ward.peer.v1.PeerService/AppendEntries",
     "/ward.peer.v1.PeerService/Vote",
     "/ward.peer.v1.PeerService/PreVote",

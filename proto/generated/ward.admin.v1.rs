@@ -9043,6 +9043,9 @@ pub struct Destruction {
     /// Its ECDSA P-256 signature by the cluster's authority, DER.
     #[prost(bytes = "bytes", tag = "14")]
     pub signature: ::prost::bytes::Bytes,
+    /// While SCHEDULED: what postpones it beyond `due_ms`, each with what to do.
+    #[prost(string, repeated, tag = "15")]
+    pub postponed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Requests a destruction.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

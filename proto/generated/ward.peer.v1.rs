@@ -125,6 +125,55 @@ pub struct UsedKey {
     #[prost(uint64, tag = "3")]
     pub used_ms: u64,
 }
+/// Requests what must be known before something is deleted.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GetRetentionRequest {}
+/// What the called node knows. Dates are milliseconds since 1970-01-01 UTC.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GetRetentionResponse {
+    /// Its wall clock.
+    #[prost(uint64, tag = "1")]
+    pub now_ms: u64,
+    /// What that showed after its last jump; 0 without one.
+    #[prost(uint64, tag = "2")]
+    pub since_ms: u64,
+    /// What it showed before.
+    #[prost(message, repeated, tag = "3")]
+    pub former: ::prost::alloc::vec::Vec<ClockInterval>,
+    /// The recent reports of core gateways.
+    #[prost(message, repeated, tag = "4")]
+    pub cores: ::prost::alloc::vec::Vec<CoreRetention>,
+}
+/// The dates that a clock has shown between two jumps.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ClockInterval {
+    /// The first date.
+    #[prost(uint64, tag = "1")]
+    pub from_ms: u64,
+    /// The last date.
+    #[prost(uint64, tag = "2")]
+    pub to_ms: u64,
+    /// The sum of the unconfirmed jumps since.
+    #[prost(sint64, tag = "3")]
+    pub lead_ms: i64,
+}
+/// The last report of a core gateway.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CoreRetention {
+    /// The gateway's id.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// Milliseconds since it arrived.
+    #[prost(uint64, tag = "2")]
+    pub age_ms: u64,
+    /// The report.
+    #[prost(message, optional, tag = "3")]
+    pub report: ::core::option::Option<super::super::v1::RetentionReport>,
+}
 /// Generated client implementations.
 pub mod key_peer_service_client {
     #![allow(
@@ -344,6 +393,31 @@ pub mod key_peer_service_client {
                 .insert(GrpcMethod::new("ward.peer.v1.KeyPeerService", "GetUsedKeys"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the jumps of the called node's clock, and the legal holds that were reported to it.
+        pub async fn get_retention(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetRetentionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetRetentionResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.peer.v1.KeyPeerService/GetRetention",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.peer.v1.KeyPeerService", "GetRetention"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -399,6 +473,14 @@ pub mod key_peer_service_server {
             request: tonic::Request<super::GetUsedKeysRequest>,
         ) -> std::result::Result<
             tonic::Response<super::GetUsedKeysResponse>,
+            tonic::Status,
+        >;
+        /// Returns the jumps of the called node's clock, and the legal holds that were reported to it.
+        async fn get_retention(
+            &self,
+            request: tonic::Request<super::GetRetentionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetRetentionResponse>,
             tonic::Status,
         >;
     }
@@ -689,6 +771,51 @@ pub mod key_peer_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetUsedKeysSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.peer.v1.KeyPeerService/GetRetention" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetRetentionSvc<T: KeyPeerService>(pub Arc<T>);
+                    impl<
+                        T: KeyPeerService,
+                    > tonic::server::UnaryService<super::GetRetentionRequest>
+                    for GetRetentionSvc<T> {
+                        type Response = super::GetRetentionResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRetentionRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KeyPeerService>::get_retention(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetRetentionSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -4309,6 +4309,9 @@ pub struct NodeStatus {
     /// Why its last attempt to write to the target of backups failed; empty if it succeeded.
     #[prost(string, tag = "18")]
     pub backup_failure: ::prost::alloc::string::String,
+    /// The destructions and deletions that it postpones, each with what to do. For operators only.
+    #[prost(string, repeated, tag = "19")]
+    pub postponed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A gateway.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4437,6 +4440,9 @@ pub struct GetClusterStatusResponse {
     /// Present while the cluster is sealed by hand.
     #[prost(message, optional, tag = "11")]
     pub manual_seal: ::core::option::Option<ManualSeal>,
+    /// The time that an operator last confirmed, milliseconds since 1970-01-01 UTC; 0 if unknown.
+    #[prost(uint64, tag = "12")]
+    pub confirmed_time_ms: u64,
 }
 /// What the backups cover.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6114,6 +6120,23 @@ pub struct ReportArchiveRequest {
     /// The changes since the last report; absent if there are none.
     #[prost(message, optional, tag = "1")]
     pub report: ::core::option::Option<ArchiveReport>,
+    /// Its legal holds as they are now; absent if this call does not report them.
+    #[prost(message, optional, tag = "2")]
+    pub retention: ::core::option::Option<RetentionReport>,
+}
+/// What a core gateway does not delete. It counts for 15 seconds.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RetentionReport {
+    /// Whether it could read its legal holds. If not, any device may be held.
+    #[prost(bool, tag = "1")]
+    pub holds_known: bool,
+    /// The ids of the devices under a legal hold.
+    #[prost(string, repeated, tag = "2")]
+    pub held_devices: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The number of segments that have expired by its wall clock, but not by confirmed time.
+    #[prost(uint64, tag = "3")]
+    pub postponed_segments: u64,
 }
 /// A size-limited report on part of an archive.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -6196,6 +6219,9 @@ pub struct ReportArchiveResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<Applied>,
+    /// As in `GetClusterStatusResponse`.
+    #[prost(uint64, tag = "3")]
+    pub confirmed_time_ms: u64,
 }
 /// A job.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -7821,7 +7847,7 @@ pub mod route_service_server {
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Document {
-    /// `class`, `device`, `absence`, `mapping`, `report`, `collector`, `decision` or `patch`.
+    /// `class`, `device`, `absence`, `mapping`, `report`, `collector`, `decision`, `patch` or `clock`.
     #[prost(string, tag = "1")]
     pub kind: ::prost::alloc::string::String,
     /// 1 to 64 characters from `a-z 0-9 - . _`.

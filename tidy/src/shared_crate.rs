@@ -6,11 +6,12 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 26] = [
+const MODULES: [&str; 27] = [
     "address",
     "archive_read",
     "backoff",
     "case_id",
+    "confirmed_time",
     "crypto_provider",
     "dates",
     "decision",

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use archive::writer::data_keys::{DataKeyProvider, ObjectKey};
 use archive::writer::limits::WRAPPED_MAX;
 use common::ids::DeviceId;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use envelope::segment::SideCarKey;
@@ -39,6 +40,19 @@ impl KmsDataKeys {
     #[must_use]
     pub(crate) fn holds_older(&self, key_id: KeyId, version: KeyVersion) -> bool {
         self.cache.holds_older(key_id, version)
+    }
+
+    /// Why the KMS refuses data keys for a device, and what to do; `None` unless it does.
+    pub(crate) fn refusal(&self, device: &DeviceId) -> Option<String> {
+        let reason = self.cache.refusal(&key_of(device))?;
+        Some(if reason == Reason::KeyDisabled {
+            format!(
+                "the key device/{device} is disabled or destroyed; see `ward key destruction \
+                 device/{device}`, then enable the key or retire the device"
+            )
+        } else {
+            format!("the KMS refuses data keys of device/{device} with {reason}; check the log")
+        })
     }
 
     fn wrapped(&self, device: &DeviceId, lease: &kms_client::data_keys::Lease) -> Arc<SideCarKey> {

@@ -19,6 +19,7 @@ use crate::admin::Fault;
 use crate::admission::{DeviceTable, Leave};
 use crate::edge::{EdgeRoutes, UnservedReason};
 use crate::limits::HEALTH_INTERVAL;
+use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
 
 /// Shared by everything that reports it.
@@ -34,6 +35,7 @@ struct Shared {
     edge_routes: ArcSwap<EdgeRoutes>,
     archive: ArcSwapOption<SegmentFolder>,
     archive_without_store: AtomicBool,
+    data_keys: ArcSwapOption<KmsDataKeys>,
     /// Why the KMS granted no lease at the last request.
     no_lease: ArcSwapOption<NoLease>,
     /// Since when each fault has been there, on `CLOCK_BOOTTIME`.
@@ -82,6 +84,7 @@ impl Health {
             edge_routes: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
+            data_keys: ArcSwapOption::empty(),
             no_lease: ArcSwapOption::empty(),
             since: Mutex::default(),
         }))
@@ -108,6 +111,11 @@ impl Health {
             .archive_without_store
             .store(!has_store, Ordering::Relaxed);
         self.0.archive.store(Some(Arc::new(segments)));
+    }
+
+    /// Its archive gets its data keys from here.
+    pub(crate) fn set_data_keys(&self, data_keys: Option<Arc<KmsDataKeys>>) {
+        self.0.data_keys.store(data_keys);
     }
 
     /// What came of asking the KMS for a lease.
@@ -242,7 +250,7 @@ impl Health {
             devices.sort_unstable();
             Fault {
                 reason: cause.reason().to_owned(),
-                sentence: self.sentence(cause),
+                sentence: self.sentence(cause, &devices),
                 effect: cause.effect().to_owned(),
                 devices: devices.len(),
                 names: devices
@@ -256,7 +264,12 @@ impl Health {
         concerned.into_iter().map(fault).collect()
     }
 
-    fn sentence(&self, cause: Cause) -> String {
+    fn sentence(&self, cause: Cause, devices: &[&DeviceId]) -> String {
+        if let (Cause::Archive(Lack::DataKey, _), Some(keys)) = (cause, &*self.0.data_keys.load())
+            && let Some(refusal) = devices.iter().find_map(|it| keys.refusal(it))
+        {
+            return refusal;
+        }
         let no_lease = self.0.no_lease.load();
         match (cause, no_lease.as_ref()) {
             (Cause::Revoked | Cause::NoLease, Some(refused)) => {

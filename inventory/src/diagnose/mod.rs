@@ -7,6 +7,7 @@ use collector_api::v1;
 use kms_client::model::ContainLevel;
 use serde::Serialize;
 
+use crate::limits::ARCHIVE_GAP_RECENT_MS;
 use crate::phrases::{self, age};
 use crate::row::{Row, State};
 use crate::snapshot::Snapshot;
@@ -54,6 +55,8 @@ pub enum Cause {
     NeverSeen,
     /// It has always sent, and does not.
     Silent,
+    /// It gets through, and is not archived.
+    NotArchived,
 }
 
 impl Diagnosis {
@@ -144,7 +147,39 @@ impl Snapshot {
         }
         let peer = last.map_or(String::new(), |peer| format!(" to {}", peer.name));
         let why = format!("gets through: it last talked{peer} {ago} ago, at {gateway}.");
-        Diagnosis::new(Cause::None, why, "Nothing to do.")
+        let unarchived = self.archive_fault(row, &why);
+        unarchived.unwrap_or_else(|| Diagnosis::new(Cause::None, why, "Nothing to do."))
+    }
+
+    /// For a device that gets through. The cluster knows only that a core fails to archive some
+    /// devices; a recent gap shows that this is one of them.
+    fn archive_fault(&self, row: &Row, why: &str) -> Option<Diagnosis> {
+        let (id, observed) = (&row.id, row.observed.as_ref()?);
+        let conversations = row.peers.iter().filter_map(|it| it.conversation.as_ref());
+        let is_its_core = |id: &str| {
+            conversations
+                .clone()
+                .any(|it| it.core.is_empty() || it.core == id)
+        };
+        let gateways = self.gateways.iter().map(|it| &it.gateway);
+        let (core, fault) = gateways.filter(|it| is_its_core(&it.id)).find_map(|core| {
+            let is_of_archive = |it: &&String| it.starts_with("ARCHIVE_") || *it == NO_DATA_KEY;
+            Some((&core.id, core.faults.iter().find(is_of_archive)?))
+        })?;
+        let (cause, whom) = match observed
+            .last_seen_ms
+            .saturating_sub(observed.last_archive_gap_ms)
+            < ARCHIVE_GAP_RECENT_MS
+        {
+            true => (Cause::NotArchived, "it"),
+            false => (Cause::None, "some devices"),
+        };
+        let mut advice = format!("Check what {core} says (ward gateway status, on its host)");
+        if fault == NO_DATA_KEY {
+            advice += &format!(", and that the key is enabled (ward key describe device/{id})");
+        }
+        let why = format!("{why} But {core} does not archive {whom} ({fault}).");
+        Some(Diagnosis::new(cause, why, advice + "."))
     }
 }
 
@@ -260,3 +295,6 @@ fn never_seen(row: &Row) -> Diagnosis {
         format!("Set {listen} as the device's server, and check the network between them.");
     Diagnosis::new(Cause::NeverSeen, why, advice)
 }
+
+/// The fault of a core gateway that gets no data key for some devices.
+const NO_DATA_KEY: &str = "NO_DATA_KEY";

@@ -156,3 +156,25 @@ fn every_other_cause_is_named() {
     let never = |it: &mut Site| it.observed.status.reporters.clear();
     check(&never, Cause::GatewayNotReporting, "[collector]");
 }
+
+#[test]
+fn a_device_that_gets_through_without_a_data_key_is_not_archived() {
+    let mut site = site();
+    site.declared.gateways.push(inventory::Gateway {
+        id: "core-9".to_owned(),
+        faults: vec!["NO_DATA_KEY".to_owned()],
+        ..inventory::Gateway::default()
+    });
+    for (core, gap_ms, cause, advice) in [
+        ("core-1", 0, Cause::None, "Nothing to do"),
+        ("core-9", 0, Cause::None, "device/ct-2"),
+        ("core-9", NOW_MS, Cause::NotArchived, "device/ct-2"),
+    ] {
+        let device = &mut site.observed.devices[0];
+        device.conversations[0].core = core.to_owned();
+        device.last_archive_gap_ms = gap_ms;
+        let found = diagnose(&site, &[]);
+        assert_eq!(found.cause, cause);
+        assert!(found.advice.contains(advice), "{found:?}");
+    }
+}

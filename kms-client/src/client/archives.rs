@@ -75,9 +75,33 @@ impl Client {
     ) -> Result<Vec<RunningRewrap>> {
         let request = v1::ReportArchiveRequest {
             report: report.map(report_to_wire),
+            retention: None,
         };
         let jobs = self.call(request).await?.rewraps.into_iter();
         jobs.map(running_from_wire).collect()
+    }
+
+    /// Reports the devices under a legal hold, `None` if they are not known, and how many segments
+    /// wait for confirmed time. Answers the time that an operator last confirmed, or 0. For core
+    /// gateways alone.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` when the caller is not a core gateway.
+    pub async fn report_retention(
+        &self,
+        held_devices: Option<Vec<String>>,
+        postponed_segments: u64,
+    ) -> Result<u64> {
+        let request = v1::ReportArchiveRequest {
+            report: None,
+            retention: Some(v1::RetentionReport {
+                holds_known: held_devices.is_some(),
+                held_devices: held_devices.unwrap_or_default(),
+                postponed_segments,
+            }),
+        };
+        Ok(self.call(request).await?.confirmed_time_ms)
     }
 
     /// Moves wrapped data keys to the primary version of their own key, or compares moved ones with

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use common::confirmed_time::CONFIRMATION;
+use common::document::DocumentKind;
 use common::error::Error;
 use envelope::id::KeyVersion;
 use ward_proto::admin::v1 as admin;
@@ -50,6 +52,19 @@ impl Client {
             write: None,
         };
         self.call(request).await.map(drop)
+    }
+
+    /// Confirms that it is at least `time_ms`, in milliseconds since 1970-01-01 UTC. Destructions
+    /// and deletions that a jump of a clock has postponed take place if they are due by then.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without `PutDocument` for the kind `clock`.
+    pub async fn confirm_time(&self, time_ms: u64) -> Result<(), Error> {
+        let former = self.document(DocumentKind::Clock, CONFIRMATION).await?;
+        let (body, revision) = (time_ms.to_string(), former.map_or(0, |it| it.revision));
+        let put = self.put_document(DocumentKind::Clock, CONFIRMATION, body.as_bytes(), revision);
+        put.await.map(drop)
     }
 
     /// Lists the destructions of a key: that of the whole key first, then by version.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
+use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use envelope::id::{KeyId, KeyVersion};
 use sys::task::AbortOnDrop;
@@ -82,6 +83,8 @@ pub(super) struct Entries {
     generation: Generation,
     /// Leases that were dropped with the former generation, and are to be fetched again.
     dropped: Vec<LeaseKey>,
+    /// Why the cluster refused the last fetch for a key. It outlasts the entry.
+    refusals: HashMap<KeySelector, Reason>,
 }
 
 impl Entries {
@@ -155,6 +158,7 @@ impl Entries {
         entry.lease = Some(Arc::new(lease));
         entry.stale = false;
         entry.fetch = None;
+        self.refusals.remove(&what.key);
         true
     }
 
@@ -164,9 +168,19 @@ impl Entries {
         let entry = self.entry(what, now);
         entry.fetch = None;
         entry.retry_at = now + LEASE_RETRY;
-        if !error.reason().may_pass() {
-            entry.lease = None;
+        if error.reason().may_pass() {
+            self.refusals.remove(&what.key);
+            return;
         }
+        entry.lease = None;
+        if self.refusals.len() >= LEASES_MAX {
+            self.refusals.clear();
+        }
+        self.refusals.insert(what.key.clone(), error.reason());
+    }
+
+    pub(super) fn refusal(&self, key: &KeySelector) -> Option<Reason> {
+        self.refusals.get(key).copied()
     }
 
     /// Drops the leases of a changed key; answers which are worth fetching again at once.

@@ -111,6 +111,12 @@ impl DataKeyCache {
         self.shared.lock().holds_older(now, key_id, version)
     }
 
+    /// Why the cluster refused the last fetch for this key, if it did.
+    #[must_use]
+    pub fn refusal(&self, key: &KeySelector) -> Option<Reason> {
+        self.shared.lock().refusal(key)
+    }
+
     /// Fetches a lease in the background, for an object that will come soon. May be called from
     /// any thread.
     pub fn prefetch(&self, key: &KeySelector, context: &EncryptionContext) {

@@ -1,6 +1,6 @@
 //! The cluster, as the node that answered sees it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -253,6 +253,10 @@ pub struct ClusterReport {
     pub manual_seal: Option<ManualSeal>,
     /// For each sealed node: why it is sealed, and what a person has to do.
     pub seal_hints: BTreeMap<NodeId, String>,
+    /// The destructions and deletions that are postponed, each with what to do. For operators only.
+    pub postponed: BTreeSet<String>,
+    /// The time that an operator last confirmed, in milliseconds since 1970-01-01 UTC, or 0.
+    pub confirmed_time_ms: u64,
 }
 
 /// Who sealed the cluster by hand.
@@ -270,7 +274,10 @@ pub(crate) fn cluster_report_from_wire(
 ) -> Result<ClusterReport, Error> {
     let hinted = status.nodes.iter().filter(|it| !it.seal_hint.is_empty());
     let seal_hints = hinted.map(|node| (NodeId(node.node_id), node.seal_hint.clone()));
+    let postponed = status.nodes.iter().flat_map(|it| &it.postponed);
     Ok(ClusterReport {
+        postponed: postponed.cloned().collect(),
+        confirmed_time_ms: status.confirmed_time_ms,
         seal_hints: seal_hints.collect(),
         gateways: gateways_from_wire(&status.gateways),
         generation: Generation::new(status.generation),

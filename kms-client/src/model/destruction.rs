@@ -53,6 +53,8 @@ pub struct Destruction {
     pub scheduled_by: String,
     /// The end of the waiting period, in milliseconds since 1970-01-01 UTC.
     pub due_ms: u64,
+    /// What postpones it beyond that, each with what to do.
+    pub postponed: Vec<String>,
     /// When the material was deleted.
     pub deleted_ms: Option<u64>,
     /// The members that have not confirmed the erasure.
@@ -106,6 +108,7 @@ pub(crate) fn destruction_from_wire(
         stage,
         scheduled_by: wire.scheduled_by,
         due_ms: wire.due_ms,
+        postponed: wire.postponed,
         deleted_ms: time_from_wire(wire.deleted_ms),
         pending_nodes: nodes_from_wire(wire.pending_nodes),
         unconfirmed_nodes: nodes_from_wire(wire.unconfirmed_nodes),

@@ -270,6 +270,7 @@ object!(Destruction, |destruction| {
     predates_erase_keys: destruction.predates_erase_keys,
     irrecoverable: destruction.irrecoverable,
     certificate: destruction.certificate,
+    postponed: destruction.postponed,
 });
 
 // The document stays a string: the signature is over its exact bytes.

@@ -21,6 +21,7 @@ use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
+use crate::api::retention::NodeRetention;
 use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, Pending, PendingContainments};
@@ -57,6 +58,8 @@ pub(crate) struct NodeContext {
     pub(crate) keys: NodeKeys,
     /// Its schedule of backups.
     pub(crate) backups: NodeBackups,
+    /// What it must know before it deletes.
+    pub(crate) retention: NodeRetention,
     /// The shortest waiting period of a destruction, in seconds.
     pub(crate) destruction_wait_min_s: u32,
     /// Whether one operator may change a service that is in use.

@@ -1,11 +1,13 @@
 //! ListDocuments, PutDocument and DeleteDocument. Audit records name a document, never its body.
 
+use common::confirmed_time::CONFIRMATION;
 use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use ward_proto::admin::v1::{
     DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
 };
 use ward_proto::v1::{Document, ListDocumentsRequest, ListDocumentsResponse};
 
+use crate::api::context::NodeContext;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::page::Page;
@@ -82,6 +84,18 @@ fn open(call: &RequestContext, key: DocumentKey, it: DocumentRecord) -> Result<D
         written_ms: it.written_ms,
         author: it.author,
     })
+}
+
+/// The time that an operator last confirmed; 0 if there is none, or this node is sealed.
+pub(crate) fn confirmed_time_ms(node: &NodeContext) -> u64 {
+    let key = key(DocumentKind::Clock.as_str(), CONFIRMATION);
+    let stored = node.replica.read(|index| index.document(&key).cloned());
+    let time_ms = stored.filter(DocumentRecord::exists).and_then(|stored| {
+        let path = RecordPath::document(&key);
+        let body = node.crypto.open_record(&path, &stored.sealed).ok()?;
+        str::from_utf8(body.expose()).ok()?.parse().ok()
+    });
+    time_ms.unwrap_or(0)
 }
 
 /// Serves PutDocument.

@@ -10,11 +10,12 @@ use tonic::{Response, Status};
 use ward_proto::peer::v1::key_peer_service_client::KeyPeerServiceClient;
 use ward_proto::peer::v1::offer_root_request::Root;
 use ward_proto::peer::v1::{
-    GetEraseKeyRequest, GetKeyStatusRequest, GetKeyStatusResponse, GetUsedKeysRequest,
-    OfferRootRequest,
+    GetEraseKeyRequest, GetKeyStatusRequest, GetKeyStatusResponse, GetRetentionRequest,
+    GetUsedKeysRequest, OfferRootRequest,
 };
 
 use crate::api::context::NodeContext;
+use crate::api::retention::Evidence;
 use crate::api::write_tasks::blocking;
 use crate::limits::{KEY_PEER_TIMEOUT, SEAL_TRIAL_TIMEOUT, TOKEN_TIMEOUT_IN_REQUEST};
 use crate::state::NodeId;
@@ -126,6 +127,21 @@ pub(crate) fn own_uses(node: &NodeContext, of: Option<KeyId>) -> Vec<KeyUse> {
             return unrecorded;
         }
     }
+}
+
+/// The clocks and legal holds that the answering members know, at the time of this node's clock.
+pub(crate) async fn evidence(node: &NodeContext) -> Evidence {
+    let others = call_others(node, KEY_PEER_TIMEOUT, |mut client| async move {
+        client.get_retention(GetRetentionRequest {}).await
+    });
+    let mut evidence = Evidence::default();
+    for (_, part) in others.await {
+        evidence.add(part);
+    }
+    let own = node.retention.own();
+    evidence.now_ms = own.now_ms;
+    evidence.add(own);
+    evidence
 }
 
 /// Calls all other members at once, and returns the responses that arrive in time.

@@ -15,7 +15,6 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
-use std::time::Duration;
 
 use super::target::Target;
 use crate::audit::{self, AnchorsDocument, Expired, LineStamp, first_sequence};
@@ -27,28 +26,29 @@ pub(crate) fn upload(
     node: NodeId,
     audit_dir: &Path,
     anchors_file: &Path,
-    retention: Duration,
-    now_ms: u64,
+    is_expired: &dyn Fn(u64) -> bool,
 ) -> io::Result<()> {
-    let retention_ms = u64::try_from(retention.as_millis()).unwrap_or(u64::MAX);
-    let cutoff_ms = now_ms.saturating_sub(retention_ms);
     let copies = target.child("audit")?;
     let own = copies.child(&format!("node-{}", node.0))?;
     // Deleting continues after a failure: it may free the space that is missing.
-    let mut result = copy_files(&own, audit_dir, cutoff_ms).and_then(|end| match end {
+    let mut result = copy_files(&own, audit_dir, is_expired).and_then(|end| match end {
         Some(end) => copy_anchors(&own, node, anchors_file, end),
         None => Ok(()),
     });
     for folder in copies.folders()? {
         if folder.starts_with("node-") {
-            result = result.and(expire(&copies.child(&folder)?, cutoff_ms));
+            result = result.and(expire(&copies.child(&folder)?, is_expired));
         }
     }
     result.and(own.remove_leftovers())
 }
 
 /// Returns the sequence that follows the copies; none where there are no copies.
-fn copy_files(copy: &Target, dir: &Path, cutoff_ms: u64) -> io::Result<Option<u64>> {
+fn copy_files(
+    copy: &Target,
+    dir: &Path,
+    is_expired: &dyn Fn(u64) -> bool,
+) -> io::Result<Option<u64>> {
     let expired = read_expired(copy)?;
     let local = audit::list(dir).map_err(io::Error::other)?;
     let mut files = log_files(local.into_iter().map(|file| file.name));
@@ -62,7 +62,7 @@ fn copy_files(copy: &Target, dir: &Path, cutoff_ms: u64) -> io::Result<Option<u6
     }
     let mut files = &files[..];
     while let [_, (_, next), ..] = files
-        && opened(next)?.is_some_and(|line| line.time_ms < cutoff_ms)
+        && opened(next)?.is_some_and(|line| is_expired(line.time_ms))
     {
         files = &files[1..];
     }
@@ -70,7 +70,7 @@ fn copy_files(copy: &Target, dir: &Path, cutoff_ms: u64) -> io::Result<Option<u6
         return Ok(None);
     };
     // Files that were removed from the node did not expire: that remains a finding.
-    if *first > expired.max(1) && opened(&files[0].1)?.is_some_and(|it| it.time_ms < cutoff_ms) {
+    if *first > expired.max(1) && opened(&files[0].1)?.is_some_and(|it| is_expired(it.time_ms)) {
         write_expired(copy, *first)?;
     }
     let copied = copy.names()?;
@@ -115,12 +115,12 @@ fn copy_anchors(copy: &Target, node: NodeId, anchors_file: &Path, end: u64) -> i
     write(copy, ANCHORS, &document.to_json())
 }
 
-/// Deletes the files of one node whose last line is older than `cutoff_ms`.
-fn expire(copy: &Target, cutoff_ms: u64) -> io::Result<()> {
+/// Deletes the files of one node whose last line has expired.
+fn expire(copy: &Target, is_expired: &dyn Fn(u64) -> bool) -> io::Result<()> {
     let files = log_files(copy.names()?.into_iter());
     let recorded = read_expired(copy)?;
     let mut before = recorded;
-    let is_old = |line: &LineStamp| line.time_ms < cutoff_ms;
+    let is_old = |line: &LineStamp| is_expired(line.time_ms);
     // A file ends when the next one begins.
     for (at, (sequence, name)) in files.iter().enumerate() {
         if !LineStamp::first(copy.read(name)?)?.is_some_and(|line| is_old(&line)) {
@@ -139,11 +139,15 @@ fn expire(copy: &Target, cutoff_ms: u64) -> io::Result<()> {
         write_expired(copy, before)?;
     }
     let expired = files.partition_point(|(sequence, _)| *sequence < before);
-    if expired > 0 && expired == files.len() {
-        copy.remove(ANCHORS)?;
+    let anchors = (expired > 0 && expired == files.len()).then_some(ANCHORS);
+    let names = files[..expired].iter().map(|(_, name)| name.as_str());
+    copy.remove_all(anchors.into_iter().chain(names))?;
+    if before == 0 {
+        return Ok(());
     }
-    let mut names = files[..expired].iter().map(|(_, name)| name);
-    names.try_for_each(|name| copy.remove(name))
+    copy.remove_hidden("audit-", |name| {
+        first_sequence(Path::new(name)).is_some_and(|it| it < before)
+    })
 }
 
 /// The files of a log among sorted names, each with the sequence of its first line.

@@ -317,12 +317,11 @@ pub fn download(target: &TargetSettings, out: &Path) -> Result<Vec<String>, Back
 /// Deletes a scheduled backup from a target: its increments, newest first, then its file.
 pub(crate) fn remove(target: &Target, name: &str) -> io::Result<()> {
     let prefix = format!("{name}.");
-    for file in target.names()?.iter().rev() {
-        if file.starts_with(&prefix) && file.ends_with(INCREMENT) {
-            target.remove(file)?;
-        }
-    }
-    target.remove(&full_name(name))
+    let is_increment = |file: &str| file.starts_with(&prefix) && file.ends_with(INCREMENT);
+    let (files, full) = (target.names()?, full_name(name));
+    let files = files.iter().rev().map(String::as_str);
+    target.remove_all(files.filter(|it| is_increment(it)).chain([full.as_str()]))?;
+    target.remove_hidden(&prefix, is_increment)
 }
 
 /// `ward-20261224T031500Z-ID`.

@@ -121,6 +121,43 @@ impl Target {
         }
     }
 
+    /// Removes files in this order. One that a store only hides does not stop the others.
+    pub(crate) fn remove_all<'a>(&self, names: impl Iterator<Item = &'a str>) -> io::Result<()> {
+        let mut result = Ok(());
+        for name in names {
+            match self.remove(name) {
+                Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => {
+                    result = Err(error)
+                }
+                removed => removed?,
+            }
+        }
+        result
+    }
+
+    /// Removes what a store retained when it was deleted, and no longer lists as a file. Of the
+    /// names with this prefix, those that `is_deleted` accepts must sort first.
+    pub(crate) fn remove_hidden(
+        &self,
+        prefix: &str,
+        is_deleted: impl Fn(&str) -> bool,
+    ) -> io::Result<()> {
+        let Location::Store(store, path) = &self.0 else {
+            return Ok(());
+        };
+        for _ in 0..VERSION_PAGES_MAX {
+            let page = store.versioned_names(&format!("{path}{prefix}"))?;
+            let names = page.iter().filter_map(|it| it.strip_prefix(path.as_str()));
+            let names: Vec<_> = names.filter(|it| is_deleted(it)).collect();
+            if names.is_empty() {
+                return Ok(());
+            }
+            names.into_iter().try_for_each(|name| self.remove(name))?;
+        }
+        let message = format!("{self} has more versions of {prefix}*; they are deleted later");
+        Err(io::Error::other(message))
+    }
+
     /// Removes what interrupted uploads left more than a day ago. Younger ones may be those of
     /// another node, and still be written.
     ///
@@ -367,6 +404,8 @@ fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> io::Error {
     }
 }
 
+/// Listings of versions in one removal, during which no backup is written.
+const VERSION_PAGES_MAX: usize = 3;
 const TEMPORARY_SUFFIX: &str = ".partial";
 const LEFTOVER_AGE_MS: u64 = 24 * 60 * 60 * 1_000;
 const FIRST_RANGE_BYTES: usize = 64 << 10;

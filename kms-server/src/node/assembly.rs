@@ -14,6 +14,7 @@ use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
+use crate::api::retention::NodeRetention;
 use crate::api::write_tasks::WriteTasks;
 use crate::audit::{Audit, AuditConfig, BoundKey, LogName};
 use crate::config::Config;
@@ -89,6 +90,7 @@ pub(super) async fn assemble(
         cluster_id: file.cluster_id,
         identity,
         addresses: listeners.advertised(config),
+        retention: NodeRetention::open(layout.root(), &replica),
         replica,
         crypto: CryptoEngine::sealed(),
         keys: NodeKeys::new(config.seals.clone(), EraseKeys::new(layout.root())),

@@ -1,16 +1,19 @@
 //! Background jobs for the target in `[backup]`. The leader writes full backups and increments,
 //! reads each back, and deletes old ones. Every node copies its closed audit files.
 
+use std::cell::Cell;
 use std::io::BufWriter;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::confirmed_time::UNCONFIRMED;
 use common::generation::Generation;
+use common::reason::Reason;
 
-use crate::api::backups::list::{mark_incomplete, remove_files};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::finish_public;
+use crate::api::retention::Job;
 use crate::api::unseal;
 use crate::api::write_tasks::blocking;
 use crate::backup::{
@@ -19,8 +22,10 @@ use crate::backup::{
 };
 use crate::config::BackupSchedule;
 use crate::crypto::CryptoError;
+use crate::node::backup_retention::{Removals, expire};
+use crate::node::confirmed_time::evidence;
 use crate::node::layout::Layout;
-use crate::node::periodic::{agreed_ms, leads_unsealed, pause};
+use crate::node::periodic::{leads_unsealed, pause};
 use crate::policy::Action;
 use crate::seal::KeyRing;
 use crate::state::commands::{ChangeBackups, Command};
@@ -32,6 +37,7 @@ pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
         return;
     };
     let mut interval = Duration::ZERO;
+    let mut removals = Removals::default();
     while pause(node, interval).await {
         let saved = in_target(node)
             .into_iter()
@@ -41,10 +47,12 @@ pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
         blocking(move || own.replica.track_changes(saved)).await;
         if !leads_unsealed(node) {
             node.backups.set_failure(String::new());
+            node.retention.set_postponed(Job::BackupExpiry, None);
+            node.retention.set_postponed(Job::BackupRemoval, None);
             interval = FOLLOWER_INTERVAL;
             continue;
         }
-        let result = round(node, schedule).await;
+        let result = round(node, schedule, &mut removals).await;
         let failure = result.err().map(|error| error.message).unwrap_or_default();
         if !failure.is_empty() && failure != node.backups.failure() {
             tracing::error!(error = %failure, target = %node.backups.target(), "no backup was written");
@@ -54,23 +62,29 @@ pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
     }
 }
 
-async fn round(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), ApiError> {
+async fn round(
+    node: &Arc<NodeContext>,
+    schedule: &BackupSchedule,
+    removals: &mut Removals,
+) -> Result<(), ApiError> {
     node.replica.read_barrier().await?;
     // Saving does not wait for deleting, which a store with Object Lock refuses. But after a failed
     // attempt the list must not grow without end.
-    let removed = remove_incomplete(node).await;
-    let failed_attempts = in_target(node)
-        .iter()
-        .rev()
-        .take_while(|it| it.bytes == 0)
-        .count();
-    let saved = match failed_attempts < FAILED_ATTEMPTS_MAX {
-        true => save_due(node, schedule).await,
-        false => Ok(()),
+    removals.run(node, in_target(node)).await;
+    let saved = match must_pause(&in_target(node)) {
+        true => Err(ApiError::new(Reason::Storage, PAUSED)),
+        false => save_due(node, schedule).await,
     };
     // Also after a failure: the target may be full.
-    let expired = expire(node, schedule).await;
-    saved.and(expired).and(removed)
+    let expired = expire(node, in_target(node), schedule.retention).await;
+    saved.and(expired)
+}
+
+/// Whether the remains of many attempts in a row are left, and the last one is recent.
+fn must_pause(backups: &[BackupRecord]) -> bool {
+    let failed = backups.iter().rev().take_while(|it| it.bytes == 0);
+    let last_ms = backups.last().map_or(0, |it| it.snapshot.time_ms);
+    failed.count() >= FAILED_ATTEMPTS_MAX && sys::clock::wall_ms().abs_diff(last_ms) < PAUSE_MS
 }
 
 /// Writes what is due. An increment comes first, since it may fit where a full backup does not.
@@ -207,48 +221,6 @@ fn write(target: &Target, prepared: Prepared, ring: &KeyRing) -> Result<u64, Bac
     Ok(bytes)
 }
 
-/// Marks the backups that are past their retention, by most voters' clocks; never the newest.
-async fn expire(node: &NodeContext, schedule: &BackupSchedule) -> Result<(), ApiError> {
-    let mut backups = in_target(node);
-    backups.retain(|backup| backup.bytes > 0);
-    backups.pop();
-    let is_expired = |backup: &BackupRecord, now_ms: u64| {
-        Duration::from_millis(now_ms.saturating_sub(backup.through.time_ms)) > schedule.retention
-    };
-    backups.retain(|backup| is_expired(backup, sys::clock::wall_ms()));
-    if backups.is_empty() {
-        return Ok(());
-    }
-    let now_ms = agreed_ms(node).await.unwrap_or_default();
-    for backup in backups.iter().filter(|backup| is_expired(backup, now_ms)) {
-        let mut record =
-            node.own_record(Action::DeleteBackup.name(), &hex::encode(backup.backup_id));
-        record.order = Some("by=retention".to_owned());
-        finish_public(
-            node,
-            record,
-            node.propose(mark_incomplete(backup.backup_id)).await,
-        )
-        .await?;
-    }
-    Ok(())
-}
-
-/// Deletes what is marked, and what an interrupted attempt has left.
-async fn remove_incomplete(node: &Arc<NodeContext>) -> Result<(), ApiError> {
-    let mut result = Ok(());
-    for backup in in_target(node)
-        .iter()
-        .rev()
-        .filter(|backup| backup.bytes == 0)
-        .take(REMOVALS_MAX)
-    {
-        let name = backup.name.as_deref().unwrap_or_default();
-        result = result.and(remove_files(node, backup.backup_id, name).await);
-    }
-    result
-}
-
 /// The listed backups that are in this node's target, oldest first.
 fn in_target(node: &NodeContext) -> Vec<BackupRecord> {
     let mut backups: Vec<_> = node.replica.read(|index| {
@@ -270,18 +242,20 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
     while pause(node, interval).await {
         interval = AUDIT_INTERVAL;
         let (own, layout, retention) = (Arc::clone(node), layout.clone(), schedule.audit_retention);
-        // Without the others' clocks nothing counts as expired.
-        let now_ms = agreed_ms(node).await.unwrap_or_default();
+        let evidence = evidence(node).await;
         let copied = blocking(move || {
             let target = own.backups.open_target()?;
-            audit_files::upload(
-                &target,
-                own.id,
-                &layout.audit(),
-                &layout.anchors(),
-                retention,
-                now_ms,
-            )
+            let is_postponed = Cell::new(false);
+            let is_expired = |date_ms| {
+                is_postponed.set(is_postponed.get() || evidence.is_postponed(date_ms, retention));
+                evidence.has_passed(date_ms, retention)
+            };
+            let (audit, anchors) = (layout.audit(), layout.anchors());
+            let copied = audit_files::upload(&target, own.id, &audit, &anchors, &is_expired);
+            let sentence = || format!("the expiry of copies of audit files: {UNCONFIRMED}");
+            own.retention
+                .set_postponed(Job::AuditExpiry, is_postponed.get().then(sentence));
+            copied
         });
         if let Err(error) = copied.await {
             tracing::warn!(%error, "audit files are not copied to the target of backups");
@@ -292,7 +266,8 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
 
 const FOLLOWER_INTERVAL: Duration = Duration::from_millis(500);
 const AUDIT_INTERVAL: Duration = Duration::from_secs(60);
-/// Attempts in a row whose remains cannot be deleted, after which no other is begun.
+/// Attempts in a row whose remains cannot be deleted, after which each other waits.
 const FAILED_ATTEMPTS_MAX: usize = 32;
-/// The most backups that one round tries to delete.
-const REMOVALS_MAX: usize = 4;
+const PAUSE_MS: u64 = 60 * 60 * 1_000;
+const PAUSED: &str = "many attempts have failed, and their remains cannot be deleted; check the \
+                      target. The next attempt is within an hour";

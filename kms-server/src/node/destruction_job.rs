@@ -1,31 +1,39 @@
 //! Background jobs of the leader: deletes material whose waiting period has ended, writes the
 //! certificates, and records which keys are in use.
 
+use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use envelope::id::{KeyId, KeyVersion};
 
 use crate::api::context::NodeContext;
+use crate::api::destructions::obstacles::Waiting;
 use crate::api::destructions::status::certified;
 use crate::api::error::ApiError;
 use crate::api::key_peers;
 use crate::api::request::{finish, record_text};
+use crate::api::retention::Job;
 use crate::audit::AuditRecord;
-use crate::node::periodic::{agreed_ms, leads_unsealed, pause};
+use crate::node::confirmed_time::evidence;
+use crate::node::periodic::{leads_unsealed, pause};
 use crate::state::Proposal;
 use crate::state::commands::{AdvanceDestruction, Command, DestructionStep, RecordKeyUses};
 
 /// Checks once a second until the node drains. Nothing is destroyed while the cluster is sealed by
 /// hand, or without an audit log.
 pub(super) async fn destruction_loop(node: &Arc<NodeContext>) {
+    let mut due_since = DueSince::new();
     while pause(node, INTERVAL).await {
         if !leads_unsealed(node) || node.is_sealed() || !node.audit.is_available() {
+            node.retention.set_postponed(Job::Destruction, None);
+            due_since.clear();
             continue;
         }
+        let ready = find_ready(node, &mut due_since).await;
         let own = Arc::clone(node);
         let work = async move {
-            delete_due(&own).await?;
+            delete(&own, ready).await?;
             certify(&own).await
         };
         if let Err(error) = node.writes.run("destruction", work).await {
@@ -34,17 +42,62 @@ pub(super) async fn destruction_loop(node: &Arc<NodeContext>) {
     }
 }
 
-/// One wrong clock destroys nothing too early: the leader's only decides when to ask the others.
-async fn delete_due(node: &NodeContext) -> Result<(), ApiError> {
-    let due = |now_ms| -> Vec<_> {
-        node.replica
-            .read(|index| index.destructions_due(now_ms).take(ROUND_MAX).collect())
-    };
-    if due(sys::clock::wall_ms()).is_empty() {
-        return Ok(());
+/// Since when the waiting period of each key and version is known to have ended.
+type DueSince = HashMap<(KeyId, u32), Instant>;
+
+/// The keys and versions that nothing postpones, each with the time that has decided that. The
+/// leader's clock only decides when to ask the others.
+async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId, u32, u64)> {
+    let due: Vec<_> = node.replica.read(|index| {
+        let due = index.destructions_due(sys::clock::wall_ms());
+        due.filter_map(|(key_id, version)| index.destruction(key_id, version).cloned())
+            .collect()
+    });
+    let (former, asked) = (std::mem::take(due_since), sys::clock::monotonic());
+    if due.is_empty() {
+        node.retention.set_postponed(Job::Destruction, None);
+        return Vec::new();
     }
-    let now_ms = agreed_ms(node).await.unwrap_or_default();
-    for (key_id, version) in due(now_ms) {
+    let evidence = evidence(node).await;
+    let (mut ready, mut postponed) = (Vec::new(), Vec::new());
+    for stored in due {
+        let Some(waiting) = Waiting::of(node, &stored) else {
+            continue;
+        };
+        let (id, obstacles) = (
+            (stored.key_id, stored.version),
+            waiting.obstacles(&evidence),
+        );
+        if waiting.left_ms(&evidence) == 0 {
+            let since = former
+                .get(&id)
+                .copied()
+                .unwrap_or_else(sys::clock::monotonic);
+            due_since.insert(id, since);
+            // An earlier report may lack a hold from the last seconds of the waiting period.
+            let due_for = asked.saturating_duration_since(since);
+            if obstacles.is_empty() && waiting.is_reported_within(due_for, &evidence) {
+                ready.push((stored.key_id, stored.version, evidence.now_ms));
+            }
+        }
+        let name = &waiting.key_name;
+        postponed.extend(
+            obstacles
+                .iter()
+                .map(|it| format!("the destruction of {name}: {it}")),
+        );
+    }
+    if postponed.len() > ROUND_MAX {
+        postponed.truncate(ROUND_MAX);
+        postponed.push("more destructions: see `ward key destruction NAME`".to_owned());
+    }
+    node.retention.set_postponed(Job::Destruction, postponed);
+    ready.truncate(ROUND_MAX);
+    ready
+}
+
+async fn delete(node: &NodeContext, ready: Vec<(KeyId, u32, u64)>) -> Result<(), ApiError> {
+    for (key_id, version, now_ms) in ready {
         let proposal =
             Proposal::internal(now_ms, command(key_id, version, DestructionStep::Delete));
         let made = node.replica.propose(proposal).await.map_err(ApiError::from);

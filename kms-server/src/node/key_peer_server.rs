@@ -10,8 +10,8 @@ use ward_proto::peer::v1::key_peer_service_server::KeyPeerService;
 use ward_proto::peer::v1::offer_root_request::Root;
 use ward_proto::peer::v1::{
     GetEraseKeyRequest, GetEraseKeyResponse, GetKeyStatusRequest, GetKeyStatusResponse,
-    GetUsedKeysRequest, GetUsedKeysResponse, OfferRootRequest, OfferRootResponse,
-    SubmitShareRequest, SubmitShareResponse, UsedKey,
+    GetRetentionRequest, GetRetentionResponse, GetUsedKeysRequest, GetUsedKeysResponse,
+    OfferRootRequest, OfferRootResponse, SubmitShareRequest, SubmitShareResponse, UsedKey,
 };
 
 use crate::api::context::NodeContext;
@@ -101,6 +101,14 @@ impl KeyPeerService for KeyPeer {
             false => pass_on(node, request).await?,
         };
         Ok(Response::new(response))
+    }
+
+    async fn get_retention(
+        &self,
+        request: Request<GetRetentionRequest>,
+    ) -> Result<Response<GetRetentionResponse>, Status> {
+        self.check(request)?;
+        Ok(Response::new(self.0.retention.own()))
     }
 
     async fn get_used_keys(

@@ -3,7 +3,9 @@
 mod assembly;
 pub(crate) mod audit_anchoring;
 mod backup_job;
+mod backup_retention;
 mod certificate_renewal;
+mod confirmed_time;
 pub(crate) mod containment_job;
 mod destruction_job;
 mod error;

@@ -21,8 +21,8 @@ use crate::node::listeners::Listeners;
 use crate::node::pages::Ops;
 use crate::node::running_servers::RunningServers;
 use crate::node::{
-    NodeError, audit_anchoring, backup_job, certificate_renewal, destruction_job, genesis_file,
-    key_rotation, leadership, removal, term_rotation, time_job, unseal,
+    NodeError, audit_anchoring, backup_job, certificate_renewal, confirmed_time, destruction_job,
+    genesis_file, key_rotation, leadership, removal, term_rotation, time_job, unseal,
 };
 
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
@@ -155,6 +155,7 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
         unseal::unseal_loop(&node),
         unseal::erase_loop(&node),
         term_rotation::rotation_loop(&node),
+        confirmed_time::clock_loop(&node),
         destruction_job::destruction_loop(&node),
         destruction_job::key_use_loop(&node),
         backup_job::backup_loop(&node),

@@ -425,6 +425,9 @@ fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure>
         ClusterVerb::TransferLeadership(whom) => {
             call_kms(global, cluster::transfer::run(global, whom))
         }
+        ClusterVerb::ConfirmTime(time) => {
+            call_kms(global, cluster::confirm_time::run(global, time))
+        }
         ClusterVerb::RevokeGateway(gateway) => {
             call_kms(global, gateways::revoke::run(global, &gateway))
         }

@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use crate::harness::{Stack, succeeded, wait_for};
+use crate::harness::{Stack, free_address, succeeded, wait_for};
 use crate::policies::entered;
 use crate::typing::{assert_prints, assert_refused};
 use crate::wall_clock::{Offset, WallClock};
@@ -75,6 +75,8 @@ fn a_destroyed_key_is_irrecoverable_once_no_backup_has_it() {
         .clock()
         .set(Offset::Ahead(Duration::from_hours(8 * 24)));
     stack.start();
+    wait_postponed(&stack, "ward cluster confirm-time");
+    stack.json(&["cluster", "confirm-time"]);
     let until = |stage: &str| {
         wait_for(stage, || {
             let destruction = stack.json(&["key", "destruction", "k"])[0].take();
@@ -106,6 +108,48 @@ fn a_destroyed_key_is_irrecoverable_once_no_backup_has_it() {
     let (document, signature) = printed.trim_end().split_once('\n').unwrap();
     assert!(serde_json::from_str::<Value>(document).unwrap().is_object());
     assert!(STANDARD.decode(signature).is_ok());
+}
+
+#[test]
+fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
+    let Some(clock) = WallClock::find() else {
+        return;
+    };
+    let route = format!("mon-9:hl7@{}={}", free_address(), free_address());
+    let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
+    stack.set_clock(clock.fixed_at_start());
+    stack.start();
+    let scheduled = stack.ward(&["key", "destroy", "device/mon-9", "--in", "7d", "--force"]);
+    assert!(String::from_utf8_lossy(&scheduled.stderr).contains("ward device retire mon-9"));
+    wait_for("the archive takes a hold", || {
+        let held = stack.ward(&["archive", "hold", "mon-9", "--reason", "a case"]);
+        held.status.success().then_some(())
+    });
+    stack.stop();
+    stack
+        .clock()
+        .set(Offset::Ahead(Duration::from_hours(8 * 24)));
+    stack.start();
+    stack.json(&["cluster", "confirm-time"]);
+    wait_postponed(&stack, "mon-9 is under a legal hold at the gateway core");
+    let destruction = || stack.json(&["key", "destruction", "device/mon-9"])[0].take();
+    assert!(
+        destruction()["postponed"]
+            .to_string()
+            .contains("legal hold")
+    );
+    stack.json(&["archive", "release", "mon-9", "--reason", "it is closed"]);
+    wait_for("the destruction", || {
+        (destruction()["stage"] != "scheduled").then_some(())
+    });
+}
+
+/// Waits until one thing is postponed, for this reason alone.
+fn wait_postponed(stack: &Stack, why: &str) {
+    wait_for(why, || {
+        let all = stack.json(&["cluster", "status"])["postponed"].take();
+        (all[0].as_str()?.contains(why) && all[1].is_null()).then_some(())
+    });
 }
 
 const SECOND_OPERATOR: &str = r#"

@@ -59,6 +59,7 @@ fn an_archive_in_a_store_does_not_open_after_its_key_is_destroyed() {
         .clock()
         .set(Offset::Ahead(Duration::from_hours(8 * 24)));
     stack.start();
+    stack.json(&["cluster", "confirm-time"]);
     wait_for("the key to be irrecoverable", || {
         let destruction = stack.json(&["key", "destruction", "device/mon-9"]);
         (destruction[0]["irrecoverable"] == true).then_some(())

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use common::confirmed_time::ClockReading;
 use envelope::id::ObjectId;
 use envelope::segment::Summary;
 
@@ -169,12 +170,25 @@ impl SegmentCatalog {
         share(bytes, rules.of(device).capacity_bytes)
     }
 
-    /// The segments of which everything has expired by `now_ms`, oldest first.
+    /// The segments of which everything has expired by confirmed time, oldest first.
+    pub(super) fn expired(&self, clock: &ClockReading) -> Vec<u64> {
+        self.select(clock.now_ms, |date_ms, retention_ms| {
+            date_ms.saturating_add(retention_ms) <= clock.confirmed_ms(date_ms)
+        })
+    }
+
+    /// How many have expired by the wall clock alone.
+    pub(super) fn postponed(&self, clock: &ClockReading) -> usize {
+        let is_postponed = |date_ms, retention_ms| clock.is_postponed(date_ms, retention_ms);
+        self.select(clock.now_ms, is_postponed).len()
+    }
+
+    /// The segments whose date and retention pass a test, oldest first.
     ///
     /// An object expires with its end, so a segment is as old as the last one in which there is
     /// more of its objects. An object that nothing was added to for so long counts as ended,
     /// although its flow is open.
-    pub(super) fn expired(&self, now_ms: u64) -> Vec<u64> {
+    fn select(&self, now_ms: u64, test: impl Fn(u64, u64) -> bool) -> Vec<u64> {
         let dated: Vec<(u64, Option<u64>)> = self
             .segments
             .keys()
@@ -186,12 +200,10 @@ impl SegmentCatalog {
             // counts.
             let end = dated.partition_point(|(it, _)| *it <= entry.until);
             let last_ms = dated[..end].last().and_then(|(_, last_ms)| *last_ms);
-            let end_ms = last_ms
-                .zip(entry.retention_ms)
-                .map(|(last, retention)| last.saturating_add(retention));
+            let period = last_ms.zip(entry.retention_ms);
             // What grew in the newest one may continue in the open one.
             let is_growing = self.growing_from.is_some_and(|from| from <= sequence);
-            !is_growing && end_ms.is_some_and(|end_ms| end_ms <= now_ms)
+            !is_growing && period.is_some_and(|(last_ms, retention_ms)| test(last_ms, retention_ms))
         };
         let expired = self
             .segments

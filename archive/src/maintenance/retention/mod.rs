@@ -22,7 +22,12 @@ pub(crate) mod tests;
 mod work;
 
 use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
+use common::confirmed_time::ConfirmedClock;
 pub(crate) use delete::is_held;
 use sign::Signer;
 use tokio::sync::watch;
@@ -30,10 +35,33 @@ use work::RetentionWorker;
 
 use crate::maintenance::RunningJob;
 use crate::maintenance::kms::Kms;
+use crate::reader::LEDGER;
 use crate::writer::SegmentFolder;
 
 /// Whether the wall clock is right at a time, in milliseconds since 1970-01-01 UTC.
 pub type ClockCheck = Box<dyn Fn(u64) -> bool + Send>;
+
+/// The time by which segments expire (ADR 0066). The gateway runs the clock and reports the count.
+#[derive(Clone, Debug)]
+pub struct RetentionClock {
+    /// The wall clock with its jumps.
+    pub confirmed: ConfirmedClock,
+    /// How many segments have expired by the wall clock alone.
+    pub postponed: Arc<AtomicU64>,
+}
+
+impl RetentionClock {
+    /// The clock that is stored in `state_dir`, for the archive in `archive_dir`.
+    #[must_use]
+    pub fn open(state_dir: &Path, archive_dir: &Path) -> Self {
+        let ledger = archive_dir.join(LEDGER).metadata().ok();
+        let newest_ms = ledger.and_then(|it| u64::try_from(it.mtime()).ok()?.checked_mul(1_000));
+        Self {
+            confirmed: ConfirmedClock::open(state_dir, newest_ms),
+            postponed: Arc::default(),
+        }
+    }
+}
 
 /// Starts the job. Nothing expires while `clock_is_right` denies it. `sign_with` is the name of the
 /// key that signs closed segments.
@@ -42,12 +70,13 @@ pub type ClockCheck = Box<dyn Fn(u64) -> bool + Send>;
 /// The system has no thread to give.
 pub fn start<K: Kms + 'static>(
     segments: SegmentFolder,
+    clock: RetentionClock,
     clock_is_right: ClockCheck,
     sign_with: Option<String>,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
 ) -> io::Result<RunningJob> {
     RunningJob::start("retention", |stopped| {
         let signer = sign_with.map(|key| Signer::new(kms(stopped), key));
-        RetentionWorker::new(segments, clock_is_right, signer)
+        RetentionWorker::new(segments, clock, clock_is_right, signer)
     })
 }

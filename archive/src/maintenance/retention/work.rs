@@ -3,9 +3,11 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use common::confirmed_time::{ClockReading, UNCONFIRMED};
 use envelope::segment::{
     LedgerEvent, Summary, index_name, segment_name, side_car_name, signature_name,
 };
@@ -13,7 +15,7 @@ use envelope::segment::{
 use super::catalog::SegmentCatalog;
 use super::delete::{CrashPoint, DeletionLog};
 use super::sign::{Signer, intact_summary};
-use super::{ClockCheck, index, metrics};
+use super::{ClockCheck, RetentionClock, index, metrics};
 use crate::maintenance::job::Worker;
 use crate::reader::{Index, holds};
 use crate::writer::SegmentFolder;
@@ -21,6 +23,9 @@ use crate::writer::SegmentFolder;
 /// Maintains the segments of one archive.
 pub(super) struct RetentionWorker {
     segments: SegmentFolder,
+    pub(super) clock: RetentionClock,
+    /// The clock at the beginning of this step.
+    pub(super) reading: ClockReading,
     clock_is_right: ClockCheck,
     pub(super) catalog: SegmentCatalog,
     /// Every segment below this one is in the catalog, or pending.
@@ -68,7 +73,13 @@ impl Worker for RetentionWorker {
         if self.segments.open_from() == 0 {
             return RECOVERY_PAUSE;
         }
-        match self.step(sys::clock::wall_ms()) {
+        let reading = self.clock.confirmed.read();
+        if reading.former != self.reading.former {
+            // The clock has jumped, or an operator has confirmed it.
+            self.next_expiry = None;
+        }
+        self.reading = reading;
+        match self.step(self.reading.now_ms) {
             true => Duration::ZERO,
             false => PAUSE,
         }
@@ -78,11 +89,14 @@ impl Worker for RetentionWorker {
 impl RetentionWorker {
     pub(super) fn new(
         segments: SegmentFolder,
+        clock: RetentionClock,
         clock_is_right: ClockCheck,
         signer: Option<Signer>,
     ) -> Self {
         Self {
             segments,
+            clock,
+            reading: ClockReading::default(),
             clock_is_right,
             catalog: SegmentCatalog::default(),
             listed_to: 0,
@@ -322,7 +336,18 @@ impl RetentionWorker {
             0 => self.catalog.newest(),
             _ => None,
         };
-        let mut expired = VecDeque::from(self.catalog.expired(now_ms));
+        let reading = ClockReading {
+            now_ms,
+            ..self.reading.clone()
+        };
+        let segments = self.catalog.postponed(&reading) as u64;
+        if self.clock.postponed.swap(segments, Ordering::Relaxed) == 0 && segments > 0 {
+            tracing::warn!(
+                segments,
+                "the deletion of segments is postponed: {UNCONFIRMED}"
+            );
+        }
+        let mut expired = VecDeque::from(self.catalog.expired(&reading));
         expired.retain(|sequence| Some(*sequence) != newest);
         let wrong_clock = !expired.is_empty() && !(self.clock_is_right)(now_ms);
         if wrong_clock {

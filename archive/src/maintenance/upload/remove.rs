@@ -49,7 +49,8 @@ impl UploadWorker {
             tracing::warn!(
                 segments,
                 "segments that were deleted here are hidden in the store, which does not delete \
-                 them before their retention ends; they are removed then"
+                 them before their retention ends; they are removed then, given the rights \
+                 s3:ListBucketVersions and s3:DeleteObjectVersion"
             );
         }
         Ok(())

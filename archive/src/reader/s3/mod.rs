@@ -52,8 +52,6 @@ struct Connection {
     /// others by now.
     client: Option<Arc<Bucket>>,
     ended: bool,
-    /// It is in the log that the store does not list versions.
-    warned_unchecked: bool,
 }
 
 /// How long a request may take: a part of a file, on a line of a megabit a second.

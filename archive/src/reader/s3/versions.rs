@@ -1,6 +1,7 @@
 //! Removes a file with all its versions. In a bucket with versions, a usual removal only hides the
 //! newest one, and the content can still be read by its version.
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use http::{Method, Request, StatusCode};
@@ -29,11 +30,14 @@ pub(super) enum Removed {
     Hidden(usize),
     /// The store does not list versions with these credentials.
     Unchecked,
+    /// The store still lists versions after many were removed.
+    Partly,
 }
 
 /// The answer to a request for versions.
 enum VersionListing {
-    Versions(Vec<Version>),
+    /// The first page, as XML.
+    Versions(String),
     /// There is no list; with what a removal comes to then.
     Unavailable(Removed),
 }
@@ -60,9 +64,12 @@ impl Bucket {
     pub(super) async fn remove(&self, key: &Key) -> Result<Removed> {
         for _ in 0..PAGES_MAX {
             let page = match self.versions(key).await? {
-                VersionListing::Versions(page) => page,
+                VersionListing::Versions(page) => versions(&page, key.as_ref()),
                 VersionListing::Unavailable(removed) => {
-                    return self.files.delete(key).await.map(|()| removed);
+                    return match self.files.delete(key).await {
+                        Err(Error::NotFound { .. }) if removed == Removed::Unchecked => Ok(removed),
+                        deleted => deleted.map(|()| removed),
+                    };
                 }
             };
             if page.iter().all(|it| it.id == NO_VERSION && !it.is_mark) {
@@ -82,7 +89,18 @@ impl Bucket {
                 return Ok(Removed::Hidden(refused));
             }
         }
-        Ok(Removed::Whole)
+        Ok(Removed::Partly)
+    }
+
+    /// The first keys with this prefix that have a version or a mark; `None` if these credentials
+    /// may not list them.
+    pub(super) async fn versioned_keys(&self, prefix: &Key) -> Result<Option<BTreeSet<String>>> {
+        Ok(match self.versions(prefix).await? {
+            VersionListing::Versions(page) => {
+                Some(elements(&page, "Key").map(str::to_owned).collect())
+            }
+            VersionListing::Unavailable(removed) => (removed == Removed::Whole).then(BTreeSet::new),
+        })
     }
 
     /// Removes these versions; the marks last, and only when nothing is left that they hide.
@@ -136,20 +154,11 @@ impl Bucket {
         Ok(old.len())
     }
 
-    /// The first versions of a file.
+    /// The first versions of the files whose keys begin so.
     async fn versions(&self, key: &Key) -> Result<VersionListing> {
         let query = format!("versions=&prefix={}", encoded(key.as_ref()));
         let (status, answer) = self.request(Method::GET, &Key::default(), &query).await?;
-        if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
-            return Err(failed(status, &answer));
-        }
-        let is_listing = status.is_success() && answer.contains("<ListVersionsResult");
-        Ok(match status {
-            StatusCode::FORBIDDEN => VersionListing::Unavailable(Removed::Unchecked),
-            _ if is_listing => VersionListing::Versions(versions(&answer, key.as_ref())),
-            // It knows of no versions.
-            _ => VersionListing::Unavailable(Removed::Whole),
-        })
+        listing(status, answer)
     }
 
     async fn request(
@@ -166,6 +175,22 @@ impl Bucket {
         let (parts, body) = self.http.execute(request).await.map_err(lost)?.into_parts();
         let body = body.bytes().await.map_err(lost)?;
         Ok((parts.status, String::from_utf8_lossy(&body).into_owned()))
+    }
+}
+
+/// A store has no versions only if it says so, or lists its files instead.
+fn listing(status: StatusCode, answer: String) -> Result<VersionListing> {
+    let is_unsupported = [StatusCode::NOT_IMPLEMENTED, StatusCode::METHOD_NOT_ALLOWED]
+        .contains(&status)
+        || text(&answer, "Code") == Some("NotImplemented");
+    if status.is_success() && answer.contains("<ListVersionsResult") {
+        Ok(VersionListing::Versions(answer))
+    } else if is_unsupported || (status.is_success() && answer.contains("<ListBucketResult")) {
+        Ok(VersionListing::Unavailable(Removed::Whole))
+    } else if status == StatusCode::FORBIDDEN {
+        Ok(VersionListing::Unavailable(Removed::Unchecked))
+    } else {
+        Err(failed(status, &answer))
     }
 }
 
@@ -237,6 +262,28 @@ const PAGES_MAX: usize = 10;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_listing_that_fails_is_no_evidence_that_there_are_no_versions() {
+        for (status, answer, expected) in [
+            (501, "", Some(Removed::Whole)),
+            (200, "<ListBucketResult>", Some(Removed::Whole)),
+            (403, "<Code>AccessDenied</Code>", Some(Removed::Unchecked)),
+            (200, "<html>", None),
+            (307, "", None),
+            (400, "<Code>RequestTimeout</Code>", None),
+            (404, "", None),
+            (429, "", None),
+            (503, "", None),
+        ] {
+            let removed = match listing(StatusCode::from_u16(status).unwrap(), answer.to_owned()) {
+                Ok(VersionListing::Unavailable(removed)) => Some(removed),
+                Ok(VersionListing::Versions(_)) => panic!("{status} is no listing"),
+                Err(_) => None,
+            };
+            assert_eq!(removed, expected, "{status} {answer}");
+        }
+    }
 
     #[test]
     fn versions_are_those_of_this_very_name() {

@@ -95,8 +95,8 @@ impl S3Store {
     ///
     /// # Errors
     ///
-    /// `ReadOnlyFilesystem` where the store does not let versions be removed: the file is hidden
-    /// then. Otherwise the error of the store.
+    /// `ReadOnlyFilesystem` where the store does not let versions be listed or removed: the file is
+    /// hidden then. Otherwise the error of the store.
     pub fn remove(&self, name: &str) -> io::Result<()> {
         let key = self.key(name);
         let removed = self.request(name, |client| async move {
@@ -110,15 +110,10 @@ impl S3Store {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
             Ok(Removed::Whole) => Ok(()),
-            Ok(Removed::Unchecked) => {
-                if !std::mem::replace(&mut self.connection().warned_unchecked, true) {
-                    tracing::warn!(
-                        "{self}: these credentials may not list object versions. If its bucket \
-                         keeps any, what is deleted stays there: permit s3:ListBucketVersions \
-                         and s3:DeleteObjectVersion"
-                    );
-                }
-                Ok(())
+            Ok(Removed::Unchecked) => Err(self.unchecked()),
+            Ok(Removed::Partly) => {
+                let message = format!("{self}/{name}: the store still lists versions; try again");
+                Err(io::Error::other(Error::new(Reason::Unavailable, message)))
             }
             Ok(Removed::Hidden(versions)) => {
                 let message = format!(
@@ -130,6 +125,32 @@ impl S3Store {
                 Err(io::Error::new(io::ErrorKind::ReadOnlyFilesystem, error))
             }
         }
+    }
+
+    /// The first names with this prefix of which the store has a version, also a hidden one.
+    ///
+    /// # Errors
+    ///
+    /// `ReadOnlyFilesystem` where these credentials may not list versions. Otherwise the error of
+    /// the store.
+    pub fn versioned_names(&self, prefix: &str) -> io::Result<Vec<String>> {
+        let (key, folder) = (self.key(prefix), format!("{}/", self.key("")));
+        let keys = self.request(
+            "",
+            |client| async move { client.versioned_keys(&key).await },
+        )?;
+        let keys = keys.ok_or_else(|| self.unchecked())?;
+        let name = |key: &String| key.strip_prefix(&folder).unwrap_or(key).to_owned();
+        Ok(keys.iter().map(name).collect())
+    }
+
+    fn unchecked(&self) -> io::Error {
+        let message = format!(
+            "{self}: these credentials may not list object versions, so what is deleted may stay \
+             in the bucket: permit s3:ListBucketVersions and s3:DeleteObjectVersion"
+        );
+        let error = Error::new(Reason::Denied, message);
+        io::Error::new(io::ErrorKind::ReadOnlyFilesystem, error)
     }
 
     /// Does with a small file what a gateway does with an archive's: makes it where there is none,
@@ -192,7 +213,7 @@ impl S3Store {
 pub struct Trial {
     /// It replaces files that must not exist yet: two archives with one prefix are noticed late.
     pub replaces: bool,
-    /// It retains versions of removed files, for a time of its own.
+    /// It retains versions of removed files, for a time of its own, or does not list them.
     pub keeps_versions: bool,
 }
 

@@ -99,6 +99,15 @@ impl Tool {
         self.json(&["key", "destruction", key])[0].take()
     }
 
+    /// Confirms a jump of the clocks until a key's material is deleted: a node ignores a
+    /// confirmation that arrives before its own clock has jumped.
+    pub(super) fn confirm_time_until_deleted(&self, key: &str) {
+        wait::until("the destruction is due", || {
+            drop(self.attempt(&["cluster", "confirm-time"], &[]));
+            (self.destruction(key)["stage"] != "scheduled").then_some(())
+        });
+    }
+
     /// Waits until the log of every node is purged of a key.
     pub(super) fn wait_erased(&self, key: &str) -> Value {
         wait::until("the key is erased on all nodes", || {

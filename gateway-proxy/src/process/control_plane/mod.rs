@@ -4,13 +4,14 @@
 mod announce;
 mod apply_config;
 mod reports;
+mod retention_reports;
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use archive::maintenance::retention::ClockCheck;
+use archive::maintenance::retention::{ClockCheck, RetentionClock};
 use archive::maintenance::{RunningJob, anchor, retention, rewrap, upload};
 use archive::reader::S3Store;
 use archive::tap::{NullTap, TapFactory};
@@ -75,6 +76,8 @@ pub(super) struct ControlPlane {
     /// Keep the orders and routes of the KMS, and acknowledge them.
     answers: Vec<AbortOnDrop<()>>,
     archive: Option<ArchiveWriter>,
+    /// Present with an archive.
+    retention_clock: Option<RetentionClock>,
     leases: Option<Arc<KmsDataKeys>>,
     /// The jobs on the archive, in the order in which they were started.
     jobs: Vec<RunningJob>,
@@ -130,6 +133,7 @@ impl ControlPlane {
             cores: HealthChecker::default(),
             answers: Vec::new(),
             archive: None,
+            retention_clock: None,
             leases: None,
             jobs: Vec::new(),
             sign_with: None,
@@ -266,12 +270,14 @@ impl ControlPlane {
             return Ok(());
         }
         let segments = self.archive.as_ref().map(ArchiveWriter::segments);
-        if let Some(segments) = &segments {
+        self.report_retention();
+        if let (Some(segments), Some(time)) = (&segments, self.retention_clock.clone()) {
             self.health()
                 .archive_to(segments.clone(), self.upload.is_some());
+            self.health().set_data_keys(self.leases.clone());
             let (clock, key) = (self.clock_check(), self.sign_with.clone());
             let kms = |stopped| self.blocking_kms(stopped);
-            let retention = retention::start(segments.clone(), clock, key, kms)?;
+            let retention = retention::start(segments.clone(), time, clock, key, kms)?;
             let anchor = anchor::start(segments, kms)?;
             self.jobs.extend([retention, anchor]);
         }
@@ -286,6 +292,23 @@ impl ControlPlane {
         }
         self.watch_archive();
         Ok(())
+    }
+
+    /// Records the jumps of the clock, and reports the legal holds.
+    fn report_retention(&mut self) {
+        if let Some(clock) = self.retention_clock.clone() {
+            let warn = |error| tracing::warn!(%error, "the confirmed time is not stored");
+            self.spawn_task("confirmed time", async move {
+                match clock.confirmed.run(warn).await {}
+            });
+        }
+        let dir = self.archive.as_ref().map(|it| it.segments().dir().into());
+        let (archive, announced) = (
+            dir.zip(self.retention_clock.clone()),
+            self.announced.subscribe(),
+        );
+        let reports = retention_reports::report_loop(self.client.clone(), archive, announced);
+        self.spawn_task("legal holds", reports);
     }
 
     /// Requests the data keys that the archive lacks, but for revoked devices.
@@ -396,7 +419,10 @@ fn prepare_core(
     };
     let reverse = core.reverse.clone();
     let role = DataPlane::Core { shared, reverse };
+    let open_clock =
+        |it: &ArchiveWriter| RetentionClock::open(&config.state_dir, it.segments().dir());
     let mut gateway = ControlPlane {
+        retention_clock: archive.as_ref().map(open_clock),
         archive,
         leases,
         sign_with: core.archive.as_ref().and_then(|it| it.sign_with.clone()),

@@ -104,7 +104,14 @@ pub(crate) async fn remove_files(
 ) -> Result<(), ApiError> {
     let (own, name) = (Arc::clone(node), name.to_owned());
     let removed = blocking(move || backup::remove(&own.backups.open_target()?, &name)).await;
-    removed.map_err(BackupError::Io)?;
+    removed.map_err(|error| {
+        let message = format!(
+            "backup {} stays in the list until its files are gone, which the leader tries again: \
+             {error}",
+            hex::encode(id)
+        );
+        ApiError::new(BackupError::Io(error).reason(), message)
+    })?;
     let command = Command::ChangeBackups(ChangeBackups::Remove(id));
     match node
         .replica

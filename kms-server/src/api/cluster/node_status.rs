@@ -19,6 +19,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         join_address: node.addresses.join.clone(),
         format_known: node.replica.format_known(),
         backup_failure: node.backups.failure(),
+        postponed: node.retention.postponed(),
         seal_hint: match (node.crypto.is_sealed(), node.check_manual_seal()) {
             (true, _) => unseal::hint(node),
             (false, Err(sealed)) => sealed.message,

@@ -17,11 +17,12 @@ use super::{health, node_status};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::api::{backups, convert};
+use crate::api::{backups, convert, documents};
 use crate::containment::Leases;
 use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::MemberStatus;
+use crate::state::Role;
 
 /// Serves GetClusterStatus. It has no secrets and must work when nothing else does, so it leaves no
 /// audit record.
@@ -38,7 +39,12 @@ pub(crate) async fn status(
         )
         .map(drop)?;
     }
-    Ok(gather(&call.node).await)
+    let mut status = gather(&call.node).await;
+    if call.caller.role != Role::Operator {
+        // They name keys and legal holds.
+        status.nodes.iter_mut().for_each(|it| it.postponed.clear());
+    }
+    Ok(status)
 }
 
 /// Queries every member at once, each with a timeout.
@@ -73,6 +79,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         health: Some(health),
         format_version: node.replica.format_version(),
         generation: node.generation().number(),
+        confirmed_time_ms: documents::confirmed_time_ms(node),
         manual_seal: node.replica.read(|index| {
             let seal = index.manual_seal()?;
             let (by, sealed_ms) = (seal.by.clone(), seal.sealed_ms);

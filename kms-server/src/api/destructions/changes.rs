@@ -7,6 +7,7 @@ use ward_proto::admin::v1::{
     ScheduleDestructionResponse,
 };
 
+use super::obstacles::Waiting;
 use super::status;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{ResolvedKey, lookup};
@@ -35,11 +36,14 @@ pub(crate) async fn schedule(
     let named = node
         .replica
         .read(|index| lookup(index, request.key.as_ref()).map(|key| key.key_id));
-    let uses = match named {
+    let (uses, evidence) = match named {
         Ok(key_id) if call.caller.role == Role::Operator => {
-            key_peers::uses(node, Some(key_id)).await
+            tokio::join!(
+                key_peers::uses(node, Some(key_id)),
+                key_peers::evidence(node)
+            )
         }
-        Ok(_) | Err(_) => Vec::new(),
+        Ok(_) | Err(_) => Default::default(),
     };
     let change = KeyChange {
         action: Action::ScheduleDestruction,
@@ -63,9 +67,17 @@ pub(crate) async fn schedule(
         .execute(call, &request, request.write.as_ref())
         .await?;
     let key_id = KeyId::try_from(key.key_id.as_ref()).ok();
-    let destruction = node
+    let stored = node
         .replica
-        .read(|index| status::of(index, index.destruction(key_id?, version)?));
+        .read(|index| index.destruction(key_id?, version).cloned());
+    let mut destruction = node
+        .replica
+        .read(|index| status::of(index, stored.as_ref()?));
+    if let Some(destruction) = &mut destruction
+        && let Some(waiting) = stored.and_then(|it| Waiting::of(node, &it))
+    {
+        destruction.postponed = waiting.obstacles(&evidence);
+    }
     Ok(ScheduleDestructionResponse {
         destruction,
         applied: convert::applied(index),
@@ -87,7 +99,8 @@ fn check_unused(
         .replica
         .read(|index| index.last_use_ms(key_id, version));
     let used_ms = reported.map(|it| it.used_ms).fold(recorded_ms, u64::max);
-    let age_ms = sys::clock::wall_ms().saturating_sub(used_ms);
+    let now_ms = call.node.retention.clock.read().confirmed_ms(used_ms);
+    let age_ms = now_ms.saturating_sub(used_ms);
     if used_ms == 0 || age_ms > u64::from(DESTRUCTION_WAIT_MIN_S) * 1_000 + USE_PRECISION_MS {
         return Ok(());
     }

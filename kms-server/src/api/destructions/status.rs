@@ -5,12 +5,13 @@ use ward_proto::admin::v1::{
     DescribeDestructionsRequest, DescribeDestructionsResponse, Destruction, DestructionStage,
 };
 
+use super::obstacles::Waiting;
 use crate::api::context::NodeContext;
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::identities::authority;
 use crate::api::key_lookup::authorize_key;
 use crate::api::request::RequestContext;
+use crate::api::{convert, key_peers};
 use crate::ca::Statement;
 use crate::policy::{Action, RequestAttributes};
 use crate::state::{DestructionRecord, Index};
@@ -36,9 +37,22 @@ pub(crate) async fn describe(
     let stored: Vec<_> = node
         .replica
         .read(|index| index.destructions_of(key_id).cloned().collect());
-    let destructions = stored.iter().map(|it| certified(node, it));
+    let mut destructions = Vec::new();
+    let mut evidence = None;
+    for stored in &stored {
+        let mut status = certified(node, stored)?;
+        if let Some(waiting) = Waiting::of(node, stored) {
+            if evidence.is_none() {
+                evidence = Some(key_peers::evidence(node).await);
+            }
+            status
+                .postponed
+                .extend(evidence.iter().flat_map(|it| waiting.obstacles(it)));
+        }
+        destructions.push(status);
+    }
     Ok(DescribeDestructionsResponse {
-        destructions: destructions.collect::<Result<_, _>>()?,
+        destructions,
         applied: convert::applied(node.replica.applied_index()),
     })
 }

@@ -10,7 +10,7 @@ use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite, Report};
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
-use crate::api::{convert, forward};
+use crate::api::{convert, documents, forward};
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::{self, Command, REPORT_KEYS_MAX, REPORT_RANGES_MAX, ReportArchive};
 use crate::state::{CensusRange, Index, RewrapRecord};
@@ -35,10 +35,14 @@ pub(crate) async fn report(
             call.node.replica.applied_index()
         }
     };
+    if let Some(retention) = request.retention {
+        call.node.retention.record(call.caller.id.id(), retention);
+    }
     let running = |index: &Index| index.running_rewraps().map(job).collect();
     Ok(ReportArchiveResponse {
         rewraps: call.node.replica.read(running),
         applied: convert::applied(index),
+        confirmed_time_ms: documents::confirmed_time_ms(&call.node),
     })
 }
 

@@ -67,8 +67,8 @@ impl Node {
     fn upload(&self, target: &Target, cutoff_ms: u64) {
         let (node, dir) = (NodeId(self.name.node), self.dir.path());
         let (audit, anchors) = (dir.join("audit"), dir.join(ANCHORS));
-        let retention = Duration::from_secs(1);
-        upload(target, node, &audit, &anchors, retention, cutoff_ms + 1_000).unwrap();
+        let is_expired = |date_ms| date_ms < cutoff_ms;
+        upload(target, node, &audit, &anchors, &is_expired).unwrap();
     }
 
     fn copy(&self, target: &Target) -> Target {

@@ -152,4 +152,12 @@ fn a_store_has_only_finished_files() {
     put(&locked, "a", b"a").unwrap();
     let retained = locked.remove("a").unwrap_err();
     assert_eq!(retained.kind(), io::ErrorKind::ReadOnlyFilesystem);
+    for name in ["b.1", "b.2"] {
+        put(&locked, name, b"b").unwrap();
+    }
+    locked.remove_all(["b.1", "b.2"].into_iter()).unwrap_err();
+    assert!(locked.names().unwrap().is_empty(), "all are hidden");
+    let retained = locked.remove_hidden("b.", |it| it == "b.1").unwrap_err();
+    assert_eq!(retained.kind(), io::ErrorKind::ReadOnlyFilesystem);
+    locked.remove_hidden("c.", |_| true).unwrap();
 }

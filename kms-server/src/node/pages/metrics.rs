@@ -87,6 +87,8 @@ fn backups(status: &GetClusterStatusResponse) {
     gauge!("ward_backup_verified_age_seconds").set(age_s);
     gauge!("ward_backup_unsaved_changes").set(count(backups.unsaved_changes));
     gauge!("ward_backup_failing").set(flag(!backups.failure.is_empty()));
+    let is_postponed = status.nodes.iter().any(|it| !it.postponed.is_empty());
+    gauge!("ward_deletions_postponed").set(flag(is_postponed));
 }
 
 fn flag(holds: bool) -> f64 {

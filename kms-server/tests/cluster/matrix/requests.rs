@@ -524,7 +524,8 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
                 ..Default::default()
             };
             let report = Some(report);
-            v1::ReportArchiveRequest { report }.encode_to_vec()
+            let retention = None;
+            v1::ReportArchiveRequest { report, retention }.encode_to_vec()
         }
         ("AnchorArchive", _) => ledger(),
         ("ReadAuditFile", _) => v1::ReadAuditFileRequest {

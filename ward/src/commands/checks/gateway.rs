@@ -248,10 +248,10 @@ fn try_store(report: &mut Report, written: &ArchiveStore) {
         report.warn(subject, finding, remedy);
     }
     if tried.keeps_versions {
-        let finding = format!("{url} keeps versions of what is removed");
+        let finding = format!("{url} keeps versions of what is removed, or does not list them");
         let remedy = "what expires here is hidden there, and removed once the store permits \
                       that: let the bucket's retention end with that of the archive, and permit \
-                      s3:DeleteObjectVersion";
+                      s3:ListBucketVersions and s3:DeleteObjectVersion";
         report.warn(subject, finding, remedy);
     }
 }

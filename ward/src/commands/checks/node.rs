@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use archive::reader::{S3Store, StoreSettings};
 use kms_server::Config;
 use kms_server::config::{ConfigFile, SealSection};
 use kms_server::seal::{FileSeal, TokenSettings};
@@ -33,6 +34,9 @@ pub(crate) fn report(path: &Path) -> Report {
     if let Some(folder) = file.backup.as_ref().and_then(|it| it.folder.as_ref()) {
         backup_folder(&mut report, folder);
     }
+    if let Some(store) = file.backup.as_ref().and_then(|it| it.store.as_ref()) {
+        backup_store(&mut report, store);
+    }
     let listeners = [
         ("listen.api", &file.listen.api),
         ("listen.peer", &file.listen.peer),
@@ -46,6 +50,23 @@ pub(crate) fn report(path: &Path) -> Report {
         });
     }
     report
+}
+
+/// Only warns about the store's answer: a node must start while its store is down.
+fn backup_store(report: &mut Report, settings: &StoreSettings) {
+    // The check of the settings reports what names no store.
+    let Ok(store) = S3Store::new(settings.clone()) else {
+        return;
+    };
+    let subject = "backup.store";
+    match store.versioned_names("ward-") {
+        Ok(_) => report.ok(subject, format!("{store} answers; writing was not tried")),
+        Err(error) => report.warn(
+            subject,
+            error.to_string(),
+            "correct that: until then no backup counts as deleted",
+        ),
+    }
 }
 
 fn data(report: &mut Report, dir: &Path) {

@@ -1,6 +1,7 @@
 //! `ward cluster …`.
 
 pub(crate) mod backups;
+pub(crate) mod confirm_time;
 mod health;
 pub(crate) mod status;
 pub(crate) mod transfer;
@@ -17,6 +18,11 @@ pub(crate) enum ClusterVerb {
     /// Make another node the leader, before you work on the host of this one.
     #[command(alias = "transfer")]
     TransferLeadership(TransferArguments),
+    /// Confirm the time after a clock has jumped or a host was off, so that postponed destructions
+    /// and deletions take place.
+    ///
+    /// Asks for confirmation at a terminal.
+    ConfirmTime(confirm_time::ConfirmTimeArguments),
     /// Revoke a gateway that is lost, stolen or taken out of use. Orders wait for it until its last
     /// lease and the offline allowances have expired.
     ///

@@ -45,6 +45,8 @@ struct StatusView {
     backups: Option<BackupStatus>,
     /// Null unless the cluster is sealed by hand.
     manual_seal: Option<ManualSeal>,
+    /// Destructions and deletions that are due and wait, each with what to do.
+    postponed: Vec<String>,
     #[serde(skip)]
     summary: String,
 }
@@ -141,6 +143,7 @@ impl StatusView {
             generation: report.generation.number(),
             backups: report.backups,
             manual_seal: report.manual_seal,
+            postponed: report.postponed.into_iter().collect(),
             summary,
         }
     }
@@ -277,9 +280,11 @@ impl Output for StatusView {
         let backups = self.backups.as_ref();
         let backups = backups.map(|status| backups::summary(status, sys::clock::wall_ms()));
         let (seals, backups) = (self.seals(), backups.unwrap_or_default());
+        let postponed = self.postponed.iter().map(|it| format!("postponed: {it}\n"));
+        let postponed: String = postponed.collect();
         format!(
-            "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\n\
-             {nodes}\n{gateways}"
+            "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
+             {postponed}\n{nodes}\n{gateways}"
         )
     }
 }

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use envelope::id::KeyVersion;
 use kms_client::Client;
-use kms_client::model::{Destruction, DestructionCertificate, DestructionStage};
+use kms_client::model::{Destruction, DestructionCertificate, DestructionStage, DeviceState};
 use kms_server::ca::Statement;
 use rustls_pki_types::CertificateDer;
 use serde::Serialize;
@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 use crate::text::time;
 
 /// What to destroy, and when.
@@ -65,7 +65,24 @@ pub(super) async fn destroy(
     let names = NodeNames::load(&global.data_dir)?;
     let scheduled = client.schedule_destruction(name, version, wait, arguments.force);
     let view = DestructionView::new(scheduled.await?, &names);
+    if version.is_none() {
+        warn_if_in_service(client, &view.destruction.key_name).await;
+    }
     print(global.format(), &view)
+}
+
+/// Says what it means for a device that its key was just disabled, unless it is out of service.
+pub(super) async fn warn_if_in_service(client: &Client, key_name: &str) {
+    let Some(id) = key_name.strip_prefix("device/") else {
+        return;
+    };
+    let device = client.describe_device(id).await;
+    if !device.is_ok_and(|it| it.state == DeviceState::Revoked) {
+        print_note(format_args!(
+            "warning: from now on nothing that {id} sends is archived, and it is cut off where the \
+             archive's `fail_mode` says so. If it is out of service, run `ward device retire {id}`"
+        ));
+    }
 }
 
 /// Shows how far a key and its versions are destroyed.
@@ -207,9 +224,11 @@ impl Output for DestructionView {
         let (name, version) = (&destruction.key_name, destruction.version.map(|it| it.0));
         let (subject, by) = (subject(name, version), &destruction.scheduled_by);
         if destruction.stage == DestructionStage::Scheduled {
+            let postponed = destruction.postponed.iter();
+            let postponed: String = postponed.map(|it| format!("  postponed: {it}\n")).collect();
             return format!(
                 "{subject} is disabled, and will be destroyed at {}; scheduled by {by}\n\
-                 To cancel until then: ward key destroy {} --cancel\n",
+                 {postponed}To cancel until then: ward key destroy {} --cancel\n",
                 time(destruction.due_ms),
                 as_arguments(name, version)
             );

@@ -46,7 +46,7 @@ fn catalog(segments: &[Summary]) -> SegmentCatalog {
 }
 
 fn expired(catalog: &SegmentCatalog, day: u64) -> Vec<u64> {
-    catalog.expired(BEGIN_MS + day * DAY_MS)
+    catalog.expired(&ClockReading::at(BEGIN_MS + day * DAY_MS))
 }
 
 // Mutation: a segment with an unfinished object waits until the next one expires.

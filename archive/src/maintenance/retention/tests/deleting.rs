@@ -1,6 +1,7 @@
 //! What has expired goes, whole segments at a time; what is held, open, or of a wrong clock stays.
 
 use std::os::unix::fs::MetadataExt;
+use std::sync::atomic::Ordering;
 
 use envelope::segment::segment_name;
 
@@ -59,7 +60,12 @@ fn expired_segments_are_deleted_and_recorded() {
 #[test]
 fn expired_segments_are_deleted_once_the_lock_of_holds_is_free() {
     let rig = archived(expire_after_days(&[("mon-1", 10)]), &["mon-1", "ct-1"]);
-    let mut work = RetentionWorker::new(rig.running().segments(), Box::new(|_| true), None);
+    let mut work = RetentionWorker::new(
+        rig.running().segments(),
+        retention_clock(&rig),
+        Box::new(|_| true),
+        None,
+    );
     let lock = HoldLock::take(&rig.path()).unwrap();
     run_until_done(&mut work, 11);
     assert_eq!(devices(&rig), ["mon-1", "ct-1", "mon-9"]);
@@ -235,6 +241,19 @@ fn the_newest_segment_stays_so_that_its_number_is_never_used_again() {
     rig.close(flow);
     rig.flush();
     assert_eq!(files(&rig, ".seg"), [segment_name(2), segment_name(3)]);
+}
+
+#[test]
+fn after_a_jump_of_the_clock_a_segment_stays_for_its_whole_retention() {
+    let rig = archived(expire_after_days(&[("mon-1", 10)]), &["mon-1"]);
+    let mut work = worker(&rig);
+    work.reading = ClockReading::at(sys::clock::wall_ms());
+    work.reading.jump(work.reading.now_ms + 400 * DAY_MS);
+    for (days, postponed, left) in [(400, 1, 2), (409, 1, 2), (411, 0, 1)] {
+        run_until_done(&mut work, days);
+        assert_eq!(work.clock.postponed.load(Ordering::Relaxed), postponed);
+        assert_eq!(devices(&rig).len(), left);
+    }
 }
 
 #[test]

@@ -12,8 +12,10 @@ mod vanishing;
 
 use std::time::Duration;
 
+use common::confirmed_time::ClockReading;
 use protocols::protocol::Protocol;
 
+use super::RetentionClock;
 use super::work::RetentionWorker;
 use crate::reader::Direction;
 use crate::writer::tests::fixture::{TestArchive, message};
@@ -59,6 +61,12 @@ pub(crate) fn run_retention(rig: &TestArchive, days: u64) {
     run_until_done(&mut worker(rig), days);
 }
 
+/// A clock that has not jumped.
+pub(crate) fn retention_clock(rig: &TestArchive) -> RetentionClock {
+    let nowhere = rig.path().join("state");
+    RetentionClock::open(&nowhere, &nowhere)
+}
+
 fn worker(rig: &TestArchive) -> RetentionWorker {
     worker_with_clock(rig, true)
 }
@@ -66,6 +74,7 @@ fn worker(rig: &TestArchive) -> RetentionWorker {
 fn worker_with_clock(rig: &TestArchive, clock_is_right: bool) -> RetentionWorker {
     let mut work = RetentionWorker::new(
         rig.running().segments(),
+        retention_clock(rig),
         Box::new(move |_| clock_is_right),
         None,
     );

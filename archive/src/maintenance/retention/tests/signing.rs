@@ -91,7 +91,12 @@ impl PublicKeySource for TestKey {
 
 pub(super) fn signing(rig: &TestArchive, key: &TestKey) -> RetentionWorker {
     let signer = Some(Signer::new(key.clone(), "archive".to_owned()));
-    RetentionWorker::new(rig.running().segments(), Box::new(|_| true), signer)
+    RetentionWorker::new(
+        rig.running().segments(),
+        retention_clock(rig),
+        Box::new(|_| true),
+        signer,
+    )
 }
 
 /// Indexes and signs all closed segments.

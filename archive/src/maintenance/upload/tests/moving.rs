@@ -90,7 +90,8 @@ fn jobs_end_soon_after_they_are_stopped() {
     };
     let segments = rig.running().segments();
     let clock = || Box::new(|_| true);
-    let retention = retention::start(segments.clone(), clock(), None, |_| TestKey::new());
+    let time = retention::tests::retention_clock(&rig);
+    let retention = retention::start(segments.clone(), time, clock(), None, |_| TestKey::new());
     let upload = upload::start(segments, settings, store.clone(), clock());
     crate::writer::tests::fixture::until("an upload", || (store.segments() == 1).then_some(()));
     let stopping = std::thread::spawn(|| [upload, retention].map(|job| job.unwrap().stop()));

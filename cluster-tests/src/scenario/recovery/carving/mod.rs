@@ -138,9 +138,13 @@ impl Site {
         self.nodes
             .operator
             .json(&[&destroy[..], &["--force"]].concat());
+        // It has stopped, and reports no legal holds.
+        let revoke = ["cluster", "revoke-gateway", "core-1"];
+        self.nodes.operator.json(&revoke);
         self.nodes.hosts[2].kill();
         clock.set(Duration::ZERO, true);
         let operator = &self.nodes.operator;
+        operator.confirm_time_until_deleted(KEY);
         wait::until("only the member that is down has not confirmed", || {
             let destruction = operator.destruction(KEY);
             let is_retired = destruction["stage"] == "term_retired";

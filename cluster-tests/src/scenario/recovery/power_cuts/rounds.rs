@@ -256,10 +256,7 @@ impl Site {
         self.interrupt(cut, |site| {
             site.clock.set(hours(site.doomed.len()), false);
             // The time of the cut counts from the deletion, which begins the work.
-            wait::until("the destruction is due", || {
-                let destruction = site.nodes.operator.destruction(&doomed.name);
-                (destruction["stage"] != "scheduled").then_some(())
-            });
+            site.nodes.operator.confirm_time_until_deleted(&doomed.name);
             None
         });
         let (operator, begun) = (&self.nodes.operator, monotonic());

@@ -1,0 +1,157 @@
+//! What postpones a destruction: time that is not confirmed, and legal holds (ADR 0066).
+
+use std::time::Duration;
+
+use common::confirmed_time::UNCONFIRMED;
+
+use crate::api::context::NodeContext;
+use crate::api::retention::Evidence;
+use crate::state::{DESTRUCTION_WAIT_MAX_S, DestructionRecord, GatewayRole};
+
+/// A destruction whose material is not deleted yet.
+pub(crate) struct Waiting {
+    pub(crate) key_name: String,
+    due_ms: u64,
+    wait_min_s: u32,
+    /// The gateways that may hold its device; none for other keys.
+    cores: Vec<String>,
+}
+
+impl Waiting {
+    /// `None` once the material is deleted.
+    pub(crate) fn of(node: &NodeContext, stored: &DestructionRecord) -> Option<Self> {
+        node.replica.read(|index| {
+            let key = index.key(&stored.key_id)?;
+            let is_of_device = key.name.starts_with(DEVICE_PREFIX);
+            let gateways = index.gateways();
+            let cores = gateways.filter(|it| is_of_device && it.role == GatewayRole::Core);
+            stored.deletion.is_none().then(|| Self {
+                key_name: key.name.clone(),
+                due_ms: stored.due_ms,
+                wait_min_s: node.destruction_wait_min_s,
+                cores: cores.map(|it| it.gateway_id.clone()).collect(),
+            })
+        })
+    }
+
+    /// How much confirmed time is left of its waiting period, whose beginning is not stored.
+    pub(crate) fn left_ms(&self, evidence: &Evidence) -> u64 {
+        let began_ms = |wait_s: u32| self.due_ms.saturating_sub(u64::from(wait_s) * 1_000);
+        let began = began_ms(DESTRUCTION_WAIT_MAX_S)..=began_ms(self.wait_min_s);
+        self.due_ms.saturating_sub(evidence.confirmed_ms(&began))
+    }
+
+    /// What postpones it, or will at the end of its waiting period; each with what to do.
+    pub(crate) fn obstacles(&self, evidence: &Evidence) -> Vec<String> {
+        let holds = self.cores.iter().filter_map(|id| self.hold(id, evidence));
+        let mut obstacles: Vec<_> = holds.collect();
+        let hours = self.left_ms(evidence).div_ceil(60 * 60 * 1_000);
+        if hours > 0 && self.due_ms <= evidence.now_ms {
+            let cause = match self.left_ms(&evidence.if_confirmed()) {
+                0 => UNCONFIRMED,
+                _ => "its date may be from a clock that was behind; it takes place after that time",
+            };
+            obstacles.push(format!(
+                "{hours} h of its waiting period are left, since {cause}"
+            ));
+        }
+        obstacles
+    }
+
+    /// Whether every core that may hold its device has reported within this time.
+    pub(crate) fn is_reported_within(&self, time: Duration, evidence: &Evidence) -> bool {
+        let mut reports = self.cores.iter().map(|id| evidence.core(id));
+        reports.all(|it| it.is_some_and(|it| Duration::from_millis(it.age_ms) < time))
+    }
+
+    fn hold(&self, core: &str, evidence: &Evidence) -> Option<String> {
+        let device = self.key_name.strip_prefix(DEVICE_PREFIX)?;
+        let Some(report) = evidence.core(core).and_then(|it| it.report.as_ref()) else {
+            return Some(format!(
+                "the gateway {core} has not reported its legal holds; start or upgrade it, or, if \
+                 it is gone, run `ward cluster revoke-gateway {core}`"
+            ));
+        };
+        if !report.holds_known {
+            return Some(format!(
+                "the gateway {core} cannot read its legal holds; `ward archive stats` on its host \
+                 says why"
+            ));
+        }
+        report.held_devices.iter().any(|it| it == device).then(|| {
+            format!(
+                "{device} is under a legal hold at the gateway {core}, until `ward archive \
+                 release` on its host"
+            )
+        })
+    }
+}
+
+const DEVICE_PREFIX: &str = "device/";
+
+#[cfg(test)]
+mod tests {
+    use common::confirmed_time::ClockReading;
+    use ward_proto::peer::v1::CoreRetention;
+    use ward_proto::v1::RetentionReport;
+
+    use super::*;
+    use crate::state::DESTRUCTION_WAIT_MIN_S;
+
+    const DAY: u64 = 86_400_000;
+    const NOW: u64 = 20_000 * DAY;
+
+    fn waiting(due_ms: u64, cores: &[&str]) -> Waiting {
+        Waiting {
+            key_name: "device/mon-1".to_owned(),
+            due_ms,
+            wait_min_s: DESTRUCTION_WAIT_MIN_S,
+            cores: cores.iter().map(|it| (*it).to_owned()).collect(),
+        }
+    }
+
+    #[test]
+    fn the_wait_is_whole_although_another_member_dated_it_with_a_clock_that_was_behind() {
+        let mut other = ClockReading::at(NOW);
+        other.jump(NOW - 400 * DAY);
+        other.jump(NOW);
+        let evidence = Evidence {
+            now_ms: NOW,
+            clocks: vec![ClockReading::at(NOW), other],
+            cores: Vec::new(),
+        };
+        for days in [7, 20, 30] {
+            let waiting = waiting(NOW - (400 - days) * DAY, &[]);
+            assert_eq!(waiting.left_ms(&evidence), days * DAY);
+            assert!(waiting.obstacles(&evidence)[0].contains("was behind"));
+        }
+        assert_eq!(waiting(NOW, &[]).left_ms(&evidence), 0);
+    }
+
+    #[test]
+    fn the_newest_report_of_every_core_must_show_that_the_device_is_not_held() {
+        let (waiting, mut evidence) = (waiting(NOW, &["a", "b"]), Evidence::default());
+        for (core, age_ms, holds_known, held, expected) in [
+            ("a", 900, true, "mon-10", Some("b has not reported")),
+            ("b", 800, false, "mon-2", Some("b cannot read")),
+            ("b", 700, true, "mon-1", Some("hold at the gateway b")),
+            ("b", 750, true, "mon-2", Some("hold at the gateway b")),
+            ("b", 600, true, "mon-2", None),
+        ] {
+            evidence.cores.push(CoreRetention {
+                gateway_id: core.to_owned(),
+                age_ms,
+                report: Some(RetentionReport {
+                    holds_known,
+                    held_devices: vec![held.to_owned()],
+                    postponed_segments: 0,
+                }),
+            });
+            let found = waiting.obstacles(&evidence);
+            assert_eq!(found.len(), usize::from(expected.is_some()));
+            assert!(found.concat().contains(expected.unwrap_or_default()));
+        }
+        assert!(waiting.is_reported_within(Duration::from_millis(901), &evidence));
+        assert!(!waiting.is_reported_within(Duration::from_millis(899), &evidence));
+    }
+}

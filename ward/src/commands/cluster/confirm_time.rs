@@ -1,0 +1,64 @@
+//! `ward cluster confirm-time`.
+
+use clap::Args;
+use serde::Serialize;
+
+use crate::arguments::GlobalOptions;
+use crate::client::client;
+use crate::commands::confirm::is_at_terminal;
+use crate::error::{Failure, Reason};
+use crate::output::{Output, print, print_note, prompt};
+use crate::text::time;
+use crate::time::{local, parse_rfc3339};
+
+/// What time it is.
+#[derive(Args, Debug)]
+pub(crate) struct ConfirmTimeArguments {
+    /// The present time, such as 2027-03-01T09:30:00Z [default: this host's clock].
+    #[arg(value_name = "TIME", value_parser = parse_time)]
+    time_ms: Option<u64>,
+}
+
+/// Tells nodes, core gateways and the collector that it really is so late.
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    arguments: ConfirmTimeArguments,
+) -> Result<(), Failure> {
+    let client = client(global)?;
+    let time_ms = arguments.time_ms.unwrap_or_else(sys::clock::wall_ms);
+    if is_at_terminal() {
+        for sentence in client.cluster_report().await?.postponed {
+            print_note(format_args!("postponed: {sentence}"));
+        }
+        print_note(format_args!(
+            "After this, what is due by {} is destroyed or deleted for ever. Compare that time \
+             with a clock that does not use your time server.",
+            local(time_ms)
+        ));
+        if prompt("To confirm it, type yes: ")?.trim() != "yes" {
+            let sentence = "the time was not confirmed";
+            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        }
+    }
+    client.confirm_time(time_ms).await?;
+    let confirmed = time(time_ms);
+    print(global.format(), &ConfirmedView { confirmed })
+}
+
+fn parse_time(text: &str) -> Result<u64, &'static str> {
+    parse_rfc3339(text).ok_or("write a time with its zone, such as 2027-03-01T09:30:00Z")
+}
+
+#[derive(Serialize)]
+struct ConfirmedView {
+    confirmed: String,
+}
+
+impl Output for ConfirmedView {
+    fn text(&self) -> String {
+        format!(
+            "the time is confirmed up to {}; `ward cluster status` shows what stays postponed\n",
+            self.confirmed
+        )
+    }
+}
