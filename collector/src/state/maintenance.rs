@@ -2,8 +2,10 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use common::confirmed_time::{ClockReading, UNCONFIRMED};
 use common::error::Error;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::sleep;
@@ -11,7 +13,8 @@ use tokio::time::sleep;
 use super::Collector;
 use crate::cluster::view::Absences;
 use crate::limits::{
-    ABSENCES_TTL, CHECK_INTERVAL, EXPIRY_INTERVAL, FLUSH_INTERVAL, HOST_RETENTION_MS, RETENTION_MS,
+    ABSENCES_TTL, CHECK_INTERVAL, CONFIRMATION_INTERVAL, EXPIRY_INTERVAL, FLUSH_INTERVAL,
+    HOST_RETENTION_MS, RETENTION_MS,
 };
 use crate::model::{Changes, Observations};
 use crate::silent::{AbsencesNeeded, Check};
@@ -26,12 +29,21 @@ struct KnownAbsences {
 impl Collector {
     /// Runs for as long as the process does.
     pub(crate) async fn maintain(self: &Arc<Self>) -> Infallible {
+        tokio::select! {
+            never = Box::pin(self.follow_time()) => never,
+            never = Box::pin(self.maintain_store()) => never,
+        }
+    }
+
+    async fn maintain_store(self: &Arc<Self>) -> Infallible {
         let mut known = KnownAbsences::default();
         let mut expiry_due = sys::clock::monotonic();
         let mut flush_due = expiry_due + FLUSH_INTERVAL;
+        let mut jumps = Vec::new();
         loop {
             let now = sys::clock::monotonic();
-            if now >= expiry_due {
+            let former_jumps = std::mem::replace(&mut jumps, self.clock.read().former);
+            if now >= expiry_due || jumps != former_jumps {
                 expiry_due = now + EXPIRY_INTERVAL;
                 log_failure("retention", self.blocking(Self::expire).await);
             }
@@ -42,6 +54,36 @@ impl Collector {
             log_failure("silent devices", self.check_silent(&mut known).await);
             sleep(CHECK_INTERVAL).await;
         }
+    }
+
+    /// Records jumps of the clock and applies operators' confirmations, while the process runs.
+    async fn follow_time(&self) -> Infallible {
+        let confirm = async {
+            let mut due = sys::clock::monotonic() + EXPIRY_INTERVAL;
+            loop {
+                sleep(CONFIRMATION_INTERVAL).await;
+                let now = sys::clock::monotonic();
+                if now >= due || self.postponed().is_some() {
+                    due = now + EXPIRY_INTERVAL;
+                    let report = self.client.cluster_report().await;
+                    let confirmed = report.map(|it| self.clock.confirm(it.confirmed_time_ms));
+                    log_failure("confirmed time", confirmed);
+                }
+            }
+        };
+        let warn = |error| tracing::warn!(%error, "the confirmed time is not stored");
+        tokio::select! {
+            never = self.clock.run(warn) => never,
+            never = confirm => never,
+        }
+    }
+
+    /// A warning while something has expired by the wall clock alone.
+    pub(super) fn postponed(&self) -> Option<String> {
+        let warning = || format!("The deletion of old history is postponed: {UNCONFIRMED}.");
+        self.is_expiry_postponed
+            .load(Ordering::Relaxed)
+            .then(warning)
     }
 
     /// Stores the times of the last activity and of the last reports.
@@ -61,18 +103,26 @@ impl Collector {
     fn expire(&self) -> Result<(), Error> {
         let mut writer = self.writer();
         let observations = self.observations();
-        // Counted from the last report: a clock that jumps ahead must not delete the history.
+        // Counted from the last report: a collector that nobody reports to keeps what it has.
         let reports = observations.reporters.values().map(|it| it.last_report_ms);
-        let now_ms = sys::clock::wall_ms().min(reports.max().unwrap_or(0));
-        let mut changes = expired_devices(&observations, now_ms.saturating_sub(RETENTION_MS));
-        let before_ms = now_ms.saturating_sub(HOST_RETENTION_MS);
+        let clock = self.clock.read();
+        let now_ms = clock.now_ms.min(reports.max().unwrap_or(0));
+        let reported = ClockReading {
+            now_ms,
+            ..clock.clone()
+        };
+        let mut changes =
+            expired_devices(&observations, |ms| reported.has_passed(ms, RETENTION_MS));
         let expired = observations
             .hosts
             .iter()
-            .filter(|(_, host)| host.stored_ms < before_ms);
+            .filter(|(_, host)| reported.has_passed(host.stored_ms, HOST_RETENTION_MS));
         changes.removed_hosts = expired.map(|(address, _)| *address).collect();
         drop(observations);
-        writer.store.expire(now_ms)?;
+        writer.store.expire(&reported)?;
+        let is_postponed = writer.store.is_expiry_postponed(&clock)?;
+        self.is_expiry_postponed
+            .store(is_postponed, Ordering::Relaxed);
         if changes.needs_commit() {
             return self.commit(&mut writer, changes, now_ms);
         }
@@ -123,24 +173,24 @@ impl Collector {
     }
 }
 
-/// Removes conversations and refusals from before a time, and devices that have nothing later.
-fn expired_devices(observations: &Observations, before_ms: u64) -> Changes {
+/// Removes expired conversations and refusals, and devices that have nothing later.
+fn expired_devices(observations: &Observations, is_expired: impl Fn(u64) -> bool) -> Changes {
     let mut changes = Changes::to(observations);
     for (id, device) in &observations.devices {
         let refused_ms = device.last_refusal.as_ref().map(|it| it.time_ms);
         let facts = device.facts.iter().map(|it| it.last_seen_ms);
         let certificates = device.certificates.iter().map(|it| it.last_seen_ms);
         let others = [device.last_seen_ms, device.last_archive_gap_ms];
-        let mut times = facts.chain(certificates).chain(refused_ms).chain(others);
+        let times = facts.chain(certificates).chain(refused_ms).chain(others);
         let conversations = device.conversations.iter().map(|it| it.last_seen_ms);
-        if times.all(|ms| ms < before_ms) {
+        if times.filter(|ms| *ms != 0).all(&is_expired) {
             changes.removed_devices.push(id.clone());
-        } else if conversations.chain(refused_ms).any(|ms| ms < before_ms) {
+        } else if conversations.chain(refused_ms).any(&is_expired) {
             let (id, mut device) = changes.take_device(observations, id);
             device
                 .conversations
-                .retain(|it| it.last_seen_ms >= before_ms);
-            device.last_refusal.take_if(|it| it.time_ms < before_ms);
+                .retain(|it| !is_expired(it.last_seen_ms));
+            device.last_refusal.take_if(|it| is_expired(it.time_ms));
             changes.details.insert(id.clone());
             changes.put_device(id, device);
         }

@@ -10,8 +10,10 @@ mod status;
 mod worker;
 mod writer;
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
+use common::confirmed_time::ConfirmedClock;
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
@@ -37,6 +39,9 @@ pub(crate) struct Collector {
     pub(crate) vendors: Vendors,
     pub(crate) feeds: Feeds,
     evaluator: Evaluator,
+    /// The time by which it deletes, and whether that has kept something at the last expiry.
+    clock: ConfirmedClock,
+    is_expiry_postponed: AtomicBool,
     store_bytes_max: u64,
     observations: RwLock<Observations>,
     /// Dropped before the writer, which then folds the write-ahead log into the file.
@@ -53,7 +58,10 @@ impl Collector {
         let vendors = Vendors::load(config.oui_file.as_deref())?;
         let mut store = Store::open(&config.data_dir, config.store_bytes_max)?;
         let observations = store.load(sys::clock::wall_ms())?;
+        let reports = observations.reporters.values().map(|it| it.last_report_ms);
         Ok(Self {
+            clock: ConfirmedClock::open(&config.data_dir, reports.max()),
+            is_expiry_postponed: AtomicBool::new(false),
             access: Access::new(client.clone()),
             directory: Directory::new(client.clone()),
             client,

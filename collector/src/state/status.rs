@@ -15,6 +15,7 @@ impl Collector {
         let mut warnings = self.faults();
         warnings.extend(self.directory.problem().filter(|_| view.is_some()));
         warnings.extend(self.loss_warning(now_ms));
+        warnings.extend(self.postponed());
         let siem = self.siem.status();
         let failing = siem.iter().filter(|it| !it.error.is_empty());
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));

@@ -5,8 +5,10 @@
 //! otherwise they could make the collector delete all it has.
 
 use std::fs::OpenOptions;
+use std::ops::Range;
 use std::os::unix::fs::OpenOptionsExt;
 
+use common::confirmed_time::ClockReading;
 use common::error::Error;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
@@ -54,19 +56,31 @@ impl Store {
         })
     }
 
-    /// Deletes counters and events that are past their retention.
-    pub(crate) fn expire(&mut self, now_ms: u64) -> Result<(), Error> {
+    /// Deletes counters and events that are past their retention by confirmed time.
+    pub(crate) fn expire(&mut self, clock: &ClockReading) -> Result<(), Error> {
         for (detail, age_ms) in [
             (Detail::Hours, HOURS_RETENTION_MS),
             (Detail::Days, RETENTION_MS),
             (Detail::Events, RETENTION_MS),
             (Detail::FindingChanges, RETENTION_MS),
         ] {
-            let before_ms = now_ms.saturating_sub(age_ms);
-            while self.delete_oldest(detail, before_ms)?.is_some() {}
+            for dates in clock.expired(age_ms) {
+                while self.delete_oldest(detail, dates.clone())?.is_some() {}
+            }
         }
         self.create_reserve();
         Ok(())
+    }
+
+    /// Whether the oldest hour or event has expired by the wall clock alone.
+    pub(crate) fn is_expiry_postponed(&self, clock: &ClockReading) -> Result<bool, Error> {
+        let select = "SELECT coalesce((SELECT min(hour) + 1 FROM hours), 0),
+                             coalesce((SELECT min(time_ms) FROM events), 0)";
+        let oldest =
+            (self.connection).query_row(select, [], |row| Ok((uint(row, 0)?, uint(row, 1)?)));
+        let (hour, event_ms) = oldest.map_err(failed)?;
+        let waits = |date_ms, age_ms| date_ms != 0 && clock.is_postponed(date_ms, age_ms);
+        Ok(waits(hour * HOUR_MS, HOURS_RETENTION_MS) || waits(event_ms, RETENTION_MS))
     }
 
     /// Deletes the oldest detail if the store is nearly full. Returns what was deleted, for people.
@@ -79,7 +93,7 @@ impl Store {
                 let mut through_ms = None;
                 while self.usage()?.bytes > target_bytes
                     && let Some(time_ms) =
-                        self.delete_oldest(detail, now_ms.saturating_sub(age_ms))?
+                        self.delete_oldest(detail, 0..now_ms.saturating_sub(age_ms))?
                 {
                     through_ms = Some(time_ms);
                 }
@@ -103,8 +117,8 @@ impl Store {
         self.checkpoint();
     }
 
-    /// Deletes a few of the oldest rows from before a time; returns the time of the latest of them.
-    fn delete_oldest(&mut self, detail: Detail, before_ms: u64) -> Result<Option<u64>, Error> {
+    /// Deletes a few of the oldest rows with these dates; returns the time of the latest of them.
+    fn delete_oldest(&mut self, detail: Detail, dates: Range<u64>) -> Result<Option<u64>, Error> {
         let (delete, unit_ms) = match detail {
             Detail::Hours => (DELETE_HOURS, HOUR_MS),
             Detail::Days => (DELETE_DAYS, DAY_MS),
@@ -112,9 +126,10 @@ impl Store {
             Detail::Events => (DELETE_EVENTS, 1),
             Detail::FindingChanges => (DELETE_FINDING_CHANGES, 1),
         };
+        let bounds = [dates.start.div_ceil(unit_ms), dates.end / unit_ms].map(int);
         let latest = self.write(|transaction| {
             let mut delete = transaction.prepare_cached(delete)?;
-            let mut times = delete.query_map([int(before_ms / unit_ms)], |row| uint(row, 0))?;
+            let mut times = delete.query_map(bounds, |row| uint(row, 0))?;
             times.try_fold(None, |latest, time| Ok(latest.max(Some(time?))))
         })?;
         if latest.is_some() && self.free_bytes() < DISK_HEADROOM_BYTES {
@@ -194,13 +209,18 @@ const EARLY_DELETION: [(Detail, u64); 11] = [
 ];
 
 const DELETE_HOURS: &str = "DELETE FROM hours WHERE (hour, conversation) IN (
-    SELECT hour, conversation FROM hours WHERE hour < ? ORDER BY 1, 2 LIMIT 2000) RETURNING hour";
+    SELECT hour, conversation FROM hours WHERE hour >= ? AND hour < ?
+    ORDER BY 1, 2 LIMIT 2000) RETURNING hour";
 const DELETE_DAYS: &str = "DELETE FROM days WHERE (day, conversation) IN (
-    SELECT day, conversation FROM days WHERE day < ? ORDER BY 1, 2 LIMIT 2000) RETURNING day";
+    SELECT day, conversation FROM days WHERE day >= ? AND day < ?
+    ORDER BY 1, 2 LIMIT 2000) RETURNING day";
 const DELETE_REPEATED: &str = "DELETE FROM events WHERE id IN (
-    SELECT id FROM events WHERE time_ms < ? AND +kind IN ('refused', 'flows_cut', 'archive_gap')
+    SELECT id FROM events WHERE time_ms >= ? AND time_ms < ?
+    AND +kind IN ('refused', 'flows_cut', 'archive_gap')
     ORDER BY time_ms LIMIT 250) RETURNING time_ms";
 const DELETE_EVENTS: &str = "DELETE FROM events WHERE id IN (
-    SELECT id FROM events WHERE time_ms < ? ORDER BY time_ms LIMIT 250) RETURNING time_ms";
+    SELECT id FROM events WHERE time_ms >= ? AND time_ms < ?
+    ORDER BY time_ms LIMIT 250) RETURNING time_ms";
 const DELETE_FINDING_CHANGES: &str = "DELETE FROM finding_changes WHERE id IN (
-    SELECT id FROM finding_changes WHERE time_ms < ? ORDER BY time_ms LIMIT 250) RETURNING time_ms";
+    SELECT id FROM finding_changes WHERE time_ms >= ? AND time_ms < ?
+    ORDER BY time_ms LIMIT 250) RETURNING time_ms";

@@ -2,6 +2,7 @@
 
 use collector_api::event;
 use collector_api::v1::ListEventsRequest;
+use common::confirmed_time::ClockReading;
 
 use super::*;
 use crate::limits::{DAY_MS, RETENTION_MS};
@@ -71,7 +72,7 @@ fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
         (RETENTION_MS, [0, 1, 1]),
         (RETENTION_MS + DAY_MS, [0, 0, 0]),
     ] {
-        store.expire(NOW_MS + age_ms).unwrap();
+        store.expire(&ClockReading::at(NOW_MS + age_ms)).unwrap();
         let mut reader = store.reader().unwrap();
         let mut points = |daily| reader.traffic(1, daily, &(NOW_MS..=NOW_MS)).unwrap().len();
         let left = [points(false), points(true), ids(&store).len()];
@@ -79,6 +80,23 @@ fn hours_expire_before_days_and_the_id_of_an_expired_event_is_not_used_again() {
     }
     add(&mut store, [(event::DEVICE_NEW, NOW_MS)], 0);
     assert_eq!(ids(&store), [2]);
+}
+
+#[test]
+fn a_wrong_clock_expires_nothing_early() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::open(dir.path(), MIB).unwrap();
+    let dates = [500, 400, 380, 0].map(|days| NOW_MS - days * DAY_MS);
+    add(&mut store, dates.map(|it| (event::DEVICE_NEW, it)), 0);
+    let mut clock = ClockReading::at(NOW_MS);
+    for wrong_ms in [dates[1], NOW_MS, NOW_MS + 400 * DAY_MS] {
+        clock.jump(wrong_ms);
+        store.expire(&clock).unwrap();
+    }
+    let mut left = ids(&store);
+    left.sort_unstable();
+    assert_eq!(left, [2, 4]);
+    assert!(store.is_expiry_postponed(&clock).unwrap());
 }
 
 #[test]
