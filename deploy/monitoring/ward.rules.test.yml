@@ -33,6 +33,8 @@ tests:
       - {series: 'ward_backup_verified_age_seconds{instance="bad"}', values: 95000+0x120}
       - {series: 'ward_backup_unsaved_changes{instance="good"}', values: 0+0x120}
       - {series: 'ward_backup_unsaved_changes{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_deletions_postponed{instance="good"}', values: 0+0x120}
+      - {series: 'ward_deletions_postponed{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_failing{instance="good"}', values: 0+0x120}
       - {series: 'ward_backup_failing{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_audit_failures_total{instance="good"}', values: 3+0x120}
@@ -148,6 +150,7 @@ tests:
           - {labels: '{alertname="WardBackupTooOld",instance="bad"}', value: 1}
           - {labels: '{alertname="WardChangesNotBackedUp",instance="bad"}', value: 1}
           - {labels: '{alertname="WardBackupFailing",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDeletionPostponed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditBackupFailed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterRestored"}', value: 1}
           - {labels: '{alertname="WardGatewayNotReady",instance="bad"}', value: 1}

@@ -94,6 +94,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Scheduled backups fail; `ward cluster status` says why."
+      - alert: WardDeletionPostponed
+        expr: ward_deletions_postponed == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A destruction or deletion is postponed; `ward cluster status` says why."
       - alert: WardAuditBackupFailed
         expr: |
           increase(ward_backup_audit_failures_total[10m]) > 0

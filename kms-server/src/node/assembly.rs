@@ -63,10 +63,7 @@ pub(super) async fn assemble(
     };
     let identity = Arc::new(ArcSwap::from_pointee(identity));
     let connector = NodeConnector::new(Arc::clone(&identity));
-    let name = log_name(file);
-    let (dir, key) = (layout.audit(), layout.audit_key());
-    let audit = Audit::open(&AuditConfig { dir, key, name })?;
-    let audit_key = BoundKey::make(&name, *audit.public_key(), &identity.load())?;
+    let (audit, audit_key) = open_audit(layout, file, &identity.load())?;
     let replica = Replica::open(ReplicaConfig {
         node_id: file.node_id,
         dir: layout.root().to_owned(),
@@ -120,6 +117,18 @@ pub(super) async fn assemble(
         configs,
         known,
     })
+}
+
+fn open_audit(
+    layout: &Layout,
+    file: &IdentityFile,
+    identity: &Identity,
+) -> Result<(Audit, BoundKey), NodeError> {
+    let name = log_name(file);
+    let (dir, key) = (layout.audit(), layout.audit_key());
+    let audit = Audit::open(&AuditConfig { dir, key, name })?;
+    let audit_key = BoundKey::make(&name, *audit.public_key(), identity)?;
+    Ok((audit, audit_key))
 }
 
 /// A program that does not know the state's format does not use it.

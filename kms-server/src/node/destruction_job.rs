@@ -53,7 +53,7 @@ async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId,
         due.filter_map(|(key_id, version)| index.destruction(key_id, version).cloned())
             .collect()
     });
-    let (former, asked) = (std::mem::take(due_since), sys::clock::monotonic());
+    let (former, requested) = (std::mem::take(due_since), sys::clock::monotonic());
     if due.is_empty() {
         node.retention.set_postponed(Job::Destruction, None);
         return Vec::new();
@@ -75,7 +75,7 @@ async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId,
                 .unwrap_or_else(sys::clock::monotonic);
             due_since.insert(id, since);
             // An earlier report may lack a hold from the last seconds of the waiting period.
-            let due_for = asked.saturating_duration_since(since);
+            let due_for = requested.saturating_duration_since(since);
             if obstacles.is_empty() && waiting.is_reported_within(due_for, &evidence) {
                 ready.push((stored.key_id, stored.version, evidence.now_ms));
             }
