@@ -26,6 +26,11 @@ pub(super) trait Framer {
         &[]
     }
 
+    /// Those of them that belong to the message that has just ended.
+    fn trailing_filler(&self) -> &'static [u8] {
+        self.filler()
+    }
+
     /// The time without bytes that ends the open object; `None` while only bytes can.
     fn idle_timeout(&self) -> Option<Duration>;
 
@@ -60,6 +65,8 @@ pub(super) enum FramerStep {
 pub(super) struct FramerState {
     /// The labels of the object that is open, or was cut last.
     pub(super) label: MessageLabels,
+    /// Names that the sender gave itself and that are no label, such as empty or long ones.
+    pub(super) unlabelled_names: Vec<String>,
     /// The labels are complete.
     pub(super) label_known: bool,
     /// The open object is outside of the protocol's messages.
@@ -74,6 +81,7 @@ impl FramerState {
     /// Forgets the object before.
     pub(super) fn begin(&mut self) {
         self.label = MessageLabels::NONE;
+        self.unlabelled_names.clear();
         (self.label_known, self.stray) = (false, false);
     }
 

@@ -3,6 +3,7 @@
 //! gateway feed bytes.
 
 pub mod astm;
+pub mod charset;
 pub mod dicom;
 pub mod filter;
 pub mod filters;

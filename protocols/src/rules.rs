@@ -43,7 +43,7 @@ impl FromStr for MessageType {
             part.len() == 3 && part.bytes().all(allowed)
         };
         if !is_short(code) || !(event == "*" || is_short(event)) {
-            return Err("write a kind of message as MSH-9 has it: `ORU^R01`, or `ADT^*`");
+            return Err("write the first two parts of MSH-9: `ORU^R01`, or `ADT^*`");
         }
         Ok(Self {
             code: code.to_owned(),

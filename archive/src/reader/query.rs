@@ -25,7 +25,8 @@ pub struct Query {
     /// Only those that travelled in this direction.
     pub direction: Option<Direction>,
     /// Only messages of these kinds, in upper or lower case: `ORU^R01`, or `ORU` for all its
-    /// events; `C-STORE-RQ`, or `C-STORE` for request and response.
+    /// events; `C-STORE-RQ`, or `C-STORE` for request and response. `ORU^*` is `ORU`, and the
+    /// structure in `ORU^R01^ORU_R01` is ignored.
     pub messages: Vec<String>,
 }
 
@@ -39,6 +40,12 @@ impl From<Filter> for Query {
 }
 
 impl Query {
+    /// Whether `messages` selects an object with this label `message`.
+    #[must_use]
+    pub fn selects_kind(&self, message: &str) -> bool {
+        self.messages.is_empty() || self.messages.iter().any(|kind| is_of_kind(message, kind))
+    }
+
     /// Whether every object of `device` is selected.
     pub(super) fn selects_whole_flows_of(&self, device: &str) -> bool {
         self.device.as_deref().is_none_or(|it| it == device)
@@ -149,7 +156,6 @@ impl Matcher {
     pub(super) fn selects(&self, info: &ObjectInfo) -> bool {
         let query = &self.query;
         let message = info.label.get("message").map_or("", String::as_str);
-        let is_named = |kind: &String| is_of_kind(message, kind);
         query.device.as_ref().is_none_or(|it| *it == info.device)
             && self
                 .period
@@ -160,7 +166,7 @@ impl Matcher {
                 .as_ref()
                 .is_none_or(|it| *it == info.protocol)
             && query.direction.is_none_or(|it| it == info.direction)
-            && (query.messages.is_empty() || query.messages.iter().any(is_named))
+            && query.selects_kind(message)
     }
 }
 
@@ -174,6 +180,12 @@ fn encoded_pair(key: &str, value: &str) -> Option<Vec<u8>> {
 
 /// Whether the parts of `kind` are the first parts of `message`.
 fn is_of_kind(message: &str, kind: &str) -> bool {
+    // No label has the third part of MSH-9, which follows from the other two.
+    let kind = match kind.rsplit_once('^') {
+        Some((first, structure)) if first.contains('^') && structure.len() >= 3 => first,
+        Some(_) | None => kind,
+    };
+    let kind = kind.trim().trim_end_matches("^*").trim_end_matches('^');
     let separators = ['^', '-', '_', ' '];
     let mut parts = message.split(separators);
     let is_next = |part| parts.next().is_some_and(|it| it.eq_ignore_ascii_case(part));

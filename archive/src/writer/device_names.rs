@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use protocols::labels::MessageLabels;
+use protocols::message_framer::MessageFramer;
 
 /// The names that devices may give themselves; those that are not here may take any.
 #[derive(Clone, Debug, Default)]
@@ -17,11 +17,11 @@ impl ExpectedNames {
 
     /// Whether the device gives another name. An accepted association repeats both titles, so one
     /// of them has to be its own.
-    pub(super) fn is_unexpected(&self, device: &str, label: &MessageLabels) -> bool {
+    pub(super) fn is_unexpected(&self, device: &str, framer: &MessageFramer) -> bool {
         let Some(expected) = self.0.get(device) else {
             return false;
         };
-        let mut names = label.names().peekable();
+        let mut names = framer.names().peekable();
         let is_named = names.peek().is_some();
         is_named && !names.any(|name| expected.iter().any(|known| known == name))
     }
@@ -29,7 +29,6 @@ impl ExpectedNames {
 
 #[cfg(test)]
 mod tests {
-    use protocols::message_framer::MessageFramer;
     use protocols::protocol::Protocol;
     use protocols::testing::associate;
 
@@ -38,18 +37,17 @@ mod tests {
     // Mutation: only the calling title, or a device without a list that has to have a name.
     #[test]
     fn a_name_is_unexpected_if_the_device_has_no_such_name() {
-        let [mut framer, _] = MessageFramer::both_directions(Protocol::Dicom);
+        let [mut framer, idle] = MessageFramer::both_directions(Protocol::Dicom);
         framer.cut(&associate(1, 1));
-        let association = framer.label_so_far().clone();
-        let is_unexpected = |expected: &[&str], label: &MessageLabels| {
+        let is_unexpected = |expected: &[&str], framer: &MessageFramer| {
             let mut names = ExpectedNames::default();
             let expected = expected.iter().map(|name| (*name).to_owned());
             names.add("ct-1", expected.collect());
             assert!(
-                !names.is_unexpected("ct-2", label),
+                !names.is_unexpected("ct-2", framer),
                 "nothing is known of it"
             );
-            names.is_unexpected("ct-1", label)
+            names.is_unexpected("ct-1", framer)
         };
         for (expected, expected_result) in [
             (&["CT-1"][..], false),
@@ -59,14 +57,42 @@ mod tests {
             (&["ct-1"], true),
         ] {
             assert_eq!(
-                is_unexpected(expected, &association),
+                is_unexpected(expected, &framer),
                 expected_result,
                 "{expected:?}"
             );
         }
-        assert!(
-            !is_unexpected(&["CT-1"], &MessageLabels::default()),
-            "it gave no name"
-        );
+        assert!(!is_unexpected(&["CT-1"], &idle), "it gave no name");
+    }
+
+    #[test]
+    fn a_name_that_is_no_label_is_compared_too() {
+        let is_unexpected = |protocol, own: &str, bytes: &[u8]| {
+            let [mut framer, _] = MessageFramer::both_directions(protocol);
+            framer.cut(bytes);
+            let mut names = ExpectedNames::default();
+            names.add("a", vec![own.to_owned()]);
+            names.is_unexpected("a", &framer)
+        };
+        let (long, endless) = ("N".repeat(65), "N".repeat(5_000));
+        for batch in ["", "FHS|^~\\&\rBHS|^~\\&\r"] {
+            let hl7 = |own: &str, name: &str| {
+                let message = format!("\x0b{batch}MSH|^~\\&|{name}||||||ORU^R01\rPID|1\r\x1c\r");
+                is_unexpected(Protocol::Hl7, own, message.as_bytes())
+            };
+            for name in ["", " ", "^1.2.3^ISO", "OTHER", &long, &endless] {
+                assert!(hl7("MON", name), "{batch}{name}");
+            }
+            assert!(!hl7("MON", "MON") && !hl7(&long, &long));
+            assert!(!hl7("MON", &format!("MON|{endless}")));
+        }
+        assert!(!is_unexpected(Protocol::Hl7, "MON", b"\x0b\x06\x1c\r"));
+        let cyrillic = b"\x0bMSH|^~\\&|\xcd\xc5||||||ORU^R01|||||||||8859/5\r\x1c\r";
+        for spelling in ["ЭХ", "ÍÅ"] {
+            assert!(!is_unexpected(Protocol::Hl7, spelling, cyrillic));
+        }
+        let mut untitled = associate(1, 1);
+        untitled[10..42].fill(b' ');
+        assert!(is_unexpected(Protocol::Dicom, "CT-1", &untitled));
     }
 }

@@ -378,25 +378,25 @@ impl ArchivedStream {
         }
     }
 
-    /// Reports a device that gives another name than its own. That name is in the archive's list,
+    /// Reports a device that gives another name than its own. That name is in the archive,
     /// and not in the log.
     fn check_name(&mut self, info: &FlowInfo, context: &WriteContext<'_>) {
         let device = info.device.as_str();
-        let Some(label) = self.framer.label().filter(|_| !self.name_reported) else {
+        if self.name_reported || self.framer.label().is_none() {
             return;
-        };
+        }
         let is_own = self.direction == Direction::ToService;
         if is_own
             && context
                 .backpressure
                 .rules()
                 .names
-                .is_unexpected(device, label)
+                .is_unexpected(device, &self.framer)
         {
             self.name_reported = true;
             metrics::unexpected_name();
             tracing::warn!(flow = %info.flow, device, protocol = %info.protocol,
-                "a device gives an unexpected name; the archive's list has it");
+                "a device gives an unexpected name; the archive has it");
         }
     }
 

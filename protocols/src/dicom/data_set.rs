@@ -1,5 +1,9 @@
 //! Walks the elements of a data set (PS3.5, 7), into its sequences, without a dictionary.
 
+use miniz_oxide::inflate::{
+    TINFLStatus, decompress_to_vec_with_limit, decompress_to_vec_zlib_with_limit,
+};
+
 /// How elements are encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
@@ -144,6 +148,29 @@ impl<'a> Iterator for Elements<'a> {
     }
 }
 
+/// The content of a data set in a deflated transfer syntax (PS3.5, A.5), up to `bytes_max`; `None`
+/// for any other. Some senders add the header of zlib.
+#[must_use]
+pub fn inflated(data_set: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
+    let mut elements = Elements::new(data_set, Encoding::of(data_set));
+    elements.by_ref().for_each(drop);
+    if elements.rest().is_empty() {
+        return None;
+    }
+    let formats = [
+        decompress_to_vec_with_limit,
+        decompress_to_vec_zlib_with_limit,
+    ];
+    let mut contents =
+        formats
+            .into_iter()
+            .filter_map(|inflate| match inflate(data_set, bytes_max) {
+                Ok(content) => Some(content),
+                Err(error) => (error.status == TINFLStatus::HasMoreOutput).then_some(error.output),
+            });
+    contents.find(|content| Encoding::of(content) == Encoding::Explicit)
+}
+
 /// The tag of an item.
 pub const ITEM: (u16, u16) = (0xfffe, 0xe000);
 const DELIMITERS: [(u16, u16); 2] = [(0xfffe, 0xe00d), (0xfffe, 0xe0dd)];
@@ -187,6 +214,14 @@ mod tests {
         assert_eq!(outline(b"\0\x10\0\x10PN\0\x02ABcut"), "0:10:AB 3");
         let compressed = b"\xe0\x7f\x10\0OB\0\0\xff\xff\xff\xff\xfe\xff\0\xe0\x02\0\0\0AB";
         assert_eq!(outline(compressed), "0:7fe0:- 1:fffe:AB 0");
+    }
+
+    #[test]
+    fn a_data_set_is_inflated_up_to_a_limit() {
+        let plain = b"\x10\0\x10\0PN\x02\0AB".repeat(100);
+        let deflated = miniz_oxide::deflate::compress_to_vec_zlib(&plain, 6);
+        assert_eq!(inflated(&deflated, 500).unwrap(), plain[..500]);
+        assert_eq!(inflated(&plain[..999], 5_000), None);
     }
 
     proptest! {

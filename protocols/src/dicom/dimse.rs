@@ -71,6 +71,15 @@ impl DimseMessage {
         Some(u16::from_le_bytes(self.field(STATUS)?.try_into().ok()?))
     }
 
+    /// Whether this response names no other message and no other instance than `request` does.
+    #[must_use]
+    pub fn may_answer(&self, request: &Self) -> bool {
+        let id = self.field(RESPONDED_MESSAGE_ID);
+        let [instance, requested] = [self, request].map(|it| uid(it.field(AFFECTED_SOP_INSTANCE)?));
+        (id.is_none() || id == request.field(MESSAGE_ID))
+            && (instance.is_none() || instance == requested)
+    }
+
     /// The P-DATA-TF PDUs of the message, for a receiver with this maximum length (0: any).
     pub fn pdus(&self, pdu_bytes_max: u32) -> impl Iterator<Item = Vec<u8>> {
         let pdu_bytes = match pdu_bytes_max {
@@ -125,6 +134,8 @@ impl DimseMessage {
 }
 
 const AFFECTED_SOP_CLASS: u16 = 0x0002;
+const MESSAGE_ID: u16 = 0x0110;
+const RESPONDED_MESSAGE_ID: u16 = 0x0120;
 const STATUS: u16 = 0x0900;
 const AFFECTED_SOP_INSTANCE: u16 = 0x1000;
 
@@ -134,7 +145,23 @@ const PDU_BYTES_MAX: u32 = 128 * 1024;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::store;
+    use crate::testing::{element, store};
+
+    #[test]
+    fn a_response_that_names_another_request_is_not_its_answer() {
+        let request = &DimseMessage::parse_all(&store(b"AB", 700)).unwrap()[0];
+        for (command, expected) in [
+            (element(RESPONDED_MESSAGE_ID, &[7, 0]), true),
+            (element(RESPONDED_MESSAGE_ID, &[6, 0]), false),
+            (element(AFFECTED_SOP_INSTANCE, b"2.25.1"), false),
+        ] {
+            let response = DimseMessage {
+                command,
+                ..DimseMessage::default()
+            };
+            assert_eq!(response.may_answer(request), expected);
+        }
+    }
 
     #[test]
     fn a_message_is_the_same_in_any_pdus() {

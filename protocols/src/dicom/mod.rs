@@ -81,6 +81,9 @@ impl Framer for Dicom {
                 let used = bytes.len().min(self.pdu_left as usize);
                 if associate.take(&bytes[..used]) {
                     associate.label_titles(&mut self.titles, &mut notes.label);
+                    if notes.label.names().next().is_none() {
+                        notes.unlabelled_names.push(String::new());
+                    }
                 }
                 self.inside(used, notes)
             }

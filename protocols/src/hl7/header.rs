@@ -4,7 +4,9 @@
 use envelope::context::reserved;
 use memchr::memchr2;
 
+use super::declaration::Declaration;
 use super::is_blank;
+use crate::charset::{Charset, Scheme};
 use crate::framer::FramerState;
 use crate::text::readable;
 
@@ -18,13 +20,19 @@ pub(super) struct Header {
     /// Where the last segment in it begins.
     last: usize,
     whole: bool,
+    /// The last segment did not end within the limit; only its sender is read.
+    is_cut: bool,
 }
 
 /// The fields of the first segments by their numbers in the standard; missing ones are empty.
+#[derive(Default)]
 pub(super) struct Fields<'a> {
     commit_block: Option<&'static str>,
     msh: Option<[&'a [u8]; 16]>,
     msa: Option<[&'a [u8]; 3]>,
+    charset: Charset,
+    /// Receivers can find two kinds of message in it.
+    is_ambiguous: bool,
 }
 
 /// The answer to a message.
@@ -64,9 +72,11 @@ impl Header {
         let capacity = HEADER_BYTES_MAX - self.text.len();
         self.text
             .extend_from_slice(&bytes[..bytes.len().min(capacity)]);
-        self.whole = self.is_over() || self.text.len() == HEADER_BYTES_MAX;
-        if self.whole {
+        if self.is_over() {
+            self.whole = true;
             self.text.truncate(self.last);
+        } else if self.text.len() == HEADER_BYTES_MAX {
+            (self.whole, self.is_cut) = (true, true);
         }
     }
 
@@ -88,14 +98,19 @@ impl Header {
         if let Some(code) = fields.msa.and_then(|msa| code(msa[1])) {
             notes.label.set(reserved::STATUS, code);
         }
-        if let Some(name) = fields.sending_application() {
-            notes.label.set(reserved::SENDING_APPLICATION, name);
+        match fields.msh {
+            Some(_) => fields.describe_sender(notes, NAME_BYTES_MAX),
+            None => Fields::read(&self.text).describe_sender(notes, 0),
         }
     }
 
-    /// Reads what came so far.
+    /// Reads what came so far; nothing of a batch, whose first message does not stand for the rest.
     pub(super) fn fields(&self) -> Fields<'_> {
-        Fields::read(&self.text)
+        match self.text.iter().find(|byte| !is_blank(**byte)) {
+            Some(b'F' | b'B') => Fields::default(),
+            _ if self.is_cut => Fields::read(&self.text[..self.last]),
+            _ => Fields::read(&self.text),
+        }
     }
 
     /// Whether a segment has begun that is not read, or the last one that is has ended.
@@ -129,16 +144,19 @@ impl<'a> Fields<'a> {
     /// Reads the first segments of a message.
     pub(super) fn read(text: &'a [u8]) -> Self {
         let (mut msh, mut msa, mut separator) = (None, None, None);
+        let (mut charset, mut is_ambiguous) = (Charset::default(), false);
         for segment in text.split(|byte| matches!(byte, b'\r' | b'\n')) {
             let blanks = segment.iter().take_while(|byte| is_blank(**byte)).count();
             let segment = &segment[blanks..];
             match segment.first_chunk() {
                 Some(b"MSH") if msh.is_none() => {
                     separator = segment.get(3).copied();
+                    let declared = Declaration::of(segment);
+                    (charset, is_ambiguous) = (declared.charset, declared.is_ambiguous(segment));
                     // Its first field is the separator itself.
-                    msh = Some(split(segment, separator, 1));
+                    msh = Some(split(segment, declared.scheme, separator, 1));
                 }
-                Some(b"MSA") => msa = Some(split(segment, separator, 0)),
+                Some(b"MSA") => msa = Some(split(segment, charset.scheme(), separator, 0)),
                 _ => {}
             }
         }
@@ -146,6 +164,8 @@ impl<'a> Fields<'a> {
             commit_block: commit_block(text),
             msh,
             msa,
+            charset,
+            is_ambiguous,
         }
     }
 }
@@ -187,7 +207,7 @@ impl Fields<'_> {
         if let Some(block) = self.commit_block {
             return Some(block.to_owned());
         }
-        let mut components = self.components(9)?;
+        let mut components = self.components(9).filter(|_| !self.is_ambiguous)?;
         let kind = short(components.next()?)?;
         Some(match components.next().and_then(event) {
             Some(event) => format!("{kind}^{event}"),
@@ -195,26 +215,42 @@ impl Fields<'_> {
         })
     }
 
-    fn sending_application(&self) -> Option<String> {
-        name(self.components(3)?.next()?)
+    /// Notes the sending application: as a label if it has 1 to `label_bytes_max` bytes.
+    fn describe_sender(&self, notes: &mut FramerState, label_bytes_max: usize) {
+        let Some(bytes) = self.components(3).and_then(|mut it| it.next()) else {
+            return;
+        };
+        let mut sender = name(bytes);
+        if let Some(converted) = self.charset.convert_name(bytes) {
+            // Settings may have the name as it is listed without regard to MSH-18.
+            notes.unlabelled_names.extend(sender);
+            sender = name(converted.as_bytes());
+        }
+        // An escaped byte takes four.
+        let fits = |it: &str| bytes.len() <= label_bytes_max && it.len() <= 4 * label_bytes_max;
+        match sender {
+            Some(sender) if fits(&sender) => notes.label.set(reserved::SENDING_APPLICATION, sender),
+            sender => notes.unlabelled_names.push(sender.unwrap_or_default()),
+        }
     }
 
     /// The components of a field of MSH.
     fn components(&self, field: usize) -> Option<impl Iterator<Item = &[u8]>> {
         let msh = self.msh?;
         let separator = msh[2].first().copied();
-        Some(msh[field].split(move |byte| Some(*byte) == separator))
+        Some(self.charset.scheme().split(msh[field], separator))
     }
 }
 
 /// The fields of a segment, whose name gets the index `first`.
 pub(crate) fn split<const N: usize>(
     segment: &[u8],
+    scheme: Scheme,
     separator: Option<u8>,
     first: usize,
 ) -> [&[u8]; N] {
     let mut fields = [&b""[..]; N];
-    let found = segment.split(|byte| Some(*byte) == separator);
+    let found = scheme.split(segment, separator);
     for (field, found) in fields[first..].iter_mut().zip(found) {
         *field = found.trim_ascii();
     }
@@ -222,7 +258,7 @@ pub(crate) fn split<const N: usize>(
 }
 
 /// The blocks that MLLP release 2 sends instead of a message to acknowledge or refuse one.
-fn commit_block(text: &[u8]) -> Option<&'static str> {
+pub(super) fn commit_block(text: &[u8]) -> Option<&'static str> {
     match text {
         [0x06] => Some("COMMIT-ACK"),
         [0x15] => Some("COMMIT-NAK"),
@@ -253,9 +289,6 @@ pub(super) fn code(text: &[u8]) -> Option<&'static str> {
 
 /// An application's name.
 fn name(text: &[u8]) -> Option<String> {
-    if text.len() > NAME_BYTES_MAX {
-        return None;
-    }
     let is_ascii = text.iter().all(|byte| (b' '..=b'~').contains(byte));
     match std::str::from_utf8(text).ok().filter(|_| is_ascii) {
         // A backslash is HL7's own there.
@@ -265,7 +298,7 @@ fn name(text: &[u8]) -> Option<String> {
 }
 
 /// The segments that may precede a message's content.
-const HEADERS: [&[u8; 3]; 4] = [b"MSH", b"SFT", b"UAC", b"MSA"];
+const HEADERS: [&[u8; 3]; 6] = [b"FHS", b"BHS", b"MSH", b"SFT", b"UAC", b"MSA"];
 
 /// Longer than any name in use; a namespace id has 20 at most.
 const NAME_BYTES_MAX: usize = 64;

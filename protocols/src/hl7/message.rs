@@ -1,20 +1,22 @@
 //! Reads a whole HL7 v2 message in its MLLP frame: for people, and for a replay.
 
-use super::header::Fields;
-use super::{CR, EB, SB, is_blank};
+use std::borrow::Cow;
 
-/// A message, without its frame.
-#[derive(Clone, Copy)]
-pub struct Message<'a>(&'a [u8]);
+use memchr::memchr;
 
-/// What a receiver answered.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
-    /// `AA`, `AE`, `AR`, `CA`, `CE` or `CR` (table 0008); `COMMIT-ACK` or `COMMIT-NAK` of MLLP
-    /// release 2.
-    pub code: &'static str,
-    /// The control id of the message that is answered.
-    pub control_id: Vec<u8>,
+use super::declaration::{self, Declaration};
+use super::utf16::{self, Marks, Scanner};
+use super::{CR, EB, SB, is_blank, kind_of};
+use crate::charset::Charset;
+
+/// The content of a frame: a message, or a batch of messages.
+pub struct Message<'a> {
+    /// The bytes between SB and EB.
+    content: &'a [u8],
+    marks: Marks,
+    /// The same, with UTF-16 converted to UTF-8.
+    pub(super) text: Cow<'a, [u8]>,
+    is_utf16: bool,
 }
 
 impl<'a> Message<'a> {
@@ -23,87 +25,127 @@ impl<'a> Message<'a> {
     pub fn in_frame(bytes: &'a [u8]) -> Option<Self> {
         let first = bytes.iter().position(|byte| !is_blank(*byte))?;
         let last = bytes.iter().rposition(|byte| !is_blank(*byte))?;
-        let content = bytes[first..=last].strip_prefix(&[SB])?;
-        content.strip_suffix(&[EB]).map(Self)
+        let content = bytes[first..=last]
+            .strip_prefix(&[SB])?
+            .strip_suffix(&[EB])?;
+        if utf16::is_start(content) != Some(true) {
+            return Some(Self::of_bytes(content));
+        }
+        let marks = Marks::of(content.len(), bytes.len() - last - 1);
+        Some(Self {
+            content,
+            marks,
+            text: marks.text(content).into_bytes().into(),
+            is_utf16: true,
+        })
     }
 
-    /// The message in a frame.
+    fn of_bytes(content: &'a [u8]) -> Self {
+        Self {
+            content,
+            marks: Marks::OneByte,
+            text: content.into(),
+            is_utf16: false,
+        }
+    }
+
+    /// The message in a frame of the kind that it came in.
     #[must_use]
-    pub fn framed(self) -> Vec<u8> {
-        [&[SB], self.0, &[EB, CR]].concat()
+    pub fn framed(&self) -> Vec<u8> {
+        self.marks.frame(self.content)
     }
 
-    /// Its segments.
-    pub fn segments(self) -> impl Iterator<Item = &'a [u8]> {
-        let segments = self.0.split(|byte| matches!(byte, b'\r' | b'\n'));
-        segments.filter(|segment| !segment.is_empty())
-    }
-
-    /// A field of its MSH by its number, from 3 on; empty where there is none.
+    /// Whether it has the header of a batch or of a file.
     #[must_use]
-    pub fn header_field(self, number: usize) -> &'a [u8] {
-        // The separator itself is the first field.
-        let field = self.named(b"MSH").next().map(|it| field(it, number - 1));
-        field.unwrap_or_default()
+    pub fn is_batch(&self) -> bool {
+        self.batch_control_ids().next().is_some()
     }
 
-    /// Whether a receiver that accepts it must answer (MSH-15 and MSH-16, table 0155).
-    #[must_use]
-    pub fn requests_answer(self) -> bool {
-        let modes = [15, 16].map(|number| self.header_field(number));
-        let is_declined = |mode: &&[u8]| matches!(*mode, b"NE" | b"ER");
-        !is_declined(&modes[0]) || !(is_declined(&modes[1]) || modes[1].is_empty())
-    }
-
-    /// Whether it may be answered twice: the enhanced mode.
-    #[must_use]
-    pub fn is_enhanced(self) -> bool {
-        [15, 16].iter().any(|it| !self.header_field(*it).is_empty())
-    }
-
-    /// Reads it as an answer; `None` when it is none.
-    #[must_use]
-    pub fn answer(self) -> Option<Answer> {
-        let (code, control_id) = match self.0 {
-            [0x06] => ("COMMIT-ACK", &[][..]),
-            [0x15] => ("COMMIT-NAK", &[][..]),
-            _ => {
-                let msa = self.named(b"MSA").next()?;
-                (super::header::code(field(msa, 1))?, field(msa, 2))
-            }
-        };
-        let control_id = control_id.to_vec();
-        Some(Answer { code, control_id })
+    /// FHS-11 and BHS-11, which may be empty.
+    pub fn batch_control_ids(&self) -> impl Iterator<Item = &[u8]> {
+        let scheme = self.first_charset().scheme();
+        let headers = self.named(b"FHS").chain(self.named(b"BHS"));
+        headers.map(move |header| declaration::field(header, scheme, 11))
     }
 
     /// Whether a receiver may act on it as on an order. So it is unless each MSH in the frame names
     /// a kind that [`may_be_order`] excludes, and each ORC only reports.
     #[must_use]
-    pub fn may_be_order(self) -> bool {
-        let kinds = self.named(b"MSH").map(|it| Fields::read(it).kind());
+    pub fn may_be_order(&self) -> bool {
+        let kinds = self.named(b"MSH").map(kind_of);
         let mut kinds = kinds.peekable();
         let reports = |orc| REPORTING_CONTROLS.contains(&field(orc, 1));
+        // Letters of UTF-16 can be an MSH for a receiver that reads bytes.
+        let is_mixed = self.is_utf16 && segments_named(self.content, b"MSH").next().is_some();
         kinds.peek().is_none()
+            || is_mixed
             || kinds.any(|kind| kind.as_deref().is_none_or(may_be_order))
             || !self.named(b"ORC").all(reports)
     }
 
     /// The segments of this name, also behind bytes that receivers skip or take for a new frame.
-    fn named(self, name: &'static [u8; 3]) -> impl Iterator<Item = &'a [u8]> {
-        let lines = self.0.split(|byte| matches!(*byte, CR | b'\n' | SB | EB));
-        lines.filter_map(move |line| {
-            let segment = &line[line.iter().position(|byte| !is_blank(*byte))?..];
-            segment.starts_with(name).then_some(segment)
-        })
+    pub(super) fn named(&self, name: &'static [u8; 3]) -> impl Iterator<Item = &[u8]> {
+        segments_named(&self.text, name)
+    }
+
+    fn first_charset(&self) -> Charset {
+        self.charset_in(&self.text).unwrap_or_default()
+    }
+
+    fn charset_in(&self, text: &[u8]) -> Option<Charset> {
+        let msh = segments_named(text, b"MSH")
+            .next()
+            .filter(|_| !self.is_utf16)?;
+        Some(Declaration::of(msh).charset)
     }
 }
 
-impl Answer {
-    /// Whether the message was accepted.
-    #[must_use]
-    pub fn is_positive(&self) -> bool {
-        matches!(self.code, "AA" | "CA" | "COMMIT-ACK")
-    }
+/// The segments of a frame or of its beginning, each in the character set of its message.
+#[must_use]
+pub fn decoded_segments(bytes: &[u8]) -> Vec<String> {
+    let message = Message::in_frame(bytes).unwrap_or_else(|| {
+        let mut part = Message::of_bytes(bytes);
+        if let Some(sb) = utf16_start(bytes) {
+            let text = utf16::text_without_end(&bytes[sb + 1..], sb % 2 == 1);
+            (part.text, part.is_utf16) = (text.into_bytes().into(), true);
+        }
+        part
+    });
+    let mut charset = message.first_charset();
+    let segments = message.text.split(|byte| matches!(byte, b'\r' | b'\n'));
+    let decode = |segment: &[u8]| {
+        charset = message.charset_in(segment).unwrap_or(charset);
+        charset.decode(segment)
+    };
+    segments.filter(|it| !it.is_empty()).map(decode).collect()
+}
+
+/// The length of the first frame, once it has come. Except in UTF-16 it ends with EB: some
+/// receivers leave out the CR behind it.
+#[must_use]
+pub fn frame_length(bytes: &[u8]) -> Option<usize> {
+    let Some(sb) = utf16_start(bytes) else {
+        return memchr(EB, bytes).map(|at| at + 1);
+    };
+    let mut scanner = Scanner::new(sb % 2 == 1);
+    let last = bytes[sb + 1..]
+        .iter()
+        .position(|byte| scanner.push(*byte).is_some())?;
+    Some(sb + last + 2)
+}
+
+/// The position of SB, if the bytes begin with a frame in UTF-16.
+fn utf16_start(bytes: &[u8]) -> Option<usize> {
+    let at = bytes.iter().position(|byte| !is_blank(*byte))?;
+    (bytes[at] == SB && utf16::is_start(&bytes[at + 1..])?).then_some(at)
+}
+
+fn segments_named<'a>(text: &'a [u8], name: &'static [u8; 3]) -> impl Iterator<Item = &'a [u8]> {
+    let lines = text.split(|byte| matches!(*byte, CR | b'\n' | SB | EB));
+    lines.filter_map(move |line| {
+        let segment = &line[line.iter().position(|byte| !is_blank(*byte))?..];
+        segment.starts_with(name).then_some(segment)
+    })
 }
 
 /// Whether messages of this kind, such as `ORM^O01`, can order something. Only kinds that are known
@@ -114,7 +156,7 @@ pub fn may_be_order(kind: &str) -> bool {
     !NO_ORDERS.contains(&code) || ORDERING_RESULTS.contains(&kind)
 }
 
-fn field(segment: &[u8], index: usize) -> &[u8] {
+pub(super) fn field(segment: &[u8], index: usize) -> &[u8] {
     let separator = segment.get(3).copied();
     let mut fields = segment.split(|byte| Some(*byte) == separator);
     fields.nth(index).unwrap_or_default().trim_ascii()
@@ -142,7 +184,7 @@ mod tests {
 
     #[test]
     fn only_what_is_known_to_report_is_no_order() {
-        let is_order = |text: &str| Message(text.as_bytes()).may_be_order();
+        let is_order = |text: &str| Message::of_bytes(text.as_bytes()).may_be_order();
         let result = msh("ORU^R01^ORU_R01");
         for text in [msh("ADT^A01"), format!("{result}ORC|RE|1\rOBX|1")] {
             assert!(!is_order(&text), "{text}");
@@ -166,19 +208,6 @@ mod tests {
         assert_eq!(message.framed(), b"\x0bMSH|1\r\x1c\r");
         for broken in [&b""[..], b"\x0b", b"\x0bMSH|1\r", b"MSH|1\x1c\r"] {
             assert!(Message::in_frame(broken).is_none());
-        }
-    }
-
-    #[test]
-    fn an_answer_is_requested_unless_both_modes_decline_it() {
-        for (modes, expected) in [
-            ("|", true),
-            ("NE|AL", true),
-            ("NE|NE", false),
-            ("ER|", false),
-        ] {
-            let text = format!("MSH|^~\\&|||||||ORU^R01|7|P|2.5|||{modes}");
-            assert_eq!(Message(text.as_bytes()).requests_answer(), expected);
         }
     }
 }

@@ -15,12 +15,16 @@
 //!
 //! NUL, FF, line ends, blanks and a byte order mark between frames are tolerated, and belong to the
 //! message before. Other bytes outside a frame are stray: opaque, up to the next message. The two
-//! directions share which messages are pending (`pending`).
+//! directions share which messages are pending (`pending`). Frames in UTF-16 end by the rules of
+//! `utf16`.
 
+pub mod acknowledgement;
+pub(crate) mod declaration;
 pub(crate) mod filter;
 pub(crate) mod header;
 pub mod message;
 mod pending;
+mod utf16;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -32,6 +36,7 @@ use memchr::{memchr, memchr2};
 pub(super) use pending::OUTSTANDING_MAX;
 
 use self::pending::PendingMessages;
+use self::utf16::{Marks, Scanner};
 use crate::framer::{Completeness, Framer, FramerState, FramerStep, IDLE_TIMEOUT};
 
 /// Starts a block.
@@ -52,6 +57,10 @@ pub(super) struct Hl7 {
     state: State,
     /// From SB to EB.
     header: Option<Header>,
+    /// Whether an odd number of bytes has come since the last frame, pause or loss.
+    is_odd: bool,
+    /// Whether the last frame had marks of two bytes: a NUL behind it is half of the next SB.
+    has_wide_marks: bool,
     /// This direction's messages, and those of the other one, which are answered here.
     pending: Rc<RefCell<PendingMessages>>,
     peer_pending: Rc<RefCell<PendingMessages>>,
@@ -60,6 +69,10 @@ pub(super) struct Hl7 {
 enum State {
     /// Nothing, or only filler.
     Between,
+    /// After SB and these bytes, with which a message in UTF-16 may begin.
+    Start(Vec<u8>),
+    /// In a frame in UTF-16.
+    Utf16(Scanner),
     /// After SB.
     Message,
     /// After EB.
@@ -113,44 +126,67 @@ impl Framer for Hl7 {
     }
 
     fn step(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
-        match self.state {
+        let step = match &mut self.state {
             State::Between => self.between(bytes, notes),
+            State::Start(held) => {
+                let held = std::mem::take(held);
+                self.start(held, bytes[0], notes)
+            }
+            State::Utf16(_) if begins_any(bytes) => FramerStep::End(0, self.end_open(notes)),
+            State::Utf16(scanner) => {
+                let length = memchr(SB, &bytes[1..]).map_or(bytes.len(), |at| at + 1);
+                let mut numbered = bytes[..length].iter().zip(1..);
+                let end = numbered.find_map(|(byte, used)| Some((scanner.push(*byte)?, used)));
+                self.utf16_scanned(length, end, notes)
+            }
             State::Message => self.message(bytes, notes),
             State::BlockEnd => self.block_end(bytes, notes),
             State::Stray => self.stray(bytes),
+        };
+        match step {
+            FramerStep::On(used) => self.is_odd ^= used % 2 == 1,
+            FramerStep::End(1.., _) => self.is_odd = false,
+            FramerStep::End(..) | FramerStep::Degrade(_) | FramerStep::Leave => {}
         }
+        step
     }
 
     fn is_unclear(&self, bytes: &[u8]) -> bool {
-        let may_be_text = !matches!(self.state, State::Between);
-        may_be_text && bytes.first() == Some(&SB) && is_start(&bytes[1..]).is_none()
+        match (&self.state, bytes) {
+            // Half of a byte order mark.
+            (State::Between, _) => matches!(bytes, [0xfe | 0xff]),
+            (State::Stray | State::Utf16(_), [SB, behind @ ..]) => {
+                is_start(behind).is_none() || utf16::is_start(behind).is_none()
+            }
+            (_, [SB, behind @ ..]) => is_start(behind).is_none(),
+            _ => false,
+        }
     }
 
     fn filler(&self) -> &'static [u8] {
         FILLER
     }
 
-    fn idle_timeout(&self) -> Option<Duration> {
-        // A message that stalls is waited for.
-        let waits = !matches!(self.state, State::Message);
-        waits.then_some(IDLE_TIMEOUT)
+    fn trailing_filler(&self) -> &'static [u8] {
+        if self.has_wide_marks { &[] } else { FILLER }
     }
 
-    fn close(&mut self, notes: &mut FramerState) -> Completeness {
-        match std::mem::replace(&mut self.state, State::Between) {
-            State::Between => Completeness::Complete,
-            // Some senders leave the CR out; the message is whole.
-            State::BlockEnd => {
-                notes.anomalies.framing += 1;
-                notes.strikes = 0;
-                Completeness::Complete
-            }
-            State::Message | State::Stray => Completeness::Incomplete,
+    fn idle_timeout(&self) -> Option<Duration> {
+        // A message that stalls is waited for.
+        match &self.state {
+            State::Start(_) | State::Message => None,
+            State::Utf16(scanner) => scanner.may_have_ended().then_some(IDLE_TIMEOUT),
+            State::Between | State::BlockEnd | State::Stray => Some(IDLE_TIMEOUT),
         }
     }
 
+    fn close(&mut self, notes: &mut FramerState) -> Completeness {
+        self.is_odd = false;
+        self.end_open(notes)
+    }
+
     fn lose(&mut self) -> bool {
-        self.state = State::Stray;
+        (self.state, self.is_odd) = (State::Stray, false);
         self.pending.borrow_mut().lose();
         true
     }
@@ -164,6 +200,8 @@ impl Hl7 {
         Self {
             state: State::Between,
             header: None,
+            is_odd: false,
+            has_wide_marks: false,
             pending,
             peer_pending,
         }
@@ -171,19 +209,100 @@ impl Hl7 {
 
     fn between(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
         let filler = bytes.iter().take_while(|byte| is_filler(**byte)).count();
-        match bytes.get(filler) {
-            None => FramerStep::On(filler),
-            Some(&SB) => {
-                self.state = State::Message;
-                self.header = Some(Header::default());
-                FramerStep::On(filler + 1)
+        match bytes {
+            _ if filler > 0 => FramerStep::On(filler),
+            [0xfe, 0xff, ..] | [0xff, 0xfe, ..] => FramerStep::On(2),
+            [SB, behind @ ..] => {
+                self.state = match utf16::is_start(behind) {
+                    Some(false) => State::Message,
+                    Some(true) | None => State::Start(Vec::new()),
+                };
+                (self.header, self.has_wide_marks) = (Some(Header::default()), false);
+                FramerStep::On(1)
             }
-            Some(_) => {
+            _ => {
                 self.state = State::Stray;
                 notes.outside();
                 notes.record_violation();
-                FramerStep::On(filler)
+                FramerStep::On(0)
             }
+        }
+    }
+
+    /// Takes a byte while it is not known whether the message is in UTF-16.
+    fn start(&mut self, mut held: Vec<u8>, byte: u8, notes: &mut FramerState) -> FramerStep {
+        held.push(byte);
+        match utf16::is_start(&held) {
+            None => self.state = State::Start(held),
+            Some(true) => {
+                let mut scanner = Scanner::new(self.is_odd ^ (held.len() % 2 == 1));
+                for byte in held {
+                    scanner.push(byte);
+                }
+                self.state = State::Utf16(scanner);
+            }
+            Some(false) => {
+                self.state = State::Message;
+                self.read_header(&held[..held.len() - 1], notes);
+                return FramerStep::On(0);
+            }
+        }
+        FramerStep::On(1)
+    }
+
+    /// The scanner has taken `length` bytes, or fewer up to the `end` of the frame.
+    fn utf16_scanned(
+        &mut self,
+        length: usize,
+        end: Option<(Marks, usize)>,
+        notes: &mut FramerState,
+    ) -> FramerStep {
+        if let State::Utf16(scanner) = &self.state
+            && !notes.label_known
+            && (end.is_some() || scanner.has_header())
+        {
+            // Labels must not depend on whether the end came in the same piece.
+            let marks = end
+                .map(|(marks, _)| marks)
+                .filter(|_| !scanner.has_header());
+            let header = scanner.header(marks);
+            self.read_header(header.as_bytes(), notes);
+            self.message_ended(notes);
+        }
+        let Some((marks, used)) = end else {
+            return FramerStep::On(length);
+        };
+        (self.state, self.has_wide_marks) = (State::Between, marks != Marks::OneByte);
+        notes.strikes = 0;
+        FramerStep::End(used, Completeness::Complete)
+    }
+
+    /// Ends what is open, since nothing more of it comes.
+    fn end_open(&mut self, notes: &mut FramerState) -> Completeness {
+        let end = match std::mem::replace(&mut self.state, State::Between) {
+            State::Between => return Completeness::Complete,
+            State::Start(_) | State::Message | State::Stray => return Completeness::Incomplete,
+            // Some senders leave the CR out; the message is whole.
+            State::BlockEnd => Completeness::Complete,
+            State::Utf16(scanner) => {
+                self.read_header(scanner.header(None).as_bytes(), notes);
+                if scanner.may_have_ended() {
+                    self.message_ended(notes);
+                    Completeness::Complete
+                } else {
+                    Completeness::Incomplete
+                }
+            }
+        };
+        notes.anomalies.framing += 1;
+        notes.strikes = 0;
+        end
+    }
+
+    fn read_header(&mut self, bytes: &[u8], notes: &mut FramerState) {
+        if let Some(header) = &mut self.header {
+            header.take(bytes);
+            header.describe(notes);
         }
     }
 
@@ -195,10 +314,7 @@ impl Hl7 {
         };
         notes.anomalies.framing += text as u32;
         let mark = memchr2(SB, EB, &bytes[text..]).map(|at| text + at);
-        if let Some(header) = &mut self.header {
-            header.take(&bytes[..mark.unwrap_or(bytes.len())]);
-            header.describe(notes);
-        }
+        self.read_header(&bytes[..mark.unwrap_or(bytes.len())], notes);
         match mark {
             None => FramerStep::On(bytes.len()),
             Some(at) if bytes[at] == EB => {
@@ -235,7 +351,7 @@ impl Hl7 {
     }
 
     fn stray(&mut self, bytes: &[u8]) -> FramerStep {
-        if begins(bytes) {
+        if begins_any(bytes) {
             self.state = State::Between;
             return FramerStep::End(0, Completeness::Incomplete);
         }
@@ -272,6 +388,11 @@ impl Hl7 {
 /// Whether a message begins here, with its SB.
 fn begins(bytes: &[u8]) -> bool {
     bytes[0] == SB && is_start(&bytes[1..]) == Some(true)
+}
+
+/// The same, also for a message in UTF-16.
+fn begins_any(bytes: &[u8]) -> bool {
+    begins(bytes) || bytes[0] == SB && utf16::is_start(&bytes[1..]) == Some(true)
 }
 
 /// Whether it may be between frames.

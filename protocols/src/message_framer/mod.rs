@@ -210,6 +210,15 @@ impl MessageFramer {
         &self.state.label
     }
 
+    /// The names of applications in that object, once its labels are known: also those that are too
+    /// long for a label, and an empty one where the sender has left its name out.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        let unlabelled = || self.state.unlabelled_names.iter().map(String::as_str);
+        self.label()
+            .into_iter()
+            .flat_map(move |label| label.names().chain(unlabelled()))
+    }
+
     /// What was seen that the protocol does not allow, since the flow began.
     #[must_use]
     pub fn anomalies(&self) -> Anomalies {
@@ -227,7 +236,10 @@ impl MessageFramer {
 
     /// A whole unit has ended in front of `used`: takes the filler behind it, which belongs to it.
     fn behind(&mut self, bytes: &[u8], used: usize) -> Framed {
-        let filler = self.filler();
+        let filler = self
+            .framer
+            .as_ref()
+            .map_or(&[][..], |it| it.trailing_filler());
         let capacity = self.limit().saturating_sub(self.bytes);
         let capacity = usize::try_from(capacity).unwrap_or(usize::MAX);
         let rest = bytes[used..].iter().take(capacity);

@@ -9,6 +9,23 @@ pub struct Packet<'a> {
     pub body: &'a [u8],
 }
 
+/// The version of a connection, as far as it decides what a PUBLISH consists of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Version {
+    /// 3.1 and 3.1.1, without properties.
+    V3,
+    /// 5.
+    V5,
+}
+
+impl Version {
+    /// By the length of the connection's CONNACK, which has properties too in MQTT 5.
+    #[must_use]
+    pub fn of_connack(bytes: u64) -> Self {
+        if bytes > 4 { Self::V5 } else { Self::V3 }
+    }
+}
+
 /// The parts of a PUBLISH.
 pub struct Publish<'a> {
     /// The topic's name.
@@ -35,18 +52,17 @@ impl<'a> Packet<'a> {
         Some((Self { name, flags, body }, rest))
     }
 
-    /// Its parts, if it is a PUBLISH. Only a flow's CONNECT names the version, so what is well
-    /// formed as properties of MQTT 5 counts as such.
+    /// Its parts, if it is a PUBLISH.
     #[must_use]
-    pub fn publish(&self) -> Option<Publish<'a>> {
+    pub fn publish(&self, version: Version) -> Option<Publish<'a>> {
         let (topic, rest) = prefixed(self.body).filter(|_| self.name == "PUBLISH")?;
         let qos = self.flags >> 1 & 3;
         let rest = rest.get(if qos == 0 { 0 } else { 2 }..)?;
-        let split = variable_integer(rest).and_then(|(length, it)| it.split_at_checked(length));
-        let split = split.filter(|(properties, _)| skip_properties(properties).is_some());
-        // A binary payload of MQTT 3 may begin with a zero, too, and must not lose it.
-        let split = split.filter(|(it, payload)| !it.is_empty() || is_text(payload));
-        let (properties, payload) = split.unwrap_or((&[], rest));
+        let (length, rest) = match version {
+            Version::V3 => (0, rest),
+            Version::V5 => variable_integer(rest)?,
+        };
+        let (properties, payload) = rest.split_at_checked(length)?;
         Some(Publish {
             topic,
             qos,
@@ -55,26 +71,6 @@ impl<'a> Packet<'a> {
             payload,
         })
     }
-}
-
-fn is_text(bytes: &[u8]) -> bool {
-    bytes.first().is_some_and(u8::is_ascii_graphic) && bytes.len() > 3 && !bytes.contains(&0)
-}
-
-/// `None` unless these are properties of a PUBLISH (MQTT 5, 3.3.2.3).
-fn skip_properties(mut bytes: &[u8]) -> Option<()> {
-    while let Some((id, rest)) = bytes.split_first() {
-        bytes = match id {
-            0x01 => rest.get(1..)?,
-            0x02 => rest.get(4..)?,
-            0x23 => rest.get(2..)?,
-            0x03 | 0x08 | 0x09 => prefixed(rest)?.1,
-            0x0b => variable_integer(rest)?.1,
-            0x26 => prefixed(prefixed(rest)?.1)?.1,
-            _ => return None,
-        };
-    }
-    Some(())
 }
 
 fn prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {

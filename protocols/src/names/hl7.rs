@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use memchr::{memchr, memchr3};
 
 use super::finding::{Finding, Grammar, NameKind, Step, report, text};
+use crate::hl7::declaration::Declaration;
 use crate::hl7::header::{event, short, split};
 use crate::hl7::{CR, EB, SB, is_blank, is_filler};
 
@@ -84,23 +85,28 @@ fn segment(bytes: &[u8]) -> Option<&[u8]> {
 /// Nothing is taken from an MSH whose fields are not where they belong: they could be anything.
 fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Option<()> {
     let separator = msh.get(3).copied().filter(u8::is_ascii_punctuation)?;
-    let msh: [_; 13] = split(msh, Some(separator), 1);
+    let Declaration { charset, scheme } = Declaration::of(msh);
+    let msh: [_; 13] = split(msh, scheme, Some(separator), 1);
     let encoding = msh[2];
     if !(1..=5).contains(&encoding.len()) || !encoding.iter().all(u8::is_ascii_punctuation) {
         return None;
     }
-    let components = |field| split::<3>(field, Some(encoding[0]), 0);
+    let components = |field| split::<3>(field, charset.scheme(), Some(encoding[0]), 0);
     let [code, trigger, _] = components(msh[9]);
     let code = short(code)?;
     let sft: [_; 4] = match sft.get(3) == Some(&separator) {
-        true => split(sft, Some(separator), 0),
+        true => split(sft, charset.scheme(), Some(separator), 0),
         false => [&[]; 4],
     };
     let [application, universal_id, id_type] = components(msh[3]);
+    // The other names keep their spelling: stored classes of devices are identified by it.
+    let facility = components(msh[4])[0];
+    let converted = charset.convert_name(facility);
+    let facility = converted.as_ref().map_or(facility, String::as_bytes);
     let names = [
         (NameKind::Hl7Application, text(application)),
         (NameKind::Hl7Eui64, eui64(universal_id, id_type)),
-        (NameKind::Hl7Facility, text(components(msh[4])[0])),
+        (NameKind::Hl7Facility, text(facility)),
         (NameKind::Hl7Version, version(components(msh[12])[0])),
         (NameKind::Hl7SoftwareVendor, text(components(sft[1])[0])),
         (NameKind::Hl7SoftwareVersion, text(sft[2])),

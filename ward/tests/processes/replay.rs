@@ -42,7 +42,8 @@ struct ScriptedReceiver {
 }
 
 impl ScriptedReceiver {
-    /// `answers` returns pairs such as `AA|1`; `close` ends the connection.
+    /// `answers` returns pairs such as `AA|1`; `close` ends the connection, and `stall` ends it
+    /// once the peer sends or closes.
     fn start(answers: fn(&str) -> String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, received) = (listener.local_addr().unwrap(), Arc::default());
@@ -53,7 +54,14 @@ impl ScriptedReceiver {
                 let frame = String::from_utf8(frame).unwrap();
                 let id = frame.split('|').nth(9).unwrap();
                 log.lock().unwrap().push_str(id);
-                for answer in answers(id).split(' ') {
+                let ids = frame.split("MSH").filter_map(|it| it.split('|').nth(9));
+                for answer in Vec::from_iter(ids.map(answers))
+                    .join(" ")
+                    .split_whitespace()
+                {
+                    if answer == "stall" {
+                        return drop(stream.peek(&mut [0]));
+                    }
                     if answer == "close" {
                         return;
                     }
@@ -129,6 +137,9 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
 
     check_stops(&stack, [0, 1].map(|at| field(&answers[at], "object_id")));
 
+    check_unusual_receivers(&stack, field(&answers[1], "object_id"));
+    check_batches_and_equal_ids(&stack, edge);
+
     put_policy(&stack, "tls", TLS_ONLY);
     let denied = failure(&stack, &receiver.replay("--yes"));
     assert!(
@@ -197,6 +208,59 @@ fn check_stops(stack: &Stack, [first, second]: [&str; 2]) {
         "{stopped}"
     );
     assert_eq!(closing.take(), "+1", "never sent twice");
+}
+
+/// `second` is the id of the object with the control id 2.
+fn check_unusual_receivers(stack: &Stack, second: &str) {
+    let closing: fn(&str) -> String = |id| format!("AA|{id} stall");
+    for (answers, option, first_try) in [
+        (closing, "--connection-per-message", "--yes"),
+        (|_| String::new(), "--no-answers", "--yes --timeout 1"),
+    ] {
+        let stopped = failure(stack, &ScriptedReceiver::start(answers).replay(first_try));
+        assert!(stopped.contains(option), "{stopped}");
+        let receiver = ScriptedReceiver::start(answers);
+        text(stack, &receiver.replay(&format!("--yes {option}")));
+        assert_eq!(receiver.take(), "+1+2+3");
+    }
+    let repeating = ScriptedReceiver::start(|id| match id {
+        "2" => "AA|1 AE|2".into(),
+        id => format!("AA|{id}"),
+    });
+    let stopped = failure(stack, &repeating.replay("--yes"));
+    assert!(stopped.contains(&format!("--only {second}")), "{stopped}");
+    assert_eq!(repeating.take(), "+12");
+    let receiver = ScriptedReceiver::start(|id| format!("AA|{id}"));
+    text(stack, &receiver.replay(&format!("--yes --only {second}")));
+    assert_eq!(receiver.take(), "+2");
+}
+
+fn check_batches_and_equal_ids(stack: &Stack, edge: SocketAddr) {
+    let same = message("OUL^R22^OUL_R22", "s", "");
+    send_messages(edge, &[same.clone(), same]);
+    let mut device = TcpStream::connect(edge).unwrap();
+    device
+        .write_all(&mllp("BHS|^~\\&\rMSH|^~\\&|||||||OUL^R22|b\rBTS|1\r"))
+        .unwrap();
+    let kind = "--message OUL^R22^OUL_R22";
+    wait_for("a warning about the batch", || {
+        let output = stack.ward(&["archive", "list", "--message", "OUL"]);
+        let is_warned = String::from_utf8_lossy(&output.stderr).contains("such as a batch");
+        (is_warned && json_lines(stack, &format!("archive list {kind}")).len() == 2).then_some(())
+    });
+    let receiver = ScriptedReceiver::start(|id| format!("CA|{id} AA|{id}"));
+    text(stack, &receiver.replay(&format!("--yes {kind}")));
+    assert_eq!(receiver.take(), "+s+s");
+    for form in ["out", "readable"] {
+        let export = format!("archive export --{form} {}/{form}", stack.dir().display());
+        let refused = failure(stack, &format!("{export} --message R22"));
+        assert!(
+            refused.contains("OUL^R22") && refused.contains("batch"),
+            "{refused}"
+        );
+        assert!(text(stack, &format!("{export} {kind}")).starts_with("2 objects"));
+    }
+    assert!(stack.dir().join("readable/missing.csv").exists());
 }
 
 /// A program that listens, until this is dropped.

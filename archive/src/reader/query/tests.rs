@@ -142,10 +142,18 @@ fn objects_are_found_that_are_written_late_or_end_late_or_follow_a_clock_change(
 
 #[test]
 fn a_kind_matches_whole_parts() {
-    for kind in ["ORU^R01", "oru", "ORU_R01"] {
+    for kind in [
+        "ORU^R01",
+        "oru",
+        "ORU_R01",
+        "ORU^R01^ORU_R01",
+        "ORU^^ORU_R01",
+        "ORU^*",
+        " ORU^R01^",
+    ] {
         assert!(is_of_kind("ORU^R01", kind), "{kind}");
     }
-    for kind in ["OR", "ORU^R0", "ORU^R01^X", "R01", ""] {
+    for kind in ["OR", "ORU^R0", "ORU^R01^X", "ORU^R30^ORU_R01", "R01", ""] {
         assert!(!is_of_kind("ORU^R01", kind), "{kind}");
     }
 }

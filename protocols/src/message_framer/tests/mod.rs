@@ -3,6 +3,7 @@
 mod astm;
 pub(crate) mod dicom;
 mod hl7;
+mod hl7_charsets;
 mod http;
 mod mqtt;
 mod recorded;
@@ -145,6 +146,9 @@ impl Talk {
     fn pauses(&mut self, side: usize) {
         if self.observers[side].idle_timeout().is_some() {
             let end = self.observers[side].end_idle();
+            if let Some(((_, None), label)) = self.objects[side].last_mut() {
+                *label = self.observers[side].label_so_far().clone();
+            }
             self.end(side, end);
         }
     }

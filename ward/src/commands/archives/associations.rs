@@ -1,18 +1,17 @@
 //! The DICOM associations that archived images were sent in. Only they have the transfer syntax of
 //! an image, and they may have begun long before the selected period.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
-use archive::reader::{Archive, ObjectInfo, Query};
+use archive::reader::{Archive, ObjectInfo};
 use envelope::id::FlowId;
 use protocols::dicom::association::Association;
 
 use super::reading::Decryptor;
-use super::selection::{label, time_ms};
+use super::selection::{handshakes, label};
 use crate::error::Failure;
 
 /// The A-ASSOCIATE-RQ and -AC of flows.
-#[derive(Default)]
 pub(super) struct Associations {
     requests: HashMap<FlowId, ObjectInfo>,
     answers: HashMap<FlowId, ObjectInfo>,
@@ -25,35 +24,9 @@ impl Associations {
         device: Option<&str>,
         objects: &[ObjectInfo],
     ) -> Result<Self, Failure> {
-        let mut found = Self::default();
         let images = objects.iter().filter(|object| is_image(object));
-        let flows: HashSet<_> = images.clone().map(|image| image.flow).collect();
-        let times = images.map(time_ms);
-        let Some((first_ms, last_ms)) = times.clone().min().zip(times.max()) else {
-            return Ok(found);
-        };
-        let mut query = Query::default();
-        query.device = device.map(str::to_owned);
-        query.messages = vec![REQUEST.to_owned(), ANSWER.to_owned()];
-        let mut end_ms = last_ms + 1;
-        for back_ms in STEPS_BACK_MS {
-            let start_ms = first_ms.saturating_sub(back_ms);
-            query.period = Some(start_ms..std::mem::replace(&mut end_ms, start_ms));
-            // A damaged association is one that is not found.
-            for object in archive.query(query.clone())?.flatten() {
-                let of_kind = match label(&object, "message") {
-                    REQUEST => &mut found.requests,
-                    _ => &mut found.answers,
-                };
-                if object.complete && flows.contains(&object.flow) {
-                    of_kind.insert(object.flow, object);
-                }
-            }
-            if flows.iter().all(|flow| found.has(*flow)) {
-                break;
-            }
-        }
-        Ok(found)
+        let [requests, answers] = handshakes::find(archive, device, images, [REQUEST, ANSWER])?;
+        Ok(Self { requests, answers })
     }
 
     pub(super) fn has(&self, flow: FlowId) -> bool {
@@ -95,6 +68,3 @@ pub(super) fn is_image(object: &ObjectInfo) -> bool {
 
 const REQUEST: &str = "A-ASSOCIATE-RQ";
 const ANSWER: &str = "A-ASSOCIATE-AC";
-
-/// An hour, a week, ever: most associations last seconds.
-const STEPS_BACK_MS: [u64; 3] = [3_600_000, 7 * 86_400_000, u64::MAX];

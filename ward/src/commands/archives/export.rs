@@ -11,6 +11,7 @@ use super::ExportArchiveArguments;
 use super::known_devices;
 use super::open::archive;
 use super::reading::Reading;
+use super::selection::kinds::KindFilter;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -27,6 +28,15 @@ pub(crate) async fn run(
     // Before hours of copying.
     let client = arguments.data_keys.as_ref().map(|_| client(global));
     let client = client.transpose()?;
+    if !query.messages.is_empty() {
+        let (mut kinds, of_any_kind) = KindFilter::split(&query);
+        // The export reports damage.
+        for object in archive.query(of_any_kind)?.flatten() {
+            kinds.selects(&object);
+        }
+        kinds.warn();
+        kinds.require_match()?;
+    }
     let exported = archive.export_selected(&query, dir)?;
     if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
         let reading = Reading::new(&client, Purpose::Export, &arguments.reason);

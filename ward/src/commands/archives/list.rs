@@ -3,13 +3,14 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use archive::reader::{ObjectInfo, Objects};
+use archive::reader::ObjectInfo;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use sys::talk::visible_value;
 
 use super::known_devices;
 use super::open::archive;
+use super::selection::kinds::KindFilter;
 use super::selection::{SelectionArguments, time_ms};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
@@ -40,14 +41,17 @@ enum SortKey {
     Bytes,
 }
 
-type Listed = Box<dyn Iterator<Item = common::error::Result<ObjectInfo>>>;
+type Listed<'a> = Box<dyn Iterator<Item = common::error::Result<ObjectInfo>> + 'a>;
 
 /// Lists what was archived.
 pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let (query, period) = arguments.selection.query()?;
     let archive = archive(global)?;
     let count = Cell::new(0);
-    let objects = sorted(archive.query(query.clone())?, arguments).map(|object| {
+    let (mut kinds, of_any_kind) = KindFilter::split(&query);
+    let objects = archive.query(of_any_kind)?;
+    let objects = objects.filter(|it| it.as_ref().map_or(true, |object| kinds.selects(object)));
+    let objects = sorted(Box::new(objects), arguments).map(|object| {
         let view = ObjectView::from(object?);
         count.set(count.get() + 1);
         Ok(view)
@@ -60,6 +64,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
             text_lines(HEADING, lines.chain(std::iter::once_with(total)))?;
         }
     }
+    kinds.warn();
     if let Some(device) = query.device.filter(|_| count.get() == 0) {
         known_devices::check(&archive, &device);
     }
@@ -67,9 +72,9 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
 }
 
 /// In the order of the archive nothing is held in memory.
-fn sorted(objects: Objects, arguments: &ListArguments) -> Listed {
+fn sorted<'a>(objects: Listed<'a>, arguments: &ListArguments) -> Listed<'a> {
     if arguments.sort.is_none() && !arguments.reverse {
-        return Box::new(objects);
+        return objects;
     }
     let mut damage = None;
     let objects = objects.filter_map(|it| it.map_err(|error| damage = Some(error)).ok());

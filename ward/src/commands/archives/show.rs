@@ -8,6 +8,7 @@ use super::list::ObjectView;
 use super::open::archive;
 use super::reading::{Decryptor, Reading};
 use super::render;
+use super::selection::handshakes::mqtt_versions;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -24,7 +25,12 @@ pub(super) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Res
         Err(failure) if bytes.is_empty() => return Err(failure.clone()),
         Err(_) => &located,
     };
-    let lines = render::lines(&object.protocol, &bytes);
+    let versions = mqtt_versions(&archive, Some(&object.device), std::slice::from_ref(object))?;
+    let lines = render::lines(
+        &object.protocol,
+        &bytes,
+        versions.get(&object.flow).copied(),
+    );
     match global.format() {
         Format::Text => text_lines(&render::heading(object, bytes.len()), lines.map(Ok))?,
         Format::Json => json_lines([Ok(ShownView {

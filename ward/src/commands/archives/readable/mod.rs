@@ -4,17 +4,20 @@
 //! DIR/index.csv      a row for each object
 //! DIR/TIME_….txt     the object as `ward archive show` prints it
 //! DIR/data/TIME_….*  its bytes; an image as a DICOM file
-//! DIR/missing.csv    gaps and damage in the period, if there are any
+//! DIR/missing.csv    gaps, damage, and what `--message` could not decide, if there are any
 //! ```
 
 mod folder;
 
+use std::collections::HashMap;
 use std::io::Write;
 use std::path::Path;
 
 use archive::reader::ObjectInfo;
 use common::archive_read::Purpose;
+use envelope::id::FlowId;
 use protocols::dicom::dimse::DimseMessage;
+use protocols::mqtt::packet::Version;
 use serde::Serialize;
 
 use self::folder::NewFolder;
@@ -22,7 +25,7 @@ use super::associations::{Associations, is_image};
 use super::gaps::cause_name;
 use super::open::archive;
 use super::reading::{Decryptor, Reading};
-use super::selection::{Selection, is_damage, label, time_ms};
+use super::selection::{Selection, handshakes, is_damage, label, time_ms};
 use super::{ExportArchiveArguments, known_devices, render};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -40,14 +43,18 @@ pub(super) async fn run(
     let (query, period) = arguments.selection.query()?;
     let (archive, client) = (archive(global)?, client(global)?);
     let selection = Selection::read(&archive, &query)?;
+    selection.kinds.require_match()?;
     let reading = Reading::new(&client, Purpose::Export, &arguments.reason).of(&selection.objects);
     let associations = Associations::find(&archive, query.device.as_deref(), &selection.objects)?;
+    let versions =
+        handshakes::mqtt_versions(&archive, query.device.as_deref(), &selection.objects)?;
     // From here on a signal leaves no decrypted file behind.
     let interrupted = sys::shutdown::requested(false);
     let mut export = Export {
         folder: NewFolder::create(dir)?,
         decryptor: Decryptor::new(&archive, &reading),
         associations,
+        versions,
         damage: selection.damage.clone(),
         view: ReadableView {
             folder: dir.display().to_string(),
@@ -84,6 +91,8 @@ struct Export<'a> {
     folder: NewFolder,
     decryptor: Decryptor<'a>,
     associations: Associations,
+    /// Of the flows of MQTT.
+    versions: HashMap<FlowId, Version>,
     damage: Vec<Failure>,
     view: ReadableView,
 }
@@ -113,7 +122,11 @@ impl Export<'_> {
         for damage in &self.damage {
             missing.row(&["damage", "", "", "", damage.sentence()]);
         }
-        if self.view.gaps + self.view.damaged > 0 {
+        let omission = selection.kinds.omission();
+        if let Some(omission) = &omission {
+            missing.row(&["unknown kind", "", "", "", omission]);
+        }
+        if self.view.gaps + self.view.damaged > 0 || omission.is_some() {
             self.folder.write(MISSING, |out| missing.write(out))?;
         }
         self.folder.write("index.csv", |out| index.write(out))
@@ -129,9 +142,11 @@ impl Export<'_> {
         self.view.bytes += bytes.len() as u64;
         let stem = file_stem(object, self.view.objects);
         let text_file = format!("{stem}.txt");
+        let version = self.versions.get(&object.flow).copied();
         self.folder.write(&text_file, |out| {
             writeln!(out, "{}", render::heading(object, bytes.len()))?;
-            render::lines(&object.protocol, bytes).try_for_each(|line| writeln!(out, "{line}"))
+            render::lines(&object.protocol, bytes, version)
+                .try_for_each(|line| writeln!(out, "{line}"))
         })?;
         let dicom_file = self.dicom_file(object, bytes).await?;
         let (data, extension) = match (&dicom_file, object.protocol.as_str()) {

@@ -3,11 +3,13 @@
 use dicom_core::Tag;
 use dicom_core::dictionary::{DataDictionary, DataDictionaryEntry};
 use dicom_dictionary_std::StandardDataDictionary;
+use protocols::charset::Charset;
 use protocols::dicom::association::Association;
-use protocols::dicom::data_set::{Element, Elements, Encoding, ITEM};
+use protocols::dicom::data_set::{Element, Elements, Encoding, ITEM, inflated};
 use protocols::dicom::dimse::DimseMessage;
+use sys::talk::visible_value;
 
-use super::{escaped, is_text, latin1};
+use super::{escaped, is_text};
 use crate::text::counted;
 
 /// The lines of whole messages or of an A-ASSOCIATE; `None` for anything else.
@@ -18,11 +20,12 @@ pub(super) fn lines(bytes: &[u8]) -> Option<Vec<String>> {
     let mut lines = Vec::new();
     for message in DimseMessage::parse_all(bytes)? {
         add_elements(&message.command, Encoding::Implicit, &mut lines);
-        add_elements(
-            &message.data_set,
-            Encoding::of(&message.data_set),
-            &mut lines,
-        );
+        let content = inflated(&message.data_set, INFLATED_BYTES_MAX);
+        let data_set = content.as_ref().unwrap_or(&message.data_set);
+        add_elements(data_set, Encoding::of(data_set), &mut lines);
+        if content.is_some_and(|content| content.len() == INFLATED_BYTES_MAX) {
+            lines.push("the rest of the deflated data set is not shown".to_owned());
+        }
     }
     Some(lines)
 }
@@ -45,12 +48,14 @@ fn association_lines(association: &Association) -> Vec<String> {
 
 fn add_elements(bytes: &[u8], encoding: Encoding, lines: &mut Vec<String>) {
     let mut elements = Elements::new(bytes, encoding);
-    let mut decode: fn(&[u8]) -> String = escaped;
+    // By depth: an item has the character set of what it is in, until it declares its own.
+    let mut charsets = vec![Charset::default()];
     for element in elements.by_ref().take(ELEMENTS_MAX) {
-        if element.tag == SPECIFIC_CHARACTER_SET && element.value == Some(b"ISO_IR 100") {
-            decode = latin1;
+        charsets.resize(element.depth + 1, charsets[charsets.len() - 1]);
+        if let (SPECIFIC_CHARACTER_SET, Some(names)) = (element.tag, element.value) {
+            charsets[element.depth] = Charset::declared(names, b'\\');
         }
-        lines.push(line(&element, encoding, decode));
+        lines.push(line(&element, encoding, charsets[element.depth]));
     }
     if !elements.rest().is_empty() {
         lines.push(format!(
@@ -60,7 +65,7 @@ fn add_elements(bytes: &[u8], encoding: Encoding, lines: &mut Vec<String>) {
     }
 }
 
-fn line(element: &Element<'_>, encoding: Encoding, decode: fn(&[u8]) -> String) -> String {
+fn line(element: &Element<'_>, encoding: Encoding, charset: Charset) -> String {
     let (group, number) = element.tag;
     let entry = StandardDataDictionary.by_tag(Tag(group, number));
     let vr = element.vr.or(entry.map(|it| it.vr().relaxed().to_bytes()));
@@ -71,7 +76,7 @@ fn line(element: &Element<'_>, encoding: Encoding, decode: fn(&[u8]) -> String) 
             entry.map_or("Unknown", |it| it.alias()),
         ),
     };
-    let value = element.value.map(|it| value(vr, it, encoding, decode));
+    let value = element.value.map(|it| value(vr, it, encoding, charset));
     let line = format!(
         "{}({group:04X},{number:04X}) {} {name} {}",
         "  ".repeat(element.depth),
@@ -81,7 +86,7 @@ fn line(element: &Element<'_>, encoding: Encoding, decode: fn(&[u8]) -> String) 
     line.trim_end().to_owned()
 }
 
-fn value(vr: [u8; 2], bytes: &[u8], encoding: Encoding, decode: fn(&[u8]) -> String) -> String {
+fn value(vr: [u8; 2], bytes: &[u8], encoding: Encoding, charset: Charset) -> String {
     let numbers = |width: usize, format: fn(u64) -> String| {
         let numbers = bytes.chunks(width).map(|it| format(encoding.number(it)));
         numbers.collect::<Vec<_>>().join("\\")
@@ -89,6 +94,7 @@ fn value(vr: [u8; 2], bytes: &[u8], encoding: Encoding, decode: fn(&[u8]) -> Str
     let end = bytes.iter().rposition(|byte| !b"\0 ".contains(byte));
     let text = &bytes[..end.map_or(0, |end| end + 1)];
     let size = || format!("({})", counted(bytes.len() as u64, "byte"));
+    let decode = |ends: &[u8]| visible_value(&charset.decode_parts(text, ends)).into_owned();
     match &vr {
         _ if bytes.is_empty() => String::new(),
         b"OB" | b"OD" | b"OF" | b"OL" | b"OV" | b"OW" | b"--" => size(),
@@ -103,7 +109,10 @@ fn value(vr: [u8; 2], bytes: &[u8], encoding: Encoding, decode: fn(&[u8]) -> Str
         b"FL" => numbers(4, |it| f32::from_bits(it as u32).to_string()),
         b"FD" => numbers(8, |it| f64::from_bits(it).to_string()),
         b"AT" => numbers(2, |it| format!("{it:04X}")),
-        _ => decode(text),
+        // Where a text returns to its first character set: PS3.5, 6.1.2.5.3.
+        b"PN" => decode(b"\\^="),
+        b"LT" | b"ST" | b"UT" => decode(b"\t\n\x0c\r"),
+        _ => decode(b"\\"),
     }
 }
 
@@ -114,3 +123,6 @@ const NUMBERS_BYTES_MAX: usize = 256;
 
 /// Of one data set; an enhanced image of thousands of frames has a few hundred thousand.
 const ELEMENTS_MAX: usize = 2_000_000;
+
+/// A deflated data set can grow a thousandfold.
+const INFLATED_BYTES_MAX: usize = 256 * 1024 * 1024;

@@ -8,8 +8,8 @@ mod tests;
 use std::iter::once;
 
 use archive::reader::ObjectInfo;
-use protocols::hl7::message::Message;
-use protocols::mqtt::packet::Packet;
+use protocols::hl7::message::decoded_segments;
+use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;
 use sys::talk::visible_value;
 
@@ -34,12 +34,12 @@ pub(super) fn heading(object: &ObjectInfo, bytes: usize) -> String {
     visible_value(&heading).into_owned()
 }
 
-/// The lines of an object's bytes.
-pub(super) fn lines<'a>(protocol: &str, bytes: &'a [u8]) -> Lines<'a> {
+/// The lines of an object's bytes; `version` is that of its flow, if that is of MQTT and known.
+pub(super) fn lines<'a>(protocol: &str, bytes: &'a [u8], version: Option<Version>) -> Lines<'a> {
     let lines = match protocol.parse() {
         Ok(Protocol::Hl7) => Some(hl7(bytes)),
         Ok(Protocol::Dicom) => dicom::lines(bytes).map(|it| Box::new(it.into_iter()) as Lines<'_>),
-        Ok(Protocol::Mqtt) => mqtt(bytes),
+        Ok(Protocol::Mqtt) => mqtt(bytes, version),
         Ok(Protocol::Http) => Some(http(bytes)),
         Ok(Protocol::Astm) => Some(astm(bytes)),
         Ok(Protocol::Tls | Protocol::Tcp) | Err(_) => None,
@@ -48,25 +48,19 @@ pub(super) fn lines<'a>(protocol: &str, bytes: &'a [u8]) -> Lines<'a> {
 }
 
 fn hl7(bytes: &[u8]) -> Lines<'_> {
-    let Some(message) = Message::in_frame(bytes) else {
-        let lines = bytes.split(|byte| b"\r\n".contains(byte));
-        return Box::new(lines.filter(|line| !line.is_empty()).map(escaped));
-    };
-    match message.header_field(18) {
-        b"8859/1" => Box::new(message.segments().map(latin1)),
-        _ => Box::new(message.segments().map(escaped)),
-    }
+    let segments = decoded_segments(bytes).into_iter();
+    Box::new(segments.map(|segment| visible_value(&segment).into_owned()))
 }
 
-fn mqtt(mut bytes: &[u8]) -> Option<Lines<'_>> {
+fn mqtt(mut bytes: &[u8], version: Option<Version>) -> Option<Lines<'_>> {
     let mut packets = Vec::new();
     while !bytes.is_empty() {
         let (packet, rest) = Packet::split(bytes)?;
         packets.push(packet);
         bytes = rest;
     }
-    let lines = packets.into_iter().flat_map(|packet| {
-        let Some(publish) = packet.publish() else {
+    let lines = packets.into_iter().flat_map(move |packet| {
+        let Some(publish) = packet.publish(version.unwrap_or(Version::V3)) else {
             return once(packet.name.to_owned()).chain(hex_dump(packet.body));
         };
         let mut line = format!("PUBLISH {}, QoS {}", escaped(publish.topic), publish.qos);
@@ -75,6 +69,9 @@ fn mqtt(mut bytes: &[u8]) -> Option<Lines<'_>> {
         }
         if !publish.properties.is_empty() {
             line += &format!(", properties {}", publish.properties.escape_ascii());
+        }
+        if version.is_none() {
+            line += ", version unknown: in MQTT 5 the first bytes are not of the payload";
         }
         once(line).chain(text_or_hex_dump(publish.payload))
     });
@@ -160,9 +157,4 @@ fn escaped(bytes: &[u8]) -> String {
         text.extend(chunk.invalid().escape_ascii().map(char::from));
     }
     text
-}
-
-fn latin1(bytes: &[u8]) -> String {
-    let text: String = bytes.iter().copied().map(char::from).collect();
-    visible_value(&text).into_owned()
 }

@@ -25,6 +25,8 @@ pub(super) struct Connection {
     timeout: Duration,
     /// What was received and not taken yet.
     received: Vec<u8>,
+    /// Whether the receiver has closed it, without a reset.
+    pub(super) is_closed: bool,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Unpin {}
@@ -59,6 +61,7 @@ impl Receiver {
             stream,
             timeout: self.timeout,
             received: Vec::new(),
+            is_closed: false,
         })
     }
 }
@@ -96,16 +99,29 @@ impl Connection {
             }
             self.received.reserve(CHUNK_BYTES);
             let read = self.stream.read_buf(&mut self.received).await;
-            if read.map_err(lost)? == 0 {
+            self.is_closed = match read {
+                // Many servers end TLS without their last alert.
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => true,
+                read => read.map_err(lost)? == 0,
+            };
+            if self.is_closed {
                 let sentence = "the receiver closed the connection without an answer";
                 return Err(Failure::new(Reason::UNAVAILABLE, sentence));
             }
         }
     }
 
-    /// Ends the connection in order; every answer is known by now, so a failure changes nothing.
-    pub(super) async fn close(mut self) {
-        drop(timeout(self.timeout, self.stream.shutdown()).await);
+    /// Whether text has come that is no whole unit.
+    pub(super) fn has_unread_text(&self) -> bool {
+        self.received.iter().any(u8::is_ascii_graphic)
+    }
+
+    /// Ends the sending direction; answers can still be received. Returns whether that worked.
+    pub(super) async fn close(&mut self) -> bool {
+        matches!(
+            timeout(self.timeout, self.stream.shutdown()).await,
+            Ok(Ok(()))
+        )
     }
 }
 

@@ -21,6 +21,8 @@ struct OpenAssociation {
     connection: Connection,
     request: Association,
     answer: Association,
+    /// The command of the request that was answered last.
+    answered: Option<DimseMessage>,
 }
 
 impl<'a> DicomSender<'a> {
@@ -57,7 +59,7 @@ impl<'a> DicomSender<'a> {
                 let sent = open.connection.send(&pdu).await;
                 sent.map_err(SendError::Unconfirmed)?;
             }
-            let status = timeout(wait, open.status()).await;
+            let status = timeout(wait, open.status(message)).await;
             let status = status.map_err(|_| timed_out(wait)).flatten();
             // PS3.7, annex C.
             outcome = match status.map_err(SendError::Unconfirmed)? {
@@ -101,7 +103,11 @@ impl<'a> DicomSender<'a> {
             }
         }
         request.pdu_bytes_max = PDU_BYTES_MAX;
-        if let Some(open) = self.open.take_if(|open| open.request == request) {
+        let may_reuse = !self.arguments.connection_per_message;
+        if let Some(open) = self
+            .open
+            .take_if(|open| may_reuse && open.request == request)
+        {
             return Ok(self.open.insert(open));
         }
         self.close(true).await;
@@ -115,6 +121,7 @@ impl<'a> DicomSender<'a> {
             connection,
             request,
             answer,
+            answered: None,
         }))
     }
 }
@@ -136,8 +143,30 @@ impl OpenAssociation {
         Err(Failure::new(Reason::CHECK_FAILED, sentence))
     }
 
+    /// Waits for the status of `request`, and skips what repeats the answer to the one before.
+    async fn status(&mut self, request: &DimseMessage) -> Result<u16, Failure> {
+        let earlier = self.answered.replace(DimseMessage {
+            command: request.command.clone(),
+            ..DimseMessage::default()
+        });
+        loop {
+            let response = self.response().await?;
+            let status = response.status().ok_or_else(|| unexpected("no status"))?;
+            let fits_earlier = earlier.as_ref().is_some_and(|it| response.may_answer(it));
+            if response.may_answer(request) || !fits_earlier {
+                return Ok(status);
+            }
+            if status != 0 {
+                let sentence = format!(
+                    "the receiver answered the image before again, with status {status:04X}"
+                );
+                return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+            }
+        }
+    }
+
     /// Waits for a C-STORE-RSP.
-    async fn status(&mut self) -> Result<u16, Failure> {
+    async fn response(&mut self) -> Result<DimseMessage, Failure> {
         let mut pdus = Vec::new();
         while pdus.len() <= RESPONSE_BYTES_MAX {
             let pdu = self.connection.receive(pdu_length).await?;
@@ -146,9 +175,10 @@ impl OpenAssociation {
             }
             pdus.extend(pdu);
             if let Some(messages) = DimseMessage::parse_all(&pdus) {
-                let response = messages.iter().find(|it| it.name() == Some("C-STORE-RSP"));
-                let status = response.and_then(DimseMessage::status);
-                return status.ok_or_else(|| unexpected("no C-STORE-RSP"));
+                let response = messages
+                    .into_iter()
+                    .find(|it| it.name() == Some("C-STORE-RSP"));
+                return response.ok_or_else(|| unexpected("no C-STORE-RSP"));
             }
         }
         Err(unexpected("more than a C-STORE-RSP"))

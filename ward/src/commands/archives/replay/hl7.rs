@@ -1,15 +1,13 @@
-//! Sends HL7 messages in MLLP frames, one at a time, and finds the answer to each.
-//!
-//! In the enhanced mode a message is answered twice, the second time maybe behind later messages.
-//! Of an answer only its code is passed on: its text may name a patient.
+//! Sends HL7 messages in MLLP frames, one at a time: how long answers are awaited, and when a new
+//! connection is opened (ADR 0069). `answers` decides which message each answer belongs to.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
-use futures::FutureExt;
-use protocols::hl7::message::{Answer, Message};
+use protocols::hl7::message::{Message, frame_length};
 use tokio::time::timeout;
 
+use super::ReplayArguments;
+use super::answers::{Answers, Ending, Outstanding};
 use super::connection::{Connection, Receiver, timed_out, unexpected};
 use super::outcome::{Omission, Outcome, SendError};
 use crate::error::Failure;
@@ -17,33 +15,50 @@ use crate::error::Failure;
 /// The sender of one replay.
 pub(super) struct Hl7Sender<'a> {
     receiver: &'a Receiver,
-    include_orders: bool,
+    arguments: &'a ReplayArguments,
     connection: Option<Connection>,
-    /// The newest messages that were sent, oldest first.
-    recent: VecDeque<SentMessage>,
-    /// Answers to earlier messages, with their indexes.
-    late: Vec<(usize, Outcome)>,
-    /// Whether the receiver has left its connection open after an answer.
+    /// Whether the receiver has left it open after an answer.
     is_persistent: bool,
-}
-
-struct SentMessage {
-    /// Its index in the plan.
-    at: usize,
-    control_id: Vec<u8>,
-    may_be_answered_again: bool,
+    /// Whether everything was sent on it.
+    is_shut_down: bool,
+    /// Whether the receiver has answered before without naming the message.
+    omits_control_ids: bool,
+    pub(super) answers: Answers,
+    /// How long second answers and the receiver's close are awaited: the whole timeout, until the
+    /// receiver has shown that they do not come.
+    second_answer_wait: Duration,
+    close_wait: Duration,
 }
 
 impl<'a> Hl7Sender<'a> {
-    pub(super) fn new(receiver: &'a Receiver, include_orders: bool) -> Self {
+    pub(super) fn new(receiver: &'a Receiver, arguments: &'a ReplayArguments) -> Self {
         Self {
             receiver,
-            include_orders,
+            arguments,
             connection: None,
-            recent: VecDeque::new(),
-            late: Vec::new(),
             is_persistent: false,
+            is_shut_down: false,
+            omits_control_ids: false,
+            answers: Answers::default(),
+            second_answer_wait: receiver.timeout,
+            close_wait: receiver.timeout,
         }
+    }
+
+    /// Takes what has come since the last message, and ends the connection if the decrypted object
+    /// `next` needs another one.
+    pub(super) async fn prepare(&mut self, next: &[u8]) {
+        if Message::in_frame(next).is_some_and(|it| self.answers.needs_new_connection(&it)) {
+            return self.finish().await;
+        }
+        // Some receivers close after each answer; a message that crossed their close would be lost.
+        let wait = if self.is_persistent {
+            Duration::ZERO
+        } else {
+            FIRST_CLOSE_WAIT
+        };
+        drop(self.receive_while(wait, |_| true).await);
+        self.is_persistent = true;
     }
 
     /// Sends the decrypted object with index `at`, unless it must not be sent.
@@ -52,139 +67,150 @@ impl<'a> Hl7Sender<'a> {
             return Ok(Outcome::LeftOut(Omission::Incomplete));
         };
         // The label names only the first MSH.
-        if message.may_be_order() && !self.include_orders {
+        if message.may_be_order() && !self.arguments.include_orders {
             return Ok(Outcome::LeftOut(Omission::Order));
         }
+        let is_reused = self.connection.is_some();
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None => self.receiver.connect().await.map_err(SendError::NotSent)?,
+            None => self.connect().await.map_err(SendError::NotSent)?,
         };
-        let sent = connection.send(&message.framed()).await;
-        sent.map_err(SendError::Unconfirmed)?;
-        let control_id = message.header_field(10);
-        let wait = match message.requests_answer() {
-            true => self.receiver.timeout,
-            false => UNREQUESTED_ANSWER_WAIT,
+        let unconfirmed = |failure: Failure| match is_reused {
+            _ if message.is_batch() => SendError::Unconfirmed(failure.and(BATCH_ADVICE)),
+            true => SendError::Unconfirmed(failure.and(CONNECTION_ADVICE)),
+            false => SendError::Unconfirmed(failure.and(NO_ANSWERS_ADVICE)),
         };
-        let answer = match timeout(wait, self.answer(&mut connection, control_id)).await {
-            Ok(answer) => Some(answer.map_err(SendError::Unconfirmed)?),
-            Err(_) if message.requests_answer() => {
-                return Err(SendError::Unconfirmed(timed_out(wait)));
-            }
-            Err(_) => None,
-        };
+        self.answers.begin(at, &message, !self.arguments.no_answers);
+        connection
+            .send(&message.framed())
+            .await
+            .map_err(unconfirmed)?;
         self.connection = Some(connection);
-        if self.recent.len() == RECENT_MAX {
-            self.recent.pop_front();
+        self.receive_first_answers().await.map_err(unconfirmed)?;
+        if self.answers.has_unnamed && !self.omits_control_ids {
+            // It may be left over from another connection, with the right one behind it.
+            drop(self.receive_while(SHORT_WAIT, |_| true).await);
+            self.omits_control_ids = true;
         }
-        let is_commit = answer.as_ref().is_some_and(|it| it.code.starts_with('C'));
-        self.recent.push_back(SentMessage {
-            at,
-            control_id: control_id.to_vec(),
-            may_be_answered_again: message.is_enhanced() || is_commit,
-        });
-        Ok(answer.map_or(Outcome::Unanswered, |it| outcome(&it, control_id)))
-    }
-
-    /// Waits for the answer to the message that was just sent.
-    async fn answer(
-        &mut self,
-        connection: &mut Connection,
-        control_id: &[u8],
-    ) -> Result<Answer, Failure> {
-        loop {
-            let answer = receive(connection).await?;
-            // Some receivers write the same id, or none, into every answer.
-            let is_answered = |sent: &&SentMessage| {
-                sent.control_id == answer.control_id
-                    && (sent.may_be_answered_again || !answer.is_positive())
-            };
-            match self.recent.iter().rfind(is_answered) {
-                Some(sent) if answer.control_id != control_id => {
-                    self.late
-                        .push((sent.at, outcome(&answer, &sent.control_id)));
-                }
-                Some(_) | None => return Ok(answer),
-            }
+        // Where no answer is due, only the receiver's close shows that it has read the message.
+        let is_silent = self.answers.unanswered() == Some(Outstanding::Nothing);
+        if is_silent || self.answers.has_unnamed || self.arguments.connection_per_message {
+            self.finish().await;
         }
+        Ok(self.answers.take_outcome())
     }
 
-    /// Takes what has come between two messages: late answers, or the end of the connection.
-    pub(super) async fn poll(&mut self) {
-        // Some receivers close after each answer; a message that crossed their close would be lost.
-        let wait = (!self.is_persistent).then_some(CLOSE_WAIT);
-        self.receive_late(wait).await;
-        self.is_persistent |= self.connection.is_some();
-    }
-
-    /// Waits a moment for the last late answers, and closes.
+    /// Waits for the outstanding answers, closes, and reads until the receiver closes too.
     pub(super) async fn finish(&mut self) {
-        let is_open = self.recent.iter().any(|it| it.may_be_answered_again);
-        self.receive_late(is_open.then_some(LAST_ANSWER_WAIT)).await;
-        if let Some(connection) = self.connection.take() {
-            connection.close().await;
+        let wait = match self.answers.outstanding() {
+            Outstanding::Required if self.answers.answers_twice => self.receiver.timeout,
+            Outstanding::Required | Outstanding::OnError => self.second_answer_wait,
+            Outstanding::Possible | Outstanding::Nothing => SHORT_WAIT,
+        };
+        let is_open = |answers: &Answers| answers.outstanding() > Outstanding::Nothing;
+        drop(self.receive_while(wait, is_open).await);
+        if self.answers.outstanding() >= Outstanding::OnError {
+            self.second_answer_wait = SHORT_WAIT;
+        }
+        let Some(connection) = &mut self.connection else {
+            return;
+        };
+        self.is_shut_down = connection.close().await;
+        let is_unsure = self.answers.has_unnamed || self.answers.unanswered().is_some();
+        let wait = if is_unsure {
+            self.close_wait
+        } else {
+            SHORT_WAIT
+        };
+        drop(self.receive_while(wait, |_| true).await);
+        if let Some(connection) = &self.connection {
+            self.close_wait = SHORT_WAIT;
+            let is_unreadable = connection.has_unread_text();
+            self.end(if is_unreadable {
+                Ending::Unreadable
+            } else {
+                Ending::Finished
+            });
         }
     }
 
-    pub(super) fn take_late_answers(&mut self) -> Vec<(usize, Outcome)> {
-        std::mem::take(&mut self.late)
+    /// The replay has failed already: only answers that are known to come are awaited for long.
+    pub(super) fn shorten_waits(&mut self) {
+        (self.second_answer_wait, self.close_wait) = (SHORT_WAIT, SHORT_WAIT);
     }
 
-    async fn receive_late(&mut self, wait: Option<Duration>) {
-        // Lets the runtime see what has arrived.
-        tokio::task::yield_now().await;
-        while self.late.len() < RECENT_MAX
-            && let Some(connection) = &mut self.connection
-        {
-            let received = match wait {
-                Some(wait) => timeout(wait, receive(connection)).await.ok(),
-                None => receive(connection).now_or_never(),
-            };
-            let answer = match received {
-                None => return,
-                Some(Ok(answer)) => answer,
-                // No message is under way: the next one gets a new connection.
-                Some(Err(_)) => return self.connection = None,
-            };
-            let named = self
-                .recent
-                .iter()
-                .rfind(|it| it.control_id == answer.control_id);
-            if let Some(sent) = named.or(self.recent.back()) {
-                self.late
-                    .push((sent.at, outcome(&answer, &sent.control_id)));
-            }
+    /// Drops the connection, and notes which messages that leaves unconfirmed.
+    pub(super) fn end(&mut self, ending: Ending) {
+        self.connection = None;
+        self.answers.end_connection(ending);
+    }
+
+    async fn connect(&mut self) -> Result<Connection, Failure> {
+        (self.is_persistent, self.is_shut_down) = (false, false);
+        self.answers.begin_connection();
+        self.receiver.connect().await
+    }
+
+    /// Waits until each message of the object that was just sent has an answer.
+    async fn receive_first_answers(&mut self) -> Result<(), Failure> {
+        let is_due = |answers: &Answers| answers.unanswered() == Some(Outstanding::Required);
+        self.receive_while(self.receiver.timeout, is_due).await?;
+        let is_unanswered = |answers: &Answers| answers.unanswered().is_some();
+        drop(
+            self.receive_while(UNREQUESTED_ANSWER_WAIT, is_unanswered)
+                .await,
+        );
+        Ok(())
+    }
+
+    /// Takes answers while `is_waiting`; fails when no new one comes within `wait`, or when the
+    /// connection ends. What either means for each message is in `answers`.
+    async fn receive_while(
+        &mut self,
+        wait: Duration,
+        is_waiting: impl Fn(&Answers) -> bool,
+    ) -> Result<(), Failure> {
+        let wait = wait.min(self.receiver.timeout);
+        while self.connection.is_some() && is_waiting(&self.answers) {
+            timeout(wait, self.receive_new())
+                .await
+                .map_err(|_| timed_out(wait))??;
         }
+        Ok(())
+    }
+
+    async fn receive_new(&mut self) -> Result<(), Failure> {
+        while let Some(connection) = &mut self.connection {
+            let received = connection.receive(frame_length).await;
+            let (ending, failure) = match received.map(|frame| self.answers.record(&frame)) {
+                Ok(Some(true)) => break,
+                Ok(Some(false)) => continue,
+                Ok(None) => (Ending::Unreadable, unexpected("no HL7 acknowledgement")),
+                Err(failure) if connection.has_unread_text() => (Ending::Unreadable, failure),
+                Err(failure) if !connection.is_closed => (Ending::Lost, failure),
+                Err(failure) if self.is_shut_down => (Ending::Finished, failure),
+                Err(failure) => (Ending::ClosedByReceiver, failure),
+            };
+            self.end(ending);
+            return Err(failure);
+        }
+        Ok(())
     }
 }
 
-async fn receive(connection: &mut Connection) -> Result<Answer, Failure> {
-    // Up to the end of the block: some receivers leave out the CR behind it.
-    let length = |bytes: &[u8]| memchr::memchr(0x1c, bytes).map(|at| at + 1);
-    let frame = connection.receive(length).await?;
-    let answer = Message::in_frame(&frame).and_then(Message::answer);
-    answer.ok_or_else(|| unexpected("no HL7 acknowledgement"))
-}
+/// What to do when a message on a used connection gets no answer.
+const CONNECTION_ADVICE: &str = "a receiver that closes after each message, or names \
+    one control id in all answers, needs --connection-per-message";
 
-fn outcome(answer: &Answer, control_id: &[u8]) -> Outcome {
-    let text = match answer.control_id.is_empty() || answer.control_id == control_id {
-        true => answer.code.to_owned(),
-        false => format!("{} (with another control id)", answer.code),
-    };
-    match answer.is_positive() {
-        true => Outcome::Accepted(text),
-        false => Outcome::Refused(text),
-    }
-}
+const BATCH_ADVICE: &str = "each message of a batch needs an answer, except with --no-answers";
 
-/// Messages to which a late answer is attributed.
-const RECENT_MAX: usize = 10_000;
+const NO_ANSWERS_ADVICE: &str = "a receiver that never answers needs --no-answers";
 
 /// How long a receiver gets to answer a message that requests no answer.
 const UNREQUESTED_ANSWER_WAIT: Duration = Duration::from_millis(200);
 
 /// How long a receiver gets to close its connection after the first answer.
-const CLOSE_WAIT: Duration = Duration::from_millis(250);
+const FIRST_CLOSE_WAIT: Duration = Duration::from_millis(250);
 
-/// How long a second answer is awaited after the last message.
-const LAST_ANSWER_WAIT: Duration = Duration::from_secs(2);
+/// How long something is awaited that probably does not come.
+const SHORT_WAIT: Duration = Duration::from_secs(2);

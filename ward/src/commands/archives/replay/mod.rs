@@ -4,6 +4,7 @@
 //! and leaves no record of one. `progress` then opens each object, which the KMS must permit and
 //! record, before `hl7` or `dicom` sends it over a `connection`.
 
+mod answers;
 mod connection;
 mod dicom;
 mod hl7;
@@ -56,7 +57,7 @@ pub(crate) struct ReplayArguments {
     #[arg(long, ignore_case = true)]
     #[arg(value_parser = protocol_parser(&[Protocol::Hl7, Protocol::Dicom]))]
     protocol: Option<Protocol>,
-    /// Also send orders (ORM, OMP, RDE …) and unknown kinds. A second order can harm a patient.
+    /// Also send orders (ORM, RDE …), batches and unknown kinds. A second order can harm a patient.
     #[arg(long)]
     include_orders: bool,
     /// Messages a second, at most.
@@ -66,6 +67,15 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     timeout: u64,
+    /// Connect anew for each message, for a receiver that closes after one.
+    #[arg(long)]
+    connection_per_message: bool,
+    /// Expect no acknowledgements, for an HL7 receiver that sends none.
+    #[arg(long)]
+    no_answers: bool,
+    /// Send only this object, such as one that was refused.
+    #[arg(long, value_name = "OBJECT_ID", overrides_with_all = ["after", "start_at", "only"])]
+    only: Option<ObjectId>,
     /// Continue a replay that has stopped, behind this object.
     #[arg(long, value_name = "OBJECT_ID", overrides_with_all = ["after", "start_at"])]
     after: Option<ObjectId>,
@@ -103,7 +113,7 @@ pub(crate) struct ReplayArguments {
     calling_ae: Option<String>,
 }
 
-/// Shows the plan, asks, and sends; exit code 0 means that the receiver refused nothing.
+/// Shows the plan, asks, and sends; exit code 0 means that nothing was refused or is unconfirmed.
 pub(super) async fn run(
     global: &GlobalOptions,
     arguments: &ReplayArguments,

@@ -5,12 +5,15 @@ use serde::Serialize;
 use crate::error::Failure;
 
 /// How the exchange of a message ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// With this answer, which has nothing of the message's content.
     Accepted(String),
     /// With this error answer.
     Refused(String),
-    /// It was sent, and requests no answer.
+    /// It was sent, and for this reason it is not known whether it was accepted.
+    Unconfirmed(String),
+    /// It was sent, and no answer is due.
     Unanswered,
     /// It was not sent.
     LeftOut(Omission),
@@ -25,7 +28,7 @@ pub(super) enum SendError {
 }
 
 /// Why an object is not sent.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Omission {
     Order,
@@ -34,6 +37,13 @@ pub(super) enum Omission {
     Answer,
     NoImage,
     Protocol,
+}
+
+impl Outcome {
+    /// Whether it stops the replay.
+    pub(super) fn is_failure(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::Unconfirmed(_))
+    }
 }
 
 impl Omission {

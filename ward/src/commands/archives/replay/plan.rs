@@ -80,7 +80,7 @@ fn remaining(
     mut objects: Vec<ObjectInfo>,
     arguments: &ReplayArguments,
 ) -> Result<Vec<ObjectInfo>, Failure> {
-    let Some(id) = arguments.after.or(arguments.start_at) else {
+    let Some(id) = arguments.after.or(arguments.start_at).or(arguments.only) else {
         return Ok(objects);
     };
     let Some(at) = objects.iter().position(|object| object.object_id == id) else {
@@ -90,6 +90,9 @@ fn remaining(
         );
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
+    if arguments.only.is_some() {
+        objects.truncate(at + 1);
+    }
     Ok(objects.split_off(at + usize::from(arguments.after.is_some())))
 }
 
@@ -179,6 +182,13 @@ impl Output for PlanView {
         }
         for (omission, counts) in &self.left_out {
             text += &format!("  left out  {}: {}\n", kinds(counts), omission.why());
+        }
+        if self
+            .left_out
+            .get(&Omission::Order)
+            .is_some_and(|it| it.contains_key("unknown"))
+        {
+            text += "            the kind of a batch is unknown, so it counts as an order\n";
         }
         if self.gaps > 0 {
             let gaps = counted(self.gaps, "gap");

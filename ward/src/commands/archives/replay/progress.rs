@@ -9,8 +9,10 @@ use archive::reader::ObjectInfo;
 use serde::Serialize;
 use sys::talk::visible_value;
 use tokio::time::{sleep, timeout};
+use zeroize::Zeroizing;
 
 use super::ReplayArguments;
+use super::answers::Ending;
 use super::connection::Receiver;
 use super::dicom::DicomSender;
 use super::hl7::Hl7Sender;
@@ -35,22 +37,21 @@ pub(super) async fn send_all(
         arguments,
         plan,
         decryptor,
-        hl7: Hl7Sender::new(receiver, arguments.include_orders),
+        hl7: Hl7Sender::new(receiver, arguments),
         dicom: DicomSender::new(receiver, arguments),
         log: AnswerLog {
             format,
             objects: &plan.objects,
+            expects_answers: !arguments.no_answers,
             done: 0,
             sent: 0,
-            refused: None,
-            unwritable: None,
+            unanswered: 0,
+            failed: None,
+            fault: None,
         },
     };
     let stopped = Box::pin(replay.run()).await;
-    if stopped.is_ok() {
-        replay.hl7.finish().await;
-        replay.note_late_answers();
-    }
+    Box::pin(replay.finish_hl7(&stopped)).await;
     replay.dicom.close(stopped.is_ok()).await;
     replay.log.conclude(stopped)
 }
@@ -77,13 +78,14 @@ impl Replay<'_, '_> {
                 _ = &mut interrupted => return Err(SendError::NotSent(signal())),
                 () = sleep(due.saturating_duration_since(sys::clock::monotonic())) => {}
             }
-            self.hl7.poll().await;
-            self.note_late_answers();
-            if self.log.refused.is_some() {
+            let prepared = tokio::select! {
+                biased;
+                _ = &mut interrupted => Err(signal()),
+                prepared = self.prepare(object) => prepared,
+            };
+            let bytes = prepared.map_err(SendError::NotSent)?;
+            if self.log.failed.is_some() {
                 return Ok(());
-            }
-            if let Some(failure) = self.log.unwritable.take() {
-                return Err(SendError::NotSent(failure));
             }
             let now = sys::clock::monotonic();
             due = now + self.arguments.interval;
@@ -92,7 +94,7 @@ impl Replay<'_, '_> {
                 progress_due = now + PROGRESS_INTERVAL;
             }
             let (outcome, is_interrupted) = {
-                let mut exchange = pin!(self.exchange(at, object));
+                let mut exchange = pin!(self.exchange(at, object, &bytes));
                 tokio::select! {
                     outcome = &mut exchange => (Ok(outcome), false),
                     // With its answer it is certain where to continue.
@@ -103,8 +105,9 @@ impl Replay<'_, '_> {
             let outcome = outcome.map_err(|_| SendError::Unconfirmed(signal()))??;
             self.log.done += 1;
             self.log.sent += u64::from(!matches!(outcome, Outcome::LeftOut(_)));
+            self.log.unanswered += u64::from(outcome == Outcome::Unanswered);
             self.log.note(at, outcome);
-            if self.log.refused.is_some() || self.log.done == self.plan.objects.len() {
+            if self.log.failed.is_some() || self.log.done == self.plan.objects.len() {
                 break;
             }
             if is_interrupted {
@@ -115,19 +118,62 @@ impl Replay<'_, '_> {
     }
 
     /// The KMS has permitted and recorded the replay before a connection is opened.
-    async fn exchange(&mut self, at: usize, object: &ObjectInfo) -> Result<Outcome, SendError> {
+    async fn prepare(&mut self, object: &ObjectInfo) -> Result<Zeroizing<Vec<u8>>, Failure> {
         let (bytes, opened) = self.decryptor.decrypt(object).await;
-        opened.map_err(SendError::NotSent)?;
+        opened?;
         if object.protocol == "hl7" {
-            return self.hl7.send(at, &bytes).await;
+            self.hl7.prepare(&bytes).await;
+            self.note_late_answers();
+        }
+        self.log.fault.take().map_or(Ok(bytes), Err)
+    }
+
+    async fn exchange(
+        &mut self,
+        at: usize,
+        object: &ObjectInfo,
+        bytes: &[u8],
+    ) -> Result<Outcome, SendError> {
+        if object.protocol == "hl7" {
+            return self.hl7.send(at, bytes).await;
         }
         let agreed = self.plan.associations.agreed(object, &mut self.decryptor);
         let agreed = agreed.await.map_err(SendError::NotSent)?;
-        self.dicom.send(agreed, &bytes).await
+        self.dicom.send(agreed, bytes).await
+    }
+
+    /// Notes the last answers, also after a failure: they may refuse earlier messages.
+    async fn finish_hl7(&mut self, stopped: &Result<(), SendError>) {
+        if stopped.is_err() || self.log.failed.is_some() {
+            self.hl7.shorten_waits();
+        }
+        let waits = match stopped {
+            Ok(()) => true,
+            Err(SendError::NotSent(failure)) => *failure.reason() != Reason::INTERRUPTED,
+            Err(SendError::Unconfirmed(_)) => false,
+        };
+        if waits {
+            tokio::select! {
+                () = self.hl7.finish() => {}
+                _ = sys::shutdown::requested(false) => {
+                    let sentence = "stopped by a signal before the last answers: check the receiver";
+                    self.log.fault = Some(Failure::new(Reason::INTERRUPTED, sentence));
+                }
+            }
+        }
+        self.hl7.end(Ending::Lost);
+        self.note_late_answers();
+        if self.hl7.answers.only_committed > 0 {
+            print_note(format_args!(
+                "warning: the receiver has stored {} without its application's answer: check there \
+                 for errors",
+                counted(self.hl7.answers.only_committed, "message")
+            ));
+        }
     }
 
     fn note_late_answers(&mut self) {
-        for (at, outcome) in self.hl7.take_late_answers() {
+        for (at, outcome) in self.hl7.answers.late.drain(..) {
             self.log.note(at, outcome);
         }
     }
@@ -136,25 +182,36 @@ impl Replay<'_, '_> {
 /// Writes a line for each answer, and counts.
 struct AnswerLog<'a> {
     format: Format,
+    expects_answers: bool,
     objects: &'a [ObjectInfo],
     /// Objects that were answered or left out.
     done: usize,
     sent: u64,
-    /// The first error answer, and the index of its object.
-    refused: Option<(usize, String)>,
+    /// Those of them to which no answer was due, and none came.
+    unanswered: u64,
+    /// The index of the first object that was refused or is unconfirmed, and a sentence about it.
+    failed: Option<(usize, String)>,
     /// Why an answer could not be noted; nothing more is sent then.
-    unwritable: Option<Failure>,
+    fault: Option<Failure>,
 }
 
 impl AnswerLog<'_> {
     fn note(&mut self, at: usize, outcome: Outcome) {
+        let id = self.objects[at].object_id;
         let (outcome, answer) = match outcome {
             Outcome::Accepted(answer) => ("accepted", answer),
             Outcome::Refused(answer) => {
-                self.refused.get_or_insert((at, answer.clone()));
+                let sentence = format!("the receiver answered {answer} to object {id}");
+                self.failed.get_or_insert((at, sentence));
                 ("refused", answer)
             }
-            Outcome::Unanswered => ("sent", "it requests no answer".to_owned()),
+            Outcome::Unconfirmed(why) => {
+                let sentence = format!("check whether the receiver has object {id}: {why}");
+                self.failed.get_or_insert((at, sentence));
+                ("unconfirmed", why)
+            }
+            Outcome::Unanswered if self.expects_answers => ("sent", "it requests no answer".into()),
+            Outcome::Unanswered => ("sent", "no answer is expected".to_owned()),
             Outcome::LeftOut(omission) => ("left out", omission.why().to_owned()),
         };
         let object = &self.objects[at];
@@ -175,9 +232,9 @@ impl AnswerLog<'_> {
             Ok(true) => {}
             Ok(false) => {
                 let sentence = "standard output was closed, so answers cannot be noted";
-                self.unwritable = Some(Failure::new(Reason::STORAGE, sentence));
+                self.fault = Some(Failure::new(Reason::STORAGE, sentence));
             }
-            Err(failure) => self.unwritable = Some(failure),
+            Err(failure) => self.fault = Some(failure),
         }
     }
 
@@ -188,27 +245,32 @@ impl AnswerLog<'_> {
         if matches!(stopped, Err(SendError::Unconfirmed(_))) {
             count += ", and one more without an answer";
         }
-        let refusal = self
-            .refused
-            .as_ref()
-            .map(|(at, answer)| format!("the receiver answered {answer} to object {}", id(*at)));
+        let refusal = self.failed.as_ref().map(|(at, sentence)| {
+            format!(
+                "{sentence}; --only {} sends that whole object again",
+                id(*at)
+            )
+        });
         let (failure, remedy) = match (stopped, &refusal) {
             (Ok(()), None) if self.sent == 0 => {
                 let sentence = format!("{count}: each was left out, and its line has the cause");
                 return Err(Failure::new(Reason::CHECK_FAILED, sentence));
             }
             (Ok(()), None) => {
+                if self.unanswered > 0 {
+                    count += &format!(", {} not acknowledged", self.unanswered);
+                }
                 match self.done as u64 - self.sent {
                     0 => print_note(count),
                     omitted => print_note(format_args!("{count}, {omitted} left out")),
                 }
-                return self.unwritable.map_or(Ok(()), Err);
+                return self.fault.map_or(Ok(()), Err);
             }
             (Ok(()), Some(refusal)) => {
                 let last = id(self.done - 1);
                 let mut remedy = format!("repeat the command with --after {last}");
-                if self.refused.is_some_and(|(at, _)| at + 1 == self.done) {
-                    remedy += &format!(", or with --start-at {last} to send the refused one again");
+                if self.failed.is_some_and(|(at, _)| at + 1 == self.done) {
+                    remedy += &format!(", or with --start-at {last} to begin with that one");
                 }
                 (Failure::new(Reason::CHECK_FAILED, refusal), remedy)
             }
@@ -217,7 +279,7 @@ impl AnswerLog<'_> {
             }
             (Err(SendError::NotSent(failure)), _) => {
                 let remedy = format!("repeat the command with --start-at {}", id(self.done));
-                (failure, remedy)
+                (refusal.into_iter().fold(failure, Failure::and), remedy)
             }
             (Err(SendError::Unconfirmed(failure)), _) => {
                 let next = id(self.done);

@@ -1,10 +1,14 @@
 //! The options that select objects, and what commands need of a selection.
 
+pub(super) mod handshakes;
+pub(super) mod kinds;
+
 use archive::reader::{Archive, Direction, GapInfo, ObjectInfo, Query};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use protocols::protocol::Protocol;
 
+use self::kinds::KindFilter;
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
 use crate::route::DeviceName;
@@ -85,15 +89,18 @@ pub(super) struct Selection {
     pub(super) objects: Vec<ObjectInfo>,
     pub(super) gaps: Vec<GapInfo>,
     pub(super) damage: Vec<Failure>,
+    pub(super) kinds: KindFilter,
 }
 
 impl Selection {
     /// Lists what `query` selects.
     pub(super) fn read(archive: &Archive, query: &Query) -> Result<Self, Failure> {
         let (mut objects, mut damage) = (Vec::new(), Vec::new());
-        for object in archive.query(query.clone())? {
+        let (mut kinds, of_any_kind) = KindFilter::split(query);
+        for object in archive.query(of_any_kind)? {
             match object.map_err(Failure::from) {
-                Ok(object) => objects.push(object),
+                Ok(object) if kinds.selects(&object) => objects.push(object),
+                Ok(_) => {}
                 Err(failure) if is_damage(&failure) => damage.push(failure),
                 Err(failure) => return Err(failure),
             }
@@ -105,7 +112,9 @@ impl Selection {
                 return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
             }
         }
+        kinds.warn();
         Ok(Self {
+            kinds,
             objects,
             // The list of objects has met the same damage.
             gaps: archive.gaps_in(query.clone())?.flatten().collect(),

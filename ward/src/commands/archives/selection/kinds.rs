@@ -1,0 +1,82 @@
+//! Applies `--message`, and says what it cannot decide: a batch of HL7 messages has no kind in its
+//! label, and may have messages of the selected kinds.
+
+use std::collections::BTreeSet;
+
+use archive::reader::{ObjectInfo, Query};
+use sys::talk::visible_value;
+
+use crate::error::{Failure, Reason};
+use crate::output::print_note;
+use crate::text::counted;
+
+/// Selects objects by their kind, and counts the others.
+pub(crate) struct KindFilter {
+    query: Query,
+    has_selected: bool,
+    /// HL7 objects without a kind.
+    unknown: u64,
+    others: BTreeSet<String>,
+}
+
+impl KindFilter {
+    /// The filter, and the query whose objects it is to be shown.
+    pub(crate) fn split(query: &Query) -> (Self, Query) {
+        let mut of_any_kind = query.clone();
+        of_any_kind.messages.clear();
+        let filter = Self {
+            query: query.clone(),
+            has_selected: false,
+            unknown: 0,
+            others: BTreeSet::new(),
+        };
+        (filter, of_any_kind)
+    }
+
+    pub(crate) fn selects(&mut self, object: &ObjectInfo) -> bool {
+        let kind = object.label.get("message").map_or("", String::as_str);
+        if self.query.selects_kind(kind) {
+            self.has_selected = true;
+            return true;
+        }
+        if kind.is_empty() {
+            self.unknown += u64::from(object.protocol == "hl7");
+        } else if self.others.len() < OTHERS_MAX {
+            self.others.insert(kind.to_owned());
+        }
+        false
+    }
+
+    /// A sentence about the objects without a kind, if there were any.
+    pub(crate) fn omission(&self) -> Option<String> {
+        (self.unknown > 0).then(|| {
+            format!(
+                "--message leaves out {} whose kind is not in the label, such as a batch: select \
+                 without --message to include all",
+                counted(self.unknown, "HL7 object")
+            )
+        })
+    }
+
+    pub(crate) fn warn(&self) {
+        if let Some(omission) = self.omission() {
+            print_note(format_args!("warning: {omission}"));
+        }
+    }
+
+    /// Fails if there were objects, and `--message` has selected none of them.
+    pub(crate) fn require_match(&self) -> Result<(), Failure> {
+        if self.has_selected || self.others.is_empty() && self.unknown == 0 {
+            return Ok(());
+        }
+        let others = Vec::from_iter(self.others.iter().map(String::as_str)).join(", ");
+        let mut sentence = "no object is of the kind in --message: leave it out".to_owned();
+        if !others.is_empty() {
+            sentence += &format!(", or name one such as {}", visible_value(&others));
+        }
+        Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+    }
+}
+
+/// So many other kinds are suggested.
+const OTHERS_MAX: usize = 12;
