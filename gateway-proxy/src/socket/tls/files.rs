@@ -241,8 +241,7 @@ pub(super) fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
 pub fn certified(files: &CertificateFiles) -> Result<CertifiedKey, FilesError> {
     let chain = certificates(&files.chain)?;
     let key = pem_file::private_key(&files.key)?;
-    let provider = common::crypto_provider::provider();
-    CertifiedKey::from_der(chain, key, &provider).map_err(|source| FilesError::WrongKey {
+    common::tls::certified_key(chain, key).map_err(|source| FilesError::WrongKey {
         chain: files.chain.clone(),
         key: files.key.clone(),
         source,

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use collector::ServerVerifier;
 use common::tls::pem_file::{certificates, private_key};
+use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, Error};
 use rustls_pki_types::ServerName;
 use tokio::net::TcpStream;
@@ -41,8 +42,9 @@ impl TlsClient {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
                 let secret = private_key(key)?;
-                let config = builder.with_client_auth_cert(certificates(chain)?, secret);
-                config.map_err(|error| invalid("--key with --cert", error))?
+                let own = common::tls::certified_key(certificates(chain)?, secret);
+                let own = own.map_err(|error| invalid("--key with --cert", error))?;
+                builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
             }
         };
         let connector = Arc::new(config).into();
