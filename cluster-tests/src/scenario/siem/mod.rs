@@ -8,7 +8,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::time::Duration;
 
-use collector_api::v1;
+use collector_api::{CollectorClient, v1};
 use kms_client::Client;
 use kms_client::model::GatewayRole;
 use testkit::wait::until_async as until;
@@ -84,26 +84,39 @@ pub async fn run(ward: &Path, dir: &Path, program: Program, size: Size) -> Optio
         () = kill(&mut receiver, &stack, size) => {}
     }
     let collector = connect(&operator, &operator).await;
-    let (streams, repeated) = until("the end of the backlog", async || {
-        let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
-        let v1::SiemDestination {
-            streams, repeated, ..
-        } = status.await.ok()?.siem.pop()?;
-        // The audit log never stops growing.
-        let is_done = |it: &v1::SiemStream| match it.name.starts_with("audit") {
-            true => it.delivered > 0,
-            false => it.backlog == 0,
-        };
-        (streams.len() == 3 && streams.iter().all(is_done)).then_some((streams, repeated))
-    })
-    .await;
+    let status = drained(&collector).await;
     receiver.kill();
     stack.stop();
     Some(Report {
         events_per_second,
-        repeated,
-        ..count(&receiver.output(), &streams)
+        repeated: status.repeated,
+        ..count(&receiver.output(), &status.streams)
     })
+}
+
+/// The status once all events are delivered. A large backlog may take long, but must shrink.
+async fn drained(collector: &CollectorClient) -> v1::SiemDestination {
+    // The audit log never stops growing.
+    let left_of = |it: &v1::SiemStream| {
+        if it.name.starts_with("audit") {
+            u64::from(it.delivered == 0)
+        } else {
+            it.backlog
+        }
+    };
+    let mut before = u64::MAX;
+    loop {
+        let smaller = until("a smaller backlog", async || {
+            let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
+            let status = status.await.ok()?.siem.pop()?;
+            let left: u64 = status.streams.iter().map(left_of).sum();
+            (status.streams.len() == 3 && left < before).then_some((left, status))
+        });
+        match smaller.await {
+            (0, status) => return status,
+            (left, _) => before = left,
+        }
+    }
 }
 
 /// Makes `count` events.
