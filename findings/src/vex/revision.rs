@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-/// Continues the versions of `former`. Returns none, and changes nothing, if that is another document
-/// or a later one.
+/// Continues the versions of `former`. Returns none, and changes nothing, if that is another
+/// document or a later one.
 pub fn continue_versions(document: &mut Value, former: &Value) -> Option<()> {
     let is_same = |pointer| document.pointer(pointer) == former.pointer(pointer);
     if !is_same("/document/tracking/id") || !is_same("/document/publisher/namespace") {

@@ -1,7 +1,7 @@
 //! Encrypts and decrypts a seal's secret with an AES key that never leaves a PKCS#11 token.
 //!
 //! A module is foreign code that may hang. Each call runs on a thread of its own, one at a time in
-//! the process, and the caller waits for a limited time. The answer to a decryption that comes later
+//! the process, and the caller waits for a limited time. A late answer to a decryption
 //! goes to the next caller, so a node that keeps asking unseals however slow its token is.
 
 mod cipher;

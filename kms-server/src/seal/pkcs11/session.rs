@@ -1,8 +1,8 @@
 //! Loads a module and logs in to its token.
 //!
-//! A call initialises the module and finalises it again: many modules find a token that has returned
-//! only then. Where that is slow, the session is kept for the next calls, since a change of seals
-//! needs several within the deadlines of requests.
+//! A call initialises the module and finalises it again: many modules find a token that has
+//! returned only then. Where that is slow, the session stays open for the next calls, since a
+//! change of seals needs several within the deadlines of requests.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -24,8 +24,8 @@ pub(super) fn with_session<T>(
 ) -> Result<T, TokenError> {
     let module = load(&settings.module)?;
     let pin = Pin::read(settings)?;
-    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(login) = &*kept
+    let mut retained = RETAINED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(login) = &*retained
         && login.pin_version == pin.version
         && login.time.elapsed() < LOGIN_AGE_MAX
         && let result @ (Ok(_) | Err(TokenError::NoKey(_) | TokenError::WrongKey(_))) =
@@ -33,7 +33,7 @@ pub(super) fn with_session<T>(
     {
         return result;
     }
-    *kept = None;
+    *retained = None;
     let begun = sys::clock::monotonic();
     let module = Initialized::new(module).map_err(|error| settings.describe(&error))?;
     let session = log_in(settings, &module.0, &pin);
@@ -49,7 +49,7 @@ pub(super) fn with_session<T>(
     let result = work(&login.session);
     let is_slow = login.time - begun > settings.timeout / 4;
     if is_slow {
-        *kept = Some(login);
+        *retained = Some(login);
     }
     result
 }
@@ -125,7 +125,7 @@ fn load(path: &Path) -> Result<Pkcs11, TokenError> {
 
 // A module's state belongs to the process, so these do, too.
 static MODULES: Mutex<BTreeMap<PathBuf, Pkcs11>> = Mutex::new(BTreeMap::new());
-static KEPT: Mutex<Option<Login>> = Mutex::new(None);
+static RETAINED: Mutex<Option<Login>> = Mutex::new(None);
 
 /// An older login is no evidence that the token still accepts the PIN.
 const LOGIN_AGE_MAX: Duration = Duration::from_secs(600);

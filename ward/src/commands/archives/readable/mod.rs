@@ -233,16 +233,8 @@ impl Csv {
     }
 }
 
-/// Puts an apostrophe before what a spreadsheet would compute. In many countries spreadsheets also
-/// begin a cell at each semicolon.
 fn as_text(cell: &str) -> String {
-    let is_formula = |part: &str| {
-        let part = part.trim_start_matches([' ', '"']);
-        part.starts_with(['=', '+', '-', '@'])
-    };
-    let quoted = |part| format!("{}{part}", if is_formula(part) { "'" } else { "" });
-    let cell = sys::talk::visible_value(cell);
-    cell.split(';').map(quoted).collect::<Vec<_>>().join(";")
+    inventory::export::mark_as_text(&sys::talk::visible_value(cell))
 }
 
 /// What was exported, as shown.
