@@ -63,6 +63,7 @@ impl Jump<'_> {
         set(JUMP);
         let during = self
             .wait_noticed(&nodes)
+            .and_then(|()| self.grant(&self.name("long"), LONG))
             .and_then(|()| self.create_limits("during"));
         set(Duration::ZERO);
         let during = during?;
@@ -79,6 +80,7 @@ impl Jump<'_> {
         for limits in [before, during, after] {
             self.expect_ended(&limits)?;
         }
+        self.expect_no_later_end()?;
         if nodes.len() < self.cluster.numbers().count() {
             self.expect_granted(&running, true)?;
         }
@@ -208,6 +210,23 @@ impl Jump<'_> {
         })?;
         match joined {
             true => Err(format!("the token of {} outlasted its end", limits.app)),
+            false => Ok(()),
+        }
+    }
+
+    /// No policy was given for more than [`LONG`].
+    fn expect_no_later_end(&self) -> Checked<()> {
+        let policies = self.until("the policies are listed", None, async |client| {
+            client.list_policies().await.map(Some)
+        })?;
+        let last_ms = policies
+            .iter()
+            .filter_map(|it| it.ends_ms)
+            .max()
+            .unwrap_or(0);
+        let remaining = Duration::from_millis(last_ms.saturating_sub(sys::clock::wall_ms()));
+        match remaining > LONG + SLACK {
+            true => Err(format!("a grant for {LONG:?} ends in {remaining:?}")),
             false => Ok(()),
         }
     }
