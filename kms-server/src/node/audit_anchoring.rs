@@ -54,7 +54,7 @@ async fn anchor(node: &NodeContext) {
         return;
     }
     let command = Command::AnchorAudit(AnchorAudit { heads });
-    let proposal = Proposal::internal(sys::clock::wall_ms(), command);
+    let proposal = Proposal::internal(node.replica.now_ms(), command);
     if let Err(error) = node.replica.propose(proposal).await {
         // This also happens during a transfer of leadership, so it is no warning; gauges show a
         // lasting failure.

@@ -132,7 +132,7 @@ impl ContainmentJob<'_> {
 
     /// Whether it was written; if not, the next check tries again.
     async fn propose(&self, command: Command) -> bool {
-        let proposal = Proposal::internal(sys::clock::wall_ms(), command);
+        let proposal = Proposal::internal(self.node.replica.now_ms(), command);
         match self.node.replica.propose(proposal).await {
             Ok(_) => true,
             Err(error) => {

@@ -115,7 +115,7 @@ pub(crate) async fn remove_files(
     let command = Command::ChangeBackups(ChangeBackups::Remove(id));
     match node
         .replica
-        .propose(Proposal::internal(sys::clock::wall_ms(), command))
+        .propose(Proposal::internal(node.replica.now_ms(), command))
         .await
     {
         Ok(_) | Err(ProposeError::Refused(Refusal::BackupNotFound)) => Ok(()),
