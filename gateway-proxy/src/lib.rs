@@ -17,6 +17,7 @@ pub mod socket;
 mod telemetry;
 pub mod timeouts;
 pub mod tunnel;
+pub mod undone;
 
 pub use flow::access_log::FlowState;
 pub use process::{OneMachine, StartOptions, inherited_listeners, is_running, run};

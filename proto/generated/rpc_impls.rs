@@ -534,6 +534,16 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::ConfirmGatewayOffRequest {
+const PATH: &'static str = "/ward.admin.v1.GatewayAdminService/ConfirmGatewayOff";
+type Response = crate::admin::v1::ConfirmGatewayOffResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::RemoveNodeRequest {
 const PATH: &'static str = "/ward.admin.v1.ClusterAdminService/RemoveNode";
 type Response = crate::admin::v1::RemoveNodeResponse;

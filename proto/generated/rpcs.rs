@@ -66,6 +66,7 @@
     "/ward.admin.v1.DeviceAdminService/DescribeContainment",
     "/ward.admin.v1.TokenAdminService/CreateJoinToken",
     "/ward.admin.v1.GatewayAdminService/RevokeGateway",
+    "/ward.admin.v1.GatewayAdminService/ConfirmGatewayOff",
     "/ward.admin.v1.ClusterAdminService/RemoveNode",
     "/ward.admin.v1.ClusterAdminService/TransferLeadership",
     "/ward.admin.v1.PolicyAdminService/PutPolicy",

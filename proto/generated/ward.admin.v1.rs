@@ -3359,6 +3359,25 @@ pub struct RevokeGatewayResponse {
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
+/// States that every former host of a gateway is off.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ConfirmGatewayOffRequest {
+    /// The gateway id.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// No order waits for a former host of the gateway.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ConfirmGatewayOffResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
 /// Generated client implementations.
 pub mod gateway_admin_service_client {
     #![allow(
@@ -3481,6 +3500,37 @@ pub mod gateway_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// States that the former host of a revoked or replaced gateway is off, so that orders wait for it
+        /// no longer. Policies decide it as RevokeGateway. CONFLICT if the id has only its present host.
+        pub async fn confirm_gateway_off(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ConfirmGatewayOffRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmGatewayOffResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.GatewayAdminService/ConfirmGatewayOff",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.GatewayAdminService",
+                        "ConfirmGatewayOff",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -3505,6 +3555,15 @@ pub mod gateway_admin_service_server {
             request: tonic::Request<super::RevokeGatewayRequest>,
         ) -> std::result::Result<
             tonic::Response<super::RevokeGatewayResponse>,
+            tonic::Status,
+        >;
+        /// States that the former host of a revoked or replaced gateway is off, so that orders wait for it
+        /// no longer. Policies decide it as RevokeGateway. CONFLICT if the id has only its present host.
+        async fn confirm_gateway_off(
+            &self,
+            request: tonic::Request<super::ConfirmGatewayOffRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmGatewayOffResponse>,
             tonic::Status,
         >;
     }
@@ -3616,6 +3675,55 @@ pub mod gateway_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RevokeGatewaySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.GatewayAdminService/ConfirmGatewayOff" => {
+                    #[allow(non_camel_case_types)]
+                    struct ConfirmGatewayOffSvc<T: GatewayAdminService>(pub Arc<T>);
+                    impl<
+                        T: GatewayAdminService,
+                    > tonic::server::UnaryService<super::ConfirmGatewayOffRequest>
+                    for ConfirmGatewayOffSvc<T> {
+                        type Response = super::ConfirmGatewayOffResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ConfirmGatewayOffRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as GatewayAdminService>::confirm_gateway_off(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ConfirmGatewayOffSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -6481,6 +6589,9 @@ pub struct CensusOfKey {
     /// The last job; absent if there was none.
     #[prost(message, optional, tag = "6")]
     pub rewrap: ::core::option::Option<Rewrap>,
+    /// Versions that were lost in a restore and that archives still use, without state and term.
+    #[prost(message, repeated, tag = "7")]
+    pub lost_versions: ::prost::alloc::vec::Vec<CensusOfVersion>,
 }
 /// The data keys wrapped under one key version.
 #[derive(Clone, PartialEq, ::prost::Message)]

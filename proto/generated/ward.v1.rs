@@ -4464,6 +4464,16 @@ pub struct BackupStatus {
     /// Core gateways whose archive has no store. No backup of the cluster includes segments.
     #[prost(string, repeated, tag = "5")]
     pub archives_without_store: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The highest log index that a complete backup has; 0 if there is none.
+    #[prost(uint64, tag = "6")]
+    pub saved_index: u64,
+    /// At most 20 keys, and secrets as `secret/NAME`, whose newest version no backup has. Only for
+    /// operators who may list them, and only with a schedule or a backup.
+    #[prost(string, repeated, tag = "7")]
+    pub unsaved_keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// How many there are in all.
+    #[prost(uint64, tag = "8")]
+    pub unsaved_keys_count: u64,
 }
 /// Who sealed the cluster by hand.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -77,6 +77,21 @@ impl Archive {
     /// `STORAGE` when the folder cannot be read. When the KMS does not answer, the check stops, and
     /// the report has the reason.
     pub async fn verify(&self, filter: Filter, keys: &impl DataKeySource) -> Result<VerifyReport> {
+        self.verify_except(filter, keys, |_, _| false).await
+    }
+
+    /// As [`verify`](Self::verify). A failure for which `is_explained` returns true is counted and
+    /// not listed, so that many of one known cause hide no other.
+    ///
+    /// # Errors
+    ///
+    /// As [`verify`](Self::verify).
+    pub async fn verify_except(
+        &self,
+        filter: Filter,
+        keys: &impl DataKeySource,
+        mut is_explained: impl FnMut(&ObjectInfo, &Error) -> bool,
+    ) -> Result<VerifyReport> {
         let mut report = VerifyReport::default();
         let mut at_hand = VerifyCache {
             side_cars: SideCars::new(&self.files),
@@ -90,6 +105,12 @@ impl Archive {
                     if matches!(checked, Err(Unchecked::Damaged(_)))
                         && at_hand.side_cars.are_deleted(info.position.sequence)
                     {
+                        continue;
+                    }
+                    if let Err(Unchecked::Damaged(error)) = &checked
+                        && is_explained(&info, error)
+                    {
+                        report.failed += 1;
                         continue;
                     }
                     (Some(info.object_id), checked)

@@ -20,6 +20,9 @@ pub struct SavedRoutes {
     pub requested: Entries,
     /// What was in force: a part of that, and former versions.
     pub in_force: Entries,
+    /// The generation of the cluster that `requested` is from; earlier versions saved none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generation: Option<u32>,
 }
 
 impl SavedRoutes {

@@ -10,6 +10,7 @@ mod orders;
 mod restore;
 
 use std::collections::HashSet;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -42,6 +43,7 @@ pub(super) struct ContainmentSync {
 
 /// What the tasks share.
 struct SyncTasks {
+    state_dir: PathBuf,
     client: Client,
     device_table: DeviceTable,
     pending: PendingLease,
@@ -77,6 +79,7 @@ impl ContainmentSync {
             changed: Notify::new(),
         });
         let follower = Arc::new(SyncTasks {
+            state_dir: config.state_dir.clone(),
             client: client.clone(),
             pending: PendingLease::new(Arc::clone(device_table.lease())),
             health: Health::new(device_table.clone(), served(config)),

@@ -65,6 +65,7 @@ fn save(house: &House, id: &str, from: &str, services: Vec<Service>) {
     let saved = SavedRoutes {
         in_force: requested.clone(),
         requested,
+        generation: None,
     };
     saved.save(&house.dir.path().join(id)).unwrap();
 }

@@ -81,6 +81,12 @@ impl Clusters {
         })
     }
 
+    fn undone(&self) -> String {
+        gateway_proxy::undone::load(&self.house.dir.path().join("edge"))
+            .unwrap()
+            .concat()
+    }
+
     fn has_lease(&self) -> bool {
         self.house.order::<Status>("edge", &Request::Status).lease_s > 0
     }
@@ -129,6 +135,7 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     clusters.wait_saved_generation();
     until("it has a lease", || clusters.has_lease().then_some(()));
     pass(&mut device, &mut server, b"after");
+    assert_eq!(clusters.undone(), "");
     assert_eq!(count(&clusters.restored, &report(0, 0)), 1);
     receives(&clusters.restored, &Call::Announce);
     let certified = Call::IssueCertificate {
@@ -144,6 +151,20 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     );
     receives_reset("device", &device);
     clusters.house.refused();
+}
+
+#[test]
+fn a_release_that_the_restore_undid_is_named() {
+    let clusters = Clusters::new(ContainLevel::None);
+    let _edge = start(&clusters.house.config("edge"), &[]);
+    clusters.order(ContainLevel::Isolate, 6);
+    clusters.restore();
+    clusters.wait_saved_generation();
+    let undone = clusters.undone();
+    assert!(
+        undone.contains("mon-1 was not contained") && undone.contains("is at level isolate"),
+        "{undone}"
+    );
 }
 
 #[test]

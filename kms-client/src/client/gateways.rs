@@ -51,6 +51,20 @@ impl Client {
         self.call(request).await.map(drop)
     }
 
+    /// States that the former host of a revoked or replaced gateway is off, so that orders wait for
+    /// it no longer. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `GATEWAY_NOT_FOUND`; `CONFLICT` if the id has only its present host.
+    pub async fn confirm_gateway_off(&self, gateway_id: &str) -> Result<(), Error> {
+        let request = admin::ConfirmGatewayOffRequest {
+            gateway_id: gateway_id.into(),
+            write: None,
+        };
+        self.call(request).await.map(drop)
+    }
+
     /// Gets a lease: permission to forward until it ends. For gateways alone.
     ///
     /// It must not be used before every event of [`watch`](Self::watch) up to its index is carried

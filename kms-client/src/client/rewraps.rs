@@ -2,12 +2,14 @@
 //! what archives hold. All are operator verbs.
 
 use common::error::Error;
+use envelope::id::KeyVersion;
 use ward_proto::admin::v1 as admin;
 
 use super::Client;
 use crate::limits::PAGE_SIZE;
 use crate::model::{
-    Census, KeySelector, Rewrap, archive_from_wire, key_census_from_wire, key_ref, rewrap_from_wire,
+    Census, KeySelector, LostVersion, Rewrap, archive_from_wire, key_census_from_wire, key_ref,
+    rewrap_from_wire,
 };
 
 impl Client {
@@ -52,6 +54,19 @@ impl Client {
     ///
     /// `KEY_NOT_FOUND`.
     pub async fn census(&self, key: Option<KeySelector>) -> Result<Census, Error> {
+        Ok(self.census_and_lost_versions(key).await?.0)
+    }
+
+    /// As [`census`](Self::census), with the versions that a restore has lost.
+    ///
+    /// # Errors
+    ///
+    /// `KEY_NOT_FOUND`.
+    pub async fn census_and_lost_versions(
+        &self,
+        key: Option<KeySelector>,
+    ) -> Result<(Census, Vec<LostVersion>), Error> {
+        let mut lost = Vec::new();
         let mut census = Census {
             keys: Vec::new(),
             archives: Vec::new(),
@@ -66,12 +81,17 @@ impl Client {
             });
             let page = page.await?;
             for key in page.keys {
+                lost.extend(key.lost_versions.iter().map(|it| LostVersion {
+                    name: key.name.clone(),
+                    version: KeyVersion(it.version),
+                    data_keys: it.data_keys,
+                }));
                 census.keys.push(key_census_from_wire(key)?);
             }
             census.archives = page.gateways.into_iter().map(archive_from_wire).collect();
             census.now_ms = page.now_ms;
             if page.next_page_token.is_empty() {
-                return Ok(census);
+                return Ok((census, lost));
             }
             page_token = page.next_page_token;
         }

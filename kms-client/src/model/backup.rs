@@ -42,6 +42,13 @@ pub struct BackupStatus {
     pub verified_through_ms: Option<u64>,
     /// Changes of keys, devices, identities and policies that no backup has.
     pub unsaved_changes: u64,
+    /// The highest log index that a complete backup has; 0 if there is none.
+    pub saved_index: u64,
+    /// At most 20 keys, and secrets as `secret/NAME`, whose newest version no backup has. Only for
+    /// operators who may list them, and only with a schedule or a backup.
+    pub unsaved_keys: Vec<String>,
+    /// How many there are in all.
+    pub unsaved_keys_count: u64,
     /// The target in the settings of the node that answered; `None` without a schedule.
     pub target: Option<String>,
     /// Why that node's last attempt to write to it failed.
@@ -78,6 +85,9 @@ pub(super) fn backup_status_from_wire(status: v1::BackupStatus) -> BackupStatus 
     BackupStatus {
         verified_through_ms: time_from_wire(status.verified_through_ms),
         unsaved_changes: status.unsaved_changes,
+        saved_index: status.saved_index,
+        unsaved_keys: status.unsaved_keys,
+        unsaved_keys_count: status.unsaved_keys_count,
         target: Some(status.target).filter(|target| !target.is_empty()),
         failure: Some(status.failure).filter(|failure| !failure.is_empty()),
         archives_without_store: status.archives_without_store,

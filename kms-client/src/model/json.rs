@@ -10,8 +10,9 @@ use serde::ser::{SerializeStruct, Serializer};
 use super::{
     Alias, Approval, Backup, BackupStatus, Census, Containment, Destruction,
     DestructionCertificate, GatewayRewrap, ImportParameters, Inventory, Key, KeyCensus,
-    KeyRingStatus, KeyRotation, KeyVersionInfo, KnownArchive, ManualSeal, PendingGateway, Policy,
-    Quota, QuotaLimit, Quotas, Rewrap, RotationStage, Seal, Seals, VersionCensus,
+    KeyRingStatus, KeyRotation, KeyVersionInfo, KnownArchive, LostVersion, ManualSeal,
+    PendingGateway, Policy, Quota, QuotaLimit, Quotas, Rewrap, RotationStage, Seal, Seals,
+    VersionCensus,
 };
 
 /// Serializes a type as an object with these fields.
@@ -183,6 +184,12 @@ object!(VersionCensus, |version| {
     gateways: version.gateways.iter().map(GatewayDataKeys).collect::<Vec<_>>(),
 });
 
+object!(LostVersion, |lost| {
+    name: lost.name,
+    version: lost.version.0,
+    data_keys: lost.data_keys,
+});
+
 struct GatewayDataKeys<'a>(&'a (String, u64));
 
 object!(GatewayDataKeys<'_>, |gateway| {
@@ -251,6 +258,8 @@ object!(BackupStatus, |status| {
     verified_through: status.verified_through_ms.map(time),
     verified_age_s: status.verified_age(sys::clock::wall_ms()).map(|age| age.as_secs()),
     unsaved_changes: status.unsaved_changes,
+    unsaved_keys: status.unsaved_keys,
+    unsaved_keys_count: status.unsaved_keys_count,
     target: status.target,
     failure: status.failure,
     archives_without_store: status.archives_without_store,

@@ -98,7 +98,7 @@ pub(crate) use key::{
 pub use policy::Policy;
 pub use quota::{Quota, QuotaClass, QuotaLimit, Quotas};
 pub use rewrap::{
-    Census, GatewayRewrap, KeyCensus, KnownArchive, Rewrap, RewrapState, VersionCensus,
+    Census, GatewayRewrap, KeyCensus, KnownArchive, LostVersion, Rewrap, RewrapState, VersionCensus,
 };
 pub(crate) use rewrap::{archive_from_wire, key_census_from_wire, rewrap_from_wire};
 pub(crate) use route::route_from_wire;

@@ -87,6 +87,18 @@ pub struct VersionCensus {
     pub gateways: Vec<(String, u64)>,
 }
 
+/// A key version that was lost in a restore, and that archives still use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LostVersion {
+    /// The key's name.
+    pub name: String,
+    /// Which version.
+    pub version: KeyVersion,
+    /// Wrapped data keys in archives, none of which opens.
+    pub data_keys: u64,
+}
+
 /// How far a job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RewrapState {

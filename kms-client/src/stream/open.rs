@@ -142,11 +142,12 @@ fn parse_front(read: &[u8]) -> Result<Option<(StreamPreamble, usize)>, OpenFaile
 }
 
 /// A changed key id in the header reads like a key that does not exist; neither can be
-/// distinguished from any other change.
+/// distinguished from any other change. The source is the answer of the KMS, which may name a
+/// restore.
 fn hide_unknown_key(error: Error) -> Error {
     let hidden = [Reason::KeyNotFound, Reason::InvalidArgument];
     if hidden.contains(&error.reason()) {
-        OpenFailed.into()
+        Error::from(OpenFailed).with_source(error)
     } else {
         error
     }

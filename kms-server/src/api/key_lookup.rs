@@ -55,15 +55,16 @@ enum VersionSelector {
 pub(crate) enum VersionLookup {
     /// The key at this version.
     Found(ResolvedKey),
-    /// The key at its primary version, because it has no such version.
-    Missing(ResolvedKey),
+    /// The key at its primary version, and the version that it lacks.
+    Missing(ResolvedKey, KeyVersion),
 }
 
 impl VersionLookup {
     fn of(index: &Index, key: &KeyRecord, version: KeyVersion) -> Option<Self> {
         match ResolvedKey::of(index, key, VersionSelector::Exactly(version)) {
             Some(found) => Some(Self::Found(found)),
-            None => ResolvedKey::of(index, key, VersionSelector::Primary).map(Self::Missing),
+            None => ResolvedKey::of(index, key, VersionSelector::Primary)
+                .map(|primary| Self::Missing(primary, version)),
         }
     }
 }

@@ -29,6 +29,7 @@ mod key_lookup;
 pub(crate) mod key_peers;
 pub(crate) mod key_ring_change;
 pub(crate) mod keys;
+mod lost;
 mod middleware;
 pub(crate) mod node_backups;
 pub(crate) mod node_clients;
@@ -50,7 +51,7 @@ mod secrets;
 pub(crate) mod server;
 mod unknown;
 pub(crate) mod unseal;
-mod verbs;
+pub(crate) mod verbs;
 mod wire_error;
 pub(crate) mod write_tasks;
 

@@ -1,8 +1,10 @@
 //! What a node knows of backups outside the replicated state.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::sleep;
 
 use crate::backup::{Continuity, Target, TargetSettings, full_name};
 use crate::config::BackupSchedule;
@@ -15,6 +17,10 @@ pub(crate) struct NodeBackups {
     pub(crate) streams: Arc<Semaphore>,
     failure: Mutex<String>,
     continuity: Mutex<Continuity>,
+    /// Requests for a round of the job before its interval is over.
+    now: Notify,
+    soon: Notify,
+    round_ended: Notify,
 }
 
 impl NodeBackups {
@@ -24,7 +30,36 @@ impl NodeBackups {
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             failure: Mutex::default(),
             continuity: Mutex::default(),
+            now: Notify::new(),
+            soon: Notify::new(),
+            round_ended: Notify::new(),
         }
+    }
+
+    /// The job's pause between two rounds: `interval`, or less on request.
+    pub(crate) async fn until_next_round(&self, interval: Duration) {
+        self.round_ended.notify_waiters();
+        let soon = async {
+            sleep(SOON).await;
+            self.soon.notified().await;
+        };
+        tokio::select! {
+            () = sleep(interval) => {}
+            () = self.now.notified() => {}
+            () = soon => {}
+        }
+    }
+
+    /// Requests a round at once, and waits for the end of one. That may have begun before.
+    pub(crate) async fn force_round(&self) {
+        let ended = self.round_ended.notified();
+        self.now.notify_one();
+        ended.await;
+    }
+
+    /// Requests a round within a second, so that many new keys share one increment.
+    pub(crate) fn save_soon(&self) {
+        self.soon.notify_one();
     }
 
     /// The folder or URL of the target; empty without one.
@@ -78,3 +113,4 @@ impl NodeBackups {
 }
 
 const STREAMS_MAX: usize = 2;
+const SOON: Duration = Duration::from_secs(1);

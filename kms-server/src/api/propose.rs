@@ -188,6 +188,9 @@ pub(crate) async fn propose_recorded(
             Ok(applied) if needs_approval => return Err(approval_required(&applied)),
             Ok(applied) => {
                 record_key(record, &applied);
+                if makes_key(&applied.outcome) {
+                    call.node.backups.save_soon();
+                }
                 return Ok(applied);
             }
             Err(ProposeError::Refused(Refusal::StaleGuard)) => {}
@@ -249,6 +252,20 @@ fn decide_step(
 /// A repetition records the key of the first attempt, not the id that it made up itself.
 fn record_key(record: &mut AuditRecord, applied: &Applied) {
     record.key_id = changed_key(&applied.outcome).or(record.key_id);
+    // The state that it was applied to, so that a restore knows whether its backup has the write.
+    record.applied_index = applied.index.saturating_sub(1);
+}
+
+/// Whether a write made key material, which repeating the write after a restore cannot bring back.
+fn makes_key(outcome: &Outcome) -> bool {
+    matches!(
+        outcome,
+        Outcome::KeyCreated { .. }
+            | Outcome::KeyRotated { .. }
+            | Outcome::DeviceEnrolled { .. }
+            | Outcome::SecretWritten { .. }
+            | Outcome::RoutesChanged { enrolled: 1.., .. }
+    )
 }
 
 /// The key that a write made or changed.

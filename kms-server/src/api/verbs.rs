@@ -226,7 +226,8 @@ services! {
         create_key(CreateKeyRequest) -> CreateKeyResponse: Write = keys::create::create;
         create_typed_key(CreateTypedKeyRequest) -> CreateTypedKeyResponse:
             Write = keys::create::create_typed;
-        rotate_key(RotateKeyRequest) -> RotateKeyResponse: Write = keys::changes::rotate;
+        rotate_key(RotateKeyRequest) -> RotateKeyResponse:
+            Write = keys::changes::rotate, then backups::unsaved::wait_saved;
         enable_key(EnableKeyRequest) -> EnableKeyResponse: Write = keys::changes::enable;
         disable_key(DisableKeyRequest) -> DisableKeyResponse: Write = keys::changes::disable;
         enable_key_version(EnableKeyVersionRequest) -> EnableKeyVersionResponse:
@@ -269,6 +270,8 @@ services! {
     Leader, REQUEST_BYTES_MAX {
         revoke_gateway(RevokeGatewayRequest) -> RevokeGatewayResponse:
             Write = gateways::revoke::revoke;
+        confirm_gateway_off(ConfirmGatewayOffRequest) -> ConfirmGatewayOffResponse:
+            Write = gateways::revoke::confirm_off;
     }
     admin::token_admin_service_server::{TokenAdminService, TokenAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
@@ -297,9 +300,10 @@ services! {
     }
     admin::secret_admin_service_server::{SecretAdminService, SecretAdminServiceServer},
     Leader, REQUEST_BYTES_MAX {
-        put_secret(PutSecretRequest) -> PutSecretResponse: Write = secrets::changes::put;
+        put_secret(PutSecretRequest) -> PutSecretResponse:
+            Write = secrets::changes::put, then backups::unsaved::wait_saved;
         generate_secret(GenerateSecretRequest) -> GenerateSecretResponse:
-            Write = secrets::changes::generate;
+            Write = secrets::changes::generate, then backups::unsaved::wait_saved;
         update_secret(UpdateSecretRequest) -> UpdateSecretResponse:
             Write = secrets::changes::update;
         delete_secret(DeleteSecretRequest) -> DeleteSecretResponse:
@@ -437,6 +441,12 @@ impl Verb {
         verbs.find(|verb| verb.method == method).copied()
     }
 
+    /// Whether the verb of this name is an operator's write.
+    pub(crate) fn is_write(name: &str) -> bool {
+        let mut verbs = SERVICES.iter().flat_map(|service| service.verbs);
+        verbs.any(|verb| verb.mode == Mode::Write && verb.name == name)
+    }
+
     /// Whether operators may use it while the cluster is sealed by hand: to find out what happened,
     /// to replace seals, and to unseal with an approval. None of these uses a key.
     pub(crate) fn is_served_while_sealed(self) -> bool {
@@ -520,7 +530,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 110);
+        assert_eq!(paths.len(), 111);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -8,8 +8,8 @@ pub(super) const BATCH_MAX: usize = 1_024;
 pub(super) const SYNC_LINES_MAX: usize = BATCH_MAX + 1;
 /// A file is followed by the next when it has reached this size.
 pub(super) const FILE_BYTES_MAX: u64 = 64 << 20;
-/// A file is also followed by the next when its first call is this old: only closed files are
-/// copied to the backup target.
+/// A file is also followed by the next when its first call is this old: until then the backup
+/// target has it in many parts.
 pub(super) const FILE_AGE_MS_MAX: u64 = 60 * 60 * 1_000;
 /// Bytes of one text field; what is longer is cut and ends in `…`.
 pub(super) const FIELD_BYTES_MAX: usize = 256;

@@ -23,6 +23,15 @@ pub struct AuditFile {
 }
 
 impl Audit {
+    /// The file that is being written.
+    pub(crate) fn open_file(&self) -> AuditFile {
+        let seen = self.seen();
+        AuditFile {
+            name: seen.file_name.clone(),
+            bytes: seen.durable_bytes,
+        }
+    }
+
     /// Lists the files, oldest first.
     ///
     /// # Errors

@@ -1,7 +1,8 @@
-//! Copies a node's closed audit files to the backup target, and deletes copies that have expired.
+//! Copies a node's audit log to the backup target, and deletes copies that have expired.
 //!
 //! ```text
 //!   audit/node-N/audit-….jsonl   the closed files, unchanged
+//!                audit-….A-B.jsonl   bytes A to B of the open file
 //!                anchors.json    the node's keys, and its anchors up to the end of those files
 //!                expired.json    before which record the files were deleted
 //! ```
@@ -11,41 +12,152 @@
 #[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::path::Path;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
+use super::audit_parts::Part;
 use super::target::Target;
-use crate::audit::{self, AnchorsDocument, Expired, LineStamp, first_sequence};
+use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, first_sequence};
 use crate::state::NodeId;
 
-/// Copies what the target lacks of this node's log, and deletes the expired copies of all nodes.
-pub(crate) fn upload(
-    target: &Target,
+/// Copies one node's log, round after round. A store charges for listings, and the folders grow for
+/// years: they are listed once an hour, when a file was closed or expires, and after a failure.
+pub(crate) struct AuditCopier {
     node: NodeId,
-    audit_dir: &Path,
-    anchors_file: &Path,
-    is_expired: &dyn Fn(u64) -> bool,
-) -> io::Result<()> {
-    let copies = target.child("audit")?;
-    let own = copies.child(&format!("node-{}", node.0))?;
-    // Deleting continues after a failure: it may free the space that is missing.
-    let mut result = copy_files(&own, audit_dir, is_expired).and_then(|end| match end {
-        Some(end) => copy_anchors(&own, node, anchors_file, end),
-        None => Ok(()),
-    });
-    for folder in copies.folders()? {
-        if folder.starts_with("node-") {
-            result = result.and(expire(&copies.child(&folder)?, is_expired));
+    audit_dir: PathBuf,
+    anchors_file: PathBuf,
+    /// None when the copy has to be listed.
+    progress: Option<Progress>,
+    last_expiry: Option<Instant>,
+    /// The oldest date that had not expired then.
+    oldest_ms: Option<u64>,
+}
+
+/// What the copy has of the open file.
+struct Progress {
+    file: AuditFile,
+    /// The sequence that follows the last part that this process wrote.
+    end: Option<u64>,
+    is_anchored: bool,
+}
+
+impl AuditCopier {
+    pub(crate) fn new(node: NodeId, audit_dir: PathBuf, anchors_file: PathBuf) -> Self {
+        Self {
+            node,
+            audit_dir,
+            anchors_file,
+            progress: None,
+            last_expiry: None,
+            oldest_ms: None,
         }
     }
-    result.and(own.remove_leftovers())
+
+    /// Copies what the target lacks of this node's log, whose newest file is `open`, and deletes
+    /// the expired copies of all nodes.
+    pub(crate) fn upload(
+        &mut self,
+        target: &Target,
+        open: &AuditFile,
+        is_expired: &dyn Fn(u64) -> bool,
+    ) -> io::Result<()> {
+        let copies = target.child("audit")?;
+        let own = copies.child(&format!("node-{}", self.node.0))?;
+        let is_recent = self
+            .last_expiry
+            .is_some_and(|at| at.elapsed() < EXPIRY_INTERVAL);
+        if is_recent && !self.oldest_ms.is_some_and(is_expired) {
+            return self.copy(&own, open, is_expired);
+        }
+        (self.progress, self.oldest_ms) = (None, None);
+        self.last_expiry = Some(sys::clock::monotonic());
+        let retained = RefCell::new(Vec::new());
+        let is_expired = &|date_ms| {
+            let expired = is_expired(date_ms);
+            if !expired {
+                retained.borrow_mut().push(date_ms);
+            }
+            expired
+        };
+        // Deleting continues after a failure: it may free the space that is missing.
+        let mut result = self.copy(&own, open, is_expired);
+        for folder in copies.folders()? {
+            if folder.starts_with("node-") {
+                result = result.and(expire(&copies.child(&folder)?, is_expired));
+            }
+        }
+        self.oldest_ms = retained.into_inner().into_iter().min();
+        result.and(own.remove_leftovers())
+    }
+
+    fn copy(
+        &mut self,
+        own: &Target,
+        open: &AuditFile,
+        is_expired: &dyn Fn(u64) -> bool,
+    ) -> io::Result<()> {
+        let is_current = |it: &Progress| it.file.name == open.name && it.file.bytes > 0;
+        let mut progress = match self.progress.take().filter(is_current) {
+            Some(progress) => progress,
+            None => self.copy_closed(own, &open.name, is_expired)?,
+        };
+        let (start, end) = (progress.file.bytes, open.bytes);
+        if start < end {
+            let mut lines = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
+            File::open(self.audit_dir.join(&open.name))?.read_exact_at(&mut lines, start)?;
+            let file = open.name.clone();
+            write(own, &Part { file, start, end }.to_string(), &lines)?;
+            progress.file.bytes = end;
+            if !progress.is_anchored {
+                progress.end = LineStamp::last(&lines[..])?.map(|line| line.sequence + 1);
+            }
+        }
+        // Only until the copy has an anchor: a versioned bucket retains each former document.
+        if let Some(end) = progress.end.filter(|_| !progress.is_anchored) {
+            progress.is_anchored = copy_anchors(own, self.node, &self.anchors_file, end)?;
+        }
+        self.progress = Some(progress);
+        Ok(())
+    }
+
+    /// Copies the closed files, and finds out what the copy has of the open one.
+    fn copy_closed(
+        &self,
+        own: &Target,
+        open: &str,
+        is_expired: &dyn Fn(u64) -> bool,
+    ) -> io::Result<Progress> {
+        let names = own.names()?;
+        let is_anchored = match copy_files(own, &names, &self.audit_dir, is_expired)? {
+            Some(end) => copy_anchors(own, self.node, &self.anchors_file, end)?,
+            None => false,
+        };
+        let parts = Part::among(&names).filter(|part| part.file == open);
+        let bytes = parts.fold(0, |end, part| {
+            if part.start <= end {
+                part.end.max(end)
+            } else {
+                end
+            }
+        });
+        let name = open.to_owned();
+        Ok(Progress {
+            file: AuditFile { name, bytes },
+            end: None,
+            is_anchored,
+        })
+    }
 }
 
 /// Returns the sequence that follows the copies; none where there are no copies.
 fn copy_files(
     copy: &Target,
+    copied: &[String],
     dir: &Path,
     is_expired: &dyn Fn(u64) -> bool,
 ) -> io::Result<Option<u64>> {
@@ -73,7 +185,6 @@ fn copy_files(
     if *first > expired.max(1) && opened(&files[0].1)?.is_some_and(|it| is_expired(it.time_ms)) {
         write_expired(copy, *first)?;
     }
-    let copied = copy.names()?;
     for (_, name) in &files[..files.len() - 1] {
         if copied.binary_search(name).is_err() {
             let mut upload = copy.create(name)?;
@@ -85,18 +196,18 @@ fn copy_files(
 }
 
 /// Writes the node's anchors before the sequence `end`. Those that the copy has already remain:
-/// the cluster forgets old ones.
-fn copy_anchors(copy: &Target, node: NodeId, anchors_file: &Path, end: u64) -> io::Result<()> {
+/// the cluster forgets old ones. Returns whether the copy has any.
+fn copy_anchors(copy: &Target, node: NodeId, anchors_file: &Path, end: u64) -> io::Result<bool> {
     let json = match fs::read(anchors_file) {
         // Nothing was anchored yet.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         json => json?,
     };
     let mut document = AnchorsDocument::parse(&json).map_err(io::Error::other)?;
     let former = read(copy, ANCHORS)?.and_then(|json| AnchorsDocument::parse(&json).ok());
     document.logs.retain(|log| log.node == node.0);
     let Some(log) = document.logs.first_mut() else {
-        return Ok(());
+        return Ok(false);
     };
     let former_logs = former.iter().flat_map(|former| &former.logs);
     let known = former_logs.flat_map(|log| &log.anchors).chain(&log.anchors);
@@ -109,15 +220,17 @@ fn copy_anchors(copy: &Target, node: NodeId, anchors_file: &Path, end: u64) -> i
     let numbered = unique.into_values().enumerate();
     let retained = numbered.filter(|(at, anchor)| *at >= surplus || anchor.fork);
     log.anchors = retained.map(|(_, anchor)| anchor.clone()).collect();
-    if former.as_ref() == Some(&document) {
-        return Ok(());
+    let is_anchored = !log.anchors.is_empty();
+    if former.as_ref() != Some(&document) {
+        write(copy, ANCHORS, &document.to_json())?;
     }
-    write(copy, ANCHORS, &document.to_json())
+    Ok(is_anchored)
 }
 
 /// Deletes the files of one node whose last line has expired.
 fn expire(copy: &Target, is_expired: &dyn Fn(u64) -> bool) -> io::Result<()> {
-    let files = log_files(copy.names()?.into_iter());
+    let names = copy.names()?;
+    let files = log_files(names.iter().cloned());
     let recorded = read_expired(copy)?;
     let mut before = recorded;
     let is_old = |line: &LineStamp| is_expired(line.time_ms);
@@ -139,15 +252,40 @@ fn expire(copy: &Target, is_expired: &dyn Fn(u64) -> bool) -> io::Result<()> {
         write_expired(copy, before)?;
     }
     let expired = files.partition_point(|(sequence, _)| *sequence < before);
-    let anchors = (expired > 0 && expired == files.len()).then_some(ANCHORS);
+    let has_parts = remove_parts(copy, &names, is_expired)?;
+    let is_empty = expired == files.len() && !has_parts;
+    let anchors = (is_empty && names.iter().any(|name| name == ANCHORS)).then_some(ANCHORS);
     let names = files[..expired].iter().map(|(_, name)| name.as_str());
     copy.remove_all(anchors.into_iter().chain(names))?;
     if before == 0 {
         return Ok(());
     }
     copy.remove_hidden("audit-", |name| {
-        first_sequence(Path::new(name)).is_some_and(|it| it < before)
+        let file = Part::parse(name).map_or_else(|| name.to_owned(), |part| part.file);
+        first_sequence(Path::new(&file)).is_some_and(|it| it < before)
     })
+}
+
+/// Deletes the parts of files that the copy has whole, and the others once their last line has
+/// expired. Returns whether any is still needed.
+fn remove_parts(
+    copy: &Target,
+    names: &[String],
+    is_expired: &dyn Fn(u64) -> bool,
+) -> io::Result<bool> {
+    let (mut surplus, mut needed): (Vec<_>, Vec<_>) =
+        Part::among(names).partition(|part| names.binary_search(&part.file).is_ok());
+    if let Some(last) = needed.last()
+        && LineStamp::last(copy.read(&last.to_string())?)?.is_some_and(|it| is_expired(it.time_ms))
+    {
+        surplus.append(&mut needed);
+    }
+    let surplus: Vec<_> = surplus.iter().map(Part::to_string).collect();
+    match copy.remove_all(surplus.iter().map(String::as_str)) {
+        Err(error) if error.kind() != io::ErrorKind::ReadOnlyFilesystem => Err(error),
+        // What Object Lock only hides is deleted when its file expires.
+        Ok(()) | Err(_) => Ok(!needed.is_empty()),
+    }
 }
 
 /// The files of a log among sorted names, each with the sequence of its first line.
@@ -188,6 +326,7 @@ fn write(copy: &Target, name: &str, bytes: &[u8]) -> io::Result<()> {
     upload.finish()
 }
 
+const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
 const ANCHORS: &str = "anchors.json";
 const ANCHORS_MAX: usize = 128;
 const DOCUMENT_BYTES_MAX: u64 = 1 << 20;

@@ -4,6 +4,7 @@
 //! earlier index, and needs the full backup that it belongs to.
 
 pub(crate) mod audit_files;
+pub mod audit_parts;
 mod chain;
 mod continuity;
 mod error;

@@ -83,6 +83,10 @@ impl PendingContainments {
         }
         for former in index.former_gateways() {
             let lost = Since::of(&mut begun.former, &former.gateway_id, former.epoch, now);
+            // The wait for the present host of the same id is never shorter.
+            if pending.iter().any(|it| it.gateway_id == former.gateway_id) {
+                continue;
+            }
             pending.push(Pending {
                 gateway_id: former.gateway_id.clone(),
                 remaining: left(since.min(lost)),
@@ -224,6 +228,23 @@ mod tests {
         let later = began + Duration::from_secs(70);
         assert_eq!(left(later), Duration::from_millis(800));
         assert_eq!(waits.pending(&index, 1, "mon-1", began + longest), []);
+    }
+
+    #[test]
+    fn a_replaced_gateway_is_named_once_until_both_hosts_are_done() {
+        let (waits, now) = (PendingContainments::new(LEASE), sys::clock::monotonic());
+        let mut index = index(&["edge"], order(1, 0));
+        let former = RevokedGateway {
+            gateway_id: "edge".to_owned(),
+            epoch: 1,
+        };
+        let id = RecordId::FormerGateway("edge".to_owned());
+        index.put(id.clone(), Some(Record::FormerGateway(former)));
+        assert_eq!(ids(&waits.pending(&index, 1, "mon-1", now)), ["edge"]);
+        acknowledge(&mut index, "edge", 1);
+        assert_eq!(ids(&waits.pending(&index, 1, "mon-1", now)), ["edge"]);
+        index.put(id, None);
+        assert_eq!(waits.pending(&index, 1, "mon-1", now), []);
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! Background jobs for the target in `[backup]`. The leader writes full backups and increments,
-//! reads each back, and deletes old ones. Every node copies its closed audit files.
+//! reads each back, and deletes old ones. Every node copies its audit log.
 
 use std::cell::Cell;
 use std::io::BufWriter;
@@ -9,6 +9,7 @@ use std::time::Duration;
 use common::confirmed_time::UNCONFIRMED;
 use common::generation::Generation;
 use common::reason::Reason;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
@@ -38,7 +39,11 @@ pub(super) async fn backup_loop(node: &Arc<NodeContext>) {
     };
     let mut interval = Duration::ZERO;
     let mut removals = Removals::default();
-    while pause(node, interval).await {
+    let next_round = |interval| {
+        node.draining
+            .run_until_cancelled(node.backups.until_next_round(interval))
+    };
+    while next_round(interval).await.is_some() {
         let saved = in_target(node)
             .into_iter()
             .rfind(|backup| backup.bytes > 0)
@@ -233,39 +238,41 @@ fn in_target(node: &NodeContext) -> Vec<BackupRecord> {
     backups
 }
 
-/// Copies this node's closed audit files until it drains; ends at once without a schedule.
+/// Copies this node's audit log until it drains; ends at once without a schedule.
 pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
     let Some(schedule) = &node.backups.schedule else {
         return;
     };
-    let mut interval = schedule.increment;
-    while pause(node, interval).await {
-        interval = AUDIT_INTERVAL;
-        let (own, layout, retention) = (Arc::clone(node), layout.clone(), schedule.audit_retention);
+    let mut copier = audit_files::AuditCopier::new(node.id, layout.audit(), layout.anchors());
+    while pause(node, schedule.increment).await {
+        let (own, retention) = (Arc::clone(node), schedule.audit_retention);
         let evidence = evidence(node).await;
-        let copied = blocking(move || {
-            let target = own.backups.open_target()?;
+        let copied;
+        (copied, copier) = blocking(move || {
             let is_postponed = Cell::new(false);
             let is_expired = |date_ms| {
                 is_postponed.set(is_postponed.get() || evidence.is_postponed(date_ms, retention));
                 evidence.has_passed(date_ms, retention)
             };
-            let (audit, anchors) = (layout.audit(), layout.anchors());
-            let copied = audit_files::upload(&target, own.id, &audit, &anchors, &is_expired);
+            let (target, open) = (own.backups.open_target(), own.audit.open_file());
+            let copied = target.and_then(|it| copier.upload(&it, &open, &is_expired));
             let sentence = || format!("the expiry of copies of audit files: {UNCONFIRMED}");
             own.retention
                 .set_postponed(Job::AuditExpiry, is_postponed.get().then(sentence));
-            copied
-        });
-        if let Err(error) = copied.await {
-            tracing::warn!(%error, "audit files are not copied to the target of backups");
+            (copied, copier)
+        })
+        .await;
+        if let Err(error) = copied {
+            static FAILED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
+            if let Some(Line { left_out }) = FAILED.next(()) {
+                tracing::warn!(%error, left_out, "audit files are not copied to the target of backups");
+            }
             metrics::counter!("ward_backup_audit_failures_total").increment(1);
         }
     }
 }
 
 const FOLLOWER_INTERVAL: Duration = Duration::from_millis(500);
-const AUDIT_INTERVAL: Duration = Duration::from_secs(60);
 /// Attempts in a row whose remains cannot be deleted, after which each other waits.
 const FAILED_ATTEMPTS_MAX: usize = 32;
 const PAUSE_MS: u64 = 60 * 60 * 1_000;

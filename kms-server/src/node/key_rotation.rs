@@ -11,8 +11,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use envelope::id::KeyId;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::MissedTickBehavior;
 
+use crate::api::backups::unsaved::is_target_ready;
 use crate::api::context::NodeContext;
 use crate::api::keys::scheduled_rotation::{DueRotation, rotate_due};
 use crate::node::periodic::agreed_ms;
@@ -56,6 +58,9 @@ async fn rotate_some(node: &Arc<NodeContext>, failed: &mut Failed) -> u32 {
     let ready = due.into_iter();
     let ready = ready.filter(|due| failed.may_try(&due.key_id, now));
     let ready: Vec<_> = ready.take(ROTATIONS_MAX).collect();
+    if !ready.is_empty() && is_postponed(node).await {
+        return overdue;
+    }
     for due in ready {
         let own = Arc::clone(node);
         let write = async move { rotate_due(&own, due, now_ms).await };
@@ -78,6 +83,22 @@ async fn rotate_some(node: &Arc<NodeContext>, failed: &mut Failed) -> u32 {
         }
     }
     overdue
+}
+
+/// Nobody would read a warning here, so no version is made that a backup cannot get.
+async fn is_postponed(node: &Arc<NodeContext>) -> bool {
+    static POSTPONED: Repeats<()> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    let is_ready = node
+        .draining
+        .run_until_cancelled(is_target_ready(node))
+        .await;
+    if is_ready == Some(false)
+        && let Some(Line { left_out }) = POSTPONED.next(())
+    {
+        tracing::warn!(left_out, target = %node.backups.target(),
+            "rotation by period is postponed until backups can be written; check the target");
+    }
+    is_ready != Some(true)
 }
 
 /// The keys that are due at `now_ms`, the oldest first, up to `DUE_KEYS_MAX`.

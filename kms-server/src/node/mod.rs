@@ -30,6 +30,7 @@ mod running_servers;
 mod submit_share;
 mod term_rotation;
 mod time_job;
+mod undone;
 mod unseal;
 
 pub(crate) use containment_job::settle_loop;
@@ -41,3 +42,4 @@ pub use restore::{RestoreOptions, Restored, restore};
 pub use run::{run, run_until};
 pub use running_servers::STOP_MAX;
 pub use submit_share::{UnsealProgress, submit_share};
+pub use undone::{ReadLog, Undone, UndoneChange};

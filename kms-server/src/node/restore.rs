@@ -92,6 +92,7 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
         identities: first.identities,
         key_ring,
         backups: backup.records(now_ms)?,
+        generations_after: generation.number() - Generation::of_index(backup.last().index).number(),
         now_ms,
     };
     new.apply(&mut state);

@@ -14,6 +14,7 @@ mod roles;
 mod routes;
 mod secrets;
 mod time;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

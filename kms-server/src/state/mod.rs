@@ -31,7 +31,7 @@ pub use records::archives::{
     REWRAP_RATE_DEFAULT, REWRAP_RATE_MAX, RewrapProgress, RewrapRecord, RewrapState,
 };
 pub use records::audit::{Anchor, AuditAnchors, AuditKey};
-pub use records::backups::{BackupId, BackupPoint, BackupRecord};
+pub use records::backups::{BackupId, BackupPoint, BackupRecord, VersionFloor};
 pub use records::cluster::{ClusterRecord, Counters, SealWrap};
 pub use records::containment::{
     ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, RevokedGateway,

@@ -5,7 +5,8 @@ use common::dates::{is_future, is_set};
 use crate::state::commands::{Command, FirstIdentity, SetTimeBack};
 use crate::state::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
-    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Role, apply,
+    IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Role,
+    VersionFloor, apply,
 };
 
 /// What the new generation has that the backup had not.
@@ -18,6 +19,8 @@ pub(crate) struct NewGeneration {
     pub(crate) key_ring: KeyRingRecord,
     /// The backups that were found, the restored one among them.
     pub(crate) backups: Vec<BackupRecord>,
+    /// By how much its number is above that of the backup's generation.
+    pub(crate) generations_after: u32,
     /// Milliseconds since 1970-01-01 UTC.
     pub(crate) now_ms: u64,
 }
@@ -32,6 +35,7 @@ impl NewGeneration {
         remove_nodes(index, &self.key_ring);
         postpone_destructions(index, counters.time_ms);
         await_orders(index);
+        skip_lost_versions(index, self.generations_after);
         if let Some(mut cluster) = index.cluster().cloned() {
             cluster.format_version = FORMAT_VERSION;
             index.put(RecordId::Cluster, Some(Record::Cluster(Box::new(cluster))));
@@ -150,4 +154,53 @@ fn await_orders(index: &mut Index) {
         .map(|id| (id, Some(Record::AwaitedOrders)))
         .collect();
     index.put_all(writes);
+}
+
+/// Lets versions of keys and secrets continue above every number that may have been lost.
+fn skip_lost_versions(index: &mut Index, generations_after: u32) {
+    let mut floor = index.version_floor();
+    for (_, record) in index.range_after(None) {
+        if let Record::Key(key) = record {
+            floor.version = floor.version.max(key.primary);
+            floor.newest_key_ms = floor.newest_key_ms.max(key.created_ms);
+        } else if let Record::Secret(secret) = record {
+            floor.version = floor.version.max(secret.last_version);
+        }
+    }
+    let version = floor_above(floor.version, generations_after);
+    let floor = Record::VersionFloor(VersionFloor { version, ..floor });
+    index.put(RecordId::VersionFloor, Some(floor));
+}
+
+/// A round number at least half a step above `highest`, and one step more for each generation in
+/// between, which may have been restored from the same backup.
+fn floor_above(highest: u32, generations_after: u32) -> u32 {
+    let steps = highest.saturating_add(VERSIONS_STEP / 2) / VERSIONS_STEP;
+    let steps = steps + generations_after.min(GENERATIONS_COUNTED_MAX);
+    steps.saturating_mul(VERSIONS_STEP)
+}
+
+/// Half of it is 200 days of rotations at the shortest period.
+const VERSIONS_STEP: u32 = 10_000;
+/// A very high `--generation` must not use up the numbers.
+const GENERATIONS_COUNTED_MAX: u32 = 10_000;
+
+#[cfg(test)]
+mod tests {
+    use super::floor_above;
+
+    #[test]
+    fn each_restore_skips_the_numbers_of_all_generations_before_it() {
+        for (highest, generations_after, floor) in [
+            (0, 1, 10_000),
+            (3, 1, 10_000),
+            (3, 2, 20_000),
+            (9_999, 1, 20_000),
+            (10_000, 1, 20_000),
+            (10_002, 1, 20_000),
+            (3, u32::MAX, 100_000_000),
+        ] {
+            assert_eq!(floor_above(highest, generations_after), floor, "{highest}");
+        }
+    }
 }

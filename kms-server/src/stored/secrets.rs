@@ -4,13 +4,14 @@ use common::secret::{CharacterClass, PasswordRules};
 
 use super::{sealed, text};
 use crate::state::commands::{Command, DeleteSecret, PutSecret, UpdateSecret};
-use crate::state::{Record, RecordId, SecretRecord, SecretVersion};
+use crate::state::{Record, RecordId, SecretRecord, SecretVersion, VersionFloor};
 
 pub(super) fn ids() -> Vec<RecordId> {
     vec![
         RecordId::Secret(text("name")),
         RecordId::SecretValue(text("name"), 2),
         RecordId::SecretBytes,
+        RecordId::VersionFloor,
     ]
 }
 
@@ -32,6 +33,10 @@ pub(super) fn records() -> Vec<Record> {
         Record::Secret(Box::new(secret)),
         Record::SecretValue(sealed(1)),
         Record::SecretBytes(1),
+        Record::VersionFloor(VersionFloor {
+            version: 1,
+            newest_key_ms: 2,
+        }),
     ]
 }
 

@@ -217,3 +217,30 @@ async fn increments_and_retention_continue_while_full_backups_fail() {
     assert!(status().await.failure.is_some());
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_keys_force_an_increment_and_are_named_while_it_fails() {
+    let mut cluster = Cluster::of_one().await;
+    let (folder, client) = (schedule(&mut cluster).await, cluster.operator());
+    let node = &mut cluster.nodes[0];
+    node.stop().await;
+    *node = RunningNode::start_with(node.file.clone(), |config| {
+        config.backup.as_mut().unwrap().increment = Duration::from_hours(1);
+    })
+    .await;
+    for name in ["rotated", "unchanged"] {
+        client.create_key(name).await.unwrap();
+        saved(&client).await;
+    }
+    let status = async || client.cluster_report().await.unwrap().backups.unwrap();
+    let away = folder.with_extension("away");
+    std::fs::rename(&folder, &away).unwrap();
+    client.rotate_key("rotated", None).await.unwrap();
+    client.put_secret("pin", b"1", None).await.unwrap();
+    assert_eq!(status().await.unsaved_keys, ["rotated", "secret/pin"]);
+    std::fs::rename(&away, &folder).unwrap();
+    client.rotate_key("rotated", None).await.unwrap();
+    saved(&client).await;
+    assert_eq!(status().await.unsaved_keys_count, 0);
+    cluster.stop().await;
+}

@@ -230,3 +230,30 @@ async fn a_revoked_gateway_gets_no_lease_and_is_waited_for_once_more() {
     assert_eq!(unknown.err().unwrap().reason(), Reason::GatewayNotFound);
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn orders_do_not_wait_for_a_former_host_that_is_confirmed_off() {
+    let cluster = Cluster::leasing(Some(LEASE)).await;
+    let operator = cluster.operator();
+    for id in ["dead", "other"] {
+        cluster.enlist(Role::Gateway, id).await;
+    }
+    enroll(&cluster, 3_600).await;
+    let accepted = operator.confirm_gateway_off("dead").await;
+    assert_eq!(accepted.unwrap_err().reason(), Reason::Conflict);
+    for id in ["dead", "other"] {
+        operator.revoke_gateway(id).await.unwrap();
+    }
+    let report = contain(&operator, ContainLevel::Isolate).await;
+    assert_eq!(pending(&report), ["dead", "other"]);
+    for (id, left) in [
+        ("dead", &["other"][..]),
+        ("dead", &["other"]),
+        ("other", &[]),
+    ] {
+        operator.confirm_gateway_off(id).await.unwrap();
+        let report = operator.describe_containment("mon-1", Duration::ZERO).await;
+        assert_eq!(pending(&report.unwrap()), left);
+    }
+    cluster.stop().await;
+}

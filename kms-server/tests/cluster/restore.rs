@@ -129,3 +129,52 @@ async fn a_frozen_backup_is_restored_with_its_increment_by_its_frozen_shares() {
     assert_eq!((host.restored.keys, host.restored.devices), (4, 1));
     host.node.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_versions_are_named_as_lost_and_their_numbers_are_not_given_again() {
+    let cluster = Cluster::of_one().await;
+    let client = cluster.operator();
+    let old = secret_under(&client, "key").await;
+    client.put_secret("pin", b"1", None).await.unwrap();
+    let backup = save(&cluster, "nas").await;
+    client.rotate_key("key", None).await.unwrap();
+    let mut lost = vec![
+        encrypt(&client, "key").await,
+        secret_under(&client, "new").await,
+    ];
+    for first in [10_001, 20_001] {
+        let mut host = NewHost::restore(&backup, file_secret(&cluster), false)
+            .await
+            .unwrap();
+        let client = host.operator();
+        client.create_key("new").await.unwrap();
+        for (key, version) in [("key", first), ("key", first + 1), ("new", 2)] {
+            assert_eq!(
+                client
+                    .rotate_key(key, None)
+                    .await
+                    .unwrap()
+                    .primary_version
+                    .0,
+                version
+            );
+        }
+        assert_eq!(
+            client.put_secret("pin", b"2", None).await.unwrap().version,
+            first
+        );
+        for blob in &lost {
+            assert_eq!(opens(&client, blob).await, Err(Reason::KeyNotFound));
+        }
+        let mut changed = old.clone();
+        *changed.last_mut().unwrap() ^= 1;
+        assert_eq!(opens(&client, &changed).await, Err(Reason::OpenFailed));
+        let newest = encrypt(&client, "key").await;
+        for blob in [&old, &newest] {
+            assert_eq!(opens(&client, blob).await, Ok(()));
+        }
+        lost.push(newest);
+        host.node.stop().await;
+    }
+    cluster.stop().await;
+}

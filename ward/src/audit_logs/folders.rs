@@ -6,6 +6,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use kms_server::audit::{AnchorsDocument, Expired};
+use kms_server::backup::audit_parts;
 
 use super::{LogVisitor, broken, io_failure};
 use crate::cluster_file::ClusterFile;
@@ -76,6 +77,12 @@ pub(super) fn read(folders: &[(u64, PathBuf)], sink: &mut impl LogVisitor) -> Re
         for file in files {
             sink.file(&file.name, file.bytes)?;
             read_file(&audit.join(&file.name), file.bytes, sink)?;
+        }
+        for (name, bytes) in audit_parts::join(&audit).map_err(io_failure("read", &audit))? {
+            sink.file(&name, bytes.len() as u64)?;
+            bytes
+                .chunks(BUFFER_BYTES)
+                .try_for_each(|it| sink.data(it))?;
         }
     }
     Ok(())

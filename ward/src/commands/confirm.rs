@@ -136,6 +136,18 @@ pub(super) async fn confirm_gateway(
     confirm("revoke", id)
 }
 
+/// Asks before orders stop waiting for the former host of a gateway.
+pub(super) fn confirm_host_off(id: &str) -> Result<(), Failure> {
+    if !is_at_terminal() {
+        return Ok(());
+    }
+    print_note(format_args!(
+        "If a former host of {id} still runs, it may forward for a device whose containment is \
+         shown as complete. Declare it off only if somebody has seen that it is."
+    ));
+    confirm("declare", id)
+}
+
 /// Whether a person can be asked.
 pub(super) fn is_at_terminal() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
@@ -156,7 +168,7 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
     }
 }
 
-/// `verb` is `revoke`, `retire` or `delete`.
+/// `verb` is `revoke`, `retire`, `declare` or `delete`.
 fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
     let typed = prompt(&format!("To {verb}, type {id} again: "))?;
     match typed.split_whitespace().eq(id.split_whitespace()) {

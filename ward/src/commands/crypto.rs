@@ -96,6 +96,15 @@ pub(crate) async fn decrypt(
         if error.reason() != KmsReason::OpenFailed {
             return error.into();
         }
+        let answer = std::error::Error::source(&error);
+        if let Some(answer) = answer.and_then(|it| it.downcast_ref::<common::error::Error>())
+            && answer.reason() == KmsReason::KeyNotFound
+        {
+            return Failure::new(
+                Reason::OPEN_FAILED,
+                format!("the stream does not open: {answer}"),
+            );
+        }
         let sentence = format!(
             "the stream {error}, or it was cut short; \
              give exactly the --context pairs of `ward encrypt`, or fetch the stream again"

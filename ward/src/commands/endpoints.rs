@@ -1,6 +1,6 @@
 //! `ward endpoints set`: points an identity at other nodes, as after a restore.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
@@ -8,6 +8,7 @@ use common::identity::{Endpoint, Identity, IdentityDir, NodeId};
 use kms_client::client::identify_node;
 use serde::Serialize;
 
+use super::checks::doctor::{is_collector, is_gateway};
 use super::gateways;
 use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
@@ -30,7 +31,7 @@ pub(crate) struct SetArguments {
     /// The api address of a running node. N=HOST:PORT names node-N without connecting to it.
     #[arg(value_name = "HOST:PORT", required = true)]
     nodes: Vec<NodeAddress>,
-    /// For the gateway with these settings, instead of the identity in --data-dir.
+    /// For the gateway or collector with these settings, instead of the identity in --data-dir.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
@@ -68,7 +69,7 @@ impl FromStr for NodeAddress {
 /// Writes `endpoints.toml`.
 pub(super) async fn set(global: &GlobalOptions, arguments: SetArguments) -> Result<(), Failure> {
     let dir = match &arguments.config {
-        Some(config) => IdentityDir::new(gateways::serve::load(config)?.meant.identity_dir),
+        Some(config) => IdentityDir::new(identity_dir_of(config)?),
         None => identity_dir(global)?,
     };
     let endpoints = identify(&dir.load()?, arguments.nodes).await?;
@@ -78,6 +79,19 @@ pub(super) async fn set(global: &GlobalOptions, arguments: SetArguments) -> Resu
         endpoints,
     };
     print(global.format(), &view)
+}
+
+fn identity_dir_of(config: &Path) -> Result<PathBuf, Failure> {
+    if !is_gateway(config) && is_collector(config) {
+        return Ok(collector::Config::load(config)?.identity_dir);
+    }
+    let gateway = gateways::serve::load(config).map_err(|failure| {
+        failure.and(
+            "--config takes a gateway.toml or a collector.toml; for the console, an application or \
+             an operator use --data-dir; nodes need no endpoints",
+        )
+    });
+    Ok(gateway?.meant.identity_dir)
 }
 
 /// Leaves out nodes that do not answer, unless none does: clients learn them from the others.

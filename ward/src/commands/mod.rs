@@ -5,6 +5,7 @@ mod advisories;
 mod approvals;
 mod archives;
 mod audit;
+mod backup_wait;
 mod backups;
 mod board_report;
 pub(crate) mod checks;
@@ -427,6 +428,9 @@ fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure>
         }
         ClusterVerb::ConfirmTime(time) => {
             call_kms(global, cluster::confirm_time::run(global, time))
+        }
+        ClusterVerb::ConfirmGatewayOff(gateway) => {
+            call_kms(global, gateways::revoke::confirm_off(global, &gateway))
         }
         ClusterVerb::RevokeGateway(gateway) => {
             call_kms(global, gateways::revoke::run(global, &gateway))

@@ -2,13 +2,16 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
 use std::time::Duration;
 
 use common::reason::Reason;
 use serde_json::{Value, json};
 
-use crate::harness::{Stack, files_below, free_address, refused, skip, succeeded, wait_for};
+use crate::harness::{Stack, WARD, files_below, free_address, refused, skip, succeeded, wait_for};
+use crate::nodes::Nodes;
 use crate::servers::{ACKNOWLEDGEMENT, Server, mllp, read_mllp};
+use crate::typing::{assert_prints, assert_refused};
 
 pub(crate) fn listed(stack: &Stack) -> Vec<Value> {
     let list = ["archive", "list"];
@@ -256,6 +259,8 @@ fn objects_begun_a_second_after_a_rotation_use_the_new_version() {
         })
     };
     assert_eq!(versions(2), [1, 1]);
+    let backup = stack.dir().join("before.wbk");
+    stack.json(&["backup", "save", backup.to_str().unwrap()]);
     stack.json(&["key", "rotate", "device/mon-1"]);
     let rotated = sys::clock::monotonic();
     wait_for("the promised second to be over", || {
@@ -270,6 +275,28 @@ fn objects_begun_a_second_after_a_rotation_use_the_new_version() {
         joined(&stack, "mon-1", "to-service") == sent,
         "all versions open"
     );
+    a_restore_names_the_rotation_and_its_objects_as_lost(&stack);
+}
+
+fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
+    let [backup, seal, former, archive] = ["before.wbk", "seal/root", "node-1", "core/archive"]
+        .map(|name| stack.dir().join(name).display().to_string());
+    let mut new = Nodes::unfounded();
+    new.plan(101);
+    std::fs::copy(seal, new.text("seal")).unwrap();
+    let (home, operator) = (new.text("node-101"), new.text("operator"));
+    let restore = ["init", "--restore", &backup, "--audit", &former];
+    let folders = ["--out", &home, "--operator-out", &operator];
+    let restored = new.ward(&[&restore[..], &folders[..]].concat());
+    assert_prints(restored, &["undid 1 change", "RotateKey device/mon-1"]);
+    new.start(101, Path::new(WARD));
+    new.until_healthy(1, 0);
+    let verified = new.ward(&["--archive-dir", &archive, "archive", "verify"]);
+    assert_refused(&verified, "KEY_NOT_FOUND", "no damage was found");
+    let report = String::from_utf8_lossy(&verified.stdout);
+    for part in ["mon-1, 4 objects from", "version 2 of the key was lost"] {
+        assert!(report.contains(part), "{report}");
+    }
 }
 
 #[test]

@@ -393,4 +393,19 @@ fn an_archive_without_a_store_is_named_and_a_gateway_gets_endpoints() {
         config.to_str().unwrap(),
     ]);
     assert_prints(set, &["edge/identity now calls node-1"]);
+    let set = |config: &str| {
+        let config = stack.dir().join(config);
+        stack.ward(&[
+            "endpoints",
+            "set",
+            address,
+            "--config",
+            config.to_str().unwrap(),
+        ])
+    };
+    assert_prints(
+        set("collector/collector.toml"),
+        &["collector", "now calls node-1"],
+    );
+    assert_refused(&set("node-1/node.toml"), "INVALID_ARGUMENT", "--data-dir");
 }

@@ -18,6 +18,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::harness::{WARD, free_address, succeeded, wait_for};
+use crate::wall_clock::WallClock;
 
 /// A cluster and its operator's folder.
 pub(crate) struct Nodes {
@@ -25,6 +26,8 @@ pub(crate) struct Nodes {
     /// What founds the cluster, enrols nodes and runs them, unless a test names another.
     program: PathBuf,
     nodes: BTreeMap<u64, Node>,
+    /// The clock of the nodes that are started from now on.
+    pub(crate) clock: Option<WallClock>,
 }
 
 /// A node that was founded or enrolled; its process while it runs.
@@ -58,6 +61,7 @@ impl Nodes {
             dir: tempfile::tempdir().unwrap(),
             program: WARD.into(),
             nodes: BTreeMap::new(),
+            clock: None,
         }
     }
 
@@ -224,7 +228,11 @@ impl Nodes {
     }
 
     fn spawn(&self, number: u64, program: &Path) -> Child {
-        Command::new(program)
+        let mut command = Command::new(program);
+        if let Some(clock) = &self.clock {
+            clock.apply(&mut command);
+        }
+        command
             .args(["node", "--config"])
             .arg(self.config(number))
             .env("SOFTHSM2_CONF", self.text("softhsm2.conf"))
@@ -252,7 +260,8 @@ impl Nodes {
         self.dir.path().join(format!("node-{number}.log"))
     }
 
-    fn log(&self, number: u64) -> String {
+    /// What a node has logged since its start.
+    pub(crate) fn log(&self, number: u64) -> String {
         std::fs::read_to_string(self.log_file(number)).unwrap()
     }
 

@@ -1,11 +1,13 @@
 //! Keys that the cluster rotates by period, under clocks that are moved, and one that is wrong.
 
+use std::path::Path;
 use std::time::Duration;
 
 use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{Stack, files_below, wait_for};
+use crate::harness::{Stack, WARD, files_below, wait_for};
+use crate::nodes::Nodes;
 use crate::wall_clock::{Offset, WallClock};
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -158,4 +160,42 @@ fn one_clock_that_is_wrong_rotates_nothing_before_its_time() {
     for key in ["due-1", "due-2", "made-now"] {
         assert!(next(key) < later, "{key} {} {later}", next(key));
     }
+}
+
+#[test]
+fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
+    let Some(clock) = WallClock::find() else {
+        return;
+    };
+    let mut nodes = Nodes::of(1);
+    nodes.json(&["key", "create", "by-period", "--rotate-every", "1h"]);
+    nodes.json(&["key", "create", "by-hand"]);
+    let (config, [target, away]) = (nodes.config(1), ["nas", "away"].map(|it| nodes.text(it)));
+    std::fs::create_dir(&target).unwrap();
+    let backup = format!("\n[backup]\nfolder = \"{target}\"\n");
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + &backup).unwrap();
+    nodes.stop(1);
+    nodes.clock = Some(clock);
+    nodes.start(1, Path::new(WARD));
+    let primary = || nodes.json(&["key", "describe", "by-period"])["primary_version"].take();
+    let status = || String::from_utf8(nodes.ward(&["cluster", "status"]).stdout).unwrap();
+    wait_for("a backup", || {
+        status().contains(" 0 changes in no backup").then_some(())
+    });
+
+    std::fs::rename(&target, &away).unwrap();
+    nodes.clock.as_ref().unwrap().set(Offset::Ahead(2 * HOUR));
+    wait_for("the warning in the log", || {
+        nodes
+            .log(1)
+            .contains("rotation by period is postponed")
+            .then_some(())
+    });
+    let rotated = nodes.ward(&["key", "rotate", "by-hand"]);
+    assert!(rotated.status.success());
+    assert!(String::from_utf8_lossy(&rotated.stderr).contains("no backup has it yet"));
+    assert!(status().contains("no backup has the newest version of by-hand\n"));
+    assert_eq!(primary(), 1);
+    std::fs::rename(&away, &target).unwrap();
+    wait_for("the rotation", || (primary() == 2).then_some(()));
 }

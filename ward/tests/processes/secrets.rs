@@ -78,6 +78,8 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     new.until_healthy(1, 0);
     assert_eq!(get(&new, &["--version", "1"]), value);
     assert_eq!(get(&new, &[]), generated);
+    let lost = new.ward(&["secret", "get", PUMP, "--version", "3", "--reason", "test"]);
+    assert_refused(&lost, "OBJECT_NOT_FOUND", "lost in a restore");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! One job, and its state at this gateway.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use common::reason::Reason;
@@ -13,6 +14,9 @@ use crate::kms::{RewrapProgress, RunningRewrap};
 /// A job that runs.
 pub(super) struct Job {
     pub(super) request: RunningRewrap,
+    /// Versions that the KMS has lost in a restore. Nothing can move their data keys, so the job
+    /// does not wait for them.
+    pub(super) lost: BTreeSet<KeyVersion>,
     /// Since when no lease is under an older version.
     clear_since: Option<Instant>,
     /// Whether that has been so for long enough, at the last check.
@@ -29,6 +33,7 @@ impl Job {
     pub(super) fn new(request: RunningRewrap) -> Self {
         Self {
             request,
+            lost: BTreeSet::new(),
             clear_since: None,
             settled: false,
             blocked: None,
@@ -40,7 +45,7 @@ impl Job {
 
     /// Whether a data key under this version is to be moved.
     pub(super) fn wants(&self, version: KeyVersion) -> bool {
-        version < self.request.target
+        version < self.request.target && !self.lost.contains(&version)
     }
 
     /// Records, before the side-cars are read, whether a lease is under an older version. The data
@@ -102,14 +107,19 @@ impl Job {
     /// How far it is.
     pub(super) fn progress(&self, left: RemainingKeys, cursor: Option<u64>) -> RewrapProgress {
         let RunningRewrap { key_id, number, .. } = self.request;
+        let reason = self.blocked.map(|(reason, _)| reason).or(self.reason);
+        let (failed, reason) = match reason {
+            None if left.lost > 0 => (left.lost, Some(Reason::KeyNotFound)),
+            reason => (self.failed.max(self.failing), reason),
+        };
         RewrapProgress {
             key_id,
             number,
             left: left.closed.saturating_add(left.open),
             leased: !self.settled,
             cursor,
-            failed: self.failed.max(self.failing),
-            reason: self.blocked.map(|(reason, _)| reason).or(self.reason),
+            failed,
+            reason,
         }
     }
 }

@@ -41,6 +41,8 @@ pub(super) struct WrappedKeyIndex {
 pub(super) struct RemainingKeys {
     pub(super) closed: u64,
     pub(super) open: u64,
+    /// Under lost versions, and in neither of those numbers.
+    pub(super) lost: u64,
 }
 
 impl WrappedKeyIndex {
@@ -193,14 +195,23 @@ impl WrappedKeyIndex {
     }
 
     /// How many data keys of a key are wrapped under older versions than `target`.
-    pub(super) fn left(&self, key_id: KeyId, target: KeyVersion) -> RemainingKeys {
-        let older = |counts: &Counts| {
+    pub(super) fn left(
+        &self,
+        key_id: KeyId,
+        target: KeyVersion,
+        lost: &BTreeSet<KeyVersion>,
+    ) -> RemainingKeys {
+        let older = |counts: &Counts, is_lost: bool| -> u64 {
             let range = (key_id, KeyVersion(0))..(key_id, target);
-            counts.range(range).map(|(_, count)| count).sum()
+            let counts = counts
+                .range(range)
+                .filter(|((_, version), _)| lost.contains(version) == is_lost);
+            counts.map(|(_, count)| count).sum()
         };
         RemainingKeys {
-            closed: older(&self.in_closed),
-            open: older(&self.in_open),
+            closed: older(&self.in_closed, false),
+            open: older(&self.in_open, false),
+            lost: older(&self.in_closed, true) + older(&self.in_open, true),
         }
     }
 

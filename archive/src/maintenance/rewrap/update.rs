@@ -88,7 +88,7 @@ impl<'a> SidecarUpdate<'a> {
         kms: &impl Kms,
         job: RunningRewrap,
         positions: &[usize],
-    ) -> Result<Vec<(DataKeyId, Reason)>, Error> {
+    ) -> Result<Vec<(&'a SideCarKey, Reason)>, Error> {
         let items: Vec<_> = positions
             .iter()
             .map(|at| item(&self.before.keys[*at], None))
@@ -103,7 +103,7 @@ impl<'a> SidecarUpdate<'a> {
                     self.after.keys[*at] = moved;
                     self.moved.entry(job.key_id).or_default().push(*at);
                 }
-                Err(reason) => refused.push((former.data_key_id, reason)),
+                Err(reason) => refused.push((former, reason)),
             }
         }
         Ok(refused)

@@ -11,6 +11,7 @@ use envelope::id::{DataKeyId, KeyId};
 use envelope::segment::{SideCar, side_car_name};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
+use super::counts::version_of;
 use super::job::Job;
 use super::key_index::{RemainingKeys, WrappedKeyIndex};
 use super::limits::{REFUSED_MAX, RetryDelays};
@@ -199,7 +200,8 @@ impl<K: Kms> RewrapWorker<K> {
     }
 
     pub(super) fn left(&self, job: &Job) -> RemainingKeys {
-        self.key_index.left(job.request.key_id, job.request.target)
+        self.key_index
+            .left(job.request.key_id, job.request.target, &job.lost)
     }
 
     /// Continues the jobs that run, begins new ones, removes the others.
@@ -350,9 +352,13 @@ impl<K: Kms> RewrapWorker<K> {
                 match step.rewrap(&self.kms, job.request, batch) {
                     Ok(refused) => {
                         job.resume();
-                        for (id, reason) in refused {
+                        for (key, reason) in refused {
+                            if reason == Reason::KeyNotFound {
+                                job.lost.extend(version_of(key).map(|(_, version)| version));
+                                continue;
+                            }
                             job.fail(reason);
-                            self.refused.insert((sequence, id), key_id);
+                            self.refused.insert((sequence, key.data_key_id), key_id);
                         }
                     }
                     Err(error) => {

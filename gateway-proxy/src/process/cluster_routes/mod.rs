@@ -28,7 +28,7 @@ use super::listeners::NewListeners;
 use crate::config::merge::{Entries, Merged, Refusal, merge};
 use crate::config::{Bounds, Config, OwnAddress, SavedRoutes};
 use crate::socket::InheritedListeners;
-use crate::telemetry;
+use crate::{telemetry, undone};
 
 /// A gateway whose devices, servers and KMS are on its own machine, as under `ward up`. These are
 /// flags and no settings: a settings file that is copied to another host cannot lift the ban.
@@ -105,6 +105,11 @@ impl ClusterRoutes {
     pub(super) fn receive(&mut self, generation: Generation, table: RouteTable, file: &Config) {
         self.revision = Some((generation, table.revision));
         let requested = Entries::of(table, file);
+        let former = self.current.generation.replace(generation.number());
+        if former.is_some_and(|former| former < generation.number()) {
+            let differences = undone::of_routes(&self.current.requested, &requested);
+            undone::record(&file.state_dir, generation, &differences);
+        }
         self.has_new_table |= requested != self.current.requested;
         self.current.requested = requested;
     }
@@ -119,6 +124,7 @@ impl ClusterRoutes {
         let SavedRoutes {
             requested,
             in_force,
+            ..
         } = &self.current;
         let bounds = self.bounds_of(file);
         let services = requested.services.iter().filter(|_| bounds.is_some());
@@ -258,7 +264,7 @@ fn errors(refusals: &BTreeMap<EntryName, Refusal>) -> Vec<EntryError> {
     refusals.iter().map(error).collect()
 }
 
-/// The log is the only record of what a restored cluster lacks, so what ends is logged whole.
+/// What ends is logged with its addresses.
 fn log_changes(before: &Entries, now: &Entries) {
     for name in now.differing_from(before) {
         tracing::info!("cluster: {name} applied");

@@ -18,6 +18,7 @@ use super::{SyncTasks, apply_policies, run_blocking};
 use crate::admission::{ContainmentState, SavedState};
 use crate::limits::KMS_RETRY_INTERVAL;
 use crate::process::kms_fault;
+use crate::undone;
 
 impl SyncTasks {
     /// Ends the lease, and reports the orders and the ended incarnations of gateways to a restored
@@ -52,7 +53,7 @@ impl SyncTasks {
         let _replacing = self.lock_replacing();
         if generation > self.device_table.generation() {
             self.client.drop_incarnations_before(generation);
-            self.log_lost_devices(&containments);
+            self.record_undone(generation, &containments);
         }
         if self.device_table.replace(generation, containments) {
             self.state_writer.changed.notify_one();
@@ -91,16 +92,23 @@ impl SyncTasks {
         self.pending.saved(generation, saved.until);
     }
 
-    /// The log is the only record of devices that were enrolled after the last backup.
-    fn log_lost_devices(&self, restored: &HashMap<DeviceId, ContainmentState>) {
+    /// Of every device that was known: the restored routes may have removed it from those served.
+    fn record_undone(
+        &self,
+        generation: Generation,
+        restored: &HashMap<DeviceId, ContainmentState>,
+    ) {
         let served = self.state_writer.served.load();
+        let mut differences = Vec::new();
         for (device, held) in self.device_table.containments() {
+            differences.extend(undone::of_device(&device, &held, restored.get(&device)));
             if served.contains(&device) && !restored.contains_key(&device) {
                 tracing::warn!(%device, level = held.level.as_str(),
                     "device not served: the restored cluster does not know it; enrol it again, and \
                     repeat its containment order if it had one");
             }
         }
+        undone::record(&self.state_dir, generation, &differences);
     }
 
     fn lock_replacing(&self) -> MutexGuard<'_, ()> {

@@ -142,6 +142,10 @@ pub(crate) fn status(node: &NodeContext, gateways: &[GatewayStatus]) -> BackupSt
         target: node.backups.target(),
         failure: node.backups.failure(),
         archives_without_store: without_store.map(|it| it.gateway_id.clone()).collect(),
+        saved_index: node
+            .replica
+            .read(|index| index.saved_through().map_or(0, |it| it.index)),
+        ..BackupStatus::default()
     }
 }
 

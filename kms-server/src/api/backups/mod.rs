@@ -2,3 +2,4 @@
 
 pub(crate) mod list;
 mod save;
+pub(crate) mod unsaved;

@@ -44,6 +44,9 @@ pub(crate) async fn status(
         // They name keys and legal holds.
         status.nodes.iter_mut().for_each(|it| it.postponed.clear());
     }
+    if let Some(backups) = &mut status.backups {
+        backups::unsaved::name_keys(call, backups).await;
+    }
     Ok(status)
 }
 

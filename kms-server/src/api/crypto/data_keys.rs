@@ -19,10 +19,10 @@ use super::{
     PendingResponse, archive_read, begin_record, early_record, open_failed, single_use, use_key,
     use_key_of_blob,
 };
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup};
 use crate::api::request::RequestContext;
+use crate::api::{convert, lost};
 use crate::audit::AuditRecord;
 use crate::crypto::{
     DATA_KEYS_MAX, DataKey, DataKeyKind, UnauditedSecret, UnwrappedDataKey, Wrapped,
@@ -350,7 +350,10 @@ fn version_of(
         .read(|index| ResolvedKey::by_blob(index, barrier, header.key_id, header.key_version));
     match found {
         Some(VersionLookup::Found(key)) => Ok(key),
-        Some(VersionLookup::Missing(_)) | None => Err(open_failed()),
+        Some(VersionLookup::Missing(key, version)) => {
+            Err(lost::version(&call.node, key.key_id, version).unwrap_or_else(open_failed))
+        }
+        None => Err(open_failed()),
     }
 }
 

@@ -27,6 +27,7 @@ use ward_proto::v1::{
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup, refuse_unknown};
+use crate::api::lost;
 use crate::api::request::{RequestContext, write_record};
 use crate::audit::{AuditRecord, ContextDigest};
 use crate::crypto::{Destination, Source, UnauditedSecret};
@@ -255,7 +256,8 @@ fn use_key_version(
 /// As [`use_key`], for the key and the version that a blob names.
 ///
 /// # Errors
-/// DENIED; OPEN_FAILED when there is no such key or version, as for any blob that does not open.
+/// DENIED; OPEN_FAILED when there is no such key or version, as for any blob that does not open;
+/// KEY_NOT_FOUND where a restore explains that.
 fn use_key_of_blob(
     call: &RequestContext,
     barrier: &ReadBarrier,
@@ -271,7 +273,7 @@ fn use_key_of_blob(
         .node
         .replica
         .read(|index| ResolvedKey::by_blob(index, barrier, key_id, version));
-    let lookup = found.ok_or_else(open_failed)?;
+    let lookup = found.ok_or_else(|| lost::key(&call.node).unwrap_or_else(open_failed))?;
     authorize(call, action, lookup, attributes, record, open_failed)
 }
 
@@ -289,13 +291,16 @@ fn authorize(
             record.key_version = Some(key.version);
             (key, None)
         }
-        VersionLookup::Missing(key) => (key, Some(missing)),
+        VersionLookup::Missing(key, version) => {
+            let refusal = lost::version(&call.node, key.key_id, version).unwrap_or_else(missing);
+            (key, Some(refusal))
+        }
     };
     let permitted = key_lookup::authorize_found(call, action, key, attributes, record)?;
     charge_quota(call, action, attributes)?;
     match missing {
         None => Ok(permitted),
-        Some(refusal) => Err(refusal()),
+        Some(refusal) => Err(refusal),
     }
 }
 

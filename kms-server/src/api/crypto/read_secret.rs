@@ -11,6 +11,7 @@ use ward_proto::v1::{ReadSecretRequest, ReadSecretResponse};
 use super::{PendingResponse, charge_quota};
 use crate::api::convert;
 use crate::api::error::ApiError;
+use crate::api::lost;
 use crate::api::request::{RequestContext, principal};
 use crate::api::secrets::is_registered_collector;
 use crate::audit::AuditRecord;
@@ -67,7 +68,7 @@ async fn open(
     let authorized = call.authorize_recorded(record, action, Resource::Cluster, facts);
     let authorized = authorized.map_err(|denied| with_remedy(call, denied))?;
     charge_quota(call, action, facts)?;
-    let (version, version_in_use, sealed) = call.node.replica.read(|index| {
+    let found = call.node.replica.read(|index| {
         let secret = index.secret(name)?;
         let version = match request.version {
             0 => secret.versions.last().map_or(0, |it| it.version),
@@ -75,6 +76,9 @@ async fn open(
         };
         let sealed = index.secret_value(name, version)?.clone();
         Ok::<_, Refusal>((version, secret.version_in_use, sealed))
+    });
+    let (version, version_in_use, sealed) = found.map_err(|refusal| {
+        lost::secret_version(&call.node, request.version).unwrap_or_else(|| refusal.into())
     })?;
     let path = RecordPath::secret(name, version);
     Ok(Opened {

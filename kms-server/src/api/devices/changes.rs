@@ -91,9 +91,10 @@ fn decide_replacement(
     let revision = device.sealed.revision + 1;
     let sealed_inventory = reads::seal(call, id, key.key_id, &fields, revision)?;
     let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
+    let next = call.node.replica.read(|index| index.next_key_version(&key));
     let (key_type, next) = (
         KeyType::default(),
-        KeyVersion(key.primary.saturating_add(1)),
+        KeyVersion(next.ok_or(Refusal::TooLarge)?),
     );
     let made = crypto.new_key_version(key_type, key.key_id, next, &key.name, now_ms)?;
     let command = ReenrollDevice {

@@ -11,13 +11,14 @@ use ward_proto::admin::v1::{
 use ward_proto::v1::{self as proto, KeyRef, WriteOptions};
 
 use super::current;
+use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{AuthorizedKey, ResolvedKey, authorize_key, record_reference};
 use crate::api::propose::{OnConflict, WriteIntent, key_of, propose_recorded};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::api::{ApprovableRequest, convert};
 use crate::audit::AuditRecord;
-use crate::crypto::{CryptoEngine, CryptoError};
+use crate::crypto::CryptoError;
 use crate::policy::{Action, RequestAttributes};
 use crate::raft::ReadBarrier;
 use crate::state::commands::{
@@ -117,17 +118,20 @@ fn rotate_command(
         let message = format!("the primary version is {}, not {expected}", found.version.0);
         return Err(ApiError::new(Reason::Conflict, message));
     }
-    next_version(&call.node.crypto, found, sys::clock::wall_ms())
+    next_version(&call.node, found, sys::clock::wall_ms())
 }
 
 /// Seals the next version, for the revision of the key that was found.
 pub(super) fn next_version(
-    crypto: &CryptoEngine,
+    node: &NodeContext,
     found: &ResolvedKey,
     now_ms: u64,
 ) -> Result<Command, ApiError> {
-    let version = found.version.0.saturating_add(1);
-    let key_id = found.key_id;
+    let (crypto, key_id) = (&node.crypto, found.key_id);
+    let version = node
+        .replica
+        .read(|index| index.next_key_version(index.key(&key_id)?));
+    let version = version.ok_or(Refusal::TooLarge)?;
     let (key_type, next) = (found.key_type, KeyVersion(version));
     let made = crypto.new_key_version(key_type, key_id, next, &found.name, now_ms)?;
     let rotation = RotateKey {

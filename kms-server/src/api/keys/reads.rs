@@ -11,6 +11,7 @@ use ward_proto::v1::{
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{ResolvedKey, authorize_found, lookup, refuse_unknown};
+use crate::api::lost;
 use crate::api::page::Page;
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
@@ -152,7 +153,8 @@ fn find_public_key(
     let stored = |index: &Index| index.public_key(&key.key_id, version).map(<[u8]>::to_vec);
     let Some(stored) = call.node.replica.read(stored) else {
         return Err(match key.key_type.algorithm() {
-            Some(_) => Refusal::VersionNotFound.into(),
+            Some(_) => lost::version(&call.node, key.key_id, version)
+                .unwrap_or_else(|| Refusal::VersionNotFound.into()),
             None => CryptoError::KeyUsage {
                 usage: key.key_type.usage(),
             }

@@ -40,7 +40,7 @@ pub(crate) async fn rotate_due(
     let mut record = node.own_record(Action::RotateKey.name(), &found.name);
     record.key_id = Some(found.key_id);
     record.order = Some("by=period".to_owned());
-    let made = match next_version(&node.crypto, &found, now_ms) {
+    let made = match next_version(node, &found, now_ms) {
         Err(failure) => Err(failure),
         Ok(command) => {
             let proposal = Proposal {
@@ -61,6 +61,7 @@ pub(crate) async fn rotate_due(
     {
         record.key_version = Some(KeyVersion(version));
     }
+    node.backups.save_soon();
     finish(node, record, made).await?;
     Ok(true)
 }

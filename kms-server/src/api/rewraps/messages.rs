@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use common::reason::Reason;
+use envelope::id::KeyVersion;
 use envelope::record::RecordHeader;
 use ward_proto::admin::v1::{
     CensusAtGateway, CensusOfGateway, CensusOfKey, CensusOfVersion, Rewrap, RewrapOfGateway,
@@ -11,7 +13,8 @@ use ward_proto::admin::v1::{
 
 use crate::api::convert;
 use crate::state::{
-    CensusRange, GatewayRole, Index, KeyCensus, KeyRecord, RewrapRecord, RewrapState, VersionRecord,
+    CensusRange, GatewayRole, Index, KeyCensus, KeyRecord, RewrapProgress, RewrapRecord,
+    RewrapState, VersionRecord,
 };
 
 /// A job, with every gateway that has to work on it, and every other that did.
@@ -38,7 +41,7 @@ pub(super) fn rewrap(index: &Index, job: &RewrapRecord) -> Rewrap {
             .map_or(unreported, |progress| RewrapOfGateway {
                 gateway_id: gateway.to_owned(),
                 heard: true,
-                done: progress.total.saturating_sub(progress.left),
+                done: moved(progress),
                 left: progress.left,
                 leased: progress.leased,
                 cursor: progress.cursor,
@@ -63,6 +66,15 @@ pub(super) fn rewrap(index: &Index, job: &RewrapRecord) -> Rewrap {
     }
 }
 
+/// Data keys under lost versions are no longer left, and were not moved either.
+fn moved(progress: &RewrapProgress) -> u64 {
+    let are_lost = progress.reason == Reason::KeyNotFound.as_str();
+    let lost = if are_lost { progress.failed } else { 0 };
+    progress
+        .total
+        .saturating_sub(progress.left.saturating_add(lost))
+}
+
 /// How much is known of each archive: of every core gateway, and of every other that ever reported.
 pub(super) fn archives(index: &Index) -> Vec<CensusOfGateway> {
     let serving: BTreeSet<_> = cores(index).collect();
@@ -85,19 +97,33 @@ pub(super) fn archives(index: &Index) -> Vec<CensusOfGateway> {
 pub(super) fn key(index: &Index, key: &KeyRecord) -> CensusOfKey {
     let reports: Vec<_> = index.key_census(key.key_id).collect();
     let versions = index.key_versions(&key.key_id);
+    let ranges = reports.iter().flat_map(|(_, census)| &census.ranges);
+    let mut lost: BTreeSet<_> = ranges.flat_map(|it| [it.first, it.last]).collect();
+    lost.retain(|it| index.is_lost_version(&key.key_id, KeyVersion(*it)));
     CensusOfKey {
         key_id: Bytes::copy_from_slice(key.key_id.as_bytes()),
         name: key.name.clone(),
         state: convert::key_state(key.state).into(),
         primary_version: key.primary,
         versions: versions.map(|it| version(it, &reports)).collect(),
+        lost_versions: lost.into_iter().map(|it| counts(it, &reports)).collect(),
         rewrap: index.rewrap(&key.key_id).map(|job| rewrap(index, job)),
     }
 }
 
 fn version(version: &VersionRecord, reports: &[(&str, &KeyCensus)]) -> CensusOfVersion {
+    // The header was checked when the record was stored; 0 is not a valid term.
+    let header = RecordHeader::parse(&version.sealed.record);
+    CensusOfVersion {
+        state: convert::key_state(version.state).into(),
+        term: header.map_or(0, |header| header.term),
+        ..counts(version.version, reports)
+    }
+}
+
+fn counts(version: u32, reports: &[(&str, &KeyCensus)]) -> CensusOfVersion {
     let (mut data_keys, mut at_most, mut gateways) = (0_u64, false, Vec::new());
-    let covers = |range: &&CensusRange| (range.first..=range.last).contains(&version.version);
+    let covers = |range: &&CensusRange| (range.first..=range.last).contains(&version);
     for (gateway, census) in reports {
         let Some(range) = census.ranges.iter().find(covers) else {
             continue;
@@ -109,15 +135,12 @@ fn version(version: &VersionRecord, reports: &[(&str, &KeyCensus)]) -> CensusOfV
             data_keys: range.count,
         });
     }
-    // The header was checked when the record was stored; 0 is not a valid term.
-    let header = RecordHeader::parse(&version.sealed.record);
     CensusOfVersion {
-        version: version.version,
-        state: convert::key_state(version.state).into(),
-        term: header.map_or(0, |header| header.term),
+        version,
         data_keys,
         at_most,
         gateways,
+        ..CensusOfVersion::default()
     }
 }
 

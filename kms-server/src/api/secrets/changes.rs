@@ -182,7 +182,11 @@ fn new_version(
     value: &[u8],
     rules: Option<PasswordRules>,
 ) -> Result<Command, ApiError> {
-    let path = RecordPath::secret(name, former.last_version.saturating_add(1));
+    let next = call
+        .node
+        .replica
+        .read(|index| index.next_secret_version(former));
+    let path = RecordPath::secret(name, next.ok_or(Refusal::TooLarge)?);
     let now_ms = sys::clock::wall_ms();
     Ok(Command::PutSecret(Box::new(PutSecret {
         name: name.to_owned(),

@@ -7,6 +7,7 @@ use super::*;
 use crate::audit::{
     AnchorView, Audit, AuditConfig, AuditRecord, LogAnchors, LogName, LogVerifier, Problem,
 };
+use crate::backup::audit_parts;
 use crate::backup::target::TargetSettings;
 
 struct Node {
@@ -64,11 +65,17 @@ impl Node {
         later_ms
     }
 
-    fn upload(&self, target: &Target, cutoff_ms: u64) {
+    fn copier(&self) -> AuditCopier {
         let (node, dir) = (NodeId(self.name.node), self.dir.path());
-        let (audit, anchors) = (dir.join("audit"), dir.join(ANCHORS));
-        let is_expired = |date_ms| date_ms < cutoff_ms;
-        upload(target, node, &audit, &anchors, &is_expired).unwrap();
+        AuditCopier::new(node, dir.join("audit"), dir.join(ANCHORS))
+    }
+
+    /// The first round after a start.
+    fn upload(&self, target: &Target, cutoff_ms: u64) {
+        let open = self.audit.open_file();
+        self.copier()
+            .upload(target, &open, &|date_ms| date_ms < cutoff_ms)
+            .unwrap();
     }
 
     fn copy(&self, target: &Target) -> Target {
@@ -104,7 +111,10 @@ fn folder() -> (TempDir, Target) {
 async fn copies_expire_and_the_rest_is_verified(target: &Target) {
     let (node, former) = (Node::new(1), Node::new(2));
     node.upload(target, 0);
-    assert!(node.copy(target).names().unwrap().is_empty());
+    assert_eq!(
+        log_files(node.copy(target).names().unwrap().into_iter()),
+        []
+    );
     former.close_files(2).await;
     former.upload(target, 0);
     let cutoff_ms = node.close_files(2).await;
@@ -165,4 +175,74 @@ async fn a_removed_copy_is_a_finding_until_it_is_copied_again() {
     ));
     node.upload(&target, cutoff_ms);
     assert_eq!(node.verify(&target), (3, vec![]));
+}
+
+#[tokio::test]
+async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts() {
+    let (node, (dir, target)) = (Node::new(1), folder());
+    let (copy, mut copier) = (node.copy(&target), node.copier());
+    let first = node.audit.open_file().name;
+    let parts = || {
+        Part::among(&copy.names().unwrap())
+            .filter(|it| it.file == first)
+            .count()
+    };
+    let assert_whole = |root: &Path| {
+        let name = node.audit.open_file().name;
+        let bytes = fs::read(node.dir.path().join("audit").join(&name)).unwrap();
+        assert_eq!(
+            audit_parts::join(&root.join("audit/node-1")).unwrap(),
+            [(name, bytes)]
+        );
+    };
+    let mut round = || {
+        copier
+            .upload(&target, &node.audit.open_file(), &|_| false)
+            .unwrap()
+    };
+    for count in 1..=3 {
+        let record = AuditRecord::new(sys::clock::wall_ms(), "me", "ReadSecret", "secret/a");
+        node.audit.record(record).await.unwrap();
+        round();
+        round();
+        assert_eq!(parts(), count);
+        assert_whole(dir.path());
+    }
+    // A round lists nothing, so only the hourly one notices a missing part.
+    copy.remove(&copy.names().unwrap()[1]).unwrap();
+    round();
+    assert_eq!(parts(), 2);
+    node.upload(&target, 0);
+    assert_whole(dir.path());
+
+    node.close_files(1).await;
+    round();
+    assert_eq!(node.verify(&target), (1, vec![]));
+    assert_whole(dir.path());
+    for (since_ms, whole_files) in [(0, 1), (u64::MAX, 0)] {
+        let (from, out) = (TargetSettings::Folder(dir.path().to_owned()), folder().0);
+        audit_parts::download(&from, out.path(), since_ms).unwrap();
+        assert_whole(out.path());
+        assert_eq!(
+            audit::list(&out.path().join("audit/node-1")).unwrap().len(),
+            whole_files
+        );
+    }
+    node.upload(&target, 0);
+    assert_eq!(parts(), 0);
+}
+
+#[tokio::test]
+async fn what_expires_is_deleted_in_the_next_round() {
+    let (node, (_dir, target)) = (Node::new(1), folder());
+    let (cutoff_ms, mut copier) = (node.close_files(1).await, node.copier());
+    node.close_files(1).await;
+    for (cutoff_ms, files) in [(0, 2), (cutoff_ms, 1)] {
+        copier
+            .upload(&target, &node.audit.open_file(), &|date_ms| {
+                date_ms < cutoff_ms
+            })
+            .unwrap();
+        assert_eq!(node.verify(&target), (files, vec![]));
+    }
 }

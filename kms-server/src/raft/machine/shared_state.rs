@@ -163,9 +163,7 @@ impl SharedState {
 fn event_of(id: &RecordId) -> Option<Event> {
     match id {
         RecordId::Key(key_id) => Some(Event::Key(*key_id)),
-        RecordId::Device(device_id) | RecordId::Containment(device_id) => {
-            Some(Event::Device(device_id.clone()))
-        }
+        RecordId::Device(id) | RecordId::Containment(id) => Some(Event::Device(id.clone())),
         RecordId::Acknowledgement(device_id, _) => Some(Event::Acknowledged(device_id.clone())),
         RecordId::FormerGateway(gateway_id) => Some(Event::FormerGateway(gateway_id.clone())),
         RecordId::Policy(_) | RecordId::OperatorRoles(_) => Some(Event::Policy), // Roles permit.
@@ -226,6 +224,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::SecretValue(..)
         | RecordId::SecretBytes
         | RecordId::LatestDate
+        | RecordId::VersionFloor
         | RecordId::RouteReport(_)
         | RecordId::TokenRoles(_) => None,
     }

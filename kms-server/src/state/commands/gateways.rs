@@ -156,7 +156,7 @@ fn withdraw_readmission(context: &mut ApplyContext<'_>, gateway_id: &str) {
     }
 }
 
-/// A former gateway's leases and allowances have run out, by the leader's clock.
+/// A former gateway's leases and allowances have run out by the leader's clock, or its host is off.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForgetGateway {
     /// Which gateway.

@@ -148,7 +148,7 @@ pub struct RotateKey {
     pub key_id: KeyId,
     /// The revision it was decided on; another one is a conflict.
     pub expected_revision: u64,
-    /// The old primary plus one, as the sealed record says.
+    /// The next number, as the sealed record says.
     pub version: u32,
     /// The sealed record of the new version.
     #[serde(with = "serde_bytes")]
@@ -178,7 +178,7 @@ impl RotateKey {
         if key.state == KeyState::Disabled {
             return Err(Refusal::KeyDisabled);
         }
-        let next = key.primary.checked_add(1);
+        let next = context.index.next_key_version(key);
         if key.revision != self.expected_revision || next != Some(self.version) {
             return Err(Refusal::Conflict);
         }

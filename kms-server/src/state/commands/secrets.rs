@@ -41,9 +41,9 @@ impl PutSecret {
         if secret.revision != self.expected_revision {
             return Err(Refusal::Conflict);
         }
-        let version = secret
-            .last_version
-            .checked_add(1)
+        let version = context
+            .index
+            .next_secret_version(&secret)
             .ok_or(Refusal::TooLarge)?;
         let path = RecordPath::secret(&self.name, version);
         let sealed = check_sealed(context.cluster_id, &path, None, &self.sealed)?;

@@ -4,7 +4,7 @@ use std::ops::Bound::{Included, Unbounded};
 
 use common::dates::is_future;
 
-use crate::state::{BackupId, BackupRecord, Index, Record, RecordId};
+use crate::state::{BackupId, BackupPoint, BackupRecord, Index, Record, RecordId};
 
 impl Index {
     /// How many changes of keys, devices, identities, policies and seals there were.
@@ -31,6 +31,14 @@ impl Index {
         let mut complete = self.backups().filter(|backup| backup.bytes > 0);
         let is_later = |ms| ms > created_ms && !is_future(ms, self.counters().time_ms);
         complete.any(|it| it.through.changes >= changes || is_later(it.through.time_ms))
+    }
+
+    /// The latest point that a complete backup has.
+    pub(crate) fn saved_through(&self) -> Option<BackupPoint> {
+        let complete = self.backups().filter(|backup| backup.bytes > 0);
+        complete
+            .map(|backup| backup.through)
+            .max_by_key(|point| point.index)
     }
 
     /// A backup.

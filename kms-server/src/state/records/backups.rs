@@ -1,4 +1,4 @@
-//! The backups that may still exist.
+//! The backups that may still exist, and what a restore leaves.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +42,16 @@ pub struct BackupPoint {
     pub time_ms: u64,
     /// The count of changes, as [`crate::state::Index::changes`].
     pub changes: u64,
+}
+
+/// The version numbers of keys and secrets that a former generation may have given (ADR 0070). Only
+/// a restore writes it, and that also raises the state to a format that knows it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionFloor {
+    /// New versions have higher numbers.
+    pub version: u32,
+    /// When the newest restored key was made. Later keys have new ids, and count from 1.
+    pub newest_key_ms: u64,
 }
 
 /// The most backups in the list: a daily one for eleven years.

@@ -27,7 +27,7 @@ pub struct KeyRecord {
     pub name: String,
     /// Applies to all versions.
     pub state: KeyState,
-    /// The number of the version that encrypts; versions count from 1 without holes.
+    /// The number of the version that encrypts; versions count from 1, with a gap at a restore.
     pub primary: u32,
     /// Previous plus one at each change.
     pub revision: u64,

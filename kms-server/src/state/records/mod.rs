@@ -37,7 +37,7 @@ use super::{
     KeyCensus, KeyRecord, KeyRingRecord, KeyRotation, KeyTraits, Labels, ManualSeal, NodeId,
     NodeRecord, OperatorRoles, Operators, PolicyRecord, QuotaRecord, RevokedGateway,
     RewrapProgress, RewrapRecord, Role, RouteKey, RouteReportRecord, Sealed, SecretRecord,
-    TokenRecord, VersionRecord,
+    TokenRecord, VersionFloor, VersionRecord,
 };
 
 /// Where a record is found. The order of the variants is the order of a snapshot.
@@ -173,6 +173,8 @@ pub enum RecordId {
     SecretBytes,
     /// The latest date of a document or enrolment, while it is after the state's time.
     LatestDate,
+    /// Above which number new versions count; none before a restore.
+    VersionFloor,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -307,6 +309,8 @@ pub enum Record {
     SecretBytes(u64),
     /// Milliseconds since 1970-01-01 UTC.
     LatestDate(u64),
+    /// Above which number new versions count.
+    VersionFloor(VersionFloor),
 }
 
 impl RecordId {
@@ -359,7 +363,7 @@ macro_rules! sealed_field {
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
-            | Record::SecretBytes(_) | Record::LatestDate(_) => None,
+            | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }
     };
 }

@@ -410,7 +410,7 @@ fn approval(row: &Row) -> Vec<u8> {
 
 fn administration(row: &Row) -> Vec<u8> {
     match method(row.path) {
-        "RevokeGateway" => {
+        "RevokeGateway" | "ConfirmGatewayOff" => {
             let gateway_id = "nobody".to_owned();
             admin::RevokeGatewayRequest {
                 gateway_id,

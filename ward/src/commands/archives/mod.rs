@@ -8,6 +8,7 @@ pub(crate) mod hold;
 pub(crate) mod known_devices;
 pub(crate) mod ledger;
 pub(crate) mod list;
+mod lost;
 mod open;
 mod readable;
 mod reading;

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::VerifyArchiveArguments;
 use super::ledger::LedgerView;
+use super::lost::LostObjects;
 use super::open::archive;
 use super::reading::Reading;
 use crate::arguments::GlobalOptions;
@@ -27,8 +28,11 @@ pub(crate) async fn run(
     // What cannot be listed is in the report.
     let objects = archive.list(Filter::default())?.flatten();
     let reading = Reading::new(&client, Purpose::Verify, &arguments.reason).of(objects);
-    let report = archive.verify(Filter::default(), &reading).await?;
+    let mut lost = LostObjects::default();
+    let report = archive.verify_except(Filter::default(), &reading, |it, why| lost.add(it, why));
+    let report = report.await?;
     let mut found = ReportView::new(&structure, &report);
+    found.lost = lost;
     // A KMS that gives no keys gives no anchors either.
     let reachable = report.stopped.is_none().then_some(&client);
     found.compare_ledger(LedgerView::find(&archive, reachable, arguments).await?);
@@ -70,7 +74,7 @@ pub(crate) async fn run(
             "no damage was found, and the ledger was not compared with its anchor in the \
              cluster, so the newest segments may be missing",
         )),
-        None => Ok(()),
+        None => found.lost.refuse(),
     }
 }
 
@@ -92,7 +96,11 @@ fn damage(found: &ReportView) -> Failure {
     let sentence = format!(
         "{} objects do not open, {} places are damaged, {} objects lack their beginning, \
          {} their key, {} streams have bytes that nothing covers: restore the folder from a copy",
-        found.failed, found.damaged, found.orphans, found.keyless, found.uncovered
+        found.failed - found.lost.count(),
+        found.damaged,
+        found.orphans,
+        found.keyless,
+        found.uncovered
     );
     Failure::new(Reason::OPEN_FAILED, sentence)
 }
@@ -111,6 +119,8 @@ struct ReportView {
     open: u64,
     gaps: u64,
     failed: u64,
+    /// Those of them whose key version a restore has lost, which is no damage.
+    lost: LostObjects,
     /// Objects whose keys the KMS refuses, which is no damage.
     withheld: u64,
     damaged: u64,
@@ -195,6 +205,7 @@ impl ReportView {
             open: structure.open,
             gaps: report.gaps,
             failed: report.failed,
+            lost: LostObjects::default(),
             withheld: report.withheld,
             damaged: structure.damaged,
             orphans: structure.orphans,
@@ -215,7 +226,7 @@ impl ReportView {
 
     fn is_damaged(&self) -> bool {
         let counts = [self.damaged, self.orphans, self.keyless, self.uncovered];
-        self.failed > 0 || counts.iter().any(|count| *count > 0)
+        self.failed > self.lost.count() || counts.iter().any(|count| *count > 0)
     }
 }
 
@@ -245,6 +256,7 @@ impl Output for ReportView {
             text.push_str(&line(("not as signed", signatures.wrong.len() as u64)));
             text.push_str(&line(("not signed", signatures.missing.len() as u64)));
         }
+        text.extend(self.lost.lines());
         for finding in &self.findings {
             let object = finding.object_id.as_deref().unwrap_or("a place");
             text.push_str(&format!("{object}: {}\n", finding.what));

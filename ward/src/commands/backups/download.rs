@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kms_server::backup::{Backup, audit_parts};
 use kms_server::{Config, NodeError};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 use crate::text::counted;
 
 /// From where, and to where.
@@ -22,7 +23,7 @@ pub(crate) struct DownloadArguments {
     out: PathBuf,
 }
 
-/// Copies backups and increments from the target.
+/// Copies backups and increments from the target, and the audit records since the newest.
 pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Result<(), Failure> {
     let DownloadArguments { config, out } = arguments;
     let Some(schedule) = Config::load(&config).map_err(NodeError::from)?.backup else {
@@ -33,6 +34,15 @@ pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Resul
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
     let files = kms_server::backup::download(&schedule.target, &out)?;
+    // A restore must not fail for want of them.
+    if let Ok(newest) = Backup::inspect(&out)
+        && let Err(error) = audit_parts::download(&schedule.target, &out, newest.last().created_ms)
+    {
+        print_note(format_args!(
+            "warning: the audit logs are not copied, so a restore cannot name all that it undoes: {}",
+            sys::talk::chain(&error)
+        ));
+    }
     print(global.format(), &DownloadView { out, files })
 }
 

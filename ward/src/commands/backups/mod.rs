@@ -7,6 +7,7 @@ pub(super) mod list;
 mod new_file;
 pub(super) mod restore;
 pub(super) mod save;
+mod undone;
 pub(super) mod verify;
 
 use std::path::PathBuf;

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use common::generation::Generation;
 use common::identity::IdentityDir;
 use kms_server::backup::{Backup, BackupError};
+use kms_server::node::Undone;
 use kms_server::seal::{SealSecret, SealSettings};
 use kms_server::{Config, NodeError, RestoreOptions};
 use serde::Serialize;
 
-use super::{inspect, verify};
+use super::{inspect, undone, verify};
 use crate::arguments::GlobalOptions;
 use crate::commands::join::init::{FirstNode, FirstNodeView, no_host, seal_path};
 use crate::commands::join::{FirstNodeArguments, RestoreArguments};
@@ -32,7 +33,8 @@ pub(crate) async fn run(
         true => verify::secret_of_shares(&backup)?,
         false => secret_on_this_host(&home, &backup, &arguments.node)?,
     };
-    let marker = home.join(MARKER);
+    let undone = Undone::find(&backup, &arguments.audit);
+    let (marker, undone_file) = (home.join(MARKER), home.join("undone.txt"));
     let (node, config) = FirstNode::prepare(home, &arguments.node)?;
     let options = RestoreOptions {
         config,
@@ -50,6 +52,8 @@ pub(crate) async fn run(
     let restored = restored.inspect_err(|_| drop(std::fs::remove_file(&marker)))?;
     let node = node.finish(restored.initialized)?;
     std::fs::remove_file(&marker).map_err(failed)?;
+    let account = undone::text(&undone, usize::MAX);
+    let saved = sys::file::write_atomic(&undone_file, account.as_bytes(), 0o600);
     let view = RestoredView {
         node,
         operator_id: arguments.node.operator,
@@ -61,6 +65,8 @@ pub(crate) async fn run(
         added_seal: restored.added_seal,
         sealed_by_hand: restored.sealed_by_hand,
         generation_recorded: restored.is_marked,
+        undone,
+        undone_file: saved.is_ok().then_some(undone_file),
         duration_ms: begun.elapsed().as_millis(),
     };
     print(global.format(), &view)
@@ -95,6 +101,10 @@ fn check(
     }
     if arguments.node.host.is_none() && !home.join("node.toml").exists() {
         return Err(no_host(home));
+    }
+    for dir in &arguments.audit {
+        let failed = |error| Failure::io(format!("cannot read --audit {}", dir.display()), &error);
+        std::fs::read_dir(dir).map_err(failed)?;
     }
     match backup.newer().filter(|_| !arguments.allow_older) {
         Some((known, newer)) => Err(Failure::from(BackupError::Older {
@@ -143,6 +153,9 @@ struct RestoredView {
     sealed_by_hand: bool,
     /// Whether the folder of the backup now shows this generation.
     generation_recorded: bool,
+    undone: Undone,
+    /// Where the account of that is saved; null if it could not be.
+    undone_file: Option<PathBuf>,
     duration_ms: u128,
 }
 
@@ -177,16 +190,22 @@ impl Output for RestoredView {
         if self.sealed_by_hand {
             text += "The cluster was sealed by hand, and stays so until `ward unseal`.\n";
         }
+        text += &format!("\n{}", undone::text(&self.undone, UNDONE_LINES_MAX));
+        if let Some(file) = &self.undone_file {
+            text += &format!("This account is saved in {}.\n", file.display());
+        }
         let (operator, address) = (self.node.operator.display(), &self.node.address);
         text + &format!(
             "\n{}\
              Make a backup:    ward --data-dir {operator} backup save FILE\n\
              On each gateway:  ward endpoints set {address} --config gateway.toml\n\
+             On the collector: ward endpoints set {address} --config collector.toml\n\
              Other identities: ward endpoints set {address} --data-dir DIR\n",
             self.node.first_steps()
         )
     }
 }
 
+const UNDONE_LINES_MAX: usize = 50;
 /// The file that a node's folder has while it is restored.
 const MARKER: &str = "restoring";

@@ -130,14 +130,14 @@ fn slowest_write(dir: &Path) -> std::io::Result<Duration> {
 }
 
 /// Only a gateway has a role.
-fn is_gateway(config: &Path) -> bool {
+pub(crate) fn is_gateway(config: &Path) -> bool {
     let text = sys::text::read(config).unwrap_or_default();
     text.lines()
         .any(|line| line.trim_start().starts_with("role"))
 }
 
 /// A node's `listen` is a table.
-fn is_collector(config: &Path) -> bool {
+pub(crate) fn is_collector(config: &Path) -> bool {
     let table = sys::text::read(config)
         .unwrap_or_default()
         .parse::<toml::Table>();

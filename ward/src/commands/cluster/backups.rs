@@ -5,7 +5,7 @@ use kms_client::model::BackupStatus;
 use crate::duration::approximate;
 use crate::text::counted;
 
-/// One line, and a second one while writing to the target fails.
+/// One line, and one for each warning.
 pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
     let unsaved = counted(status.unsaved_changes, "change");
     let mut text = match status.verified_age(now_ms) {
@@ -18,6 +18,17 @@ pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
              `ward backup save FILE` and `ward backup verify FILE --shares`\n"
         ),
     };
+    if !status.unsaved_keys.is_empty() {
+        let names = status.unsaved_keys.join(", ");
+        let more = match status
+            .unsaved_keys_count
+            .saturating_sub(status.unsaved_keys.len() as u64)
+        {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        text += &format!("backup: warning: no backup has the newest version of {names}{more}\n");
+    }
     if let Some(failure) = &status.failure {
         let target = status.target.as_deref().unwrap_or("the target");
         text += &format!("backup: warning: none is written to {target}: {failure}\n");

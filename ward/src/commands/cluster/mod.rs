@@ -28,6 +28,11 @@ pub(crate) enum ClusterVerb {
     ///
     /// Asks for confirmation at a terminal.
     RevokeGateway(RevokeGatewayArguments),
+    /// State that the former host of a revoked or replaced gateway is off, so that orders wait for
+    /// it no longer.
+    ///
+    /// Ward cannot check this. Asks for confirmation at a terminal.
+    ConfirmGatewayOff(RevokeGatewayArguments),
 }
 
 /// The new leader.

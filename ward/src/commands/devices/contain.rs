@@ -194,7 +194,8 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
     let id = &report.device.id;
     let sentence = format!(
         "the order is recorded, and after {seconds} s {gateways} had not enforced it; check with \
-         `ward device describe {id}`"
+         `ward device describe {id}`. For a host that is lost or was replaced, see \
+         `ward cluster confirm-gateway-off --help`"
     );
     Failure::new(Reason::DEADLINE, sentence)
 }

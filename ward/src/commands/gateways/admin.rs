@@ -1,6 +1,6 @@
 //! `ward gateway status` and others: they send requests to a running gateway's admin socket.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use gateway_proxy::admin::{
     self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
@@ -9,6 +9,7 @@ use gateway_proxy::config::{ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::UPGRADE_DRAIN_TIMEOUT;
+use gateway_proxy::undone;
 use serde::Serialize;
 
 use super::serve::load;
@@ -37,12 +38,15 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
             },
         );
     let former = former.collect();
+    let undone = undone::load(&gateway.state_dir);
     print(
         format,
         &StatusView {
             now,
             is_current,
             former,
+            undone: undone.unwrap_or_else(|error| vec![format!("not readable: {error}")]),
+            undone_file: undone::path(&gateway.state_dir),
         },
     )
 }
@@ -122,6 +126,10 @@ struct StatusView {
     is_current: bool,
     /// Processes that still end their flows after an upgrade.
     former: Vec<Status>,
+    /// What restores of the cluster changed here.
+    undone: Vec<String>,
+    #[serde(skip)]
+    undone_file: PathBuf,
 }
 
 impl Output for StatusView {
@@ -163,6 +171,13 @@ impl Output for StatusView {
         text.extend(self.now.reporting.as_ref().map(reporting_lines));
         for core in cores {
             text += &core_line(core, cores);
+        }
+        if !self.undone.is_empty() {
+            text += &format!(
+                "a restore undid changes; repeat those that you need, then delete {}:\n  {}\n",
+                self.undone_file.display(),
+                self.undone.join("\n  ")
+            );
         }
         for former in &self.former {
             text += &format!(

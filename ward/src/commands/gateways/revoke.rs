@@ -1,4 +1,4 @@
-//! `ward cluster revoke-gateway`.
+//! `ward cluster revoke-gateway` and `confirm-gateway-off`.
 
 use clap::Args;
 
@@ -22,10 +22,27 @@ pub(crate) async fn run(
     Ok(())
 }
 
+/// Ends the wait of orders for the former host of a gateway.
+pub(crate) async fn confirm_off(
+    global: &GlobalOptions,
+    arguments: &RevokeGatewayArguments,
+) -> Result<(), Failure> {
+    let (client, id) = (client(global)?, &arguments.id);
+    if !arguments.yes {
+        confirm::confirm_host_off(id)?;
+    }
+    client.confirm_gateway_off(id).await?;
+    print_note(format_args!(
+        "orders no longer wait for a former host of {id}"
+    ));
+    Ok(())
+}
+
 fn success_message(gateway_id: &str) -> String {
     format!(
         "{gateway_id} is revoked, and other gateways refuse its certificates. If it runs somewhere, \
          orders wait for it until its last lease and each device's offline allowance have run out. \
+         If you know that its host is off: `ward cluster confirm-gateway-off {gateway_id}`. \
          To enrol another edge with this id: `ward token create --role edge --id {gateway_id}`; \
          another core: `ward token create --role core --id {gateway_id}`"
     )
@@ -42,7 +59,7 @@ mod tests {
     fn the_commands_that_it_names_can_be_typed() {
         let message = success_message("edge-1");
         let commands: Vec<_> = message.split('`').skip(1).step_by(2).collect();
-        assert_eq!(commands.len(), 2, "{message}");
+        assert_eq!(commands.len(), 3, "{message}");
         for command in commands {
             let read = Cli::read(command.split_whitespace().map(OsString::from));
             assert!(read.is_ok(), "{command}: {}", read.unwrap_err());

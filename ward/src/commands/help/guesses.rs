@@ -140,7 +140,7 @@ pub(super) const SIMILAR_OPTIONS: [&str; 15] = [
 pub(super) const DANGEROUS: &str = "revoke revoke-gateway retire contain isolate release \
     allow-plaintext plain destroy disable set-minimum-version set-minimum seal remove delete \
     restore replay drain approve reject --yes --force --forget --plaintext --include-orders \
-    --delete-backups --allow-older --restore --take-over --anew";
+    --delete-backups --allow-older --restore --take-over --anew confirm-gateway-off";
 
 const IDENTITIES: &str = "`ward identity list` shows people, applications and gateways, with \
     their roles and certificates";

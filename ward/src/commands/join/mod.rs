@@ -39,6 +39,9 @@ pub(crate) struct InitArguments {
     /// With --restore: the lowest new generation, if the backup's folder lacks an earlier restore.
     #[arg(long, value_name = "N", requires = "restore", value_parser = generation())]
     generation: Option<u32>,
+    /// With --restore: also list the undone changes from this former node's folder or target.
+    #[arg(long, value_name = "DIR", requires = "restore")]
+    audit: Vec<PathBuf>,
 }
 
 /// Which backup to restore, and where.
@@ -61,6 +64,9 @@ pub(crate) struct RestoreArguments {
     /// The lowest new generation, if the backup's folder lacks an earlier restore.
     #[arg(long, value_name = "N", value_parser = generation())]
     pub(crate) generation: Option<u32>,
+    /// Also list the undone changes from this former node's folder or backup target.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) audit: Vec<PathBuf>,
 }
 
 impl InitArguments {
@@ -72,6 +78,7 @@ impl InitArguments {
             shares: self.shares,
             allow_older: self.allow_older,
             generation: self.generation,
+            audit: self.audit.clone(),
         })
     }
 }

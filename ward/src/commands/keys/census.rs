@@ -1,13 +1,14 @@
 //! `ward key census`: what archives hold under which version of a key, and how well that is known.
 
 use kms_client::Client;
-use kms_client::model::{Census, KeySelector, KnownArchive};
+use kms_client::model::{Census, KeySelector, KnownArchive, LostVersion};
+use serde::Serialize;
 
 use super::rewrap;
 use crate::commands::CensusArguments;
 use crate::error::Failure;
 use crate::output::{Format, Output, print};
-use crate::text::Table;
+use crate::text::{Table, counted};
 
 /// Does what was typed after `ward key census`.
 pub(super) async fn run(
@@ -15,8 +16,36 @@ pub(super) async fn run(
     format: Format,
     arguments: CensusArguments,
 ) -> Result<(), Failure> {
-    let census = client.census(arguments.name.map(KeySelector::Name)).await?;
-    print(format, &census)
+    let key = arguments.name.map(KeySelector::Name);
+    let (census, lost_versions) = client.census_and_lost_versions(key).await?;
+    print(
+        format,
+        &CensusView {
+            census,
+            lost_versions,
+        },
+    )
+}
+
+/// The census, as shown.
+#[derive(Serialize)]
+struct CensusView {
+    #[serde(flatten)]
+    census: Census,
+    lost_versions: Vec<LostVersion>,
+}
+
+impl Output for CensusView {
+    fn text(&self) -> String {
+        let mut text = self.census.text();
+        for lost in &self.lost_versions {
+            let (name, version) = (&lost.name, lost.version);
+            let data_keys = counted(lost.data_keys, "archived data key");
+            text +=
+                &format!("version {version} of {name} was lost in a restore, with {data_keys}\n");
+        }
+        text
+    }
 }
 
 /// What is known of an archive, in one sentence.

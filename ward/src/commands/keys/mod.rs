@@ -27,6 +27,7 @@ use self::rewrap::{CensusArguments, RewrapArguments};
 use self::rotation::{RotationArguments, period};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::commands::backup_wait;
 use crate::duration;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
@@ -153,9 +154,10 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
                 return old_keys::rotate(&client, global.format(), age, &key).await;
             }
             let expected = key.expected_primary.map(KeyVersion);
-            client
-                .rotate_key(key.name.unwrap_or_default(), expected)
-                .await?
+            let name = key.name.unwrap_or_default();
+            let rotated = client.rotate_key(name, expected).await?;
+            backup_wait::wait_or_warn(&client).await;
+            rotated
         }
         KeyVerb::Disable(which) => match which.version.map(KeyVersion) {
             None => client.disable_key(which.name).await?,

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::RotateArguments;
 use super::list::age;
+use crate::commands::backup_wait;
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
@@ -37,6 +38,12 @@ pub(super) async fn rotate(
     let outcomes: Vec<_> = rotations.buffered(AT_ONCE_MAX).collect().await;
     let views = outcomes.iter().map(|(key, it)| it.view(key, now_ms));
     print(format, &views.collect::<Vec<_>>())?;
+    if outcomes
+        .iter()
+        .any(|(_, it)| matches!(it, Outcome::Rotated))
+    {
+        backup_wait::wait_or_warn(client).await;
+    }
     let mut failures = outcomes.iter().filter_map(|(key, outcome)| match outcome {
         Outcome::Failed(failure) => Some(failure.clone().of(&key.name)),
         Outcome::Due | Outcome::Rotated | Outcome::Skipped(_) => None,

@@ -125,14 +125,16 @@ fn remaining(gateway: &GatewayRewrap) -> Option<String> {
     if !gateway.heard {
         return Some("has not reported yet".to_owned());
     }
+    let are_lost = gateway.reason == common::reason::Reason::KeyNotFound.as_str();
     let left = match (gateway.left, gateway.leased) {
-        (0, false) => return None,
+        (0, false) if !are_lost => return None,
         (0, true) => "data keys in use".to_owned(),
         (left, _) => format!("{left} left"),
     };
     let why = match (gateway.failed, gateway.reason.as_str()) {
         (_, "") => String::new(),
         (0, reason) => format!(", blocked: {reason}"),
+        (lost, _) if are_lost => format!(", {lost} under versions that were lost in a restore"),
         (failed, reason) => format!(", {failed} refused: {reason}"),
     };
     Some(left + &why)
@@ -201,6 +203,10 @@ mod tests {
             ),
             (gateway(true, 0, false, 0, ""), None),
             (gateway(true, 0, true, 0, ""), Some("data keys in use")),
+            (
+                gateway(true, 0, false, 2, "KEY_NOT_FOUND"),
+                Some("0 left, 2 under versions that were lost in a restore"),
+            ),
             (gateway(true, 7, true, 0, ""), Some("7 left")),
             (
                 gateway(true, 7, false, 0, "KEY_DISABLED"),

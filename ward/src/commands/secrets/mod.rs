@@ -19,6 +19,7 @@ use self::view::{DeletedView, ListView, SecretView, WrittenView};
 use super::confirm::confirm_secret;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::commands::backup_wait;
 use crate::duration;
 use crate::error::Failure;
 use crate::output::print;
@@ -131,7 +132,9 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
     let (client, format) = (client(global)?, global.format());
     match verb {
         SecretVerb::Put(arguments) => {
-            print(format, &WrittenView::of(put(&client, arguments).await?))
+            let written = put(&client, arguments).await?;
+            backup_wait::wait_or_warn(&client).await;
+            print(format, &WrittenView::of(written))
         }
         SecretVerb::Get(arguments) => get::run(&client, format, arguments).await,
         SecretVerb::List(arguments) => print(format, &list(&client, arguments).await?),
@@ -142,6 +145,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
         SecretVerb::Rotate { secret, rules } => {
             let rules = rules.for_secret(&client, &secret.name).await?;
             let written = client.rotate_secret(&secret.name, rules.as_ref()).await?;
+            backup_wait::wait_or_warn(&client).await;
             print(format, &WrittenView::of(written))
         }
         SecretVerb::Confirm { secret, version } => {

@@ -12,6 +12,7 @@ use common::error::Error;
 use common::generation::Generation;
 use common::reason::Reason;
 use common::signature::Signature;
+use envelope::blob::BlobHeader;
 use envelope::id::{ArchiveId, DataKeyId, KeyId, KeyVersion};
 use envelope::segment::{LedgerChain, side_car_name};
 use protocols::protocol::Protocol;
@@ -37,6 +38,8 @@ struct Script {
     refusal: Option<Reason>,
     /// Data keys that it does not move.
     unwilling: Vec<DataKeyId>,
+    /// A version that it has lost in a restore.
+    lost: Option<KeyVersion>,
     /// It confirms nothing that was moved.
     denies_moved: bool,
     holds_older: bool,
@@ -66,6 +69,9 @@ impl TestKms {
 
     fn rewrap_one(&self, script: &mut Script, item: &RewrapItem) -> Result<Rewrapped, Error> {
         let refused = |reason| Error::new(reason, "as the script says");
+        if script.lost == Some(BlobHeader::parse(&item.wrapped).unwrap().key_version) {
+            return Err(refused(Reason::KeyNotFound));
+        }
         let secret = self.keys.opened(&item.wrapped, &item.context)?;
         let key_version = script.jobs[0].target;
         if let Some(rewrapped) = &item.rewrapped {

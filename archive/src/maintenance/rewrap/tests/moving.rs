@@ -47,6 +47,24 @@ fn all_data_keys_are_moved_also_those_of_the_open_segment() {
 }
 
 #[test]
+fn a_job_ends_without_the_data_keys_of_a_lost_version_and_counts_them() {
+    let (rig, _flow, _sent) = archived();
+    let kms = kms(&rig);
+    kms.script().jobs = vec![job(3, 1_000)];
+    kms.script().lost = Some(KeyVersion(1));
+    rig.keys.rotate();
+    let mut work = work(rig.running().segments(), &kms);
+    work.run_once();
+    let last = until("nothing is left", || {
+        rig.flush();
+        work.run_once();
+        Some(last_progress(&kms)).filter(|it| it.left == 0)
+    });
+    assert_eq!((last.failed, last.reason), (3, Some(Reason::KeyNotFound)));
+    assert_eq!(census(&kms), [(1, 3), (3, 1)]);
+}
+
+#[test]
 fn a_job_resumes_after_a_restart() {
     let (rig, _flow, _sent) = archived();
     let kms = kms(&rig);

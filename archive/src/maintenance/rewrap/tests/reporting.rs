@@ -80,7 +80,7 @@ fn deleted_data_keys_leave_the_census_at_once_only_while_a_job_runs() {
     let mut refresh = |exact: bool, later: Duration| {
         let now = now + later;
         key_index.refresh(now, now, exact, || false).unwrap();
-        key_index.left(KEY, KeyVersion(2)).closed
+        key_index.left(KEY, KeyVersion(2), &[].into()).closed
     };
     assert_eq!(refresh(false, Duration::ZERO), 3);
     // A side-car that is not read again is not missed.

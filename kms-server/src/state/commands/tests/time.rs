@@ -121,6 +121,7 @@ fn a_restore_sets_the_time_back_unless_its_clock_was_never_set() {
     for (now_ms, expected_ms) in [(NOW, NOW), (60_000, AHEAD)] {
         let mut index = with_limits(AHEAD).index;
         let generation = NewGeneration {
+            generations_after: 1,
             node: index.nodes().next().unwrap().clone(),
             identities: Vec::new(),
             key_ring: index.key_ring().unwrap(),

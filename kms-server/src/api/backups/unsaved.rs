@@ -1,0 +1,132 @@
+//! Keys and secrets that no backup has yet: rotations wait for an increment, and the status names
+//! what is left (ADR 0070).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ward_proto::v1::BackupStatus;
+
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::api::write_tasks::blocking;
+use crate::policy::{Action, RequestAttributes, Resource};
+use crate::state::{Index, Record, RecordId, Role};
+
+/// Delays the response to a rotation until a backup has it. It never fails: a rotation may answer
+/// an incident.
+pub(crate) async fn wait_saved<T>(call: &RequestContext, response: T) -> Result<T, ApiError> {
+    let node = &call.node;
+    if node.backups.schedule.is_some()
+        && tokio::time::timeout(WAIT_MAX, save_now(node)).await != Ok(true)
+    {
+        tracing::warn!("a new version of a key or secret is in use before a backup has it");
+    }
+    Ok(response)
+}
+
+/// Whether a backup would have a new version soon; true without a schedule.
+pub(crate) async fn is_target_ready(node: &Arc<NodeContext>) -> bool {
+    if node.backups.schedule.is_none() {
+        return true;
+    }
+    // Without changes the job writes nothing, and so does not notice that the target is away.
+    let own = Arc::clone(node);
+    let probe = blocking(move || {
+        let target = own.backups.open_target()?;
+        target.names()?;
+        target.create("probe").map(drop)
+    });
+    probe.await.is_ok() && save_now(node).await
+}
+
+/// Forces an increment, and returns whether a backup then has every change up to now.
+async fn save_now(node: &NodeContext) -> bool {
+    let changes = node.replica.read(Index::changes);
+    let is_saved = || {
+        let saved = node.replica.read(Index::saved_through);
+        saved.is_some_and(|point| point.changes >= changes)
+    };
+    // The first round may have begun before the change.
+    for _ in 0..2 {
+        if !is_saved() {
+            node.backups.force_round().await;
+        }
+    }
+    is_saved()
+}
+
+/// Adds to a status the keys and secrets whose newest version is younger than the newest backup.
+pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) {
+    let replica = &call.node.replica;
+    let saved = replica.read(Index::saved_through);
+    let has_backups = saved.is_some() || call.node.backups.schedule.is_some();
+    // Every client reads the status, and only people need this scan.
+    if call.caller.role != Role::Operator || status.unsaved_changes == 0 || !has_backups {
+        return;
+    }
+    let may = |action| {
+        call.authorize(action, Resource::Cluster, RequestAttributes::None)
+            .is_ok()
+    };
+    let scan = Scan {
+        since_ms: saved.map_or(0, |point| point.time_ms),
+        keys: may(Action::ListKeys),
+        secrets: may(Action::ListSecrets),
+    };
+    let mut after = None;
+    while let Some(last) = replica.read(|index| scan.step(index, after.as_ref(), status)) {
+        after = Some(last);
+        tokio::task::yield_now().await;
+    }
+    status.unsaved_keys.sort();
+}
+
+/// What is searched, in steps so that no writer waits long.
+struct Scan {
+    since_ms: u64,
+    keys: bool,
+    secrets: bool,
+}
+
+impl Scan {
+    /// Returns the last record that it read; none at the end.
+    fn step(
+        &self,
+        index: &Index,
+        after: Option<&RecordId>,
+        status: &mut BackupStatus,
+    ) -> Option<RecordId> {
+        let mut last = None;
+        for (id, record) in index.range_after(after).take(STEP_RECORDS) {
+            if let Some(name) = self.unsaved_name(index, id, record) {
+                status.unsaved_keys_count += 1;
+                status.unsaved_keys.push(name);
+                status.unsaved_keys.truncate(NAMES_MAX);
+            }
+            last = Some(id);
+        }
+        last.cloned()
+    }
+
+    fn unsaved_name(&self, index: &Index, id: &RecordId, record: &Record) -> Option<String> {
+        match (id, record) {
+            (RecordId::KeyVersion(key_id, number), Record::KeyVersion(version))
+                if self.keys && version.created_ms > self.since_ms =>
+            {
+                let key = index.key(key_id)?;
+                (key.primary == *number).then(|| key.name.clone())
+            }
+            (RecordId::Secret(name), Record::Secret(secret)) if self.secrets => {
+                let is_newer = secret.versions.last()?.written_ms > self.since_ms;
+                is_newer.then(|| format!("secret/{name}"))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Clients repeat a request after three seconds. `ward` waits the rest of five seconds itself.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+const NAMES_MAX: usize = 20;
+const STEP_RECORDS: usize = 4_096;

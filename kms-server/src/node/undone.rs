@@ -1,0 +1,224 @@
+//! What a restore undoes, as far as audit logs show it: the changes after the backup's index.
+//!
+//! The logs are not verified, and nothing is repeated from them. A damaged one never stops a
+//! restore.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+
+use crate::api::verbs::Verb;
+use crate::audit;
+use crate::backup::{Backup, audit_parts};
+use crate::policy::Action;
+
+/// The changes that a backup lacks, and where they were looked for.
+#[derive(Debug, Default, Serialize)]
+pub struct Undone {
+    /// Oldest first.
+    pub changes: Vec<UndoneChange>,
+    /// The logs. Of other times and nodes nothing is known.
+    pub logs: Vec<ReadLog>,
+}
+
+/// The audit record of one change.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct UndoneChange {
+    /// The index of the state that it was applied to.
+    pub applied_index: u64,
+    /// RFC 3339.
+    pub time: String,
+    /// Who made it.
+    pub principal: String,
+    /// What was done.
+    pub action: String,
+    /// To what.
+    pub resource: String,
+    /// The record's details; may be empty.
+    pub order: String,
+    /// The routes or the policy that it wrote; may be empty.
+    pub text: String,
+}
+
+/// What was read of one node's log.
+#[derive(Debug, Default, Serialize)]
+pub struct ReadLog {
+    /// Its folder.
+    pub folder: PathBuf,
+    /// The time of its last record; none if it has none.
+    pub through: Option<String>,
+    /// Why it may lack changes before that time.
+    pub problem: Option<String>,
+}
+
+impl Undone {
+    /// Reads the copies next to a backup, and the logs in `others`: data directories of former
+    /// nodes, backup targets, or folders with audit files.
+    #[must_use]
+    pub fn find(backup: &Backup, others: &[PathBuf]) -> Self {
+        let copies = Some(backup.path.with_file_name("audit")).filter(|it| it.exists());
+        let folders = copies.iter().chain(others).flat_map(|it| log_folders(it));
+        Self::read(folders, &backup.last().cluster_id, backup.last().index)
+    }
+
+    fn read(folders: impl Iterator<Item = PathBuf>, cluster: &str, index: u64) -> Self {
+        let mut undone = Self::default();
+        for folder in folders {
+            let mut reader = LogReader {
+                cluster,
+                index,
+                changes: &mut undone.changes,
+                log: ReadLog {
+                    folder,
+                    ..ReadLog::default()
+                },
+                following: None,
+            };
+            if let Err(error) = reader.read() {
+                reader.log.problem = Some(sys::talk::chain(&error));
+            }
+            undone.logs.push(reader.log);
+        }
+        // A node's disk and its copy have the same records.
+        undone.changes.sort();
+        undone.changes.dedup();
+        undone
+    }
+}
+
+fn log_folders(dir: &Path) -> Vec<PathBuf> {
+    let below = dir.join("audit");
+    let dir = if below.is_dir() { &below } else { dir };
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let nodes = entries.filter(|it| it.file_name().to_string_lossy().starts_with("node-"));
+    let nodes = nodes.filter(|it| it.file_type().is_ok_and(|kind| kind.is_dir()));
+    let mut folders: Vec<_> = nodes.flat_map(|it| log_folders(&it.path())).collect();
+    folders.sort();
+    if folders.is_empty() {
+        folders.push(dir.to_owned());
+    }
+    folders
+}
+
+/// Reads one log from its newest file back to the backup.
+struct LogReader<'a> {
+    cluster: &'a str,
+    index: u64,
+    changes: &'a mut Vec<UndoneChange>,
+    log: ReadLog,
+    /// The sequence of the earliest line that was read.
+    following: Option<u64>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Line {
+    seq: u64,
+    time: String,
+    kind: String,
+    cluster: String,
+    principal: String,
+    action: String,
+    resource: String,
+    outcome: String,
+    order: String,
+    text: String,
+    applied_index: u64,
+}
+
+impl LogReader<'_> {
+    fn read(&mut self) -> io::Result<()> {
+        let dir = self.log.folder.clone();
+        let whole = audit::list(&dir)
+            .map_err(io::Error::other)?
+            .into_iter()
+            .rev();
+        let open = audit_parts::join(&dir)?.into_iter().rev();
+        let open = open.map(|(_, bytes)| Ok(bytes));
+        let mut is_complete = true;
+        for file in open.chain(whole.map(|file| fs::read(dir.join(file.name)))) {
+            let (has_earlier, has_later) = self.read_file(&file?)?;
+            if has_earlier && !has_later {
+                return Ok(());
+            }
+            is_complete = has_earlier || self.following == Some(1);
+        }
+        is_complete
+            .then_some(())
+            .ok_or_else(|| io::Error::other("it begins after the backup"))
+    }
+
+    /// Returns whether the file has calls from before the backup, and from after it.
+    fn read_file(&mut self, bytes: &[u8]) -> io::Result<(bool, bool)> {
+        let lines = bytes.split(|byte| *byte == b'\n');
+        let lines: Vec<Line> = lines
+            .filter_map(|it| serde_json::from_slice(it).ok())
+            .collect();
+        if lines
+            .first()
+            .is_some_and(|it| it.kind == "open" && it.cluster != self.cluster)
+        {
+            return Err(io::Error::other("it belongs to another cluster"));
+        }
+        for line in lines.iter().rev() {
+            self.log.through.get_or_insert_with(|| line.time.clone());
+            let following = self.following.replace(line.seq);
+            if following.is_some_and(|it| it > line.seq.saturating_add(1)) {
+                self.log.problem = Some(format!("records after {} are missing", line.time));
+            }
+        }
+        // A text has the time, the caller and the resource of its call.
+        let mut texts = HashMap::<_, String>::new();
+        for line in lines.iter().filter(|line| line.kind == "text") {
+            let call = (&line.time, &line.principal, &line.resource);
+            texts.entry(call).or_default().push_str(&line.text);
+        }
+        let calls = lines
+            .iter()
+            .filter(|it| it.kind == "call" && it.applied_index > 0);
+        let (earlier, later): (Vec<_>, Vec<_>) =
+            calls.partition(|it| it.applied_index < self.index);
+        for line in later.iter().filter(|line| is_change(line)) {
+            if self.changes.len() >= CHANGES_MAX {
+                return Err(io::Error::other("it has too many changes to list them all"));
+            }
+            let text = texts.remove(&(&line.time, &line.principal, &line.resource));
+            self.changes.push(UndoneChange {
+                applied_index: line.applied_index,
+                time: line.time.clone(),
+                principal: line.principal.clone(),
+                action: line.action.clone(),
+                resource: line.resource.clone(),
+                order: line.order.clone(),
+                text: text.unwrap_or_default(),
+            });
+        }
+        Ok((!earlier.is_empty(), !later.is_empty()))
+    }
+}
+
+/// Records are named after their verb or after their action.
+fn is_change(line: &Line) -> bool {
+    let name = line.action.as_str();
+    line.outcome == "allowed"
+        && !NEVER_REPEATED.contains(&name)
+        && (Verb::is_write(name)
+            || Action::named(name).is_some_and(Action::is_change)
+            || OTHER_CHANGES.contains(&name))
+}
+
+const OTHER_CHANGES: [&str; 4] = ["Join", "EndPlain", "ProveSeal", "DestroyKey"];
+/// Steps towards a change, which has a record of its own, and the upkeep of backups.
+const NEVER_REPEATED: [&str; 5] = [
+    "ApproveRequest",
+    "RejectRequest",
+    "GetImportParameters",
+    "ConfirmBackup",
+    "DeleteBackup",
+];
+const CHANGES_MAX: usize = 100_000;
