@@ -1,13 +1,17 @@
 //! `ward key destroy` and `ward key destruction`.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use crate::archive::{listed, message};
 use crate::harness::{Stack, free_address, succeeded, wait_for};
 use crate::policies::entered;
+use crate::servers::Server;
 use crate::typing::{assert_prints, assert_refused};
 use crate::wall_clock::{Offset, WallClock};
 
@@ -115,7 +119,8 @@ fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
     let Some(clock) = WallClock::find() else {
         return;
     };
-    let route = format!("mon-9:hl7@{}={}", free_address(), free_address());
+    let (hl7, device) = (Server::hl7(), free_address());
+    let route = format!("mon-9:hl7@{device}={}", hl7.address);
     let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
     stack.set_clock(clock.fixed_at_start());
     stack.start();
@@ -142,6 +147,21 @@ fn the_key_of_a_held_device_is_destroyed_only_after_its_release() {
     wait_for("the destruction", || {
         (destruction()["stage"] != "scheduled").then_some(())
     });
+
+    // The id can be used again, and what it sends is archived under a new key.
+    let former = format!("device/mon-9/{}", destruction()["key_id"].as_str().unwrap());
+    stack.json(&["device", "retire", "mon-9"]);
+    stack.json(&["device", "enroll", "mon-9", "--anew"]);
+    assert!(stack.json(&["key", "destruction", &former])[0]["deleted"].is_string());
+    assert_eq!(stack.reason(&["key", "enable", &former]), "KEY_DISABLED");
+    wait_for("the device is served", || {
+        let mut stream = TcpStream::connect(device).ok()?;
+        stream.write_all(&message(1)).ok()?;
+        stream.read_exact(&mut [0]).ok()
+    });
+    let object = wait_for("an archived message", || listed(&stack).into_iter().next());
+    let id = object["object_id"].as_str().unwrap();
+    assert_prints(stack.ward(&["archive", "get", id]), &["MSH|"]);
 }
 
 /// Waits until one thing is postponed, for this reason alone.

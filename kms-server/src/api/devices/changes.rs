@@ -1,6 +1,7 @@
 //! EnrollDevice and MoveDevice. A device is enrolled together with its key, in one command.
 
 use common::case_id::RETIRED;
+use common::reason::Reason;
 use envelope::id::{KeyId, KeyVersion};
 use ward_proto::admin::v1::{
     EnrollDeviceRequest, EnrollDeviceResponse, MoveDeviceRequest, MoveDeviceResponse,
@@ -16,7 +17,7 @@ use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
 use crate::state::commands::{
     Command, CreateKey, EnrollDevice, MoveDevice, ReenrollDevice, RotateKey,
 };
-use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, KeyType, Refusal};
+use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, KeyRecord, KeyType, Refusal};
 
 /// Serves EnrollDevice.
 pub(crate) async fn enroll(
@@ -89,28 +90,46 @@ fn decide_replacement(
     }
     let fields = request.inventory.clone().unwrap_or_default();
     let revision = device.sealed.revision + 1;
-    let sealed_inventory = reads::seal(call, id, key.key_id, &fields, revision)?;
-    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
-    let next = call.node.replica.read(|index| index.next_key_version(&key));
-    let (key_type, next) = (
-        KeyType::default(),
-        KeyVersion(next.ok_or(Refusal::TooLarge)?),
-    );
-    let made = crypto.new_key_version(key_type, key.key_id, next, &key.name, now_ms)?;
+    let rotation = next_key(call, &key)?;
+    let sealed_inventory = reads::seal(call, id, rotation.key_id, &fields, revision)?;
     let command = ReenrollDevice {
         device_id: id.clone(),
         gateway: request.gateway.clone(),
         sealed_inventory,
-        rotation: RotateKey {
-            key_id: key.key_id,
-            expected_revision: key.revision,
-            version: next.0,
-            sealed: made.sealed,
-        },
+        rotation,
         offline_allowance_s: request.offline_allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S),
         by: call.caller.id.to_string(),
     };
     Ok((authorized, Command::ReenrollDevice(Box::new(command))))
+}
+
+/// Makes the next version of a device's key, or a new key in place of a destroyed one.
+fn next_key(call: &RequestContext, key: &KeyRecord) -> Result<RotateKey, ApiError> {
+    let (key_id, version) = call.node.replica.read(|index| {
+        if index.is_key_replaceable(key.key_id) {
+            return Ok((KeyId::random(), 1));
+        }
+        let Some(destruction) = index.destruction(key.key_id, 0) else {
+            return Ok((
+                key.key_id,
+                index.next_key_version(key).ok_or(Refusal::TooLarge)?,
+            ));
+        };
+        let message = match destruction.deletion {
+            Some(_) => "the device's key is destroyed; upgrade all nodes, or use another id",
+            None => "the device's key is to be destroyed; cancel that, wait, or use another id",
+        };
+        Err(ApiError::new(Reason::KeyDisabled, message))
+    })?;
+    let (crypto, now_ms) = (&call.node.crypto, sys::clock::wall_ms());
+    let (key_type, next) = (KeyType::default(), KeyVersion(version));
+    let made = crypto.new_key_version(key_type, key_id, next, &key.name, now_ms)?;
+    Ok(RotateKey {
+        key_id,
+        expected_revision: key.revision,
+        version,
+        sealed: made.sealed,
+    })
 }
 
 /// Authorizes the enrolment of a new device, and makes its key.

@@ -1,5 +1,6 @@
 //! Devices: enrolled with their key, enrolled again after a revocation, moved to another gateway.
 
+use envelope::id::KeyId;
 use serde::{Deserialize, Serialize};
 
 use super::incarnations::begin_next_of_device;
@@ -10,7 +11,8 @@ use crate::state::context::ApplyContext;
 use crate::state::names::is_id;
 use crate::state::{
     ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord,
-    DeviceState, IdentityState, KeyType, Outcome, Record, RecordId, RecordPath, Refusal, Role,
+    DeviceState, IdentityState, KeyRecord, KeyType, Outcome, Record, RecordId, RecordPath, Refusal,
+    Role,
 };
 
 /// A device and its key `device/<id>`.
@@ -81,7 +83,7 @@ pub struct ReenrollDevice {
     /// The inventory, a sealed record of the next revision.
     #[serde(with = "serde_bytes")]
     pub sealed_inventory: Vec<u8>,
-    /// The next version of its key.
+    /// The next version of its key; version 1 of a new key if that is destroyed.
     pub rotation: RotateKey,
     /// How long a gateway without the KMS continues to forward for it, in seconds.
     pub offline_allowance_s: u32,
@@ -96,7 +98,8 @@ impl ReenrollDevice {
         if former.state != DeviceState::Revoked {
             return Err(Refusal::DeviceExists);
         }
-        if self.rotation.key_id != former.key_id {
+        let key_id = self.rotation.key_id;
+        if key_id != former.key_id && !context.index.is_key_replaceable(former.key_id) {
             return Err(Refusal::RecordUnfit);
         }
         if !self.gateway.is_empty() && !is_id(&self.gateway) {
@@ -105,18 +108,23 @@ impl ReenrollDevice {
         if self.offline_allowance_s > ALLOWANCE_MAX_S {
             return Err(Refusal::TooLarge);
         }
-        let path = RecordPath::device(&self.device_id, former.key_id);
+        let path = RecordPath::device(&self.device_id, key_id);
         let (cluster_id, record) = (context.cluster_id, &self.sealed_inventory);
         let sealed = sealed::check_sealed(cluster_id, &path, Some(&former.sealed), record)?;
         let device = DeviceRecord {
             state: DeviceState::Active,
             gateway: self.gateway.clone(),
             enrolled_ms: ordered_date_ms(context),
+            key_id,
             revision: former.revision + 1,
             sealed,
             ..former.clone()
         };
-        self.rotation.apply(context)?;
+        if key_id == former.key_id {
+            self.rotation.apply(context)?;
+        } else {
+            self.replace_key(context, former.key_id)?;
+        }
         self.release(context);
         let id = RecordId::Device(self.device_id.clone());
         context.writes.put(id, Record::Device(Box::new(device)));
@@ -124,6 +132,32 @@ impl ReenrollDevice {
         Ok(Outcome::DeviceEnrolled {
             key_id: self.rotation.key_id,
         })
+    }
+
+    /// Gives the name of a destroyed key to a new one. The former becomes `device/ID/KEY_ID`, so
+    /// that its certificate can still be read.
+    fn replace_key(&self, context: &mut ApplyContext<'_>, former_id: KeyId) -> Result<(), Refusal> {
+        let former = context.index.key(&former_id).ok_or(Refusal::KeyNotFound)?;
+        let key_id = self.rotation.key_id;
+        if context.index.key(&key_id).is_some() {
+            return Err(Refusal::IdExists);
+        }
+        let key = CreateKey {
+            key_id,
+            name: former.name.clone(),
+            sealed: self.rotation.sealed.clone(),
+        };
+        key.insert(context, KeyType::default())?;
+        let name = format!("{}/{former_id}", former.name);
+        let renamed = KeyRecord {
+            name: name.clone(),
+            revision: former.revision + 1,
+            ..former.clone()
+        };
+        let writes = &mut context.writes;
+        writes.put(RecordId::Key(former_id), Record::Key(renamed));
+        writes.put(RecordId::KeyName(name), Record::KeyName(former_id));
+        Ok(())
     }
 
     /// Ends the order that revoked the former one, as a release does.

@@ -55,6 +55,15 @@ impl CreateKey {
         if context.index.key_by_name(&self.name).is_some() {
             return Err(Refusal::NameTaken);
         }
+        self.insert(context, key_type)
+    }
+
+    /// Stores the key; the caller has checked its id and its name.
+    pub(super) fn insert(
+        &self,
+        context: &mut ApplyContext<'_>,
+        key_type: KeyType,
+    ) -> Result<(), Refusal> {
         let path = RecordPath::key_version(key_type, self.key_id, KeyVersion(1), &self.name);
         let sealed = sealed::check_sealed(context.cluster_id, &path, None, &self.sealed)?;
         let created_ms = context.now_ms;

@@ -7,6 +7,13 @@ use envelope::id::KeyId;
 use crate::state::{DestructionRecord, Index, Record, RecordId};
 
 impl Index {
+    /// Whether a device that is enrolled anew gets a new key in place of this one.
+    pub(crate) fn is_key_replaceable(&self, key_id: KeyId) -> bool {
+        let destruction = self.destruction(key_id, 0);
+        self.format_version() >= FORMAT_REPLACED_KEYS
+            && destruction.is_some_and(|it| it.deletion.is_some())
+    }
+
     /// The destruction of a version; with version 0, of the whole key.
     pub fn destruction(&self, key_id: KeyId, version: u32) -> Option<&DestructionRecord> {
         let Record::Destruction(found) = self.get(&RecordId::Destruction(key_id, version))? else {
@@ -75,3 +82,6 @@ impl Index {
 }
 
 const LOWEST: KeyId = KeyId::from_bytes([0; 16]);
+
+/// From this format on, the id of a device outlasts the destruction of its key.
+const FORMAT_REPLACED_KEYS: u32 = 11;

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use envelope::id::KeyVersion;
 use kms_client::Client;
-use kms_client::model::{Destruction, DestructionCertificate, DestructionStage, DeviceState};
+use kms_client::model::{Destruction, DestructionCertificate, DestructionStage, DeviceState, Key};
 use kms_server::ca::Statement;
 use rustls_pki_types::CertificateDer;
 use serde::Serialize;
@@ -71,8 +71,15 @@ pub(super) async fn destroy(
     print(global.format(), &view)
 }
 
+/// Disables a whole key, as its destruction does.
+pub(super) async fn disable(client: &Client, name: String) -> Result<Key, Failure> {
+    let key = client.disable_key(name).await?;
+    warn_if_in_service(client, &key.name).await;
+    Ok(key)
+}
+
 /// Says what it means for a device that its key was just disabled, unless it is out of service.
-pub(super) async fn warn_if_in_service(client: &Client, key_name: &str) {
+async fn warn_if_in_service(client: &Client, key_name: &str) {
     let Some(id) = key_name.strip_prefix("device/") else {
         return;
     };
@@ -226,8 +233,9 @@ impl Output for DestructionView {
         if destruction.stage == DestructionStage::Scheduled {
             let postponed = destruction.postponed.iter();
             let postponed: String = postponed.map(|it| format!("  postponed: {it}\n")).collect();
+            let when = if postponed.is_empty() { "at" } else { "after" };
             return format!(
-                "{subject} is disabled, and will be destroyed at {}; scheduled by {by}\n\
+                "{subject} is disabled, and will be destroyed {when} {}; scheduled by {by}\n\
                  {postponed}To cancel until then: ward key destroy {} --cancel\n",
                 time(destruction.due_ms),
                 as_arguments(name, version)

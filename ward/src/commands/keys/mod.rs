@@ -160,7 +160,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
             rotated
         }
         KeyVerb::Disable(which) => match which.version.map(KeyVersion) {
-            None => client.disable_key(which.name).await?,
+            None => destruction::disable(&client, which.name).await?,
             Some(version) => client.disable_key_version(which.name, version).await?,
         },
         KeyVerb::Enable(which) => match which.version.map(KeyVersion) {
