@@ -72,6 +72,7 @@ pub(crate) async fn on_leader(
 ) -> Result<(Certificate, u64), ApiError> {
     let subject = Subject::of(call, request)?;
     let mut record = call.record(subject.action.name(), &subject.id.to_string());
+    let incarnation = subject.incarnation(call);
     let mut issued = None;
     let made = propose(
         call,
@@ -98,6 +99,12 @@ pub(crate) async fn on_leader(
     } else {
         call.finish(record, made).await?.0
     };
+    if subject.action == Action::IssueDeviceCertificate && subject.incarnation(call) != incarnation
+    {
+        // The certificate may name the former one, which every core refuses.
+        let message = "the device was moved or enrolled anew meanwhile; request it again";
+        return Err(ApiError::new(Reason::Conflict, message));
+    }
     let (issued, ca_der) =
         issued.ok_or_else(|| ApiError::internal("a certificate was recorded but not made"))?;
     let certificate = Certificate {
@@ -142,6 +149,13 @@ impl Subject {
             action: Action::IssueDeviceCertificate,
             request,
         })
+    }
+
+    fn incarnation(&self, call: &RequestContext) -> u32 {
+        let (role, id) = (self.id.role().into(), self.id.id());
+        call.node
+            .replica
+            .read(|index| index.incarnation(role, id).current)
     }
 
     /// Whether it is for the caller's present key, which the cluster already accepts.
