@@ -140,7 +140,7 @@ impl Site {
             .json(&[&destroy[..], &["--force"]].concat());
         // It has stopped, and reports no legal holds.
         let revoke = ["cluster", "revoke-gateway", "core-1"];
-        self.nodes.operator.json(&revoke);
+        self.nodes.operator.run_as_operator(&revoke, None);
         self.nodes.hosts[2].kill();
         clock.set(Duration::ZERO, true);
         let operator = &self.nodes.operator;
