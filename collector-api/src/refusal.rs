@@ -36,6 +36,8 @@ pub const UPSTREAM_REFUSED: &str = "UPSTREAM_REFUSED";
 pub const UPSTREAM_UNREACHABLE: &str = "UPSTREAM_UNREACHABLE";
 /// The TLS handshake with the server failed. From a core, with the error.
 pub const UPSTREAM_TLS: &str = "UPSTREAM_TLS";
+/// The server's address leads back to a listener of the same route.
+pub const ROUTE_LOOP: &str = "ROUTE_LOOP";
 /// A server connects to the device, and no edge offers a tunnel for that.
 pub const EDGE_UNREACHABLE: &str = "EDGE_UNREACHABLE";
 /// A server connects to the device, which refuses the connection or does not answer.

@@ -47,6 +47,15 @@ impl AllowedSources {
         self.0.is_empty()
     }
 
+    /// Why no connection can come from a network that is named, and what to write; one text for
+    /// each such network. `listen` is the address that they would connect to directly.
+    pub fn unmatchable(&self, listen: Option<IpAddr>) -> Vec<String> {
+        let problems = self
+            .iter()
+            .filter_map(|network| unmatchable(network, listen));
+        problems.collect()
+    }
+
     /// Those that are named.
     pub fn iter(&self) -> impl Iterator<Item = &IpNet> {
         self.0.iter()
@@ -57,6 +66,32 @@ impl FromIterator<IpNet> for AllowedSources {
     fn from_iter<I: IntoIterator<Item = IpNet>>(networks: I) -> Self {
         Self(networks.into_iter().collect())
     }
+}
+
+fn unmatchable(network: &IpNet, listen: Option<IpAddr>) -> Option<String> {
+    let (first, prefix) = (network.network(), network.prefix_len());
+    let is_single = prefix == network.max_prefix_len();
+    let written = |ip: IpAddr, prefix: u8| match is_single {
+        true => ip.to_string(),
+        false => format!("{ip}/{prefix}"),
+    };
+    let is_no_host = (first.is_multicast() && network.broadcast().is_multicast())
+        || (is_single && (first.is_unspecified() || first == IpAddr::from([255_u8; 4])));
+    // A service manager's listener on every address may take both families.
+    let listen = listen.filter(|ip| ip.is_ipv4() || !ip.is_unspecified());
+    let remedy = if first != first.to_canonical() {
+        let meant = written(first.to_canonical(), prefix.saturating_sub(96));
+        format!("it is an address of IPv4; write it as {meant}")
+    } else if is_no_host {
+        "no host has this address; write the one that it connects from".to_owned()
+    } else {
+        let listen = listen.filter(|ip| ip.to_canonical().is_ipv4() != first.is_ipv4())?;
+        format!("it cannot connect to {listen}; write both in IPv4, or both in IPv6")
+    };
+    Some(format!(
+        "{} never matches: {remedy}",
+        written(first, prefix)
+    ))
 }
 
 /// Finds two networks with an address in common, with what belongs to each.
@@ -133,6 +168,27 @@ mod tests {
         ] {
             let all = networks.map(|text| (network(text), ()));
             assert_eq!(in_common(all.into()).is_some(), common, "{networks:?}");
+        }
+    }
+
+    #[test]
+    fn a_source_that_never_matches_is_named_with_what_to_write() {
+        for (text, listen, expected) in [
+            ("::ffff:10.0.0.9", "10.0.0.1", "write it as 10.0.0.9"),
+            ("::ffff:a00:0/120", "", "write it as 10.0.0.0/24"),
+            ("2001:db8::9", "10.0.0.1", "both in IPv6"),
+            ("::/0", "0.0.0.0", "both in IPv6"),
+            ("10.0.0.9", "2001:db8::1", "both in IPv6"),
+            ("0.0.0.0", "", "connects from"),
+            ("255.255.255.255", "", "connects from"),
+            ("ff02::/16", "", "connects from"),
+            ("0.0.0.0/0", "10.0.0.1", ""),
+            ("10.0.0.9", "::", ""),
+            ("2001:db8::9", "", ""),
+        ] {
+            let problem = unmatchable(&network(text), listen.parse().ok()).unwrap_or_default();
+            assert!(problem.ends_with(expected), "{text}: {problem}");
+            assert_eq!(problem.is_empty(), expected.is_empty(), "{text}: {problem}");
         }
     }
 }

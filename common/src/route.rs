@@ -1,14 +1,19 @@
 //! Routes and services as the cluster stores them (ADR 0052). Operators write them, nodes check
 //! them against each other, and gateways check them against their bounds.
 
+mod graph;
+
 use std::collections::BTreeMap;
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::graph::RouteGraph;
+use crate::networks::{AllowedSources, parse_network};
+
 /// The way of one device to one service. A device has at most one route to a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Route {
     /// The device that connects.
@@ -106,6 +111,40 @@ pub struct RouteReport {
     pub errors: Vec<EntryError>,
 }
 
+/// A gateway's table, and what it must know of other gateways and of operators to apply it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RouteUpdate {
+    /// `None` where the gateway has this revision already.
+    pub table: Option<RouteTable>,
+    /// For an edge, its routes that are not in force at all their cores. For a core, all routes
+    /// that are new to it or not in force at their edge.
+    pub changing: Vec<ChangingRoute>,
+    /// The entries whose outdated flows were ordered to end since the gateway's revision.
+    pub end_flows: Vec<EntryName>,
+}
+
+/// How far the gateways at the other end of a route have applied it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangingRoute {
+    /// The route.
+    pub entry: EntryName,
+    /// Of its last change, or of its service's.
+    pub revision: u64,
+    /// Those that have it in force.
+    pub in_force_at: Vec<String>,
+    /// Whether one of the others has not answered yet.
+    pub is_pending: bool,
+}
+
+/// What of a [`RouteReport`]'s revision is still under way at a gateway.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RouteProgress {
+    /// Those of the report's errors that are expected to end without an operator.
+    pub waiting: Vec<EntryName>,
+    /// How many open flows use a former version of each entry.
+    pub outdated_flows: Vec<(EntryName, u32)>,
+}
+
 impl Route {
     /// Its name.
     #[must_use]
@@ -120,6 +159,25 @@ impl Route {
     #[must_use]
     pub fn is_from_any(&self) -> bool {
         self.from == [FROM_ANY]
+    }
+
+    /// The addresses that the device may have, of a route whose fields were checked.
+    #[must_use]
+    pub fn sources(&self) -> AllowedSources {
+        self.from
+            .iter()
+            .filter_map(|it| parse_network(it).ok())
+            .collect()
+    }
+
+    /// Those of them that are written as one address, and so are the device's own.
+    #[must_use]
+    pub fn single_sources(&self) -> Vec<IpAddr> {
+        let sources = self.sources();
+        let single = sources
+            .iter()
+            .filter(|it| it.prefix_len() == it.max_prefix_len());
+        single.map(|it| it.addr().to_canonical()).collect()
     }
 }
 

@@ -150,7 +150,7 @@ pub struct RoutesState {
 pub struct Fault {
     /// The reason, such as `NO_LEASE` or `ARCHIVE_STALLED`.
     pub reason: String,
-    /// What that means for the devices: `not_served`, `partly_served` or `not_archived`.
+    /// What that means for the devices: `not_served`, `partly_served`, `not_archived` or `at_risk`.
     pub effect: String,
     /// What is wrong, and what to do.
     pub sentence: String,

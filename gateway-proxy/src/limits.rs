@@ -28,6 +28,19 @@ pub const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 /// long.
 pub const ROUTE_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Routes whose devices cannot connect yet count as pending for so long, and then as failed.
+pub const ROUTE_PENDING_MAX: Duration = Duration::from_secs(60);
+
+/// How long a core still serves a replaced route after its edge has left it: a connection that was
+/// accepted before may have two handshakes to make.
+pub const ROUTE_HANDOVER_GRACE: Duration = Duration::from_secs(2 * HANDSHAKE_TIMEOUT.as_secs());
+
+/// How often the host names of the settings are looked up while no flow does.
+pub const NAME_REFRESH_INTERVAL: Duration = Duration::from_secs(600);
+
+/// The same for a name whose last lookup has failed (RFC 8767 §5).
+pub const NAME_RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
 /// How often devices are checked during these waits.
 pub const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 

@@ -832,6 +832,16 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::EndOutdatedFlowsRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/EndOutdatedFlows";
+type Response = crate::admin::v1::EndOutdatedFlowsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::ListIdentitiesRequest {
 const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/ListIdentities";
 type Response = crate::admin::v1::ListIdentitiesResponse;

@@ -101,6 +101,7 @@
     "/ward.admin.v1.RouteAdminService/ChangeRoutes",
     "/ward.admin.v1.RouteAdminService/CheckRoutes",
     "/ward.admin.v1.RouteAdminService/ListRoutes",
+    "/ward.admin.v1.RouteAdminService/EndOutdatedFlows",
     "/ward.admin.v1.IdentityAdminService/ListIdentities",
     "/ward.admin.v1.IdentityAdminService/RevokeIdentity",
     "/ward.admin.v1.IdentityAdminService/SetOperatorRoles",

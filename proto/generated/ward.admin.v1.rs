@@ -9933,7 +9933,7 @@ pub struct GatewayError {
     pub message: ::prost::alloc::string::String,
 }
 /// The latest report of a gateway.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct GatewayRoutes {
     /// The gateway id.
@@ -9948,6 +9948,31 @@ pub struct GatewayRoutes {
     /// Its bounds; for an edge, the addresses and networks that it may listen on.
     #[prost(string, repeated, tag = "4")]
     pub bounds: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Absent if it has reported none for that revision.
+    #[prost(message, optional, tag = "5")]
+    pub progress: ::core::option::Option<super::super::v1::RouteProgress>,
+}
+/// Ends outdated flows.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EndOutdatedFlowsRequest {
+    /// At most 2 500 routes and services; they may have been removed.
+    #[prost(message, repeated, tag = "1")]
+    pub entries: ::prost::alloc::vec::Vec<super::super::v1::EntryName>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The order is stored; gateways execute it next.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EndOutdatedFlowsResponse {
+    /// The revision that includes it.
+    #[prost(uint64, tag = "1")]
+    pub revision: u64,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
 /// Generated client implementations.
 pub mod route_admin_service_client {
@@ -10124,6 +10149,36 @@ pub mod route_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Has the gateways reset the open flows that use a former version of these routes and services.
+        pub async fn end_outdated_flows(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EndOutdatedFlowsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EndOutdatedFlowsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.RouteAdminService/EndOutdatedFlows",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.RouteAdminService",
+                        "EndOutdatedFlows",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -10163,6 +10218,14 @@ pub mod route_admin_service_server {
             request: tonic::Request<super::ListRoutesRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListRoutesResponse>,
+            tonic::Status,
+        >;
+        /// Has the gateways reset the open flows that use a former version of these routes and services.
+        async fn end_outdated_flows(
+            &self,
+            request: tonic::Request<super::EndOutdatedFlowsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EndOutdatedFlowsResponse>,
             tonic::Status,
         >;
     }
@@ -10365,6 +10428,55 @@ pub mod route_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListRoutesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.RouteAdminService/EndOutdatedFlows" => {
+                    #[allow(non_camel_case_types)]
+                    struct EndOutdatedFlowsSvc<T: RouteAdminService>(pub Arc<T>);
+                    impl<
+                        T: RouteAdminService,
+                    > tonic::server::UnaryService<super::EndOutdatedFlowsRequest>
+                    for EndOutdatedFlowsSvc<T> {
+                        type Response = super::EndOutdatedFlowsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EndOutdatedFlowsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as RouteAdminService>::end_outdated_flows(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = EndOutdatedFlowsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -7427,6 +7427,9 @@ pub struct GetRouteTableRequest {
     /// How long to wait for another, in milliseconds; at most 5 000.
     #[prost(uint32, tag = "2")]
     pub wait_ms: u32,
+    /// Whether `changing` is returned for the known revision too.
+    #[prost(bool, tag = "3")]
+    pub with_changing: bool,
 }
 /// The caller's routes and services. Both are omitted if `revision` is the known one.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -7444,6 +7447,30 @@ pub struct GetRouteTableResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "4")]
     pub applied: ::core::option::Option<Applied>,
+    /// For an edge, its routes that are not in force at all their cores. For a core, all routes that
+    /// are not in force at their edge, or have changed since the known revision.
+    #[prost(message, repeated, tag = "5")]
+    pub changing: ::prost::alloc::vec::Vec<ChangingRoute>,
+    /// The entries whose outdated flows were ordered to end since the known revision.
+    #[prost(message, repeated, tag = "6")]
+    pub end_flows: ::prost::alloc::vec::Vec<EntryName>,
+}
+/// How far the gateways at the other end of a route have applied it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ChangingRoute {
+    /// The route.
+    #[prost(message, optional, tag = "1")]
+    pub entry: ::core::option::Option<EntryName>,
+    /// The revision of its last change, or of its service's.
+    #[prost(uint64, tag = "2")]
+    pub revision: u64,
+    /// The gateways that have it in force.
+    #[prost(string, repeated, tag = "3")]
+    pub in_force_at: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether one of the others has not answered yet.
+    #[prost(bool, tag = "4")]
+    pub pending: bool,
 }
 /// Reports what the caller has applied.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -7461,6 +7488,31 @@ pub struct ReportRoutesRequest {
     /// Whether there are more errors. Entries that are not named then count as pending.
     #[prost(bool, tag = "4")]
     pub more_errors: bool,
+    /// Absent if the caller does not count outdated flows.
+    #[prost(message, optional, tag = "5")]
+    pub progress: ::core::option::Option<RouteProgress>,
+}
+/// What of a revision is still under way at a gateway.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RouteProgress {
+    /// The errors that are expected to end without an operator. They count as pending.
+    #[prost(message, repeated, tag = "1")]
+    pub waiting: ::prost::alloc::vec::Vec<EntryName>,
+    /// At most 10 000.
+    #[prost(message, repeated, tag = "2")]
+    pub outdated_flows: ::prost::alloc::vec::Vec<OutdatedFlows>,
+}
+/// Open flows that use a former version of a route or service.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct OutdatedFlows {
+    /// The route or service; it may have been removed.
+    #[prost(message, optional, tag = "1")]
+    pub entry: ::core::option::Option<EntryName>,
+    /// How many flows.
+    #[prost(uint32, tag = "2")]
+    pub count: u32,
 }
 /// The report is recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,7 +1,7 @@
 //! Converts routes and services between their messages and the types of `common`, for nodes and
 //! clients alike.
 
-use common::route::{EntryError, EntryName, Route, Service};
+use common::route::{ChangingRoute, EntryError, EntryName, Route, RouteProgress, Service};
 
 use crate::v1;
 
@@ -114,6 +114,40 @@ impl From<v1::EntryError> for EntryError {
         Self {
             entry: error.entry.unwrap_or_default().into(),
             message: error.message,
+        }
+    }
+}
+
+impl From<v1::ChangingRoute> for ChangingRoute {
+    fn from(route: v1::ChangingRoute) -> Self {
+        Self {
+            entry: route.entry.unwrap_or_default().into(),
+            revision: route.revision,
+            in_force_at: route.in_force_at,
+            is_pending: route.pending,
+        }
+    }
+}
+
+impl From<&RouteProgress> for v1::RouteProgress {
+    fn from(progress: &RouteProgress) -> Self {
+        let flows = |(entry, count): &(EntryName, u32)| v1::OutdatedFlows {
+            entry: Some(entry.into()),
+            count: *count,
+        };
+        Self {
+            waiting: progress.waiting.iter().map(Into::into).collect(),
+            outdated_flows: progress.outdated_flows.iter().map(flows).collect(),
+        }
+    }
+}
+
+impl From<v1::RouteProgress> for RouteProgress {
+    fn from(progress: v1::RouteProgress) -> Self {
+        let flows = |it: v1::OutdatedFlows| (it.entry.unwrap_or_default().into(), it.count);
+        Self {
+            waiting: progress.waiting.into_iter().map(Into::into).collect(),
+            outdated_flows: progress.outdated_flows.into_iter().map(flows).collect(),
         }
     }
 }

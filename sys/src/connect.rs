@@ -2,6 +2,8 @@
 //! An address that does not answer costs a moment, not all the time there is. Called wherever a
 //! name is connected to.
 
+mod resolver;
+
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
@@ -9,8 +11,10 @@ use std::pin::{Pin, pin};
 use std::task::Poll;
 use std::time::Duration;
 
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
+
+pub use self::resolver::{KnownHost, known_host};
 
 /// How long an attempt may be silent before the next address is tried beside it (RFC 8305 §8,
 /// Connection Attempt Delay).
@@ -19,16 +23,19 @@ pub const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Addresses tried of one name.
 pub const ADDRESSES_MAX: usize = 8;
 
-/// The addresses of a host, resolved now, in the order in which they are to be tried.
+/// The addresses of a host, resolved now, in the order in which they are to be tried. While the
+/// name server fails they are those of its last answer, for at most a day.
 ///
 /// # Errors
 /// The resolver's answer.
 pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     let found = match host.parse() {
         Ok(ip) => return Ok(vec![SocketAddr::new(ip, port)]),
-        Err(_) => lookup_host((host, port)).await?,
+        Err(_) => resolver::resolve(host).await?,
     };
-    Ok(in_turn(found.collect()))
+    let mut found = in_turn(found);
+    found.iter_mut().for_each(|address| address.set_port(port));
+    Ok(found)
 }
 
 /// Connects to `host:port`, as [`first`] does.
@@ -36,7 +43,13 @@ pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
 /// # Errors
 /// There is no such host, or none of its addresses answers.
 pub async fn tcp(address: &str) -> io::Result<TcpStream> {
-    let found = in_turn(lookup_host(address).await?.collect());
+    let parts = address.rsplit_once(':');
+    let parts = parts.and_then(|(host, port)| Some((host, port.parse().ok()?)));
+    let found = match (address.parse(), parts) {
+        (Ok(address), _) => vec![address],
+        (Err(_), Some((host, port))) => resolve(host, port).await?,
+        (Err(error), None) => return Err(io::Error::new(io::ErrorKind::InvalidInput, error)),
+    };
     first(found, TcpStream::connect).await
 }
 

@@ -1,9 +1,9 @@
 //! Ward's use of the operating system: wiping allocator, process hardening, clocks, owned tasks,
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
-//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`scheduling`] and [`tcp`]
-//! alone. Every other crate takes the time, its tasks and its files from here, so that a wrong
-//! clock can be tested and every task has a name.
+//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`scheduling`] and
+//! [`tcp`] alone. Every other crate takes the time, its tasks and its files from here, so that a
+//! wrong clock can be tested and every task has a name.
 
 pub mod alloc;
 pub mod clock;

@@ -80,6 +80,8 @@ struct LiveFlow {
     stop: Arc<StopSignal>,
     /// Whose tunnel it goes over, once it has one.
     peer: Option<Arc<Lineage>>,
+    /// See [`FlowGuard::set_version`].
+    version: Option<u64>,
 }
 
 impl ContainmentState {
@@ -153,6 +155,7 @@ impl DeviceAccess {
             target,
             stop: Arc::clone(&stop),
             peer: None,
+            version: None,
         };
         state.flows.insert(id, live);
         drop(state);
@@ -195,6 +198,17 @@ impl DeviceAccess {
         if cut > 0 {
             tracing::info!(device = %self.device, live = state.flows.len(), cut,
                 "flows of the device cut: the certificate of their tunnel is no longer accepted");
+        }
+    }
+
+    /// See [`super::DeviceTable::retain_routed_flows`].
+    pub(super) fn retain_routed_flows(&self, mut retain: impl FnMut(&ServiceName, u64) -> bool) {
+        for live in self.state().flows.values() {
+            if let (Some(version), None) = (live.version, live.stop.reason())
+                && !retain(&live.target.service, version)
+            {
+                live.stop.order(DenyReason::RouteChanged);
+            }
         }
     }
 
@@ -404,6 +418,7 @@ const NOT_STOPPED: u8 = 0;
 const CONTAINED: u8 = 1;
 const NO_LEASE: u8 = 2;
 const DENIED: u8 = 3;
+const ROUTE_CHANGED: u8 = 4;
 
 impl FlowGuard {
     pub(super) fn new(access: Arc<DeviceAccess>, id: u64, stop: Arc<StopSignal>) -> Self {
@@ -422,6 +437,13 @@ impl FlowGuard {
     /// There is no such order, or the flow may not continue at all.
     pub(crate) fn for_plaintext(&self) -> Result<Self, DenyReason> {
         self.access.admit_plaintext(self.id)
+    }
+
+    /// Notes which version of the cluster's route or service the flow uses.
+    pub(crate) fn set_version(&self, version: Option<u64>) {
+        if let Some(live) = self.access.state().flows.get_mut(&self.id) {
+            live.version = version;
+        }
     }
 
     /// Notes over whose tunnel the flow goes from now on.
@@ -472,6 +494,7 @@ impl StopSignal {
             DenyReason::Contained => CONTAINED,
             DenyReason::Denied => DENIED,
             DenyReason::NoLease => NO_LEASE,
+            DenyReason::RouteChanged => ROUTE_CHANGED,
         };
         let first = self
             .reason
@@ -486,6 +509,7 @@ impl StopSignal {
             NOT_STOPPED => None,
             CONTAINED => Some(DenyReason::Contained),
             DENIED => Some(DenyReason::Denied),
+            ROUTE_CHANGED => Some(DenyReason::RouteChanged),
             _ => Some(DenyReason::NoLease),
         }
     }

@@ -97,6 +97,8 @@ pub enum DenyReason {
     Denied,
     /// Nothing is known of the device, or what is known is too old to be acted on.
     NoLease,
+    /// An operator has ended the flows that use a former version of its route or service.
+    RouteChanged,
 }
 
 impl DenyReason {
@@ -106,6 +108,7 @@ impl DenyReason {
             Self::Contained => "DEVICE_CONTAINED",
             Self::Denied => "DENIED",
             Self::NoLease => "NO_LEASE",
+            Self::RouteChanged => "ROUTE_CHANGED",
         }
     }
 }
@@ -264,6 +267,18 @@ impl DeviceTable {
         let containment =
             |access: &Arc<DeviceAccess>| Some((access.device().clone(), access.containment()?));
         self.all().iter().filter_map(containment).collect()
+    }
+
+    /// Shows each flow of the cluster's routes with its [version](FlowGuard::set_version), and cuts
+    /// those that are not retained.
+    pub(crate) fn retain_routed_flows(
+        &self,
+        mut retain: impl FnMut(&DeviceId, &ServiceName, u64) -> bool,
+    ) {
+        for access in self.all() {
+            access
+                .retain_routed_flows(|service, version| retain(access.device(), service, version));
+        }
     }
 
     /// Flows that have entered and not left.

@@ -64,11 +64,13 @@ pub enum RejectReason {
     DeviceTls,
     /// The service has the wrong identity, or speaks no TLS where a device's own is passed on.
     UpstreamTls,
+    /// The server's address leads back to the same route.
+    RouteLoop,
 }
 
 impl RejectReason {
     /// Every reason.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::DeviceContained,
         Self::NoLease,
         Self::CertificateExpired,
@@ -84,6 +86,7 @@ impl RejectReason {
         Self::FlowUnknown,
         Self::DeviceTls,
         Self::UpstreamTls,
+        Self::RouteLoop,
     ];
 
     /// The reason as frames, logs and metrics say it.
@@ -104,6 +107,7 @@ impl RejectReason {
             Self::FlowUnknown => "FLOW_UNKNOWN",
             Self::DeviceTls => "DEVICE_TLS",
             Self::UpstreamTls => "UPSTREAM_TLS",
+            Self::RouteLoop => "ROUTE_LOOP",
         }
     }
 
@@ -124,6 +128,7 @@ impl RejectReason {
             Self::NoProxyHeader => refusal::NO_PROXY_HEADER,
             Self::DeviceTls => refusal::DEVICE_TLS,
             Self::UpstreamTls => refusal::UPSTREAM_TLS,
+            Self::RouteLoop => refusal::ROUTE_LOOP,
         }
     }
 
@@ -157,6 +162,7 @@ impl RejectReason {
             | Self::NoProxyHeader
             | Self::FlowUnknown
             | Self::DeviceTls
+            | Self::RouteLoop
             | Self::UpstreamTls => false,
         }
     }
@@ -166,7 +172,7 @@ impl From<DenyReason> for RejectReason {
     fn from(denied: DenyReason) -> Self {
         match denied {
             DenyReason::Contained => Self::DeviceContained,
-            DenyReason::Denied => Self::Denied,
+            DenyReason::Denied | DenyReason::RouteChanged => Self::Denied,
             DenyReason::NoLease => Self::NoLease,
         }
     }

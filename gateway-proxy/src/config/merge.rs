@@ -15,6 +15,7 @@ mod edge;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -31,6 +32,32 @@ pub struct Entries {
     pub routes: Vec<RouteEntry>,
     /// By name; an edge has none.
     pub services: Vec<route::Service>,
+    /// Of the entries that are requested of an edge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub handovers: Vec<Handover>,
+}
+
+/// A route that replaces one to another service, or through other cores.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Handover {
+    /// The new route.
+    pub route: EntryName,
+    /// The one that stays in force until the new one can.
+    pub former: EntryName,
+    /// How far the new route's cores are.
+    pub cores: CoresState,
+}
+
+/// Whether a core takes the flows of a route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CoresState {
+    /// One does.
+    InForce,
+    /// None does yet.
+    Pending,
+    /// None can apply it.
+    Failed,
 }
 
 /// A route of the cluster.
@@ -93,7 +120,11 @@ impl Entries {
         };
         let routes = table.routes.into_iter().map(entry).collect();
         let services = if is_edge { Vec::new() } else { table.services };
-        Self { routes, services }
+        Self {
+            routes,
+            services,
+            handovers: Vec::new(),
+        }
     }
 
     /// The names of all.
@@ -146,24 +177,43 @@ pub(crate) fn merge(
         return merged;
     };
     let (in_force, refusals) = (&mut merged.in_force, &mut merged.refusals);
+    let routes = [&requested.routes[..], &before.routes];
     match &mut merged.config.role {
         RoleConfig::Edge(config) => {
             let mut edge = edge::EdgeMerge::new(config, &file.cluster, bounds, host);
-            in_force.routes = choose(&requested.routes, &before.routes, refusals, |it| {
-                edge.add(it)
-            });
+            in_force.routes = choose(routes, &requested.handovers, refusals, |it| edge.add(it));
             edge.finish();
         }
         RoleConfig::Core(config) => {
             let mut core = core::CoreMerge::new(config, &file.cluster, bounds, host);
+            core.set_unchanged(requested, before);
+            let services = [&requested.services[..], &before.services];
             let add = |service: &route::Service| core.add_service(service);
-            in_force.services = choose(&requested.services, &before.services, refusals, add);
+            in_force.services = choose(services, &[], refusals, add);
             let add = |entry: &RouteEntry| core.add_route(&entry.route);
-            in_force.routes = choose(&requested.routes, &before.routes, refusals, add);
+            in_force.routes = choose(routes, &[], refusals, add);
             core.finish();
         }
     }
     merged
+}
+
+/// The version of a route's flows at its edge.
+pub(crate) fn route_version(route: &route::Route) -> u64 {
+    version_of(route)
+}
+
+/// The version of a service's flows at a core. Which other cores serve it does not concern them.
+pub(crate) fn service_version(service: &route::Service) -> u64 {
+    let route::Service {
+        name: _,
+        cores: _,
+        protocol,
+        upstream,
+        profile,
+        tcp_user_timeout_seconds,
+    } = service;
+    version_of((protocol, upstream, profile, tcp_user_timeout_seconds))
 }
 
 /// A route or a service.
@@ -179,7 +229,10 @@ impl Entry for RouteEntry {
     }
 
     fn summary(&self) -> String {
-        format!("listen {}", self.route.listen)
+        format!(
+            "listen {}, service {}",
+            self.route.listen, self.route.service
+        )
     }
 }
 
@@ -195,35 +248,46 @@ impl Entry for route::Service {
 
 /// Offers the entries to `add` in the order of the module's list, and returns those that it took.
 fn choose<E: Entry>(
-    requested: &[E],
-    before: &[E],
+    [requested, before]: [&[E]; 2],
+    handovers: &[Handover],
     refusals: &mut BTreeMap<EntryName, Refusal>,
     mut add: impl FnMut(&E) -> Result<(), Refusal>,
 ) -> Vec<E> {
     let before = by_name(before);
+    let handovers: BTreeMap<_, _> = handovers.iter().map(|it| (&it.route, it)).collect();
     let (unchanged, changed): (Vec<_>, Vec<_>) = by_name(requested)
         .into_iter()
         .partition(|(name, entry)| before.get(name) == Some(entry));
     let (mut taken, mut refused) = (BTreeMap::new(), Vec::new());
     for (name, entry) in unchanged.into_iter().chain(changed) {
-        match add(entry) {
+        let added = match handovers.get(&name).map(|it| it.cores) {
+            Some(CoresState::InForce) | None => add(entry),
+            Some(CoresState::Pending | CoresState::Failed) => Err(NO_CORE.to_owned().into()),
+        };
+        match added {
             Ok(()) => drop(taken.insert(name, entry)),
             Err(refusal) => refused.push((name, entry, refusal)),
         }
     }
     for (name, entry, mut refusal) in refused {
-        match before.get(&name).filter(|former| **former != entry) {
+        let former = handovers.get(&name).map_or(&name, |it| &it.former);
+        match before.get(former).filter(|former| **former != entry) {
             Some(former) if add(former).is_ok() => {
                 // First: a report cuts long messages.
                 let stays = format!("its former version stays ({}): ", former.summary());
                 refusal.message.insert_str(0, &stays);
-                taken.insert(name.clone(), former);
+                taken.insert(former.name(), former);
             }
             Some(_) | None => {}
         }
         refusals.insert(name, refusal);
     }
     taken.into_values().cloned().collect()
+}
+
+/// Stands for the settings that a flow was opened under, within one process.
+fn version_of(settings: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(settings)
 }
 
 fn by_name<E: Entry>(entries: &[E]) -> BTreeMap<EntryName, &E> {
@@ -247,3 +311,5 @@ fn no_bounds(role: &RoleConfig) -> String {
          `ports` in its gateway.toml, and reload"
     )
 }
+
+const NO_CORE: &str = "no core gateway has applied it; `ward service list` says why";

@@ -33,7 +33,7 @@ pub use diff::{ChangeKind, ConfigChange, ConfigDiff};
 pub use file::CertificateFiles;
 pub use filter::rules;
 pub use load::{ConfigErrors, LoadedConfig};
-pub use merge::{Entries, RouteEntry};
+pub use merge::{CoresState, Entries, Handover, RouteEntry};
 use protocols::protocol::Protocol;
 use protocols::rules::Rules;
 pub use reports::CollectorSettings;
@@ -154,6 +154,8 @@ pub struct Route {
     pub replay_kib: u16,
     /// What the device may say; anything where there are none.
     pub rules: Option<Arc<Rules>>,
+    /// Of a route of the cluster: differs after each change.
+    pub version: Option<u64>,
     /// How long the device may be silent before the connection counts as dead.
     pub user_timeout: Duration,
 }
@@ -197,6 +199,8 @@ pub struct Service {
     pub from_by_device: HashMap<DeviceId, AllowedSources>,
     /// Of a service of the cluster: what the server's addresses are held to at each connect.
     pub bounds: Option<Arc<Bounds>>,
+    /// Of a service of the cluster: differs after each change.
+    pub version: Option<u64>,
     /// How the device's address is passed to the server, if it is.
     pub send_proxy: Option<ProxyVersion>,
     /// Whether the server is connected to from the device's own address.
@@ -408,6 +412,7 @@ fn named_service(
         from: listen::networks(&field("from"), &written.from)?,
         from_by_device: HashMap::new(),
         bounds: None,
+        version: None,
         send_proxy: written.send_proxy,
         preserve_source: written.preserve_source,
         tls: tls.transpose()?,

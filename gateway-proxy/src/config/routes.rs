@@ -11,6 +11,12 @@ use super::{
 use common::networks::in_common;
 
 impl Route {
+    /// Why networks of `from` never match. Behind a proxy a device may have either family.
+    pub(super) fn unmatchable_sources(&self) -> Vec<String> {
+        let is_direct = self.accept_proxy == AllowedSources::default();
+        self.from.unmatchable(is_direct.then_some(self.listen.ip()))
+    }
+
     /// Whether both routes have one listener, which distinguishes them by the source address. Port
     /// 0 is chosen by the system, a different one each time.
     pub fn shares_listener(&self, other: &Self) -> bool {
@@ -72,6 +78,7 @@ pub(super) fn named_route(
         accept_proxy: listen::networks(&field("accept_proxy"), &written.accept_proxy)?,
         transparent: written.transparent,
         tls: None,
+        version: None,
         service: parse(&field("service"), &written.service)?,
         plain: plain(
             written.plain.as_deref(),

@@ -6,8 +6,8 @@ use common::ids::GatewayId;
 use super::cores::Cores;
 use super::file::{ConfigFile, Role};
 use super::{
-    ClusterSettings, CollectorSettings, Config, ConfigError, drain, memory_max, one_line, parse,
-    reverse, routes, service, threads,
+    ClusterSettings, CollectorSettings, Config, ConfigError, RoleConfig, drain, memory_max,
+    one_line, parse, reverse, routes, service, threads,
 };
 use crate::limits::CONFIG_BYTES_MAX;
 
@@ -35,6 +35,49 @@ impl ConfigFile {
 }
 
 impl Config {
+    /// Lists the source addresses that never match, each with its entry and what to write. They
+    /// prevent no start, which would stop the other devices too.
+    #[must_use]
+    pub fn unmatchable_sources(&self) -> Vec<(String, String)> {
+        let mut found = Vec::new();
+        let mut note = |entry: String, problems: Vec<String>| {
+            found.extend(problems.into_iter().map(|it| (entry.clone(), it)));
+        };
+        match &self.role {
+            RoleConfig::Edge(edge) => {
+                for route in &edge.routes {
+                    let name = format!("route {} → {}", route.device, route.service);
+                    note(format!("`from` of {name}"), route.unmatchable_sources());
+                    let proxies = route.accept_proxy.unmatchable(Some(route.listen.ip()));
+                    note(format!("`accept_proxy` of {name}"), proxies);
+                }
+            }
+            RoleConfig::Core(core) => {
+                for service in &core.services {
+                    note(
+                        format!("`from` of service {}", service.name),
+                        service.from.unmatchable(None),
+                    );
+                }
+                for reverse in &core.reverse {
+                    let problems = reverse.from.unmatchable(Some(reverse.listen.ip()));
+                    note(
+                        format!("`from` of reverse listener {}", reverse.listen),
+                        problems,
+                    );
+                }
+            }
+        }
+        found
+    }
+
+    /// Logs them, at a start and a reload.
+    pub(crate) fn log_unmatchable_sources(&self) {
+        for (entry, problem) in self.unmatchable_sources() {
+            tracing::warn!("{entry}: {problem}");
+        }
+    }
+
     /// Lists what keeps `written` from being used; empty when nothing does.
     #[must_use]
     pub fn errors(written: ConfigFile) -> Vec<ConfigError> {

@@ -12,6 +12,7 @@ use tokio::sync::Notify;
 
 use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
+use crate::flow::loops::LoopCheck;
 use crate::flow::serve::ConnectTarget;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::{LocalOptions, proxy_protocol};
@@ -87,7 +88,12 @@ impl Services {
 
 impl ResolvedService {
     /// How to connect to the service for this flow.
-    pub(super) fn target(&self, open: &Open, timeout: Duration) -> ConnectTarget<'_> {
+    pub(super) fn target(
+        &self,
+        open: &Open,
+        timeout: Duration,
+        loop_check: LoopCheck,
+    ) -> ConnectTarget<'_> {
         let service = &self.service;
         let options = LocalOptions::new(open.protocol, service.user_timeout);
         let header = service
@@ -100,7 +106,7 @@ impl ResolvedService {
             bounds: service.bounds.as_deref(),
             // A device's own TLS is not put into another.
             tls: self.tls.clone().filter(|_| open.protocol != Protocol::Tls),
-            ..ConnectTarget::to(&service.upstream, options, timeout)
+            ..ConnectTarget::to(&service.upstream, options, timeout, loop_check)
         }
     }
 }

@@ -20,11 +20,11 @@ use super::{CoreContext, device_of, report, reverse};
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
-use crate::flow::LocalSide;
 use crate::flow::serve::{
     ConnectError, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
     connect_for_peer, reject, serve_opened,
 };
+use crate::flow::{LocalSide, loops};
 use crate::limits::REFUSAL_LINES_MAX;
 use crate::reporting::LocalPeer;
 use crate::socket::listener::IncomingConnection;
@@ -196,6 +196,7 @@ fn admit(
     let admitted = admission.admit(&device, &open.service, open.protocol, find_service);
     let (admitted, service) = admitted?;
     opened.tunnel.admit(&admitted.guard)?;
+    admitted.guard.set_version(service.service.version);
     Ok((device, admitted, service))
 }
 
@@ -208,7 +209,8 @@ async fn connect(
     guard: &FlowGuard,
 ) -> Connected {
     let OpenedFlow { tunnel, open, .. } = opened;
-    let target = || service.target(open, shared.timeouts.upstream_connect);
+    let loop_check = loops::check(&info.device, &info.service, open.source);
+    let target = || service.target(open, shared.timeouts.upstream_connect, loop_check);
     let failed = |failure| report::not_connected(&info.device, open, failure);
     let mut connected = connect_for_peer(target(), tunnel, guard, failed).await;
     if let Err(ConnectError::Rejected(reason)) = connected

@@ -2,18 +2,20 @@
 //! renewed, read for every new tunnel.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use arc_swap::ArcSwapOption;
 use rustls::ClientConfig;
 
 /// A device's current certificate, ready to connect with.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct DeviceTls {
     /// Connects as the device, to one core.
     pub config: Arc<ClientConfig>,
     /// Counts renewals: tunnels made with an older certificate are not reused.
     pub generation: u64,
+    /// The core has refused it for its dates, whatever this host's clock says.
+    pub(super) is_expired: AtomicBool,
 }
 
 /// Where a route finds its device's certificate. Empty until there is one.
@@ -27,13 +29,22 @@ impl Credentials {
     /// Replaces the certificate.
     pub fn replace(&self, config: Arc<ClientConfig>) {
         let generation = self.generations.fetch_add(1, Ordering::Relaxed);
-        self.current
-            .store(Some(Arc::new(DeviceTls { config, generation })));
+        self.current.store(Some(Arc::new(DeviceTls {
+            config,
+            generation,
+            is_expired: AtomicBool::new(false),
+        })));
     }
 
     /// Takes the certificate away.
     pub fn clear(&self) {
         self.current.store(None);
+    }
+
+    /// Whether the core has refused the certificate in use for its dates.
+    pub(super) fn is_expired(&self) -> bool {
+        self.current()
+            .is_some_and(|tls| tls.is_expired.load(Ordering::Relaxed))
     }
 
     /// The certificate in use.

@@ -2,13 +2,14 @@
 //! Stored on disk, so that the edge starts without the KMS; renewed before half their lifetime has
 //! elapsed. The control runtime drives it.
 
+mod age;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::error::Error;
@@ -25,6 +26,7 @@ use rustls::ClientConfig;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::Semaphore;
 
+use self::age::{Age, Origin};
 use super::credentials::Credentials;
 use super::report;
 use crate::admission::DeviceTable;
@@ -51,6 +53,7 @@ struct DeviceCertificate {
     by_core: BTreeMap<GatewayId, Credentials>,
     /// The certificate in use.
     identity: Mutex<Option<Identity>>,
+    age: Mutex<Age>,
     /// The KMS gives it no certificate any more.
     revoked: AtomicBool,
     /// It has no certificate, and the start of the edge does not wait for one.
@@ -92,6 +95,9 @@ impl LoadingCertificates<'_> {
         let stores: Vec<_> = self.devices.into_values().collect();
         for store in &stores {
             let before = self.before.get(&store.device);
+            if let Some(before) = before {
+                *store.age() = *before.age();
+            }
             let known_in = before.map_or(0, |it| it.known_in.load(Ordering::Relaxed));
             store.known_in.store(known_in, Ordering::Relaxed);
             let compared_at = before.map_or(0, |it| it.compared_at.load(Ordering::Relaxed));
@@ -174,6 +180,12 @@ impl DeviceCertificates {
         found.is_ok_and(|at| self.0[at].is_valid() && !self.0[at].is_refused())
     }
 
+    /// Whether a core has refused the certificate of this device for its dates.
+    pub(super) fn is_expired_at_a_core(&self, device: &DeviceId) -> bool {
+        let found = self.0.binary_search_by(|store| store.device.cmp(device));
+        found.is_ok_and(|at| self.0[at].is_expired_at_a_core())
+    }
+
     /// Reports the certificates in use, to a reporter that is newer than they are.
     pub(crate) fn report_all(&self) {
         for store in self.0.iter() {
@@ -204,7 +216,7 @@ impl DeviceCertificates {
             let renew = || store.renew(client, &permits);
             let is_due = || {
                 store.forget_refused();
-                store.is_due(&here)
+                store.is_due(&here, client.identity().facts().not_before_ms)
             };
             renew_when_due(CERTIFICATE_CHECK_INTERVAL, is_due, renew)
         });
@@ -285,6 +297,10 @@ impl DeviceCertificate {
             cores: cores.clone(),
             by_core: BTreeMap::new(),
             identity: Mutex::default(),
+            age: Mutex::new(Age {
+                since: sys::clock::boottime(),
+                origin: Origin::Stored,
+            }),
             revoked: AtomicBool::new(false),
             is_without: AtomicBool::new(false),
             compared_at: AtomicU64::new(0),
@@ -351,6 +367,14 @@ impl DeviceCertificate {
             tracing::warn!(device = %self.device, reason = %error.reason(),
                 "new certificate of the device in use, but not stored; a restart loses it: {error}");
         }
+        let origin = match self.is_expired_at_a_core() {
+            true => Origin::IssuedAfterRefusal,
+            false => Origin::Issued,
+        };
+        *self.age() = Age {
+            since: sys::clock::boottime(),
+            origin,
+        };
         self.put_in_use(&identity, configs);
         tracing::info!(device = %self.device, "the device has a new certificate");
         Ok(())
@@ -477,10 +501,32 @@ impl DeviceCertificate {
         !is_revoked && !here.is_elsewhere(&self.device)
     }
 
-    fn is_due(&self, here: &Here) -> bool {
-        let now_ms = sys::clock::wall_ms();
-        let facts = self.facts();
-        let is_old = facts.is_some_and(|facts| facts.is_due_for_renewal(now_ms));
+    fn age(&self) -> MutexGuard<'_, Age> {
+        self.age.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_expired_at_a_core(&self) -> bool {
+        self.by_core.values().any(Credentials::is_expired)
+    }
+
+    /// Whether any clock says so: this host's two, the KMS's or a core's.
+    fn is_old(&self, wall_ms: u64, now: Duration, own_issued_ms: u64) -> bool {
+        let (Some(facts), age) = (self.facts(), *self.age()) else {
+            return false;
+        };
+        // A start in the future is this host's error where the gateway's own certificate agrees
+        // with it. A new certificate would then be no different.
+        let lifetime_ms = facts.not_after_ms.saturating_sub(facts.not_before_ms);
+        let is_confirmed = age.origin != Origin::Stored
+            && facts.not_before_ms <= own_issued_ms.saturating_add(lifetime_ms);
+        facts.is_due_for_renewal(wall_ms.max(facts.not_before_ms))
+            || (wall_ms < facts.not_before_ms && !is_confirmed)
+            || age.is_old(&facts, now, own_issued_ms)
+            || (self.is_expired_at_a_core() && age.may_replace_refused(now))
+    }
+
+    fn is_due(&self, here: &Here, own_issued_ms: u64) -> bool {
+        let is_old = self.is_old(sys::clock::wall_ms(), sys::clock::boottime(), own_issued_ms);
         // A restored cluster may lack the key, or count the device's incarnations otherwise.
         let is_former = self.known_in.load(Ordering::Relaxed)
             < here.device_table.generation().number()

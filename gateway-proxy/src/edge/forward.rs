@@ -162,6 +162,7 @@ impl ForwardToCore {
         connection: &mut DeviceConnection,
         guard: &FlowGuard,
     ) -> Result<FlowResult, RejectReason> {
+        guard.set_version(self.route.version);
         self.secure(connection, guard).await?;
         let mut open = self.open_frame(connection);
         let record = self.begin_record(connection, &open, guard)?;
@@ -249,18 +250,22 @@ impl ForwardToCore {
         let (Some(server), true) = (&self.route.plain, plaintext::has_no_core(&opened)) else {
             return opened;
         };
-        let Ok(guard) = guard.for_plaintext() else {
+        let Ok(plain_guard) = guard.for_plaintext() else {
             return opened;
         };
+        // The flow counts once, and is ended by the guard that it checks.
+        guard.set_version(None);
+        plain_guard.set_version(self.route.version);
         let taps = connection.first_bytes.taps();
         // Boxed: hardly any flow makes this call.
         let ended = Box::pin(plaintext::run(
             &mut connection.local,
-            server,
+            (connection.source, server),
             (record, taps),
-            &guard,
+            &plain_guard,
         ));
         ended.await.map_err(|failure| {
+            guard.set_version(self.route.version);
             connection.detail = Some(failure.detail.into());
             failure.reason
         })

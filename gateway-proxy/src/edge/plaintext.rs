@@ -9,6 +9,7 @@
 
 use std::future::poll_fn;
 use std::io::{self, IoSliceMut};
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::pin::pin;
 use std::task::{Context, Poll, ready};
@@ -20,7 +21,7 @@ use crate::admission::{DenyReason, FlowGuard};
 use crate::flow::access_log::PlaintextGauge;
 use crate::flow::registry::FlowRecord;
 use crate::flow::serve::{ConnectFailure, ConnectTarget, connect};
-use crate::flow::{FlowEnd, FlowResult};
+use crate::flow::{FlowEnd, FlowResult, loops};
 use crate::limits::{LOCAL_USER_TIMEOUT, POLL_STEPS_MAX, UPSTREAM_CONNECT_TIMEOUT};
 use crate::memory::MemoryReservation;
 use crate::socket::linger::{StallLimit, acknowledged, stalled};
@@ -91,12 +92,13 @@ pub(super) fn was_never_sent(report: &FlowResult) -> bool {
 /// The server was not reached.
 pub(super) async fn run(
     device: &mut LocalConnection,
-    server: &HostPort,
+    (source, server): (SocketAddr, &HostPort),
     (record, taps): (&FlowRecord, FlowTaps),
     guard: &FlowGuard,
 ) -> Result<FlowResult, ConnectFailure> {
     let options = LocalOptions::new(record.info().protocol, LOCAL_USER_TIMEOUT);
-    let target = ConnectTarget::to(server, options, UPSTREAM_CONNECT_TIMEOUT);
+    let loop_check = loops::check(&record.info().device, &record.info().service, Some(source));
+    let target = ConnectTarget::to(server, options, UPSTREAM_CONNECT_TIMEOUT, loop_check);
     let connected = tokio::select! {
         biased;
         denied = guard.stopped() => return Ok(ended(FlowEnd::Revoked(denied), [0, 0])),

@@ -21,6 +21,7 @@ use crate::limits::{
 };
 use crate::socket::fd_pressure;
 use crate::timeouts::Timeouts;
+use crate::tunnel::handshake::HandshakeError;
 use crate::tunnel::{Tunnel, TunnelError};
 
 /// How one device reaches one core; shared by its routes and by every data thread.
@@ -63,7 +64,7 @@ struct Idle {
 }
 
 /// Under what a tunnel was made. It is not used again when either has moved on.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct TunnelGeneration {
     /// Of the certificate.
     generation: u64,
@@ -132,6 +133,22 @@ impl CoreConnector {
         self.refused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Records whether the core has refused the certificate of this tunnel for its dates.
+    pub(super) fn set_expired(&self, made: TunnelGeneration, is_expired: bool) {
+        if let Some(tls) = self
+            .credentials
+            .current()
+            .filter(|it| it.generation == made.generation)
+        {
+            tls.is_expired.store(is_expired, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether it has done so with the certificate in use.
+    pub(super) fn is_expired(&self) -> bool {
+        self.credentials.is_expired()
+    }
+
     /// Whether the device can be shown to the core.
     pub(super) fn is_certified(&self) -> bool {
         self.credentials.current().is_some()
@@ -158,6 +175,11 @@ impl CoreConnector {
             }
             Err(error) => {
                 probe.failed(&error);
+                if let DialError::Handshake(HandshakeError::Failed(error)) = &error
+                    && error.is_expiry()
+                {
+                    self.set_expired(made, true);
+                }
                 Err(error)
             }
         }

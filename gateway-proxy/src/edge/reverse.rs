@@ -26,7 +26,7 @@ use crate::flow::serve::{
     ConnectFailure, ConnectTarget, OpenedFlow, Recording, answer_rejected, connect_for_peer,
     serve_opened,
 };
-use crate::flow::{LocalSide, TunnelReuse};
+use crate::flow::{LocalSide, TunnelReuse, loops};
 use crate::limits::{IDLE_TUNNEL_AGE_MAX, OFFER_RETRY_INTERVAL, PING_INTERVAL};
 use crate::reporting::LocalPeer;
 use crate::socket::LocalOptions;
@@ -120,6 +120,9 @@ impl OfferedTunnel {
             return;
         };
         tracing::debug!(error = %common::error::with_causes(&error), "offered tunnel ended");
+        if error.is_expiry() {
+            self.pool.connector().set_expired(self.made, true);
+        }
         // A core that does not accept the offer gets the next one after a pause.
         let pause = match self.works {
             true => OFFER_RETRY_INTERVAL,
@@ -184,7 +187,9 @@ impl OfferedTunnel {
             }
         };
         let options = LocalOptions::new(route.protocol, route.user_timeout);
-        let target = ConnectTarget::to(&route.target, options, self.pool.timeouts().device_connect);
+        let loop_check = loops::check(&route.device, &route.service, opened.open.source);
+        let timeout = self.pool.timeouts().device_connect;
+        let target = ConnectTarget::to(&route.target, options, timeout, loop_check);
         let failed = |it: ConnectFailure| report::server_refused(route, it.reason, it.detail);
         let connected = connect_for_peer(target, &mut opened.tunnel, &admitted.guard, failed).await;
         let device = connected
@@ -278,6 +283,7 @@ impl OfferedTunnel {
 
     fn works(&mut self) {
         if !std::mem::replace(&mut self.works, true) {
+            self.pool.connector().set_expired(self.made, false);
             self.reverse.health.record_success(&self.reverse.route);
         }
     }

@@ -126,6 +126,10 @@ mod tests {
     use crate::config::{Config, RoleConfig};
 
     fn open(text: &str, before: &EdgeRoutes) -> EdgeRoutes {
+        open_in(Path::new("/nonexistent"), text, before)
+    }
+
+    fn open_in(state_dir: &Path, text: &str, before: &EdgeRoutes) -> EdgeRoutes {
         let common = "id = \"edge\"\nrole = \"edge\"\nidentity_dir = \"i\"\nstate_dir = \"s\"\n\
                       [ops]\nlisten = \"127.0.0.1:1\"\n";
         let written = toml::from_str(&format!("{common}{text}")).unwrap();
@@ -133,7 +137,7 @@ mod tests {
             panic!("it is an edge");
         };
         let cores = ExpectedPeer::of("ward.test", &[Role::Gateway]);
-        EdgeRoutes::open(Path::new("/nonexistent"), &cores, &edge, before)
+        EdgeRoutes::open(state_dir, &cores, &edge, before)
     }
 
     const ROUTES: &str = r#"
@@ -155,6 +159,36 @@ service = "back"
 
     fn connector_of(routes: &EdgeRoutes) -> &Arc<CoreConnector> {
         &routes.routes[0].connectors[0]
+    }
+
+    #[test]
+    fn a_device_whose_certificate_the_core_refuses_as_expired_is_not_served() {
+        use common::identity::{IdentityDir, SpiffeId};
+
+        use crate::edge::UnservedReason;
+
+        let (state, authority) = (
+            tempfile::tempdir().unwrap(),
+            common::testing::Authority::new("ward.test"),
+        );
+        let dir = IdentityDir::new(state.path().join("devices/ct-1"));
+        let id = SpiffeId::new("ward.test", Role::Device, "ct-1").unwrap();
+        let certificate = authority.issue_for_csr(&dir.create_csr().unwrap(), &id);
+        dir.store(
+            &dir.identity_with(&certificate, &[authority.certificate()])
+                .unwrap(),
+        )
+        .unwrap();
+        let routes = open_in(state.path(), ROUTES, &EdgeRoutes::default());
+        let reason = || {
+            routes
+                .unserved_devices(&Default::default())
+                .into_values()
+                .next()
+        };
+        assert_eq!(reason(), None);
+        connector_of(&routes).set_expired(Default::default(), true);
+        assert_eq!(reason(), Some(UnservedReason::CertificateExpired));
     }
 
     /// Mutation: tunnels of the same way that are made again.

@@ -13,6 +13,8 @@ use crate::admission::DeviceTable;
 pub(crate) enum UnservedReason {
     /// It has no certificate that is still valid.
     NoCertificate,
+    /// The cores that answer refuse its certificate for its dates.
+    CertificateExpired,
     /// No core answers that one of its routes leads to.
     NoCore,
     /// The same, for some of its routes.
@@ -31,7 +33,7 @@ impl EdgeRoutes {
             let is_away = shared
                 .connectors
                 .iter()
-                .all(|it| it.rank() == HealthRank::Away);
+                .all(|it| it.rank() == HealthRank::Away || it.is_expired());
             let goes_in_plain = || {
                 route.plain.is_some()
                     && device_table.permits_plain(&route.device, &route.service, route.protocol)
@@ -39,7 +41,8 @@ impl EdgeRoutes {
             (&route.device, is_away && !goes_in_plain())
         });
         let reverse = self.reverse.iter().map(|shared| {
-            let is_away = shared.connector.rank() == HealthRank::Away;
+            let is_away =
+                shared.connector.rank() == HealthRank::Away || shared.connector.is_expired();
             (&shared.route.device, is_away)
         });
         // How many routes each device has, and how many of them lead nowhere.
@@ -52,6 +55,9 @@ impl EdgeRoutes {
         let without = routes.into_iter().filter_map(|(device, [all, away])| {
             let reason = match away {
                 0 => return None,
+                _ if away == all && self.devices.is_expired_at_a_core(device) => {
+                    UnservedReason::CertificateExpired
+                }
                 _ if away == all => UnservedReason::NoCore,
                 _ => UnservedReason::SomeCores,
             };

@@ -1,11 +1,13 @@
 //! The log lines and metrics of each flow: opened, still open, ended. Written by the registry.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use archive::tap::FlowInfo;
 use common::error::with_causes;
+use common::ids::{DeviceId, ServiceName};
 use metrics::{counter, gauge};
 use serde::{Deserialize, Serialize};
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use crate::flow::{FlowEnd, FlowResult};
 use common::address::HostPort;
@@ -125,8 +127,26 @@ pub(crate) fn log_flow_lasts(info: &FlowInfo, state: &FlowState) {
     );
 }
 
+/// Whether a short flow without a byte is logged: a load balancer checks the port every second.
+pub(super) fn empty_flow_line(info: &FlowInfo, state: &FlowState, how: &FlowEnd) -> Option<Line> {
+    type Key = (DeviceId, ServiceName, Option<IpAddr>, Option<String>);
+    static EMPTY: Repeats<Key> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    let source = state.source.map(|source| source.ip());
+    EMPTY.next((
+        info.device.clone(),
+        info.service.clone(),
+        source,
+        cause(how),
+    ))
+}
+
 /// The last line of a flow; without a report, of one that the gateway dropped.
-pub(crate) fn log_flow_ended(info: &FlowInfo, state: &FlowState, report: Option<&FlowResult>) {
+pub(crate) fn log_flow_ended(
+    info: &FlowInfo,
+    state: &FlowState,
+    report: Option<&FlowResult>,
+    left_out: Option<u64>,
+) {
     let how = report.map(|report| &report.ending);
     tracing::info!(
         flow = %info.flow,
@@ -142,6 +162,7 @@ pub(crate) fn log_flow_ended(info: &FlowInfo, state: &FlowState, report: Option<
         lasted_s = state.lasted_s,
         to_service = state.to_service,
         to_device = state.to_device,
+        left_out,
         "flow ended"
     );
 }

@@ -20,6 +20,7 @@ pub(crate) mod access_log;
 mod ending;
 mod linger;
 mod liveness;
+pub(crate) mod loops;
 mod rare_events;
 mod receive;
 pub(crate) mod registry;

@@ -1,5 +1,5 @@
-//! The flows that are forwarded now, and the log records of each: when it opens, periodically while
-//! it lasts, and when it ends. Every flow is registered here; the admin socket lists them.
+//! The flows that are forwarded now, and the log records of each: at its first byte, periodically
+//! while it lasts, and when it ends. Every flow is registered here; the admin socket lists them.
 //!
 //! The registry belongs to the process, as its metrics do. It is split into shards, so that listing
 //! all of it never blocks a data thread.
@@ -13,10 +13,11 @@ use std::time::{Duration, Instant};
 
 use archive::tap::{Direction, FlowInfo, FlowTaps, PollReadable, Tap};
 use common::ids::GatewayId;
+use sys::log::Line;
 
 use crate::admission::DenyReason;
 use crate::admission::refusal::RejectReason;
-use crate::flow::access_log::FlowState;
+use crate::flow::access_log::{FlowState, empty_flow_line, log_flow_ended, log_flow_opened};
 use crate::flow::{FlowEnd, FlowResult};
 use crate::limits::{FLOW_RECORD_FIRST, FLOW_RECORD_INTERVAL_MAX};
 use crate::reporting::{self, ConversationKey, FlowCounters, LocalPeer, ObservedFlow, Sampler};
@@ -37,6 +38,8 @@ struct RegistryEntry {
     counters: Arc<FlowCounters>,
     /// When it is logged again, in seconds from its opening. 0 before that.
     due_s: AtomicU64,
+    /// Its first line was written.
+    is_logged: AtomicBool,
 }
 
 impl FlowRecord {
@@ -60,6 +63,7 @@ impl FlowRecord {
                 ..FlowCounters::default()
             }),
             due_s: AtomicU64::new(0),
+            is_logged: AtomicBool::new(false),
         }))
     }
 
@@ -80,7 +84,6 @@ impl FlowRecord {
         {
             let number = live.counters.number;
             part(number).insert(number, Arc::clone(live));
-            crate::flow::access_log::log_flow_opened(&live.info, &live.state());
         }
         let [to_service, to_device] = reporting::flow_opened(|| live.observed());
         let counting = |tap, direction, sampler| {
@@ -89,6 +92,7 @@ impl FlowRecord {
                 counters: Arc::clone(&live.counters),
                 direction,
                 sampler,
+                unlogged: Some(Arc::clone(live)),
             })
         };
         FlowTaps {
@@ -111,7 +115,17 @@ impl FlowRecord {
         if let Some(denied) = cut_by(&report.ending, &self.0.peer) {
             reporting::flow_cut(&self.0.info.device, RejectReason::from(denied).reported());
         }
-        crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), Some(report));
+        let (info, state) = (&self.0.info, self.0.state());
+        if matches!(report.ending, FlowEnd::Finished) || state.to_service.min(state.to_device) > 0 {
+            crate::flow::loops::record_answer(&info.device, &info.service);
+        }
+        let line = match self.0.is_logged.swap(true, Ordering::Relaxed) {
+            true => Some(Line { left_out: None }),
+            false => empty_flow_line(info, &state, &report.ending),
+        };
+        if let Some(Line { left_out }) = line {
+            log_flow_ended(info, &state, Some(report), left_out);
+        }
     }
 }
 
@@ -120,7 +134,7 @@ impl FlowRecord {
 impl Drop for FlowRecord {
     fn drop(&mut self) {
         if self.0.unlist() {
-            crate::flow::access_log::log_flow_ended(&self.0.info, &self.0.state(), None);
+            log_flow_ended(&self.0.info, &self.0.state(), None, None);
         }
     }
 }
@@ -128,6 +142,13 @@ impl Drop for FlowRecord {
 impl RegistryEntry {
     fn core(&self) -> MutexGuard<'_, Option<GatewayId>> {
         self.core.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Writes its first line, once. That waits for a byte, since a port check has none.
+    fn log_opened(&self) {
+        if !self.is_logged.swap(true, Ordering::Relaxed) {
+            log_flow_opened(&self.info, &self.state());
+        }
     }
 
     /// Whether it was listed until now.
@@ -195,7 +216,8 @@ fn cut_by(ending: &FlowEnd, peer: &LocalPeer) -> Option<DenyReason> {
     let FlowEnd::Revoked(denied) = ending else {
         return None;
     };
-    Some(*denied)
+    // The device is not refused after that.
+    (*denied != DenyReason::RouteChanged).then_some(*denied)
 }
 
 /// When a flow is logged again after `due_s`.
@@ -224,8 +246,11 @@ pub(crate) fn plain_count() -> usize {
         .count()
 }
 
-/// Logs the long-lived flows that are due.
+/// Logs the long-lived flows that are due, and those that stay open without a byte.
 pub(crate) fn log_long_lived() {
+    for live in each().filter(|live| live.since.elapsed().as_secs() > 0) {
+        live.log_opened();
+    }
     for live in each().filter(|live| live.is_due(live.since.elapsed())) {
         crate::flow::access_log::log_flow_lasts(&live.info, &live.state());
     }
@@ -248,6 +273,8 @@ struct CountingTap {
     direction: Direction,
     /// Until the first bytes were copied for the reporter, if there is one.
     sampler: Option<Sampler>,
+    /// Until the first bytes.
+    unlogged: Option<Arc<RegistryEntry>>,
 }
 
 impl Tap for CountingTap {
@@ -264,6 +291,9 @@ impl Tap for CountingTap {
     }
 
     fn record(&mut self, bytes: &[u8]) {
+        if let Some(live) = self.unlogged.take() {
+            live.log_opened();
+        }
         let counter = self.counters.of(self.direction);
         counter.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         self.tap.record(bytes);

@@ -199,6 +199,7 @@ fn transient(reason: RejectReason) -> Option<TransientRejection> {
         | RejectReason::NoProxyHeader
         | RejectReason::FlowUnknown
         | RejectReason::DeviceTls
+        | RejectReason::RouteLoop
         | RejectReason::UpstreamTls => None,
     }
 }

@@ -18,6 +18,7 @@ use crate::admission::refusal::{RejectReason, RejectedFlow, flow_refused, refusa
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::config::Bounds;
 use crate::flow::access_log::{OpenFlowGauge, flow_ended};
+use crate::flow::loops::LoopCheck;
 use crate::flow::registry::{FlowRecord, log_flow};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
 use crate::reporting::LocalPeer;
@@ -278,11 +279,18 @@ pub(crate) struct ConnectTarget<'a> {
     pub(crate) options: LocalOptions,
     /// The time it may take.
     pub(crate) limit: Duration,
+    /// Whether the flow has come back to this gateway.
+    pub(crate) loop_check: LoopCheck,
 }
 
 impl<'a> ConnectTarget<'a> {
     /// The plain one.
-    pub(crate) fn to(address: &'a HostPort, options: LocalOptions, limit: Duration) -> Self {
+    pub(crate) fn to(
+        address: &'a HostPort,
+        options: LocalOptions,
+        limit: Duration,
+        loop_check: LoopCheck,
+    ) -> Self {
         Self {
             address,
             bounds: None,
@@ -291,6 +299,7 @@ impl<'a> ConnectTarget<'a> {
             tls: None,
             options,
             limit,
+            loop_check,
         }
     }
 }
@@ -350,6 +359,10 @@ async fn tunnel_reset(tunnel: &mut Tunnel) -> TunnelError {
 /// The service was not reached in time.
 pub(crate) async fn connect(target: ConnectTarget<'_>) -> Result<LocalConnection, ConnectFailure> {
     let connected = async {
+        if target.loop_check == LoopCheck::Loop {
+            let error = io::Error::other("it leads back to a listener of the same route");
+            return Err((RejectReason::RouteLoop, error));
+        }
         let local = connect_any(&target).await.map_err(not_reached)?;
         let mut local = local.with(target.options);
         let written = local.stream().write_all(&target.header).await;
@@ -399,9 +412,18 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
     if let Some(bounds) = target.bounds {
         addresses = within(bounds, target.address, addresses)?;
     }
-    let connected = first(addresses, async |address| match target.source {
-        None => LocalConnection::connect(address).await,
-        Some(source) => LocalConnection::connect_as(source, address).await,
+    let connected = first(addresses, async |address| {
+        if let LoopCheck::Trace(port) = target.loop_check {
+            match LocalConnection::connect_from_port(target.source, port, address).await {
+                // The trace begins again with the next connection.
+                Err(error) if is_port_taken(&error) => {}
+                connected => return connected,
+            }
+        }
+        match target.source {
+            None => LocalConnection::connect(address).await,
+            Some(source) => LocalConnection::connect_as(source, address).await,
+        }
     });
     let connected = connected.await;
     if let (Some(source), Err(error)) = (target.source, &connected) {
@@ -409,6 +431,14 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
             "server unreachable from the device's own address");
     }
     connected
+}
+
+fn is_port_taken(error: &io::Error) -> bool {
+    use io::ErrorKind::{AddrInUse, AddrNotAvailable, PermissionDenied};
+    matches!(
+        error.kind(),
+        AddrInUse | AddrNotAvailable | PermissionDenied
+    )
 }
 
 /// Those addresses of a server that the bounds permit: a name server cannot lead outside them.

@@ -24,6 +24,7 @@ impl BoundConfig {
         machine: OneMachine,
         mut handed: InheritedListeners,
     ) -> Result<Self, Error> {
+        file.meant.log_unmatchable_sources();
         let mut routes = ClusterRoutes::load(&file.meant.state_dir, machine);
         let listeners = NewListeners::beside(handed.left(), file.meant.threads);
         let mut plan = routes.plan(&file.meant, listeners).await;

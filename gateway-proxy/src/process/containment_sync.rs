@@ -94,6 +94,7 @@ impl ContainmentSync {
             state_writer,
             follower,
         };
+        containment.health().set_host_names(config);
         containment.load_saved();
         containment
     }
@@ -123,6 +124,7 @@ impl ContainmentSync {
     /// Keeps from now on what a restart with this configuration needs.
     pub(super) fn serve(&self, config: &Config) {
         self.health().serve(served(config));
+        self.health().set_host_names(config);
         self.state_writer.served.store(Arc::new(served(config)));
         self.state_writer.changed.notify_one();
     }
@@ -132,6 +134,7 @@ impl ContainmentSync {
         let [leases, orders] = [(); 2].map(|()| Arc::clone(&self.follower));
         let (device_table, health) = (self.device_table(), self.health().clone());
         vec![
+            spawn_owned("host names", health.clone().refresh_host_names()),
             spawn_owned("health", async move { health.watch().await }),
             spawn_owned("leases", async move { leases.renew().await }),
             spawn_owned("orders", async move { orders.follow_orders().await }),

@@ -15,10 +15,12 @@ use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
 use kms_client::model::{GatewayCondition, GatewayFault};
 
+use super::host_names::HostNames;
 use crate::admin::Fault;
 use crate::admission::{DeviceTable, Leave};
+use crate::config::Config;
 use crate::edge::{EdgeRoutes, UnservedReason};
-use crate::limits::HEALTH_INTERVAL;
+use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
 
@@ -33,6 +35,7 @@ struct Shared {
     devices: ArcSwap<HashSet<DeviceId>>,
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
+    host_names: ArcSwap<HostNames>,
     archive: ArcSwapOption<SegmentFolder>,
     archive_without_store: AtomicBool,
     data_keys: ArcSwapOption<KmsDataKeys>,
@@ -68,10 +71,12 @@ enum Cause {
     NoLease,
     Unknown,
     NoCertificate,
+    CertificateExpired,
     NoCore,
     SomeCores,
     /// Of the archive, and whether the device is blocked for that.
     Archive(Lack, bool),
+    StaleAddress,
 }
 
 impl Health {
@@ -82,6 +87,7 @@ impl Health {
             device_table,
             devices: ArcSwap::from_pointee(devices),
             edge_routes: ArcSwap::default(),
+            host_names: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
             data_keys: ArcSwapOption::empty(),
@@ -98,6 +104,19 @@ impl Health {
     /// The settings name these devices now.
     pub(crate) fn serve(&self, devices: HashSet<DeviceId>) {
         self.0.devices.store(Arc::new(devices));
+    }
+
+    /// The devices depend on the host names of this configuration now.
+    pub(crate) fn set_host_names(&self, config: &Config) {
+        self.0.host_names.store(Arc::new(HostNames::of(config)));
+    }
+
+    /// Looks those names up from time to time. Never ends.
+    pub(crate) async fn refresh_host_names(self) {
+        loop {
+            self.0.host_names.load_full().refresh().await;
+            tokio::time::sleep(NAME_RETRY_INTERVAL).await;
+        }
     }
 
     /// An edge reaches its cores so now.
@@ -140,6 +159,8 @@ impl Health {
             .unserved_devices(&self.0.device_table);
         let no_lease = self.0.no_lease.load();
         let is_revoked = no_lease.as_ref().is_some_and(|it| it.is_revoked);
+        let host_names = self.0.host_names.load();
+        let stale = host_names.stale_devices();
         for device in devices.iter() {
             let cause = match self.0.device_table.leave(device) {
                 Leave::Forbidden => continue,
@@ -151,11 +172,13 @@ impl Health {
                 Leave::Over => Some(Cause::NoLease),
                 Leave::Given => match unserved_devices.get(device) {
                     Some(UnservedReason::NoCertificate) => Some(Cause::NoCertificate),
+                    Some(UnservedReason::CertificateExpired) => Some(Cause::CertificateExpired),
                     Some(UnservedReason::NoCore) => Some(Cause::NoCore),
                     Some(UnservedReason::SomeCores) => Some(Cause::SomeCores),
                     None => self.archive_lacks(device),
                 },
             };
+            let cause = cause.or(stale.contains(device).then_some(Cause::StaleAddress));
             expected += 1;
             if let Some(cause) = cause {
                 unserved += usize::from(cause.effect() == NOT_SERVED);
@@ -296,11 +319,13 @@ fn log_changes(known: Vec<[String; 2]>, now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 14] = [
         Self::Revoked,
         Self::NoLease,
         Self::Unknown,
         Self::NoCertificate,
+        Self::CertificateExpired,
+        Self::StaleAddress,
         Self::NoCore,
         Self::SomeCores,
         Self::Archive(Lack::Disk, false),
@@ -318,10 +343,12 @@ impl Cause {
             | Self::NoLease
             | Self::Unknown
             | Self::NoCertificate
+            | Self::CertificateExpired
             | Self::NoCore
             | Self::Archive(_, true) => NOT_SERVED,
             Self::SomeCores => "partly_served",
             Self::Archive(_, false) => "not_archived",
+            Self::StaleAddress => "at_risk",
         }
     }
 
@@ -332,6 +359,8 @@ impl Cause {
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
+            Self::CertificateExpired => "CERTIFICATE_EXPIRED",
+            Self::StaleAddress => "NAME_SERVER_FAILED",
             Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
             Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
             Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
@@ -353,6 +382,14 @@ impl Cause {
             Self::NoCertificate => {
                 "they have no valid certificate yet; check that they are enrolled at this edge, \
                     and the log"
+            }
+            Self::CertificateExpired => {
+                "the core gateways refuse their certificates as expired; check the clocks of both \
+                    gateways, and that the KMS can renew them"
+            }
+            Self::StaleAddress => {
+                "the name server fails, so the last known addresses are used, for at most a day; \
+                    repair it before this gateway is restarted"
             }
             Self::NoCore | Self::SomeCores => {
                 "no core gateway of their route answers; start one, or check the network between \

@@ -135,7 +135,8 @@ impl GatewayProcess {
         let state_dir = self.state_dir();
         self.gateway.acknowledge_orders(&state_dir);
         self.accept().await?;
-        self.routes.save_and_report(&state_dir);
+        self.routes
+            .save_and_report(&state_dir, &self.desk.device_table);
         self.gateway
             .follow_routes(&state_dir, self.desk.orders.clone(), self.routes.outcome());
         match admin_server::serve(&state_dir, self.desk.clone()) {

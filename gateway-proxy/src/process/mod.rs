@@ -10,6 +10,7 @@ pub(crate) mod data_keys;
 mod draining;
 mod fd_passing;
 pub(crate) mod health;
+mod host_names;
 pub(crate) mod kms;
 mod lifecycle;
 mod listeners;

@@ -78,9 +78,11 @@ impl GatewayProcess {
         self.gateway.certify(&opened).await;
         self.switch_to(plan.config(), bound, opened).await?;
         self.gateway.apply_collector(&next.meant).await;
+        next.meant.log_unmatchable_sources();
         self.file.store(Arc::new(next));
         self.routes.commit(plan);
-        self.routes.save_and_report(&self.state_dir());
+        self.routes
+            .save_and_report(&self.state_dir(), &self.gateway.device_table());
         Ok(changes)
     }
 
@@ -110,8 +112,8 @@ impl GatewayProcess {
         let file = self.file.load_full();
         let file = &file.meant;
         match event {
-            RouteEvent::Table(generation, table) => self.routes.receive(generation, table, file),
-            RouteEvent::Retry => {}
+            RouteEvent::Update(generation, update) => self.routes.receive(generation, update, file),
+            RouteEvent::Retry => self.routes.expire_replaced(file),
         }
         // A successor has the listeners of now, and reads the saved routes. Should it fail, the
         // next retry applies the table.
@@ -126,7 +128,8 @@ impl GatewayProcess {
                 Err(error) => self.routes.abandon(plan, error.message()),
             }
         }
-        self.routes.save_and_report(&file.state_dir);
+        self.routes
+            .save_and_report(&file.state_dir, &self.gateway.device_table());
     }
 
     /// Waits for no certificate: one device would delay all others. The report does.

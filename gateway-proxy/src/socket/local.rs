@@ -142,6 +142,25 @@ impl LocalConnection {
         Self::connect_with(socket, address).await
     }
 
+    /// Connects from this port, of the device's address or else of this host's.
+    pub(crate) async fn connect_from_port(
+        source: Option<IpAddr>,
+        port: u16,
+        address: SocketAddr,
+    ) -> io::Result<Self> {
+        let socket = new_socket(address)?;
+        socket.set_reuseaddr(true)?;
+        if let Some(source) = source {
+            transparent::allow(&SockRef::from(&socket), source.is_ipv4())?;
+        }
+        let own = match address {
+            SocketAddr::V4(_) => IpAddr::from([0_u8; 4]),
+            SocketAddr::V6(_) => IpAddr::from([0_u8; 16]),
+        };
+        socket.bind(SocketAddr::new(source.unwrap_or(own), port))?;
+        Self::connect_with(socket, address).await
+    }
+
     async fn connect_with(socket: TcpSocket, address: SocketAddr) -> io::Result<Self> {
         set_options(&SockRef::from(&socket), SocketKind::Local)?;
         Ok(Self::accepted(socket.connect(address).await?))

@@ -149,6 +149,17 @@ impl fmt::Display for ResumeError {
 /// The reason in the ABORT of a flow that cannot be resumed.
 pub(crate) const BYTES_LOST: &str = "BYTES_LOST";
 
+impl TunnelError {
+    /// Whether the peer has refused this end's certificate for its dates.
+    pub(crate) fn is_expiry(&self) -> bool {
+        if let Self::NotResumed { source, .. } = self {
+            return source.is_expiry();
+        }
+        let expired = rustls::Error::AlertReceived(rustls::AlertDescription::CertificateExpired);
+        matches!(self, Self::Tls(TlsError::Protocol(error)) if *error == expired)
+    }
+}
+
 impl Tunnel {
     fn new(tcp: TcpStream, session: TlsSession, end: TunnelSide) -> Self {
         let inbox = ReceiveState::new(end);

@@ -61,7 +61,11 @@ fn save(house: &House, id: &str, from: &str, services: Vec<Service>) {
         cores: Vec::new(),
         loops: false,
     }];
-    let requested = Entries { routes, services };
+    let requested = Entries {
+        routes,
+        services,
+        handovers: Vec::new(),
+    };
     let saved = SavedRoutes {
         in_force: requested.clone(),
         requested,

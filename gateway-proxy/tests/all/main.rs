@@ -24,6 +24,7 @@ mod hold;
 mod house;
 mod leases;
 mod local_tls;
+mod loops;
 mod memory;
 mod orders;
 mod origin;

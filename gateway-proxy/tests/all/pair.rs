@@ -443,6 +443,7 @@ fn start_core(
     device_table: DeviceTable,
 ) -> (Half, Half, SocketAddr, SocketAddr) {
     let service = Service {
+        version: None,
         name: "lab".parse().unwrap(),
         protocol: setup.protocol.parse().unwrap(),
         upstream: upstream.to_string().parse().unwrap(),
@@ -514,6 +515,7 @@ fn start_edge(
         address: core.to_string().parse().unwrap(),
     };
     let route = Route {
+        version: None,
         device: "mon-1".parse().unwrap(),
         protocol: setup.protocol.parse().unwrap(),
         listen: "127.0.0.1:0".parse().unwrap(),

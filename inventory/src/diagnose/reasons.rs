@@ -89,6 +89,11 @@ pub(super) const REASONS: &[(&str, &str, &str)] = &[
         "Check the server's certificate against the TLS settings of the service.",
     ),
     (
+        refusal::ROUTE_LOOP,
+        "the address of {server} leads back to Ward's own listener",
+        "Give the address of the server itself (ward service edit {service} --upstream HOST:PORT).",
+    ),
+    (
         refusal::EDGE_UNREACHABLE,
         "a server connects to it, and no edge gateway offers a way to it",
         "Check that its edge gateway runs, and has a [[reverse_route]] for it.",

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use common::error::Error;
-use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX};
+use common::route::{
+    EntryName, MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, RouteProgress, RouteUpdate,
+};
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -48,6 +50,20 @@ impl Client {
         })
     }
 
+    /// Has the gateways reset the open flows that use a former version of these routes and
+    /// services. Returns the revision that has the order. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for more than 2 500 entries; `VERSION_NEWER` until all nodes know it.
+    pub async fn end_outdated_flows(&self, entries: &[EntryName]) -> Result<u64, Error> {
+        let request = admin::EndOutdatedFlowsRequest {
+            entries: entries.iter().map(Into::into).collect(),
+            write: None,
+        };
+        Ok(self.call(request).await?.revision)
+    }
+
     /// Lists all services, and the routes of one device or of all. An operator verb.
     ///
     /// # Errors
@@ -77,20 +93,38 @@ impl Client {
         &self,
         known_revision: Option<u64>,
     ) -> Result<Option<RouteTable>, Error> {
+        Ok(self.route_update(known_revision, None).await?.table)
+    }
+
+    /// The same, with how far other gateways have applied the routes. With `changing_after` that is
+    /// returned for the known revision too, after this time or a second at most.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` before the gateway has announced itself.
+    pub async fn route_update(
+        &self,
+        known_revision: Option<u64>,
+        changing_after: Option<Duration>,
+    ) -> Result<RouteUpdate, Error> {
+        let wait = changing_after.unwrap_or(ROUTE_WAIT).min(ROUTE_WAIT);
         let request = v1::GetRouteTableRequest {
             known_revision,
-            wait_ms: ROUTE_WAIT.as_millis().try_into().unwrap_or(u32::MAX),
+            wait_ms: wait.as_millis().try_into().unwrap_or(u32::MAX),
+            with_changing: changing_after.is_some(),
         };
         let response = self.call(request).await?;
-        if known_revision == Some(response.revision) {
-            return Ok(None);
-        }
         let routes = response.routes.into_iter().map(route_from_wire);
-        Ok(Some(RouteTable {
+        let table = RouteTable {
             revision: response.revision,
             routes: routes.collect::<Result<_, _>>()?,
             services: response.services.into_iter().map(Into::into).collect(),
-        }))
+        };
+        Ok(RouteUpdate {
+            table: (known_revision != Some(table.revision)).then_some(table),
+            changing: response.changing.into_iter().map(Into::into).collect(),
+            end_flows: response.end_flows.into_iter().map(Into::into).collect(),
+        })
     }
 
     /// Reports what this gateway has made of a table. A gateway verb.
@@ -99,6 +133,19 @@ impl Client {
     ///
     /// `DENIED` before the gateway has announced itself.
     pub async fn report_routes(&self, report: &RouteReport) -> Result<(), Error> {
+        self.report_route_progress(report, None).await
+    }
+
+    /// The same, with what is still under way.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` before the gateway has announced itself.
+    pub async fn report_route_progress(
+        &self,
+        report: &RouteReport,
+        progress: Option<&RouteProgress>,
+    ) -> Result<(), Error> {
         let errors = report.errors.iter().take(REPORTED_ERRORS_MAX).map(|error| {
             let mut error = v1::EntryError::from(error);
             let end = error.message.floor_char_boundary(MESSAGE_BYTES_MAX);
@@ -110,6 +157,7 @@ impl Client {
             bounds: report.bounds.clone(),
             errors: errors.collect(),
             more_errors: report.errors.len() > REPORTED_ERRORS_MAX,
+            progress: progress.map(Into::into),
         };
         self.call(request).await.map(drop)
     }

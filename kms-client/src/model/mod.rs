@@ -63,7 +63,10 @@ use common::error::Error;
 use common::identity::NodeId;
 pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
-pub use common::route::{EntryError, EntryName, Route, RouteReport, RouteTable, Service};
+pub use common::route::{
+    ChangingRoute, EntryError, EntryName, Route, RouteProgress, RouteReport, RouteTable,
+    RouteUpdate, Service,
+};
 pub use common::secret::{CharacterClass, PasswordRules, SECRET_BYTES_MAX};
 pub use common::signature::{KeyType, PublicKey, Signature};
 pub use data_key::{

@@ -62,7 +62,12 @@ async fn call_handler(
         }
         ForwardedWrite::ReportRoutes(caller, report) => {
             let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
-            let index = follow::on_leader(&call, report).await?;
+            let index = follow::on_leader(&call, report, None).await?;
+            Ok((ForwardedResult::Reported, index))
+        }
+        ForwardedWrite::ReportRouteProgress(caller, report, progress) => {
+            let call = RequestContext::on_behalf(node, caller.verified()?, caller.peer);
+            let index = follow::on_leader(&call, report, Some(progress)).await?;
             Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::AnchorArchive(caller, ledger) => {

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{AdoptOrders, AnchorArchive, ReportArchive};
-use crate::state::{Addresses, GatewayRole, NodeId, RouteReportRecord, SpkiHash};
+use crate::state::{
+    Addresses, GatewayRole, NodeId, RouteProgressRecord, RouteReportRecord, SpkiHash,
+};
 
 /// A write for the leader. Both nodes have the same version or successive ones: new variants are
 /// added at the end.
@@ -30,6 +32,8 @@ pub(crate) enum ForwardedWrite {
     ReportOrders(ForwardedCaller, AdoptOrders),
     /// ReportRoutes.
     ReportRoutes(ForwardedCaller, RouteReportRecord),
+    /// ReportRoutes with progress.
+    ReportRouteProgress(ForwardedCaller, RouteReportRecord, RouteProgressRecord),
 }
 
 /// The leader's result.

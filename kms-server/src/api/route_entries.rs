@@ -7,7 +7,7 @@ use prost::Message;
 use ward_proto::v1;
 
 use crate::api::error::ApiError;
-use crate::state::{Index, RouteKey};
+use crate::state::{Index, RouteKey, is_id};
 
 /// All routes and services.
 #[derive(Default)]
@@ -52,6 +52,18 @@ pub(crate) fn decode<M: Message + Default>(message: &[u8]) -> Result<M, ApiError
 pub(crate) fn key_of(name: &EntryName) -> RouteKey {
     let v1::EntryName { device_id, service } = name.into();
     RouteKey { device_id, service }
+}
+
+/// The key of an entry that a caller names, if the name is well formed.
+pub(crate) fn checked_key(v1::EntryName { device_id, service }: v1::EntryName) -> Option<RouteKey> {
+    let is_name = is_id(&service) && (device_id.is_empty() || is_id(&device_id));
+    is_name.then_some(RouteKey { device_id, service })
+}
+
+/// The name of a key in responses.
+pub(crate) fn name_of(key: &RouteKey) -> v1::EntryName {
+    let RouteKey { device_id, service } = key.clone();
+    v1::EntryName { device_id, service }
 }
 
 /// The audit log's text of a changed entry: a line with `-` for what it was and one with `+` for

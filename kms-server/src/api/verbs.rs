@@ -290,6 +290,8 @@ services! {
     admin::route_admin_service_server::{RouteAdminService, RouteAdminServiceServer},
     Leader, BATCH_BYTES_MAX {
         change_routes(ChangeRoutesRequest) -> ChangeRoutesResponse: Write = routes::change::change;
+        end_outdated_flows(EndOutdatedFlowsRequest) -> EndOutdatedFlowsResponse:
+            Write = routes::change::end_outdated_flows;
         check_routes(CheckRoutesRequest) -> CheckRoutesResponse: Read = routes::change::check;
         list_routes(ListRoutesRequest) -> ListRoutesResponse: Read = routes::list::list;
     }

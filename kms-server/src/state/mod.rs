@@ -60,7 +60,9 @@ pub use records::outcome::Outcome;
 pub use records::policies::{POLICY_TTL_MAX_MS, PolicyRecord};
 pub use records::quotas::{QuotaClass, QuotaLimit, QuotaRecord};
 pub use records::roles::OperatorRoles;
-pub use records::routes::{EntryRecord, ReportedError, RouteKey, RouteReportRecord};
+pub use records::routes::{
+    EntryRecord, ReportedError, RouteKey, RouteProgressRecord, RouteReportRecord,
+};
 pub use records::sealed::Sealed;
 pub use records::secrets::{SecretRecord, SecretVersion};
 pub use records::{Record, RecordId};
@@ -77,6 +79,9 @@ pub(crate) const FORMAT_BACKUPS: u32 = 7;
 
 /// The version that brought routes and roles.
 pub(crate) const FORMAT_ROUTES: u32 = 8;
+
+/// The version that brought the progress of changes of routes.
+pub(crate) const FORMAT_ROUTE_PROGRESS: u32 = 11;
 
 /// The version from which the time can be set back.
 pub(crate) const FORMAT_TIME: u32 = 11;

@@ -50,6 +50,11 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::AnchorArchive(caller(), anchored),
         ForwardedWrite::ReportOrders(caller(), super::recovery::orders()),
         ForwardedWrite::ReportRoutes(caller(), super::routes::report()),
+        ForwardedWrite::ReportRouteProgress(
+            caller(),
+            super::routes::report(),
+            super::routes::progress(),
+        ),
     ];
     check("Handed", &handed);
 }

@@ -21,6 +21,8 @@ pub(super) fn ids() -> Vec<RecordId> {
         RecordId::RouteReport(text("edge")),
         RecordId::OperatorRoles(text("ops")),
         RecordId::TokenRoles([1; 16]),
+        RecordId::RouteProgress(text("edge")),
+        RecordId::FlowEndOrders,
     ]
 }
 
@@ -37,6 +39,8 @@ pub(super) fn records() -> Vec<Record> {
         Record::RouteEntry(Box::new(entry)),
         Record::RouteReport(Box::new(report())),
         Record::OperatorRoles(OperatorRoles::ADMINISTRATOR),
+        Record::RouteProgress(Box::new(progress())),
+        Record::FlowEndOrders(vec![(route_key(), 1)]),
     ]
 }
 
@@ -55,6 +59,16 @@ pub(super) fn commands() -> Vec<Command> {
             gateway_id: text("edge"),
             report: report(),
         })),
+        Command::ReportRouteProgress(Box::new(ReportRouteProgress {
+            routes: ReportRoutes {
+                gateway_id: text("edge"),
+                report: report(),
+            },
+            progress: progress(),
+        })),
+        Command::EndOutdatedFlows(EndOutdatedFlows {
+            entries: vec![route_key()],
+        }),
         Command::UpdateDevice(UpdateDevice {
             device_id: device_id.clone(),
             sealed_inventory: b"sealed".to_vec(),
@@ -85,6 +99,14 @@ pub(super) fn report() -> RouteReportRecord {
             message: text("message"),
         }],
         more_errors: true,
+    }
+}
+
+pub(super) fn progress() -> RouteProgressRecord {
+    RouteProgressRecord {
+        revision: 1,
+        waiting: vec![route_key()],
+        outdated_flows: vec![(route_key(), 2)],
     }
 }
 

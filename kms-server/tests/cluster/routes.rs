@@ -2,16 +2,20 @@
 
 use common::identity::Role;
 use common::reason::Reason;
+use common::route::RouteProgress;
 use futures::future::join_all;
 use kms_client::Client;
 use kms_client::model::{
-    EntryError, EntryName, EntryStatus, GatewayRole, Route, RouteChanges, RouteReport, Service,
+    ContainLevel, EntryError, EntryName, EntryStatus, GatewayRole, OperatorRole, Route,
+    RouteChanges, RouteReport, Service,
 };
 
 use crate::approvals::approve_only;
 use crate::audit::records;
+use crate::containment::contain;
 use crate::harness::Cluster;
 use crate::recovery::{NewHost, file_secret, reason, save};
+use crate::roles::person;
 
 pub(crate) fn service(name: &str) -> Service {
     Service {
@@ -171,7 +175,13 @@ async fn a_route_is_pending_until_its_edge_and_its_core_report_it() {
 async fn every_error_of_a_change_is_listed_and_nothing_of_it_is_stored() {
     let site = Site::new().await;
     type Mistake = fn(&mut Route);
-    let wrong: [(Mistake, &str); 13] = [
+    let wrong: [(Mistake, &str); 16] = [
+        (
+            |it| it.from = vec!["::ffff:192.0.2.9".into()],
+            "write it as 192.0.2.9",
+        ),
+        (|it| it.from = vec!["2001:db8::9".into()], "never matches"),
+        (|it| it.listen = ([192, 0, 2, 5], 2575).into(), "would loop"),
         (|it| it.from.clear(), "whose connection"),
         (
             |it| it.from = vec!["lab.example".into()],
@@ -224,6 +234,100 @@ async fn every_error_of_a_change_is_listed_and_nothing_of_it_is_stored() {
     let mut sharing = route("mon-2", 2575);
     sharing.from = vec!["192.0.2.65".into()];
     site.admin.change_routes(&put([sharing])).await.unwrap();
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_service_cannot_lead_back_to_its_routes_through_any_edge() {
+    let site = Site::new().await;
+    let at = |name, upstream: &str| Service {
+        upstream: upstream.into(),
+        ..service(name)
+    };
+    let second = Route {
+        service: "adt".into(),
+        edge: "edge-2".into(),
+        ..route("mon-2", 2576)
+    };
+    let chain = RouteChanges {
+        services: vec![at("adt", "192.0.2.4:2575")],
+        ..put([second])
+    };
+    site.admin.change_routes(&chain).await.unwrap();
+    for upstream in [
+        "192.0.2.4:2575",
+        "[::ffff:192.0.2.4]:2575",
+        "192.0.2.4:2576",
+    ] {
+        let refused = site
+            .admin
+            .change_routes(&put_service(at("lab", upstream)))
+            .await
+            .unwrap_err();
+        assert!(refused.message().contains("would loop"), "{refused}");
+    }
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn covering_the_address_of_a_contained_device_needs_the_permission_to_release_it() {
+    let site = Site::new().await;
+    let engineer = person(&site.cluster, "eve", OperatorRole::ClinicalEngineer).await;
+    let from = |device, port, from: &str| {
+        put([Route {
+            from: vec![from.into()],
+            ..route(device, port)
+        }])
+    };
+    engineer
+        .change_routes(&from("old", 3000, "any"))
+        .await
+        .unwrap();
+    contain(&site.admin, ContainLevel::Isolate).await;
+    for (device, port, source, expected) in [
+        ("new", 3001, "192.0.2.64", Some(Reason::Denied)),
+        ("new", 3001, "any", Some(Reason::Denied)),
+        ("new", 3001, "192.0.2.65", None),
+        ("new", 3001, "192.0.2.0/24", Some(Reason::Denied)),
+        ("old", 3002, "192.0.2.0/24", None),
+    ] {
+        let changed = engineer.change_routes(&from(device, port, source)).await;
+        assert_eq!(reason(changed), expected, "{device} from {source}");
+    }
+    site.admin
+        .change_routes(&from("new", 3001, "any"))
+        .await
+        .unwrap();
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_error_that_a_gateway_expects_to_end_counts_as_pending() {
+    let site = Site::new().await;
+    let entry = route("mon-1", 2575).name();
+    let progress = RouteProgress {
+        waiting: vec![entry.clone()],
+        ..RouteProgress::default()
+    };
+    let report = RouteReport {
+        revision: site.status().await.revision,
+        bounds: vec!["192.0.2.4".into()],
+        errors: vec![EntryError {
+            entry,
+            message: "no certificate yet".into(),
+        }],
+    };
+    for (progress, errors) in [(progress, 0), (RouteProgress::default(), 1)] {
+        site.edges[0]
+            .report_route_progress(&report, Some(&progress))
+            .await
+            .unwrap();
+        let status = site.status().await;
+        assert_eq!(
+            (status.errors.len(), status.pending.len()),
+            (errors, 2 - errors)
+        );
+    }
     site.cluster.stop().await;
 }
 

@@ -1,5 +1,6 @@
 //! `ward route` and `ward service`.
 
+use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Output;
 
@@ -7,9 +8,9 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::archive::{message, send_messages};
-use crate::harness::{Stack, free_address, wait_for};
+use crate::harness::{Stack, WAIT_MAX, free_address, wait_for};
 use crate::policies::entered;
-use crate::servers::Server;
+use crate::servers::{Server, read_mllp};
 use crate::typing::{assert_prints, assert_refused};
 
 /// Runs a command line whose arguments have no blanks.
@@ -58,6 +59,7 @@ fn a_route_is_added_changed_and_removed() {
     let (stack, _server) = with_lab();
     let (first, second) = (connect(&stack, "mon-1"), free_address());
     send_messages(first, &[message(1)]);
+    port_checks_are_logged_once(&stack, first);
     let revision = json_of(&stack, "route show mon-1")[0]["revision"].clone();
     assert_prints(run(&stack, &add("mon-1", first)), &["is unchanged"]);
     for (line, expected) in [
@@ -98,6 +100,93 @@ fn a_route_is_added_changed_and_removed() {
     TcpStream::connect(second).unwrap_err();
     assert_prints(run(&stack, "service remove lab"), &["is removed"]);
     assert_eq!(column(&stack, "device list", "state"), ["active"]);
+}
+
+fn port_checks_are_logged_once(stack: &Stack, listen: SocketAddr) {
+    for _ in 0..30 {
+        let mut check = TcpStream::connect(listen).unwrap();
+        check.shutdown(std::net::Shutdown::Write).unwrap();
+        assert_eq!(check.read(&mut [0]).unwrap(), 0);
+    }
+    for log in ["log/edge.log", "log/core.log"] {
+        let log = wait_for("the line of a port check", || {
+            let log = std::fs::read_to_string(stack.dir().join(log)).unwrap();
+            log.contains("to_service=0").then_some(log)
+        });
+        assert!(
+            log.contains("flow opened") && log.matches(" flow=").count() < 20,
+            "{log}"
+        );
+    }
+}
+
+/// A connection that was answered and stays open.
+fn open_connection(listen: SocketAddr) -> TcpStream {
+    let mut device = TcpStream::connect(listen).unwrap();
+    device.set_read_timeout(Some(WAIT_MAX)).unwrap();
+    assert!(is_answered(&mut device));
+    device
+}
+
+fn is_answered(device: &mut TcpStream) -> bool {
+    device.write_all(&message(1)).is_ok() && read_mllp(device).is_some()
+}
+
+#[test]
+fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
+    let ((stack, _server), other) = (with_lab(), Server::hl7());
+    let (listen, upstream) = (connect(&stack, "mon-1"), other.address);
+    json_of(
+        &stack,
+        &format!("service add adt --protocol hl7 --upstream {upstream}"),
+    );
+    let mut unchanged = open_connection(connect(&stack, "mon-2"));
+    for change in [
+        "route edit mon-1 --allow hl7=ORU^R01",
+        "route edit mon-1 --service lab --new-service adt",
+        &format!("service edit adt --upstream localhost:{}", upstream.port()),
+        "route remove mon-1",
+    ] {
+        let mut device = open_connection(listen);
+        let output = run(&stack, &format!("{change} --wait=60"));
+        assert_prints(output, &["\n1 open connection still using"]);
+        assert!(is_answered(&mut device), "{change}");
+        let output = run(&stack, &format!("{change} --wait=60 --end-connections"));
+        assert_prints(output, &["\n1 open connection ended"]);
+        assert!(
+            !is_answered(&mut device) && is_answered(&mut unchanged),
+            "{change}"
+        );
+    }
+
+    // First the edge cannot apply the change, and then the core cannot.
+    let (listen, taken) = (connect(&stack, "mon-3"), free_address());
+    let _other_program = TcpListener::bind(taken).unwrap();
+    run(
+        &stack,
+        &format!("service add bad --protocol hl7 --upstream {upstream} --profile none"),
+    );
+    for (service, at) in [("adt", taken), ("bad", listen)] {
+        let edit = format!("route edit mon-3 --new-service {service} --listen {at} --wait=60");
+        assert_refused(&run(&stack, &edit), "NOT_APPLIED", "former version stays");
+        send_messages(listen, &[message(1)]);
+    }
+
+    let output = run(
+        &stack,
+        "device contain mon-2 --level restrict --service lba",
+    );
+    assert_refused(&output, "INVALID_ARGUMENT", "did you mean lab?");
+    assert!(is_answered(&mut unchanged));
+    for (order, note) in [
+        ("mon-2 --level restrict --service lba --yes", "no `lba`"),
+        ("mon-2 --level isolate", "covered by route mon-3"),
+        ("mon-1 --level isolate", "no single `from` address"),
+    ] {
+        let output = run(&stack, &format!("device contain {order}"));
+        let notes = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && notes.contains(note), "{notes}");
+    }
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! Adds services of the cluster to a core, and then the devices of their routes, one by one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use common::address::HostPort;
 use common::ids::DeviceId;
-use common::route;
+use common::route::{self, EntryName, RouteGraph};
 
-use super::{Host, Refusal};
+use super::{Entries, Host, Refusal, service_version};
 use crate::config::{Bounds, ClusterSettings, CoreConfig, Service, cluster};
 
 /// A core's settings, and the services that were added.
@@ -20,6 +20,9 @@ pub(super) struct CoreMerge<'a> {
     added: BTreeMap<String, Service>,
     /// Why each of the others was not.
     refused: BTreeMap<String, Refusal>,
+    graph: RouteGraph,
+    /// Only these are checked for loops: a change is refused, and not what it conflicts with.
+    changed: BTreeSet<EntryName>,
 }
 
 impl<'a> CoreMerge<'a> {
@@ -36,6 +39,18 @@ impl<'a> CoreMerge<'a> {
             host,
             added: BTreeMap::new(),
             refused: BTreeMap::new(),
+            graph: RouteGraph::default(),
+            changed: BTreeSet::new(),
+        }
+    }
+
+    /// Notes the entries that are in force as they are requested.
+    pub(super) fn set_unchanged(&mut self, requested: &Entries, before: &Entries) {
+        self.changed = requested.differing_from(before).into_iter().collect();
+        for route in requested.routes.iter().map(|entry| &entry.route) {
+            if !self.changed.contains(&route.name()) {
+                self.graph.add_route(route);
+            }
         }
     }
 
@@ -74,6 +89,10 @@ impl<'a> CoreMerge<'a> {
             )
             .into());
         }
+        if self.changed.contains(&route.name()) {
+            self.graph.check_route(route)?;
+            self.graph.add_route(route);
+        }
         service.devices.insert(device.clone());
         service.from_by_device.insert(device, from);
         Ok(())
@@ -102,10 +121,32 @@ impl<'a> CoreMerge<'a> {
         if service.preserve_source {
             self.host.foreign_addresses()?;
         }
+        let server = self.addresses(&service.upstream);
+        if self
+            .changed
+            .contains(&EntryName::Service(entry.name.clone()))
+        {
+            self.graph.check_service(&entry.name, &server)?;
+        }
+        self.graph.add_service(&entry.name, server);
         Ok(Service {
+            version: Some(service_version(entry)),
             bounds: Some(Arc::clone(self.bounds)),
             ..service
         })
+    }
+
+    /// Those of a server, as far as they are known without another lookup.
+    fn addresses(&self, server: &HostPort) -> Vec<SocketAddr> {
+        if let Ok(ip) = server.host().parse() {
+            return vec![SocketAddr::new(ip, server.port())];
+        }
+        let found = self.host.addresses(server).and_then(Result::ok);
+        let found = found.or_else(|| Some(sys::connect::known_host(server.host())?.addresses));
+        let found = found.into_iter().flatten();
+        found
+            .map(|it| SocketAddr::new(it.ip(), server.port()))
+            .collect()
     }
 
     /// For the operator's sake. What protects the host is the check at each connect.

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use common::ids::{DeviceId, ServiceName};
 use ipnet::IpNet;
 
-use super::{Host, Refusal, RouteEntry};
+use super::{Host, Refusal, RouteEntry, route_version};
 use crate::config::{Bounds, ClusterSettings, EdgeConfig, Route};
 
 /// An edge's routes: first those of the file, then those that were added.
@@ -56,7 +56,14 @@ impl<'a> EdgeMerge<'a> {
             let ip = listen.ip().to_canonical();
             return Err(format!("{listen} is an address of IPv4; write it as {ip}").into());
         }
-        let route = self.settings.route(&entry.route, &entry.cores)?;
+        let route = Route {
+            version: Some(route_version(&entry.route)),
+            ..self.settings.route(&entry.route, &entry.cores)?
+        };
+        let unmatchable = route.unmatchable_sources();
+        if unmatchable.len() == entry.route.from.len() {
+            return Err(format!("from: {}", unmatchable.join("; ")).into());
+        }
         if entry.loops && !route.transparent {
             let message = "is also the server of its service, so flows would loop";
             return Err(format!("{listen} {message}; choose another port").into());

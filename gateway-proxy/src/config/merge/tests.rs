@@ -119,6 +119,7 @@ fn entries(routes: &[RouteEntry], services: &[route::Service]) -> Entries {
     Entries {
         routes: routes.into(),
         services: services.into(),
+        handovers: Vec::new(),
     }
 }
 
@@ -199,6 +200,11 @@ fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
             "from: give the device's",
         ),
         (with(new(), |it| it.loops = true), "would loop"),
+        (
+            route("z", 2576, "::ffff:10.20.0.8"),
+            "write it as 10.20.0.8",
+        ),
+        (route("z", 2576, "2001:db8::8"), "never matches"),
         (allow("hl7"), "nothing could pass"),
         (allow("fhir"), "update this gateway"),
     ] {
@@ -316,4 +322,64 @@ fn the_file_wins_a_name_and_a_server_that_trusts_addresses_needs_them() {
     let (lab, a) = (lab_of(&merged), "a".parse().unwrap());
     assert!(lab.devices.iter().eq([&a]));
     assert!(!lab.sources_of(&a).contains([10, 20, 0, 65].into()));
+}
+
+#[test]
+fn a_route_to_another_service_leaves_the_former_one_until_it_can_be_applied() {
+    let before = entries(&[route("a", 2575, "any")], &[]);
+    for (port, cores, expected) in [
+        (2575, CoresState::Pending, "lab"),
+        (2575, CoresState::Failed, "lab"),
+        (2999, CoresState::InForce, "lab"),
+        (2575, CoresState::InForce, "adt"),
+    ] {
+        let new = with(route("a", port, "any"), |it| {
+            it.route.service = "adt".into()
+        });
+        let (route, former) = (new.name(), before.routes[0].name());
+        let requested = Entries {
+            handovers: vec![Handover {
+                route,
+                former,
+                cores,
+            }],
+            ..entries(&[new], &[])
+        };
+        let in_force = merged(EDGE, &requested, &before).in_force.routes;
+        assert!(
+            in_force.iter().map(|it| &it.route.service).eq([expected]),
+            "{port} {cores:?}"
+        );
+    }
+}
+
+#[test]
+fn a_core_refuses_the_change_that_makes_a_host_name_lead_to_its_own_route() {
+    let listen = "10.30.0.1:6661".parse().unwrap();
+    let routes = [with(route("a", 0, "any"), |it| it.route.listen = listen)];
+    let looping = entries(&routes, &[service("lab", "both.example:6661", None)]);
+    let other_server = entries(&routes, &[service("lab", "10.30.0.2:6661", None)]);
+    for (before, changed) in [
+        (other_server, looping.services[0].name()),
+        (entries(&[], &looping.services), routes[0].name()),
+    ] {
+        let merged = merged(CORE, &looping, &before);
+        refused(&merged, &changed, "would loop");
+        assert_eq!(merged.in_force, before);
+    }
+}
+
+#[test]
+fn sources_of_the_settings_file_that_never_match_are_named() {
+    let none = Entries::default();
+    let found = |settings: &str| merged(settings, &none, &none).config.unmatchable_sources();
+    assert_eq!(found(EDGE), []);
+    assert_eq!(
+        found(&EDGE.replace("10.20.0.128/25", "::1"))[0].0,
+        "`from` of route old-1 → lab"
+    );
+    assert_eq!(
+        found(&format!("{CORE}from = ['::ffff:10.0.0.1']"))[0].0,
+        "`from` of service old"
+    );
 }

@@ -40,13 +40,12 @@ async fn a_certificate_that_is_not_renewed_delays_no_other() {
     assert!(refused.get() < renewed.get() / 2, "{}", refused.get());
 }
 
-#[tokio::test]
-async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
-    let temporary = tempfile::tempdir().unwrap();
+/// A device with one core, and a certificate for it.
+fn device_in(dir: &Path) -> (DeviceCertificate, Credentials, IssuedCertificate) {
     let (device, core) = ("ct-1".parse().unwrap(), "core".parse().unwrap());
     let authority = Authority::new("ward.test");
     let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
-    let mut store = DeviceCertificate::new(temporary.path(), &cores, &device);
+    let mut store = DeviceCertificate::new(dir, &cores, &device);
     let credentials = store.by_core.entry(core).or_default().clone();
     let request = store.dir.create_csr().unwrap();
     let id = SpiffeId::new(authority.trust_domain(), Role::Device, "ct-1").unwrap();
@@ -55,6 +54,54 @@ async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
         ca: vec![authority.certificate()],
         not_after_ms: 0,
     };
+    (store, credentials, issued)
+}
+
+#[tokio::test]
+async fn a_certificate_is_renewed_although_the_wall_clock_is_behind() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (store, credentials, issued) = device_in(temporary.path());
+    store.install(&issued).await.unwrap();
+    let CertificateInfo {
+        not_before_ms: start_ms,
+        not_after_ms: end_ms,
+        ..
+    } = store.facts().unwrap();
+    let is_old = |wall_ms, passed, own_issued_ms| {
+        let now = store.age().since + passed;
+        store.is_old(wall_ms, now, own_issued_ms)
+    };
+    let lifetime = Duration::from_millis(end_ms - start_ms);
+    assert!(!is_old(start_ms, lifetime / 3, end_ms));
+    assert!(is_old(start_ms, lifetime / 2, start_ms));
+    assert!(!is_old(start_ms - 100_000_000, Duration::ZERO, start_ms));
+
+    store.age().origin = Origin::Stored;
+    assert!(!is_old(start_ms, Duration::ZERO, start_ms));
+    assert!(is_old(start_ms, Duration::ZERO, end_ms));
+    assert!(is_old(start_ms - 1, Duration::ZERO, start_ms));
+
+    let refuse = || {
+        credentials
+            .current()
+            .unwrap()
+            .is_expired
+            .store(true, Ordering::Relaxed)
+    };
+    refuse();
+    assert!(is_old(start_ms, Duration::ZERO, start_ms));
+    store.install(&issued).await.unwrap();
+    assert!(!store.is_expired_at_a_core());
+    refuse();
+    assert!(!is_old(start_ms, Duration::ZERO, start_ms));
+    assert!(is_old(start_ms, CERTIFICATE_RETRY_MAX, start_ms));
+}
+
+#[tokio::test]
+async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (store, credentials, issued) = device_in(temporary.path());
+    let (device, cores) = (store.device.clone(), store.cores.clone());
     // Nothing can be renamed to the name of a folder that is not empty.
     let file = store.dir.path().join("cert.pem");
     std::fs::create_dir_all(file.join("in-the-way")).unwrap();

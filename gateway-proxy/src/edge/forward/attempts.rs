@@ -9,7 +9,7 @@ use crate::admission::refusal::RejectReason;
 use crate::edge::core_health::HealthRank;
 use crate::edge::core_selector::Candidate;
 use crate::edge::dial::DialError;
-use crate::edge::pool::{PooledTunnel, TunnelPool};
+use crate::edge::pool::{PooledTunnel, TunnelGeneration, TunnelPool};
 use crate::edge::resume::ResumeClient;
 use crate::edge::{DeviceConnection, plaintext, report};
 use crate::flow::registry::FlowRecord;
@@ -172,7 +172,7 @@ impl ForwardToCore {
         if let FlowEnd::NoAnswer = report.ending {
             pool.connector().health().suspect(opened);
         }
-        update_health(pool, &report, reused);
+        update_health(pool, &report, made, reused);
         connection.detail = report::core_answer(&pool.core().id, &report);
         let again = RetryDecision::after(&report, reused);
         (report, again)
@@ -180,7 +180,12 @@ impl ForwardToCore {
 }
 
 /// Takes note of what the flow's end says of its core.
-fn update_health(pool: &TunnelPool, report: &FlowResult, reused: bool) {
+fn update_health(pool: &TunnelPool, report: &FlowResult, made: TunnelGeneration, reused: bool) {
+    let is_expired = report.ending.is_expiry()
+        || matches!(&report.ending, FlowEnd::TunnelLost(error) if error.is_expiry());
+    if is_expired || report.answered {
+        pool.connector().set_expired(made, is_expired);
+    }
     match &report.ending {
         FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer if !report.answered => match reused {
             true => pool.lost(),

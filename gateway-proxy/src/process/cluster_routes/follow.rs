@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use common::generation::Generation;
 use common::ids::DeviceId;
 use common::reason::Reason;
-use common::route::{Route, RouteTable};
+use common::route::{Route, RouteUpdate};
 use kms_client::Client;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -21,8 +21,8 @@ use crate::process::kms_fault;
 
 /// Why the gateway looks at the cluster's routes.
 pub(in crate::process) enum RouteEvent {
-    /// The KMS has sent a table.
-    Table(Generation, RouteTable),
+    /// The KMS has sent a table, or other gateways have applied more of it.
+    Update(Generation, RouteUpdate),
     /// Time has passed: a port may be free by now, or a file there.
     Retry,
 }
@@ -35,24 +35,32 @@ pub(in crate::process) async fn follow_loop(
     events: mpsc::Sender<impl From<RouteEvent>>,
 ) {
     let (mut known, mut assigned, mut is_kms_older) = (None, HashSet::new(), false);
+    let (mut changing, mut wait) = (Vec::new(), ROUTE_CHECK_INTERVAL);
     loop {
         let generation = client.generation();
         // A restored cluster may use the same revision for another table.
         let revision = known.and_then(|(of, revision)| (of == generation).then_some(revision));
-        match client.route_table(revision).await {
+        // Reports of other gateways end no wait, so they are polled for while some are missing.
+        wait = wait.saturating_mul(2);
+        let changing_after = (!changing.is_empty()).then_some(wait);
+        match client.route_update(revision, changing_after).await {
             // It is not known which of them has answered.
             Ok(_) if client.generation() != generation => {}
-            Ok(None) => {}
-            Ok(Some(table)) => {
-                known = Some((generation, table.revision));
-                let before = std::mem::replace(&mut assigned, assignments(&table.routes));
-                let new = assigned.difference(&before).collect();
-                let caught_up = catch_up(&client, &device_table, &state_dir, new);
-                // A device that comes later is served from then on.
-                timeout(ROUTE_DEVICES_TIMEOUT, caught_up)
-                    .await
-                    .unwrap_or(());
-                let event = RouteEvent::Table(generation, table);
+            Ok(update) if update.table.is_none() && update.changing == changing => {}
+            Ok(update) => {
+                changing.clone_from(&update.changing);
+                if let Some(table) = &update.table {
+                    wait = ROUTE_CHECK_INTERVAL;
+                    known = Some((generation, table.revision));
+                    let before = std::mem::replace(&mut assigned, assignments(&table.routes));
+                    let new = assigned.difference(&before).collect();
+                    let caught_up = catch_up(&client, &device_table, &state_dir, new);
+                    // A device that comes later is served from then on.
+                    timeout(ROUTE_DEVICES_TIMEOUT, caught_up)
+                        .await
+                        .unwrap_or(());
+                }
+                let event = RouteEvent::Update(generation, update);
                 if events.send(event.into()).await.is_err() {
                     return;
                 }

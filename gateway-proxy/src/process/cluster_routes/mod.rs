@@ -7,26 +7,30 @@
 //! ```
 
 mod follow;
+mod handover;
 mod host;
 mod lookups;
+mod outdated;
 mod report;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
 use common::generation::Generation;
-use common::route::{EntryError, EntryName, RouteTable};
+use common::route::{EntryError, EntryName, RouteProgress, RouteUpdate};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::watch;
 
 pub(super) use self::follow::{RouteEvent, follow_loop, retry_loop};
+use self::handover::Handovers;
 use self::host::{HostChecks, UsableTls};
 use self::lookups::{FoundAddresses, Lookups};
 pub(super) use self::report::{Outcome, report_loop};
 use super::listeners::NewListeners;
+use crate::admission::DeviceTable;
 use crate::config::merge::{Entries, Merged, Refusal, merge};
-use crate::config::{Bounds, Config, OwnAddress, SavedRoutes};
+use crate::config::{Bounds, Config, CoresState, OwnAddress, SavedRoutes};
 use crate::socket::InheritedListeners;
 use crate::{telemetry, undone};
 
@@ -63,6 +67,9 @@ pub(super) struct ClusterRoutes {
     has_new_table: bool,
     usable_tls: UsableTls,
     lookups: Lookups,
+    handovers: Handovers,
+    /// The entries whose outdated flows are ended once the requested table is applied.
+    end_flows: BTreeSet<EntryName>,
     outcome: watch::Sender<Arc<Outcome>>,
 }
 
@@ -92,6 +99,8 @@ impl ClusterRoutes {
             has_new_table: false,
             usable_tls: UsableTls::default(),
             lookups: Lookups::default(),
+            handovers: Handovers::default(),
+            end_flows: BTreeSet::new(),
             outcome: watch::Sender::default(),
         }
     }
@@ -102,14 +111,33 @@ impl ClusterRoutes {
     }
 
     /// Takes a table of the KMS, whatever its revision: that of a restored cluster may be lower.
-    pub(super) fn receive(&mut self, generation: Generation, table: RouteTable, file: &Config) {
-        self.revision = Some((generation, table.revision));
-        let requested = Entries::of(table, file);
+    pub(super) fn receive(&mut self, generation: Generation, update: RouteUpdate, file: &Config) {
+        if let Some(table) = &update.table {
+            self.revision = Some((generation, table.revision));
+        }
+        self.end_flows.extend(update.end_flows);
+        let in_force = &self.current.in_force;
+        self.handovers
+            .receive(update.table, update.changing, file, in_force);
         let former = self.current.generation.replace(generation.number());
         if former.is_some_and(|former| former < generation.number()) {
-            let differences = undone::of_routes(&self.current.requested, &requested);
+            let differences = undone::of_routes(&self.current.requested, self.handovers.table());
             undone::record(&file.state_dir, generation, &differences);
         }
+        self.update_requested(file);
+    }
+
+    /// Requests the removal of replaced routes whose time is over.
+    pub(super) fn expire_replaced(&mut self, file: &Config) {
+        if self.handovers.has_deadline() {
+            self.update_requested(file);
+        }
+    }
+
+    fn update_requested(&mut self, file: &Config) {
+        let requested = self
+            .handovers
+            .requested(file, &self.current, sys::clock::boottime());
         self.has_new_table |= requested != self.current.requested;
         self.current.requested = requested;
     }
@@ -180,13 +208,14 @@ impl ClusterRoutes {
     }
 
     /// Saves what has changed, and then has it reported. Only one process of a gateway may.
-    pub(super) fn save_and_report(&mut self, state_dir: &Path) {
+    pub(super) fn save_and_report(&mut self, state_dir: &Path, devices: &DeviceTable) {
         let mut refusals = self.refusals.clone();
         if let Err(why) = self.save(state_dir) {
             for name in self.current.in_force.differing_from(&self.on_disk.in_force) {
                 refusals.entry(name).or_insert_with(|| why.clone().into());
             }
         }
+        let progress = self.progress(devices);
         let bounds = self.bounds.as_ref().map(|bounds| bounds.written().to_vec());
         let in_force = &self.current.in_force;
         let routes = in_force.routes.iter().map(|entry| entry.route.name());
@@ -196,11 +225,39 @@ impl ClusterRoutes {
             routes: routes.collect(),
             services: in_force.services.len(),
             errors: errors(&refusals),
+            progress,
         };
-        telemetry::cluster_routes(outcome.routes.len() + outcome.services, refusals.len());
+        telemetry::cluster_routes(
+            outcome.routes.len() + outcome.services,
+            refusals.len() - outcome.progress.waiting.len(),
+        );
         if **self.outcome.borrow() != outcome {
             self.outcome.send_replace(Arc::new(outcome));
         }
+    }
+
+    /// Ends the flows that were ordered to, and says what is still under way.
+    fn progress(&mut self, devices: &DeviceTable) -> RouteProgress {
+        // An order is about the table that it came with.
+        let to_end = match self.has_new_table {
+            true => BTreeSet::new(),
+            false => std::mem::take(&mut self.end_flows),
+        };
+        let entries = [self.handovers.table(), &self.current.in_force];
+        let waiting = self.awaiting_cores().into_iter();
+        RouteProgress {
+            waiting: waiting
+                .filter(|it| self.refusals.contains_key(*it))
+                .cloned()
+                .collect(),
+            outdated_flows: outdated::end_and_count(devices, entries, &to_end),
+        }
+    }
+
+    fn awaiting_cores(&self) -> BTreeSet<&EntryName> {
+        let handovers = self.current.requested.handovers.iter();
+        let pending = handovers.filter(|it| it.cores == CoresState::Pending);
+        pending.map(|it| &it.route).collect()
     }
 
     fn save(&mut self, state_dir: &Path) -> Result<(), String> {
@@ -223,7 +280,10 @@ impl ClusterRoutes {
     }
 
     fn set_refusals(&mut self, refusals: BTreeMap<EntryName, Refusal>) {
-        let is_new = |(name, refusal): &(_, &Refusal)| self.refusals.get(*name) != Some(refusal);
+        let waiting = self.awaiting_cores();
+        let is_new = |(name, refusal): &(&EntryName, &Refusal)| {
+            self.refusals.get(*name) != Some(refusal) && !waiting.contains(name)
+        };
         for (name, refusal) in refusals.iter().filter(is_new) {
             tracing::warn!(error = ?refusal.message, "cluster: {name} not applied");
         }
@@ -269,7 +329,7 @@ fn log_changes(before: &Entries, now: &Entries) {
     for name in now.differing_from(before) {
         tracing::info!("cluster: {name} applied");
     }
-    let left: std::collections::BTreeSet<_> = now.names().collect();
+    let left: BTreeSet<_> = now.names().collect();
     for route in before.routes.iter().map(|entry| &entry.route) {
         if !left.contains(&route.name()) {
             tracing::info!(listen = %route.listen, from = ?route.from, "cluster: {} removed", route.name());

@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use common::generation::Generation;
-use common::route::{EntryError, EntryName, RouteReport};
+use common::route::{EntryError, EntryName, RouteProgress, RouteReport};
 use kms_client::Client;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::admin::RoutesState;
-use crate::limits::{KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_REPORT_TIMEOUT};
+use crate::limits::{
+    KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PENDING_MAX, ROUTE_REPORT_TIMEOUT,
+};
 use crate::process::health::Health;
 use crate::process::kms_fault;
 
@@ -26,6 +29,7 @@ pub(in crate::process) struct Outcome {
     /// How many are in force.
     pub(super) services: usize,
     pub(super) errors: Vec<EntryError>,
+    pub(super) progress: RouteProgress,
 }
 
 /// Routes in force whose devices cannot connect yet, and why.
@@ -43,8 +47,21 @@ impl Outcome {
         }
     }
 
-    fn report(&self, waiting: &Waiting) -> Option<(Generation, RouteReport)> {
+    /// `waited` is the time since the waiting routes have last changed.
+    fn report(
+        &self,
+        waiting: &Waiting,
+        waited: Duration,
+    ) -> Option<(Generation, RouteReport, RouteProgress)> {
         let (generation, revision) = self.revision?;
+        let mut progress = self.progress.clone();
+        if waited < ROUTE_PENDING_MAX {
+            let is_applied = |route: &&EntryName| self.errors.iter().all(|it| it.entry != **route);
+            progress
+                .waiting
+                .extend(waiting.keys().filter(is_applied).cloned());
+            progress.waiting.sort();
+        }
         let waiting = waiting.iter().map(|(entry, why)| (entry, *why));
         let refused = self.errors.iter().map(|it| (&it.entry, &*it.message));
         // One error for each entry: the later one.
@@ -58,7 +75,7 @@ impl Outcome {
             bounds: self.bounds.clone(),
             errors: errors.collect(),
         };
-        Some((generation, report))
+        Some((generation, report, progress))
     }
 }
 
@@ -69,17 +86,22 @@ pub(in crate::process) async fn report_loop(
     mut outcomes: watch::Receiver<Arc<Outcome>>,
 ) {
     let (mut accepted, mut given_up) = (None, Waiting::new());
+    let (mut last, mut since) = (Waiting::new(), sys::clock::monotonic());
     loop {
         let outcome = Arc::clone(&outcomes.borrow_and_update());
         let mut waiting = waiting_of(&health, &outcome.routes);
         wait_while_progressing(&health, &mut waiting, &given_up).await;
         given_up = waiting;
         loop {
-            let report = outcome.report(&given_up);
-            if let Some((generation, new)) = report.as_ref().filter(|_| report != accepted)
+            if last != given_up {
+                (last, since) = (given_up.clone(), sys::clock::monotonic());
+            }
+            let report = outcome.report(&given_up, since.elapsed());
+            if let Some((generation, new, progress)) =
+                report.as_ref().filter(|_| report != accepted)
                 && *generation == client.generation()
             {
-                match client.report_routes(new).await {
+                match client.report_route_progress(new, Some(progress)).await {
                     Ok(()) => accepted = report,
                     Err(error) => kms_fault("routes not reported yet", &error),
                 }
@@ -118,4 +140,26 @@ fn waiting_of<'a>(health: &Health, routes: impl IntoIterator<Item = &'a EntryNam
         EntryName::Service(_) => None,
     };
     routes.into_iter().filter_map(waits).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_route_that_waits_for_a_certificate_is_pending_before_it_fails() {
+        let outcome = Outcome {
+            revision: Some((Generation::FIRST, 1)),
+            ..Outcome::default()
+        };
+        let route = EntryName::Route {
+            device: "mon-1".into(),
+            service: "lab".into(),
+        };
+        let waiting = Waiting::from([(route, "no certificate")]);
+        for (waited, pending) in [(ROUTE_REPORT_TIMEOUT, 1), (ROUTE_PENDING_MAX, 0)] {
+            let (_, report, progress) = outcome.report(&waiting, waited).unwrap();
+            assert_eq!((report.errors.len(), progress.waiting.len()), (1, pending));
+        }
+    }
 }

@@ -1,24 +1,26 @@
-//! ChangeRoutes and CheckRoutes.
+//! ChangeRoutes, CheckRoutes and EndOutdatedFlows.
 
 use common::reason::Reason;
-use common::route::EntryError;
+use common::route::{CHANGE_ENTRIES_MAX, EntryError, EntryName};
 use envelope::id::KeyId;
 use ward_proto::admin::v1::{
     ChangeRoutesRequest, ChangeRoutesResponse, CheckRoutesRequest, CheckRoutesResponse,
-    EnrollDeviceRequest, RouteChanges,
+    EndOutdatedFlowsRequest, EndOutdatedFlowsResponse, EnrollDeviceRequest, RouteChanges,
 };
 
 use super::check::Plan;
+use super::contained;
 use crate::api::convert;
 use crate::api::devices::changes::{decide_enrollment, decide_move};
-use crate::api::devices::resource;
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, propose, propose_for_cluster};
 use crate::api::request::{RequestContext, may_be_applied, record_text};
-use crate::api::route_entries::describe_change;
+use crate::api::route_entries::{checked_key, describe_change, name_of};
+use crate::audit::AuditRecord;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
-use crate::state::commands::{ChangeRoutes, ChangedEntry, Command};
-use crate::state::{ContainLevel, Index, Outcome, is_id};
+use crate::raft::Applied;
+use crate::state::commands::{ChangeRoutes, ChangedEntry, Command, EndOutdatedFlows};
+use crate::state::{Index, Outcome};
 
 /// Serves ChangeRoutes. The audit log gets each entry before and after.
 pub(crate) async fn change(
@@ -37,8 +39,18 @@ pub(crate) async fn change(
         let decide = |_barrier: &_| decide(call, &changes, &mut text);
         propose(call, &intent, OnConflict::Retry, &mut record, decide).await
     };
+    finish(call, record, made, &text).await
+}
+
+/// Writes the audit record of a change, with its `text`.
+async fn finish(
+    call: &RequestContext,
+    record: AuditRecord,
+    made: Result<Applied, ApiError>,
+    text: &str,
+) -> Result<ChangeRoutesResponse, ApiError> {
     let text_recorded = match may_be_applied(&made) && !text.is_empty() {
-        true => record_text(&call.node, &record, &text).await,
+        true => record_text(&call.node, &record, text).await,
         false => Ok(()),
     };
     let (made, _durable) = call.finish(record, made).await?;
@@ -91,7 +103,7 @@ fn decide(
     if plan.redirects && !call.node.one_machine {
         authorized = authorize(Action::RedirectService)?;
     }
-    check_contained(call, &plan.entries)?;
+    contained::check(call, &plan.entries)?;
     let enroll = plan.enroll.into_iter().map(|(device_id, gateway)| {
         let request = EnrollDeviceRequest {
             device_id,
@@ -112,22 +124,6 @@ fn decide(
     Ok((authorized, Command::ChangeRoutes(Box::new(command))))
 }
 
-/// Whoever takes a route from a contained device can give its listener to a new id, so that needs
-/// the permission to release the device.
-fn check_contained(call: &RequestContext, entries: &[ChangedEntry]) -> Result<(), ApiError> {
-    for ChangedEntry { key, .. } in entries {
-        let is_contained = call.node.replica.read(|index| {
-            index.route_entry(key).is_some()
-                && index.containment(&key.device_id).level != ContainLevel::None
-        });
-        if is_contained {
-            let (action, device) = (Action::ReleaseDevice, resource::of(call, &key.device_id));
-            drop(call.authorize(action, device.as_resource(), RequestAttributes::None)?);
-        }
-    }
-    Ok(())
-}
-
 fn describe(index: &Index, entries: &[ChangedEntry]) -> String {
     let lines = entries.iter().map(|entry| {
         let before = index.route_entry(&entry.key);
@@ -139,8 +135,7 @@ fn describe(index: &Index, entries: &[ChangedEntry]) -> String {
 
 /// Names the entry only where its name is well formed: an error never repeats arbitrary input.
 fn refusal(reason: Reason, error: &EntryError) -> ApiError {
-    let name = ward_proto::v1::EntryName::from(&error.entry);
-    match is_id(&name.service) && (name.device_id.is_empty() || is_id(&name.device_id)) {
+    match checked_key((&error.entry).into()).is_some() {
         true => ApiError::new(reason, error.to_string()),
         false => ApiError::new(reason, error.message.clone()),
     }
@@ -162,6 +157,29 @@ pub(crate) async fn check(
         new_devices: plan.enroll.into_keys().collect(),
         applied,
     })
+}
+
+/// Serves EndOutdatedFlows. The audit log gets the name of each entry.
+pub(crate) async fn end_outdated_flows(
+    call: &RequestContext,
+    request: EndOutdatedFlowsRequest,
+) -> Result<EndOutdatedFlowsResponse, ApiError> {
+    let verb = "EndOutdatedFlows";
+    let intent = WriteIntent::new(call, verb, &request, request.write.as_ref())?;
+    let mut record = call.record(verb, "routes");
+    record.count = u32::try_from(request.entries.len()).unwrap_or(u32::MAX);
+    let entries: Option<Vec<_>> = request.entries.into_iter().map(checked_key).collect();
+    let entries = entries.filter(|entries| entries.len() <= CHANGE_ENTRIES_MAX);
+    let names = entries.iter().flatten().map(name_of).map(EntryName::from);
+    let text: String = names.map(|name| format!("{name}\n")).collect();
+    let command = entries
+        .map(|entries| Command::EndOutdatedFlows(EndOutdatedFlows { entries }))
+        .ok_or_else(|| ApiError::invalid("name at most 2 500 routes and services, by their ids"));
+    let made = propose_for_cluster(call, &intent, Action::PutRoutes, &mut record, command).await;
+    let ChangeRoutesResponse {
+        revision, applied, ..
+    } = finish(call, record, made, &text).await?;
+    Ok(EndOutdatedFlowsResponse { revision, applied })
 }
 
 const VERB: &str = "ChangeRoutes";

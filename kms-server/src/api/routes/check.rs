@@ -2,9 +2,11 @@
 //! storing them takes. ChangeRoutes and CheckRoutes both call it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
-use common::route::{CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, Service};
+use common::route::{
+    CHANGE_ENTRIES_MAX, EntryError, EntryName, ROUTES_MAX, Route, RouteGraph, Service,
+};
 use prost::Message;
 use ward_proto::admin::v1::RouteChanges;
 use ward_proto::v1;
@@ -62,6 +64,7 @@ impl Plan {
         let removed = checker.remove(&changes.remove);
         checker.check_limits()?;
         checker.check_services(&services, &removed);
+        checker.check_loops(&services, &routes);
         checker.check_routes(&routes, changes.move_devices);
         Ok(checker.plan)
     }
@@ -206,6 +209,24 @@ impl Checker<'_> {
         }
     }
 
+    fn check_loops(&mut self, services: &[Service], routes: &[Route]) {
+        let mut graph = RouteGraph::default();
+        self.next
+            .routes
+            .values()
+            .for_each(|route| graph.add_route(route));
+        for service in self.next.services.values() {
+            graph.add_service(&service.name, server_of(service));
+        }
+        for route in routes {
+            self.note(&route.name(), graph.check_route(route));
+        }
+        for service in services {
+            let checked = graph.check_service(&service.name, &server_of(service));
+            self.note(&EntryName::Service(service.name.clone()), checked);
+        }
+    }
+
     fn check_routes(&mut self, changed: &[Route], move_devices: bool) {
         let all = std::mem::take(&mut self.next.routes);
         let mut listeners: BTreeMap<(&str, SocketAddr), Vec<Listening<'_>>> = BTreeMap::new();
@@ -330,4 +351,17 @@ impl Checker<'_> {
             message,
         });
     }
+}
+
+/// The address of a service's server, where it is known without the cores' name server.
+fn server_of(service: &Service) -> Vec<SocketAddr> {
+    let upstream = service.upstream.to_lowercase();
+    let address = match upstream.strip_prefix("localhost:") {
+        Some(port) => port
+            .parse::<u16>()
+            .ok()
+            .map(|port| (Ipv4Addr::LOCALHOST, port).into()),
+        None => upstream.parse::<SocketAddr>().ok(),
+    };
+    Vec::from_iter(address)
 }

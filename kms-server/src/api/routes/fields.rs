@@ -69,6 +69,17 @@ fn sources(route: &Route) -> Result<(), String> {
         Some([(whole, ()), (part, ())]) => {
             Err(format!("`from`: {part} is a part of {whole}; remove it"))
         }
+        None => matchable(route),
+    }
+}
+
+fn matchable(route: &Route) -> Result<(), String> {
+    let sources = route.sources();
+    // Behind a profile's load balancer the family may differ; and a device may have both.
+    let listen = route.profile.is_none().then_some(route.listen.ip());
+    let listen = listen.filter(|_| sources.unmatchable(listen).len() == route.from.len());
+    match sources.unmatchable(listen).first() {
+        Some(problem) => Err(format!("`from`: {problem}")),
         None => Ok(()),
     }
 }

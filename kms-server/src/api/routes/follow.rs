@@ -4,25 +4,26 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX};
+use common::route::{MESSAGE_BYTES_MAX, REPORTED_ERRORS_MAX, ROUTES_MAX};
 use tokio::sync::broadcast::error::RecvError;
 use ward_proto::v1::{
     self, GetRouteTableRequest, GetRouteTableResponse, ReportRoutesRequest, ReportRoutesResponse,
 };
 
+use super::list::changing_routes;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedWrite};
 use crate::api::propose::{WriteIntent, propose_for_cluster};
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report::authorize_gateway;
-use crate::api::route_entries::decode;
+use crate::api::route_entries::{checked_key, decode, name_of};
 use crate::api::{convert, forward};
 use crate::limits::{REPORTED_BOUNDS_MAX, ROUTE_WAIT_MAX};
 use crate::policy::Action;
-use crate::state::commands::{Command, ReportRoutes};
+use crate::state::commands::{Command, ReportRouteProgress, ReportRoutes};
 use crate::state::{
-    Event, FORMAT_ROUTES, GatewayRole, Index, Refusal, ReportedError, RouteKey, RouteReportRecord,
-    is_id,
+    Event, FORMAT_ROUTE_PROGRESS, FORMAT_ROUTES, GatewayRole, Index, Refusal, ReportedError,
+    RouteKey, RouteProgressRecord, RouteReportRecord,
 };
 
 /// Serves GetRouteTable.
@@ -55,7 +56,19 @@ pub(crate) async fn table(
             true => Default::default(),
             false => entries_of(index, call.caller.id.id())?,
         };
+        // An edge that waits for its cores must be able to report that.
+        let has_changing = index.format_version() >= FORMAT_ROUTE_PROGRESS
+            && (request.with_changing || !is_known(index));
+        let known = request.known_revision.unwrap_or(u64::MAX);
+        let changing = match has_changing {
+            true => changing_routes(index, call.caller.id.id(), known)?,
+            false => Vec::new(),
+        };
+        let orders = index.flow_end_orders().iter();
+        let orders = orders.filter(|(_, revision)| *revision > known);
         Ok(GetRouteTableResponse {
+            changing,
+            end_flows: orders.map(|(key, _)| name_of(key)).collect(),
             revision: index.routes_revision(),
             routes,
             services,
@@ -96,13 +109,19 @@ fn entries_of(
 /// Serves ReportRoutes. A report that is stored already is not written again.
 pub(crate) async fn report(
     call: &RequestContext,
-    request: ReportRoutesRequest,
+    mut request: ReportRoutesRequest,
 ) -> Result<ReportRoutesResponse, ApiError> {
     authorize_gateway(call, Action::FollowRoutes).await?;
-    let (replica, report) = (&call.node.replica, read(request)?);
-    let (is_stored, format) = replica.read(|index| {
-        let stored = index.route_report(call.caller.id.id());
-        (stored == Some(&report), index.format_version())
+    let (replica, gateway_id) = (&call.node.replica, call.caller.id.id());
+    let format = replica.read(|index| index.format_version());
+    let progress = request
+        .progress
+        .take_if(|_| format >= FORMAT_ROUTE_PROGRESS);
+    let progress = progress.map(|progress| read_progress(request.revision, progress));
+    let report = read(request)?;
+    let is_stored = replica.read(|index| {
+        index.route_report(gateway_id) == Some(&report)
+            && (progress.is_none() || index.route_progress(gateway_id) == progress.as_ref())
     });
     // An older leader could not read the forwarded write.
     if format < FORMAT_ROUTES {
@@ -112,7 +131,10 @@ pub(crate) async fn report(
         true => replica.applied_index(),
         false => {
             let caller = ForwardedCaller::of(&call.caller, call.peer);
-            let write = ForwardedWrite::ReportRoutes(caller, report);
+            let write = match progress {
+                Some(progress) => ForwardedWrite::ReportRouteProgress(caller, report, progress),
+                None => ForwardedWrite::ReportRoutes(caller, report),
+            };
             forward::to_leader(&call.node, write).await?.1
         }
     };
@@ -128,6 +150,7 @@ pub(crate) async fn report(
 pub(crate) async fn on_leader(
     call: &RequestContext,
     report: RouteReportRecord,
+    progress: Option<RouteProgressRecord>,
 ) -> Result<u64, ApiError> {
     let gateway_id = call.caller.id.id().to_owned();
     let mut record = call.record("ReportRoutes", &gateway_id);
@@ -136,10 +159,13 @@ pub(crate) async fn on_leader(
         report.revision,
         report.errors.len()
     ));
-    let command = Ok(Command::ReportRoutes(Box::new(ReportRoutes {
-        gateway_id,
-        report,
-    })));
+    let routes = ReportRoutes { gateway_id, report };
+    let command = Ok(match progress {
+        Some(progress) => {
+            Command::ReportRouteProgress(Box::new(ReportRouteProgress { routes, progress }))
+        }
+        None => Command::ReportRoutes(Box::new(routes)),
+    });
     let (intent, action) = (WriteIntent::repeatable(), Action::FollowRoutes);
     let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
     Ok(call.finish(record, made).await?.0.index)
@@ -147,10 +173,8 @@ pub(crate) async fn on_leader(
 
 fn read(request: ReportRoutesRequest) -> Result<RouteReportRecord, ApiError> {
     let errors = request.errors.into_iter().map(|error| {
-        let v1::EntryName { device_id, service } = error.entry.unwrap_or_default();
-        let is_name = is_id(&service) && (device_id.is_empty() || is_id(&device_id));
-        is_name.then(|| ReportedError {
-            entry: RouteKey { device_id, service },
+        Some(ReportedError {
+            entry: checked_key(error.entry?)?,
             message: printable(&error.message),
         })
     });
@@ -168,6 +192,19 @@ fn read(request: ReportRoutesRequest) -> Result<RouteReportRecord, ApiError> {
         errors,
         more_errors: request.more_errors,
     })
+}
+
+fn read_progress(revision: u64, progress: v1::RouteProgress) -> RouteProgressRecord {
+    let waiting = progress.waiting.into_iter().take(REPORTED_ERRORS_MAX);
+    let mut waiting: Vec<_> = waiting.filter_map(checked_key).collect();
+    waiting.sort();
+    let flows = progress.outdated_flows.into_iter().take(ROUTES_MAX);
+    let flows = flows.filter_map(|it| Some((checked_key(it.entry?)?, it.count)));
+    RouteProgressRecord {
+        revision,
+        waiting,
+        outdated_flows: flows.collect(),
+    }
 }
 
 /// A gateway's text as operators' terminals may show it.

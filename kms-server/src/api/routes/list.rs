@@ -12,7 +12,7 @@ use ward_proto::v1;
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::api::route_entries::decode;
+use crate::api::route_entries::{decode, name_of};
 use crate::limits::PAGE_BYTES_MAX;
 use crate::policy::Action;
 use crate::state::{EntryRecord, GatewayRecord, GatewayRole, IdentityState, Index, Role, RouteKey};
@@ -80,6 +80,51 @@ fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse
     Ok(page)
 }
 
+/// How far the other ends of routes have applied them, for a gateway that has `known_revision`.
+/// A core gets those of all services: one of its own routes may have been led to another.
+pub(super) fn changing_routes(
+    index: &Index,
+    gateway_id: &str,
+    known_revision: u64,
+) -> Result<Vec<v1::ChangingRoute>, ApiError> {
+    let is_core = index
+        .gateway(gateway_id)
+        .is_some_and(|it| it.role == GatewayRole::Core);
+    let (mut services, mut changing) = (BTreeMap::new(), Vec::new());
+    for (key, entry) in index.route_entries(RouteKey::service("")) {
+        if key.is_service() {
+            let cores = cores_of(index, &decode(&entry.message)?);
+            services.insert(&key.service, (key, entry.revision, cores));
+            continue;
+        }
+        let service = services
+            .get(&key.service)
+            .filter(|_| is_core || entry.edge == gateway_id);
+        let Some((service, revision, cores)) = service else {
+            continue;
+        };
+        let others = match is_core {
+            true => std::slice::from_ref(&entry.edge),
+            false => cores.as_slice(),
+        };
+        let revision = entry.revision.max(*revision);
+        let EntryStatus {
+            pending, errors, ..
+        } = status(index, entry, revision, &[key, service], others);
+        let has_it =
+            |id: &&String| !pending.contains(id) && errors.iter().all(|it| it.gateway_id != **id);
+        if !pending.is_empty() || !errors.is_empty() || (is_core && revision > known_revision) {
+            changing.push(v1::ChangingRoute {
+                entry: Some(name_of(key)),
+                revision,
+                in_force_at: others.iter().filter(has_it).cloned().collect(),
+                pending: !pending.is_empty(),
+            });
+        }
+    }
+    Ok(changing)
+}
+
 /// The cores that must apply a service; an empty id where there is none.
 fn cores_of(index: &Index, service: &v1::Service) -> Vec<String> {
     if !service.cores.is_empty() {
@@ -110,16 +155,17 @@ fn status(
     for gateway_id in gateways {
         let report = index.route_report(gateway_id);
         let report = report.filter(|report| report.revision >= revision);
-        let reported = report.and_then(|it| keys.iter().find_map(|key| it.error(key)));
+        let reported =
+            report.and_then(|it| keys.iter().find_map(|key| Some((*key, it.error(key)?))));
         let message = match (reported, report) {
             _ if gateway_id.is_empty() => "no core gateway has announced itself; start one",
             _ if !is_accepted(index, gateway_id) => "this gateway is revoked",
-            (Some(message), _) => message,
+            (Some((key, message)), _) if !is_waiting(index, gateway_id, key) => message,
             (None, Some(report)) if report.bounds.is_empty() => {
                 "its gateway.toml has no `[bounds]`, so it takes no routes from the cluster"
             }
             (None, Some(report)) if !report.more_errors => continue,
-            (None, Some(_) | None) => {
+            (_, _) => {
                 status.pending.push(gateway_id.clone());
                 continue;
             }
@@ -132,13 +178,27 @@ fn status(
     status
 }
 
+fn is_waiting(index: &Index, gateway_id: &str, key: &RouteKey) -> bool {
+    let progress = index.route_progress(gateway_id);
+    progress.is_some_and(|it| it.waiting.binary_search(key).is_ok())
+}
+
 fn report_of(index: &Index, gateway: &GatewayRecord) -> GatewayRoutes {
     let report = index.route_report(&gateway.gateway_id);
+    let flows = |(key, count): &(RouteKey, u32)| v1::OutdatedFlows {
+        entry: Some(name_of(key)),
+        count: *count,
+    };
+    let progress = index.route_progress(&gateway.gateway_id);
     GatewayRoutes {
         gateway_id: gateway.gateway_id.clone(),
         core: gateway.role == GatewayRole::Core,
         revision: report.map(|report| report.revision),
         bounds: report.map(|it| it.bounds.clone()).unwrap_or_default(),
+        progress: progress.map(|it| v1::RouteProgress {
+            waiting: it.waiting.iter().map(name_of).collect(),
+            outdated_flows: it.outdated_flows.iter().map(flows).collect(),
+        }),
     }
 }
 

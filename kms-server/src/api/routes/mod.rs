@@ -2,6 +2,7 @@
 
 pub(crate) mod change;
 mod check;
+mod contained;
 mod fields;
 pub(crate) mod follow;
 pub(crate) mod list;

@@ -170,9 +170,8 @@ fn event_of(id: &RecordId) -> Option<Event> {
         RecordId::RoutesRevision => Some(Event::Routes),
         RecordId::ManualSeal => Some(Event::Everything), // Caches must drop every key.
         RecordId::Gateway(gateway_id) => Some(Event::Gateway(gateway_id.clone())),
-        RecordId::Identity(role, id) | RecordId::Incarnation(role, id) => {
-            Some(Event::Identity(*role, id.clone()))
-        }
+        RecordId::Identity(role, id) => Some(Event::Identity(*role, id.clone())),
+        RecordId::Incarnation(role, id) => Some(Event::Identity(*role, id.clone())),
         RecordId::Counters
         | RecordId::Cluster
         | RecordId::KeyVersion(..)
@@ -218,6 +217,8 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::LastUse(..)
         | RecordId::AwaitedOrders(_)
         | RecordId::RouteEntry(_)
+        | RecordId::RouteProgress(_)
+        | RecordId::FlowEndOrders
         | RecordId::Document(_)
         | RecordId::DocumentBytes
         | RecordId::Secret(_)

@@ -80,7 +80,7 @@ pub use orders::{AdoptOrders, EndedGateway};
 pub use policies::{DeletePolicy, PutEndingPolicy, PutPolicy};
 pub use quotas::{DeleteQuota, PutQuota};
 pub use roles::SetOperatorRoles;
-pub use routes::{ChangeRoutes, ChangedEntry, ReportRoutes};
+pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
 use table::{none, urgent, waits};
 pub use time::SetTimeBack;
@@ -248,9 +248,13 @@ commands! {
         |it, index| index.secret_revision(&it.name);
     /// Sets the state's time back to that of the voters' clocks.
     62 set_time_back: SetTimeBack(SetTimeBack), 11, urgent, none;
+    /// Records what a gateway has made of its routes, and what is still under way.
+    63 report_route_progress: ReportRouteProgress(Box<ReportRouteProgress>), 11, waits, none;
+    /// Has gateways end the flows that use former versions of routes and services.
+    64 end_outdated_flows: EndOutdatedFlows(EndOutdatedFlows), 11, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    63 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
+    65 rehearsal: Rehearsal(Rehearsal), crate::state::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -262,6 +266,8 @@ impl Command {
             Self::CreateJoinToken(_)
                 | Self::InviteOperator(_)
                 | Self::ReportRoutes(_)
+                | Self::ReportRouteProgress(_)
+                | Self::EndOutdatedFlows(_)
                 | Self::RecordCertificate(_)
                 | Self::AnnounceGateway(_)
                 | Self::AcknowledgeContainment(_)

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::devices::{EnrollDevice, MoveDevice};
 use crate::state::context::ApplyContext;
 use crate::state::{
-    EntryRecord, Index, Outcome, Record, RecordId, Refusal, RouteKey, RouteReportRecord,
+    EntryRecord, Index, Outcome, Record, RecordId, Refusal, RouteKey, RouteProgressRecord,
+    RouteReportRecord,
 };
 
 /// Routes and services that are stored and removed together, with their devices.
@@ -140,3 +141,48 @@ impl ReportRoutes {
         Ok(Outcome::Stored)
     }
 }
+
+/// A gateway's report, with what is still under way.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportRouteProgress {
+    /// The report.
+    pub routes: ReportRoutes,
+    /// Replaces its former progress.
+    pub progress: RouteProgressRecord,
+}
+
+impl ReportRouteProgress {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let outcome = self.routes.apply(context)?;
+        let id = RecordId::RouteProgress(self.routes.gateway_id.clone());
+        let record = Record::RouteProgress(Box::new(self.progress.clone()));
+        context.writes.put(id, record);
+        Ok(outcome)
+    }
+}
+
+/// An order to end flows. Each gateway gets it once, with the next revision of its routes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndOutdatedFlows {
+    /// The routes and services whose former versions the flows use.
+    pub entries: Vec<RouteKey>,
+}
+
+impl EndOutdatedFlows {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let revision = next_revision(context);
+        let mut orders = context.index.flow_end_orders().to_vec();
+        orders.extend(self.entries.iter().map(|key| (key.clone(), revision)));
+        orders.drain(..orders.len().saturating_sub(FLOW_END_ORDERS_MAX));
+        context
+            .writes
+            .put(RecordId::FlowEndOrders, Record::FlowEndOrders(orders));
+        Ok(Outcome::RoutesChanged {
+            revision,
+            enrolled: 0,
+        })
+    }
+}
+
+/// Stored for gateways that are offline. Part of the state's format.
+const FLOW_END_ORDERS_MAX: usize = 5_000;

@@ -2,7 +2,9 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
-use crate::state::{EntryRecord, Index, Record, RecordId, RouteKey, RouteReportRecord};
+use crate::state::{
+    EntryRecord, Index, Record, RecordId, RouteKey, RouteProgressRecord, RouteReportRecord,
+};
 
 impl Index {
     /// Rises with each change of any route or service; 0 before the first.
@@ -55,5 +57,22 @@ impl Index {
             return None;
         };
         Some(found)
+    }
+
+    /// What a gateway has reported as under way for the revision of its latest report.
+    pub fn route_progress(&self, gateway_id: &str) -> Option<&RouteProgressRecord> {
+        let id = RecordId::RouteProgress(gateway_id.to_owned());
+        let Record::RouteProgress(found) = self.get(&id)? else {
+            return None;
+        };
+        (found.revision == self.route_report(gateway_id)?.revision).then_some(&**found)
+    }
+
+    /// The latest orders to end outdated flows, each with its revision.
+    pub fn flow_end_orders(&self) -> &[(RouteKey, u64)] {
+        match self.get(&RecordId::FlowEndOrders) {
+            Some(Record::FlowEndOrders(orders)) => orders,
+            Some(_) | None => &[],
+        }
     }
 }

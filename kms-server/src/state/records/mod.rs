@@ -175,6 +175,10 @@ pub enum RecordId {
     LatestDate,
     /// Above which number new versions count; none before a restore.
     VersionFloor,
+    /// What of its routes is still under way at a gateway.
+    RouteProgress(String),
+    /// The latest orders to end outdated flows.
+    FlowEndOrders,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -311,6 +315,10 @@ pub enum Record {
     LatestDate(u64),
     /// Above which number new versions count.
     VersionFloor(VersionFloor),
+    /// What of its routes is still under way at a gateway.
+    RouteProgress(Box<routes::RouteProgressRecord>),
+    /// Entries, each with the revision of its order; the oldest first.
+    FlowEndOrders(Vec<(RouteKey, u64)>),
 }
 
 impl RecordId {
@@ -325,6 +333,8 @@ impl RecordId {
                 | Self::TokenMakers(_)
                 | Self::TokenRoles(_)
                 | Self::RouteReport(_)
+                | Self::RouteProgress(_)
+                | Self::FlowEndOrders
                 | Self::Import(_)
                 | Self::ImportExpiry(..)
                 | Self::Approval(_)
@@ -362,6 +372,7 @@ macro_rules! sealed_field {
             | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
+            | Record::RouteProgress(_) | Record::FlowEndOrders(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

@@ -50,6 +50,17 @@ pub struct ReportedError {
     pub message: String,
 }
 
+/// What of a revision is still under way at a gateway.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteProgressRecord {
+    /// That of the report that it came with.
+    pub revision: u64,
+    /// The errors of that report that count as pending, ordered.
+    pub waiting: Vec<RouteKey>,
+    /// How many open flows use a former version of each entry.
+    pub outdated_flows: Vec<(RouteKey, u32)>,
+}
+
 impl RouteKey {
     /// The key of a service.
     pub fn service(name: &str) -> Self {

@@ -34,9 +34,8 @@ pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
             write,
         }
         .encode_to_vec(),
-        "CheckRoutes" | "ListRoutes" | "ListIdentities" | "GetRouteTable" | "ReportRoutes" => {
-            Vec::new()
-        }
+        "EndOutdatedFlows" | "CheckRoutes" | "ListRoutes" | "ListIdentities" | "GetRouteTable"
+        | "ReportRoutes" => Vec::new(),
         _ => return None,
     })
 }

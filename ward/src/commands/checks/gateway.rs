@@ -37,6 +37,9 @@ pub(crate) fn report(path: &Path) -> Report {
     tls::report(&mut report, &written);
     if let Ok(config) = Config::load(path) {
         cluster_routes(&mut report, &config);
+        for (entry, problem) in config.unmatchable_sources() {
+            report.warn(&entry, problem, "correct the address, or remove it");
+        }
     }
     let problems = Config::errors(written);
     if problems.is_empty() {

@@ -1,5 +1,7 @@
 //! `ward device contain`, `release`, `revoke`, `retire`, and an order's progress in `describe`.
 
+mod route_checks;
+
 use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
@@ -10,7 +12,6 @@ use super::each::{self, Outcome};
 use super::{RetireArguments, impact};
 use crate::arguments::GlobalOptions;
 use crate::commands::devices::view::ReportView;
-use crate::commands::policies::known_services;
 use crate::commands::{ContainArguments, Level, OrderArguments, RevokeArguments, confirm};
 use crate::error::{Failure, Reason};
 use crate::output::print_note;
@@ -32,7 +33,12 @@ pub(super) async fn contain(
         services: arguments.service,
         case_id: case(&arguments.order),
     };
+    let check_services = || route_checks::services(global, client, ids, &order);
+    if !arguments.yes {
+        check_services().await?;
+    }
     if arguments.dry_run {
+        route_checks::addresses(client, ids, order.level).await;
         return impact::show(global, client, ids, &order).await;
     }
     if !arguments.yes {
@@ -47,9 +53,28 @@ pub(super) async fn contain(
     let order_one = async |id: &str| Ok(client.contain_device(id, &order).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
     let follow = async |report| wait.follow(&query, report).await;
-    // No order waits for the check.
-    let check = known_services::check(global, client, ids, &order.services);
-    futures::join!(each::run(global, client, ids, order_one, follow), check).0
+    let ordered = each::run(global, client, ids, order_one, follow).await;
+    if arguments.yes {
+        // The order has not waited for the check, which only warns now.
+        drop(check_services().await);
+    }
+    note_addresses(client, ids, order.level, ordered).await
+}
+
+/// After the order, since a route may be stored until then.
+async fn note_addresses(
+    client: &Client,
+    ids: &[String],
+    level: ContainLevel,
+    ordered: Result<(), Failure>,
+) -> Result<(), Failure> {
+    let is_refused = ordered
+        .as_ref()
+        .is_err_and(|failure| ids.len() == 1 && *failure.reason() != Reason::DEADLINE);
+    if !is_refused {
+        route_checks::addresses(client, ids, level).await;
+    }
+    ordered
 }
 
 /// Revokes devices, and waits as long as was asked.
@@ -67,7 +92,8 @@ pub(super) async fn revoke(
     let order_one = async |id: &str| Ok(client.revoke_device(id, case.as_deref()).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
     let follow = async |report| wait.follow(&query, report).await;
-    each::run(global, client, ids, order_one, follow).await
+    let ordered = each::run(global, client, ids, order_one, follow).await;
+    note_addresses(client, ids, ContainLevel::Revoke, ordered).await
 }
 
 /// Retires devices, and waits as a revocation does.

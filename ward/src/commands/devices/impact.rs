@@ -82,4 +82,4 @@ impl Output for Impacts {
 }
 
 /// How long the reads of the cluster may hold an order up.
-const CLUSTER_WAIT: Duration = Duration::from_secs(3);
+pub(super) const CLUSTER_WAIT: Duration = Duration::from_secs(3);

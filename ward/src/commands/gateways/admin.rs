@@ -17,7 +17,7 @@ use crate::commands::gateway_socket::{Running, flows_of};
 use crate::commands::{DiffArguments, DrainArguments, UpgradeArguments};
 use crate::duration::written;
 use crate::error::{Failure, Reason};
-use crate::output::{Format, Output, line, print};
+use crate::output::{Format, Output, line, print, print_note};
 use crate::text::Table;
 
 /// Shows the gateway's status, with the former processes that still drain their flows.
@@ -71,7 +71,14 @@ pub(crate) fn reload(config: &Path, format: Format) -> Result<(), Failure> {
     let gateway = Running::of(config)?;
     let file = std::path::absolute(config)
         .map_err(|error| Failure::io(format!("cannot find {}", config.display()), &error))?;
-    let changes = gateway.request(&Request::Reload { file })?;
+    let changes: ConfigDiff = gateway.request(&Request::Reload { file })?;
+    let open = flows_of(config).map_or(0, |flows| flows.len());
+    if !changes.is_empty() && open > 0 {
+        print_note(format_args!(
+            "{} still using the former settings; `ward gateway flows` lists them",
+            crate::text::counted(open as u64, "open connection")
+        ));
+    }
     print(format, &ChangeList(changes))
 }
 

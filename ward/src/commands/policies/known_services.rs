@@ -4,10 +4,12 @@
 //! has keeps nothing open, so that restricting to it cuts the device off. In a data directory of
 //! `ward up` the only core's file is at hand.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use gateway_proxy::config::file::ConfigFile;
 use kms_client::Client;
+use kms_client::model::RouteList;
 use kms_server::nearest::nearest;
 use kms_server::policy::{Named, PolicySet, PolicyText};
 
@@ -15,20 +17,21 @@ use crate::arguments::GlobalOptions;
 use crate::cluster_file::ClusterFile;
 use crate::output::print_note;
 
-/// Warns of requested services that match nothing, as far as that is known here.
-pub(crate) async fn check(
+/// Warns of requested services that match nothing, as far as that is known here. Returns the first
+/// one that looks like a mistyped service of a device, with the service that may be meant.
+pub(crate) fn check(
     global: &GlobalOptions,
-    client: &Client,
+    list: Option<&RouteList>,
     device_ids: &[String],
     requested: &[String],
-) {
-    if requested.is_empty() {
-        return;
-    }
-    let routes = client.list_routes(None).await.map(|list| list.routes);
-    let routes = routes.unwrap_or_default();
+) -> Option<(String, String)> {
+    let routes = list.map_or(&[][..], |list| &list.routes);
+    let services = list.iter().flat_map(|list| &list.services);
+    let mut existing: BTreeSet<_> = services.map(|it| it.0.name.clone()).collect();
+    let mut mistyped = Vec::new();
     for device_id in device_ids {
         let in_file = served(&global.data_dir, device_id);
+        existing.extend(in_file.iter().flatten().cloned());
         let of_device = routes.iter().filter(|it| it.0.device == *device_id);
         let mut known: Vec<_> = of_device.map(|it| &*it.0.service).collect();
         known.extend(in_file.iter().flatten().map(String::as_str));
@@ -37,18 +40,30 @@ pub(crate) async fn check(
             _ => format!("the device has {}", known.join(", ")),
         };
         for unknown in requested.iter().filter(|it| !known.contains(&it.as_str())) {
-            print_note(match in_file {
-                Some(_) => format!(
+            let cut = known
+                .iter()
+                .copied()
+                .filter(|it| requested.iter().all(|open| open != it));
+            mistyped.extend(nearest(unknown, cut).map(|meant| (unknown.clone(), meant.to_owned())));
+            print_note(match (list, &in_file) {
+                (None, _) => format!(
+                    "The routes could not be read. Unless {device_id} has a service `{unknown}`, \
+                     it keeps nothing open."
+                ),
+                (Some(_), Some(_)) => format!(
                     "The core here has no `{unknown}` for {device_id}, so that it keeps nothing \
                      open: {reaches}."
                 ),
-                None => format!(
+                (Some(_), None) => format!(
                     "The cluster has no route of {device_id} to `{unknown}` ({reaches}). Unless a \
                      core's gateway.toml has a service of that name, it keeps nothing open."
                 ),
             });
         }
     }
+    mistyped
+        .into_iter()
+        .find(|(typed, _)| !existing.contains(typed))
 }
 
 /// What routes and the settings of gateways say of a flow that policies permit: they decide it

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use clap::{ArgGroup, Args};
-use common::route::Route;
-use kms_client::model::EntryStatus;
+use common::route::{EntryName, Route};
+use kms_client::model::{EntryStatus, RouteList};
 
 use super::fields::Field;
 use super::lookup::{self, invalid};
@@ -77,7 +77,7 @@ pub(crate) struct RouteName {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("change").required(true).multiple(true).args([
     "listen", "from", "new_service", "edge", "protocol", "profile", "allow", "replay_kib",
-    "tcp_user_timeout_seconds", "unset",
+    "tcp_user_timeout_seconds", "unset", "end_connections",
 ]))]
 pub(crate) struct EditArguments {
     #[command(flatten)]
@@ -148,7 +148,14 @@ pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<
 pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Result<(), Failure> {
     let RouteName { device, service } = &arguments.route;
     let list = editor.client.list_routes(Some(device)).await?;
-    let (before, status) = lookup::route(&list, device, service.as_deref())?;
+    let found = lookup::route(&list, device, service.as_deref());
+    let (before, status) = match (found, &arguments.new_service) {
+        // The command is repeated to end the connections.
+        (Err(_), Some(new)) if arguments.wait.end_connections => {
+            lookup::route(&list, device, Some(new))?
+        }
+        (found, _) => found?,
+    };
     check_revision(status, arguments.revision)?;
     let mut route = before.clone();
     for option in arguments.unset {
@@ -176,9 +183,34 @@ pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Resul
 pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> Result<(), Failure> {
     let RouteName { device, service } = &arguments.route;
     let list = editor.client.list_routes(Some(device)).await?;
+    let removed = removed_routes(&list, &arguments.route);
+    // The command is repeated to end the connections.
+    if arguments.wait.end_connections && !removed.is_empty() {
+        return editor
+            .end_connections(&list, device, removed, arguments.wait)
+            .await;
+    }
     let (route, _) = lookup::route(&list, device, service.as_deref())?;
     let removal = Edit::removal(Entry::Route(route.clone()));
     editor.apply(&list, removal, arguments.wait).await
+}
+
+/// The routes of this name that are removed and still have connections.
+fn removed_routes(list: &RouteList, name: &RouteName) -> Vec<EntryName> {
+    let is_removed = |entry: &&EntryName| match entry {
+        EntryName::Route { device, service } => {
+            *device == name.device
+                && name
+                    .service
+                    .as_ref()
+                    .map_or(list.routes.is_empty(), |it| it == service)
+                && lookup::route(list, device, Some(service)).is_err()
+        }
+        EntryName::Service(_) => false,
+    };
+    let progress = list.gateways.iter().flat_map(|it| &it.progress);
+    let entries = progress.flat_map(|it| &it.outdated_flows).map(|it| &it.0);
+    entries.filter(is_removed).cloned().collect()
 }
 
 /// Fails if the entry has changed since the operator saw it.

@@ -6,6 +6,7 @@ mod import;
 mod list;
 pub(super) mod lookup;
 mod outcome;
+mod outdated;
 pub(super) mod precheck;
 pub(super) mod rollout;
 pub(super) mod services;

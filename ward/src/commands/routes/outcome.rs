@@ -142,6 +142,25 @@ impl Editor<'_> {
         print(self.format, &view)?;
         view.rollout.into_result()
     }
+
+    /// Ends the connections of a device's routes that are `removed` already.
+    pub(super) async fn end_connections(
+        &self,
+        before: &RouteList,
+        device: &str,
+        removed: Vec<EntryName>,
+        wait: WaitArgument,
+    ) -> Result<(), Failure> {
+        let change = Change {
+            before,
+            device: Some(device),
+            changes: RouteChanges::default(),
+            unchanged: removed,
+        };
+        let rollout = change.roll_out(self.client, wait).await?;
+        print(self.format, &rollout)?;
+        rollout.into_result()
+    }
 }
 
 #[derive(Serialize)]

@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use clap::Args;
 use common::reason::Reason as KmsReason;
-use common::route::{EntryName, Route};
+use common::route::{CHANGE_ENTRIES_MAX, EntryName, Route};
 use kms_client::Client;
 use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use serde::Serialize;
 use sys::talk::visible_value;
 
 use super::lookup;
+use super::outdated::OutdatedConnections;
 use crate::error::{Failure, Reason};
+use crate::output::Output;
 use crate::text::counted;
 
-/// How long to wait for the gateways.
+/// How long to wait for the gateways, and what they do with open connections.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct WaitArgument {
     /// Wait at most this many seconds for the gateways [default without a value: 10], and exit with
@@ -30,6 +32,10 @@ pub(crate) struct WaitArgument {
         value_parser = clap::value_parser!(u32).range(1..=100_000)
     )]
     wait: Option<u32>,
+    /// Reset the open connections that still use a former server or former settings, so that their
+    /// devices connect again. A message that is under way gets no answer.
+    #[arg(long)]
+    pub(super) end_connections: bool,
 }
 
 /// A change, and the list that it is based on.
@@ -54,6 +60,10 @@ pub(crate) struct Rollout {
     /// Those that have not reported it yet.
     pending: BTreeSet<String>,
     errors: Vec<GatewayError>,
+    outdated_connections: OutdatedConnections,
+    /// Whether such a connection is a failure.
+    #[serde(skip)]
+    ends_connections: bool,
     /// Whether a gateway that is pending is a failure.
     #[serde(skip)]
     is_required: bool,
@@ -72,16 +82,55 @@ impl Change<'_> {
     pub(crate) async fn roll_out(
         mut self,
         client: &Client,
-        WaitArgument { wait }: WaitArgument,
+        WaitArgument {
+            wait,
+            end_connections,
+        }: WaitArgument,
     ) -> Result<Rollout, Failure> {
         self.expect_revisions();
         let stored = match self.changes.expected.is_empty() {
             true => None,
             false => Some(client.change_routes(&self.changes).await.map_err(refusal)?),
         };
-        let mut rollout = self.follow(client, stored, wait).await?;
-        rollout.is_required = wait.is_some();
+        let mut rollout = self.follow(client, stored, wait, &BTreeSet::new()).await?;
+        // A connection that works is not ended for a change that does not.
+        if end_connections && rollout.errors.is_empty() {
+            rollout = self.end_connections(client, rollout, wait).await?;
+        }
+        rollout.is_required = wait.is_some() || end_connections;
         Ok(rollout)
+    }
+
+    /// Orders the end of the outdated connections, and waits until the gateways have reported it.
+    async fn end_connections(
+        &self,
+        client: &Client,
+        applied: Rollout,
+        wait: Option<u32>,
+    ) -> Result<Rollout, Failure> {
+        let before = applied.outdated_connections;
+        let entries = Vec::from_iter(&self.names() | &before.entries);
+        let mut ordered = None;
+        for entries in entries.chunks(CHANGE_ENTRIES_MAX) {
+            let revision = client.end_outdated_flows(entries).await.map_err(|error| {
+                Failure::from(error).of("the change is stored, and its connections are not ended")
+            })?;
+            ordered = Some(RoutesChanged {
+                revision,
+                enrolled: applied.enrolled,
+            });
+        }
+        let mut rollout = self.follow(client, ordered, wait, &before.gateways).await?;
+        let after = &mut rollout.outdated_connections;
+        after.ended = before.open.saturating_sub(after.open);
+        (rollout.revision, rollout.ends_connections) = (applied.revision, true);
+        Ok(rollout)
+    }
+
+    /// Of all its entries.
+    fn names(&self) -> BTreeSet<EntryName> {
+        let others = self.changes.remove.iter().chain(&self.unchanged);
+        self.stored().chain(others.cloned()).collect()
     }
 
     /// Makes the change depend on the revisions that were read, so that it overwrites no other.
@@ -100,12 +149,13 @@ impl Change<'_> {
     }
 
     /// Polls until no gateway is pending. Without `wait`, it ends when none has answered for a time
-    /// that grows with the size of the change.
+    /// that grows with the size of the change. It waits for the `others` too.
     async fn follow(
         &self,
         client: &Client,
         stored: Option<RoutesChanged>,
         wait: Option<u32>,
+        others: &BTreeSet<String>,
     ) -> Result<Rollout, Failure> {
         let entries = u32::try_from(self.changes.expected.len()).unwrap_or(u32::MAX);
         let idle = (IDLE_TIMEOUT + IDLE_TIMEOUT_PER_ENTRY * entries).min(IDLE_TIMEOUT_MAX);
@@ -116,7 +166,7 @@ impl Change<'_> {
             let list = client.list_routes(self.device).await.map_err(|error| {
                 Failure::from(error).of("the change is stored, and its progress cannot be read")
             })?;
-            let (rollout, now) = (self.state(&list, stored), sys::clock::monotonic());
+            let (rollout, now) = (self.state(&list, stored, others), sys::clock::monotonic());
             if rollout.pending.len() < pending && wait.is_none() {
                 (pending, end) = (rollout.pending.len(), now + idle);
             }
@@ -128,7 +178,12 @@ impl Change<'_> {
         }
     }
 
-    fn state(&self, list: &RouteList, stored: Option<RoutesChanged>) -> Rollout {
+    fn state(
+        &self,
+        list: &RouteList,
+        stored: Option<RoutesChanged>,
+        others: &BTreeSet<String>,
+    ) -> Rollout {
         let mut rollout = Rollout {
             revision: stored.map(|it| it.revision),
             enrolled: stored.map_or(0, |it| it.enrolled),
@@ -147,7 +202,7 @@ impl Change<'_> {
         }
         // No entry's status has the gateways that must let go of it.
         let replaced = self.changes.expected.iter().map(|(name, _)| name.clone());
-        let former = gateways_of(self.before, &replaced.collect());
+        let former = &gateways_of(self.before, &replaced.collect()) | others;
         let is_behind = |id: &&String| {
             let mut reports = list.gateways.iter();
             reports.any(|it| it.gateway_id == **id && it.revision < rollout.revision)
@@ -157,15 +212,17 @@ impl Change<'_> {
         let mut applied = &gateways_of(list, &names) | &former;
         applied.retain(|id| !rollout.pending.contains(id));
         applied.retain(|id| !rollout.errors.iter().any(|error| error.gateway == *id));
+        let expected = &gateways_of(self.before, &self.names()) & &applied;
+        rollout.outdated_connections = OutdatedConnections::of(list, &self.names(), &expected);
         rollout.applied = applied;
         rollout
     }
 }
 
-impl Rollout {
+impl Output for Rollout {
     /// A line for the gateways that have applied it, one for those that are pending, and one for
     /// each error.
-    pub(crate) fn text(&self) -> String {
+    fn text(&self) -> String {
         let mut text = String::new();
         if !self.applied.is_empty() {
             text += &format!("in force at {}\n", listed(&self.applied));
@@ -181,9 +238,11 @@ impl Rollout {
             let problem = problem(&error.gateway, &error.message);
             text += &format!("{}: {}\n", error.entry, visible_value(&problem));
         }
-        text
+        text + &self.outdated_connections.text()
     }
+}
 
+impl Rollout {
     /// Fails if a gateway cannot apply the change, or has not within the time that was given.
     pub(crate) fn into_result(self) -> Result<(), Failure> {
         if let Some(first) = self.errors.first() {
@@ -204,6 +263,12 @@ impl Rollout {
                 listed(&self.pending)
             );
             return Err(Failure::new(Reason::DEADLINE, sentence));
+        }
+        let left = &self.outdated_connections;
+        if self.ends_connections && (left.open > 0 || !left.unknown_at.is_empty()) {
+            let sentence = "the change is stored, and not all its connections are known to have \
+                ended; see `ward gateway flows` on the gateways' hosts";
+            return Err(Failure::new(Reason::NOT_APPLIED, sentence));
         }
         Ok(())
     }

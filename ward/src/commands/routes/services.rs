@@ -79,6 +79,7 @@ struct ServiceOptions {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("change").required(true).multiple(true).args([
     "upstream", "protocol", "core", "profile", "tcp_user_timeout_seconds", "unset",
+    "end_connections",
 ]))]
 pub(crate) struct EditArguments {
     #[command(flatten)]

@@ -1,0 +1,80 @@
+//! Finds the changes of routes that could let a contained device through under another id. They
+//! need the permission to release it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use common::reason::Reason;
+use common::route::Route;
+use ward_proto::v1;
+
+use crate::api::devices::resource;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::api::route_entries::decode;
+use crate::policy::{Action, RequestAttributes};
+use crate::state::commands::ChangedEntry;
+use crate::state::{ContainLevel, Index, RouteKey};
+
+/// Checks that the caller may release each contained device that these changes concern.
+pub(super) fn check(call: &RequestContext, entries: &[ChangedEntry]) -> Result<(), ApiError> {
+    for (device_id, why) in call.node.replica.read(|index| concerned(index, entries))? {
+        let (action, device) = (Action::ReleaseDevice, resource::of(call, &device_id));
+        let authorized = call.authorize(action, device.as_resource(), RequestAttributes::None);
+        if let Err(mut error) = authorized {
+            if error.reason == Reason::Denied {
+                error.message = format!(
+                    "{device_id} is contained, and {why}, which needs the permission to release \
+                     it: {}",
+                    error.message
+                );
+            }
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+/// The contained devices, each with how it is concerned.
+fn concerned(
+    index: &Index,
+    entries: &[ChangedEntry],
+) -> Result<BTreeMap<String, String>, ApiError> {
+    let (mut concerned, mut addresses) = (BTreeMap::new(), BTreeSet::new());
+    let changed: BTreeSet<_> = entries.iter().map(|entry| &entry.key).collect();
+    for (key, entry) in index.route_entries(RouteKey::service("")) {
+        if key.is_service() || index.containment(&key.device_id).level == ContainLevel::None {
+            continue;
+        }
+        // Its listener and its address could then be given to a new id.
+        if changed.contains(key) {
+            concerned.insert(key.device_id.clone(), "this changes its route".to_owned());
+        }
+        let own = route_of(&entry.message)?.single_sources();
+        addresses.extend(own.into_iter().map(|address| (address, &key.device_id)));
+    }
+    for entry in entries
+        .iter()
+        .filter(|it| !it.key.is_service() && !it.message.is_empty())
+    {
+        let route = route_of(&entry.message)?;
+        let replaced = index.routes_of(&route.device);
+        let replaced = replaced.filter(|(key, it)| changed.contains(key) && it.edge == route.edge);
+        let former = replaced.map(|(_, it)| Ok(route_of(&it.message)?.sources()));
+        let former = former.collect::<Result<Vec<_>, ApiError>>()?;
+        let sources = route.sources();
+        for &(address, device_id) in &addresses {
+            let is_new = sources.contains(address) && !former.iter().any(|it| it.contains(address));
+            if is_new && *device_id != route.device {
+                let why = || format!("`from` of {} covers its address {address}", route.name());
+                concerned.entry(device_id.clone()).or_insert_with(why);
+            }
+        }
+    }
+    Ok(concerned)
+}
+
+fn route_of(message: &[u8]) -> Result<Route, ApiError> {
+    decode::<v1::Route>(message)?
+        .try_into()
+        .map_err(ApiError::internal)
+}

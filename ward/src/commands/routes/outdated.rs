@@ -1,0 +1,96 @@
+//! The open connections that still use a former version of the entries of a change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use common::route::EntryName;
+use kms_client::model::{GatewayRole, RouteList};
+use serde::Serialize;
+
+use crate::text::counted;
+
+/// By the latest reports of the gateways.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct OutdatedConnections {
+    /// How many are open.
+    pub(super) open: u64,
+    /// How many this command has ended.
+    pub(super) ended: u64,
+    /// The gateways that do not report them.
+    pub(super) unknown_at: Vec<String>,
+    /// The entries that they are of.
+    #[serde(skip)]
+    pub(super) entries: BTreeSet<EntryName>,
+    /// The gateways that have them.
+    #[serde(skip)]
+    pub(super) gateways: BTreeSet<String>,
+}
+
+impl OutdatedConnections {
+    /// Those of the entries with these `names`, and of the routes that their devices no longer
+    /// have. The gateways in `expected` should have reported.
+    pub(super) fn of(
+        list: &RouteList,
+        names: &BTreeSet<EntryName>,
+        expected: &BTreeSet<String>,
+    ) -> Self {
+        let devices: BTreeSet<_> = names.iter().filter_map(device_of).collect();
+        let stored: BTreeSet<_> = list.routes.iter().map(|it| it.0.name()).collect();
+        let is_concerned = |name: &EntryName| {
+            let is_of_device = device_of(name).is_some_and(|it| devices.contains(it));
+            names.contains(name) || (is_of_device && !stored.contains(name))
+        };
+        let mut found = Self::default();
+        // An edge and a core may both report a connection.
+        let mut counts = BTreeMap::<&EntryName, [u64; 2]>::new();
+        for gateway in &list.gateways {
+            let Some(progress) = &gateway.progress else {
+                found
+                    .unknown_at
+                    .extend(expected.get(&gateway.gateway_id).cloned());
+                continue;
+            };
+            let side = usize::from(gateway.role == GatewayRole::Core);
+            for (name, count) in progress
+                .outdated_flows
+                .iter()
+                .filter(|it| is_concerned(&it.0))
+            {
+                counts.entry(name).or_default()[side] += u64::from(*count);
+                found.gateways.insert(gateway.gateway_id.clone());
+            }
+        }
+        found.open = counts.values().map(|[edges, cores]| edges.max(cores)).sum();
+        found.entries = counts.into_keys().cloned().collect();
+        found
+    }
+
+    /// A line for each of ended, open and unknown ones.
+    pub(super) fn text(&self) -> String {
+        let mut text = String::new();
+        if self.ended > 0 {
+            text += &format!("{} ended\n", counted(self.ended, "open connection"));
+        }
+        if self.open > 0 {
+            text += &format!(
+                "{} still using the former server or settings; to end them, repeat the command \
+                 with --end-connections\n",
+                counted(self.open, "open connection")
+            );
+        }
+        if !self.unknown_at.is_empty() {
+            text += &format!(
+                "open connections at {} still use the former server or settings; they can be \
+                 counted and ended once gateways and nodes are upgraded\n",
+                self.unknown_at.join(", ")
+            );
+        }
+        text
+    }
+}
+
+fn device_of(name: &EntryName) -> Option<&str> {
+    match name {
+        EntryName::Route { device, .. } => Some(device),
+        EntryName::Service(_) => None,
+    }
+}
