@@ -273,6 +273,13 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ListRefusedIdentitiesRequest {
+const PATH: &'static str = "/ward.v1.AccessService/ListRefusedIdentities";
+type Response = crate::v1::ListRefusedIdentitiesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::v1::ListSecretsRequest {
 const PATH: &'static str = "/ward.v1.SecretService/ListSecrets";
 type Response = crate::v1::ListSecretsResponse;

@@ -39,6 +39,7 @@
     "/ward.v1.AccessService/ReviewAccess",
     "/ward.v1.AccessService/RecordView",
     "/ward.v1.AccessService/ListOwnPrivileges",
+    "/ward.v1.AccessService/ListRefusedIdentities",
     "/ward.v1.SecretService/ListSecrets",
     "/ward.v1.SecretService/ReadSecret",
     "/ward.admin.v1.KeyAdminService/CreateKey",

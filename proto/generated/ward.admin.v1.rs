@@ -5737,7 +5737,7 @@ pub struct Approval {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ListApprovalsRequest {}
-/// All approvals; there are at most 64.
+/// All approvals; there are at most 64, and 64 more for plaintext orders.
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ListApprovalsResponse {
@@ -5772,6 +5772,9 @@ pub struct DescribeApprovalResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "4")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// What the request would do in the present state that its fields do not show; for people.
+    #[prost(string, repeated, tag = "5")]
+    pub effects: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Approves a request.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -10554,6 +10557,9 @@ pub struct Identity {
     /// When that certificate expires; 0 if it has none.
     #[prost(uint64, tag = "6")]
     pub not_after_ms: u64,
+    /// The ids of the stored policies that name it.
+    #[prost(string, repeated, tag = "7")]
+    pub policies: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Requests all identities.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -10738,7 +10744,8 @@ pub mod identity_admin_service_client {
             self.inner.unary(req, path, codec).await
         }
         /// Revokes an operator or application: its requests are refused from then on, and so are the join
-        /// tokens made for it before. Gateways are revoked by RevokeGateway.
+        /// tokens made for it before. An operator's personal grants and requests for approval are deleted.
+        /// Gateways are revoked by RevokeGateway.
         pub async fn revoke_identity(
             &mut self,
             request: impl tonic::IntoRequest<super::RevokeIdentityRequest>,
@@ -10822,7 +10829,8 @@ pub mod identity_admin_service_server {
             tonic::Status,
         >;
         /// Revokes an operator or application: its requests are refused from then on, and so are the join
-        /// tokens made for it before. Gateways are revoked by RevokeGateway.
+        /// tokens made for it before. An operator's personal grants and requests for approval are deleted.
+        /// Gateways are revoked by RevokeGateway.
         async fn revoke_identity(
             &self,
             request: tonic::Request<super::RevokeIdentityRequest>,

@@ -982,6 +982,9 @@ pub struct GetNodeStatusResponse {
     /// The gateways that it has granted leases to since it started.
     #[prost(message, repeated, tag = "8")]
     pub gateways: ::prost::alloc::vec::Vec<HeardGateway>,
+    /// The revoked and replaced identities that it has refused most recently.
+    #[prost(message, repeated, tag = "9")]
+    pub refused_identities: ::prost::alloc::vec::Vec<super::super::v1::RefusedIdentity>,
 }
 /// A gateway to which a node has granted a lease.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -8323,6 +8323,38 @@ pub struct ListOwnPrivilegesResponse {
     #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<Applied>,
 }
+/// Requests the refused identities.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListRefusedIdentitiesRequest {}
+/// The refused identities.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListRefusedIdentitiesResponse {
+    /// Up to 256 of each node; an identity may occur several times.
+    #[prost(message, repeated, tag = "1")]
+    pub identities: ::prost::alloc::vec::Vec<RefusedIdentity>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// The latest call at one node with a key that the cluster no longer accepts.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RefusedIdentity {
+    /// Role and id, such as `operator:eve`.
+    #[prost(string, tag = "1")]
+    pub identity: ::prost::alloc::string::String,
+    /// `revoked` or `replaced`.
+    #[prost(string, tag = "2")]
+    pub cause: ::prost::alloc::string::String,
+    /// The caller's IP address; empty for a call to the collector.
+    #[prost(string, tag = "3")]
+    pub address: ::prost::alloc::string::String,
+    /// Milliseconds since that call.
+    #[prost(uint64, tag = "4")]
+    pub age_ms: u64,
+}
 /// Generated client implementations.
 pub mod access_service_client {
     #![allow(
@@ -8492,6 +8524,34 @@ pub mod access_service_client {
                 .insert(GrpcMethod::new("ward.v1.AccessService", "ListOwnPrivileges"));
             self.inner.unary(req, path, codec).await
         }
+        /// Lists the revoked and replaced identities whose calls the reachable nodes have refused since
+        /// they started. The caller needs `ReviewAccess`.
+        pub async fn list_refused_identities(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListRefusedIdentitiesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListRefusedIdentitiesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.AccessService/ListRefusedIdentities",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.v1.AccessService", "ListRefusedIdentities"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -8531,6 +8591,15 @@ pub mod access_service_server {
             request: tonic::Request<super::ListOwnPrivilegesRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListOwnPrivilegesResponse>,
+            tonic::Status,
+        >;
+        /// Lists the revoked and replaced identities whose calls the reachable nodes have refused since
+        /// they started. The caller needs `ReviewAccess`.
+        async fn list_refused_identities(
+            &self,
+            request: tonic::Request<super::ListRefusedIdentitiesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListRefusedIdentitiesResponse>,
             tonic::Status,
         >;
     }
@@ -8732,6 +8801,55 @@ pub mod access_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListOwnPrivilegesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.AccessService/ListRefusedIdentities" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListRefusedIdentitiesSvc<T: AccessService>(pub Arc<T>);
+                    impl<
+                        T: AccessService,
+                    > tonic::server::UnaryService<super::ListRefusedIdentitiesRequest>
+                    for ListRefusedIdentitiesSvc<T> {
+                        type Response = super::ListRefusedIdentitiesResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListRefusedIdentitiesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as AccessService>::list_refused_identities(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListRefusedIdentitiesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

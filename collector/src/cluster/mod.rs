@@ -4,5 +4,6 @@
 pub(crate) mod access;
 pub(crate) mod declarations;
 pub(crate) mod directory;
+pub(crate) mod refusals;
 pub(crate) mod register;
 pub(crate) mod view;

@@ -13,7 +13,7 @@ use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, date, resolve};
-use super::{product, rating};
+use super::{product, rating, refused};
 use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 
 /// The detections of one finding, by device id.
@@ -182,6 +182,9 @@ impl Evaluation<'_> {
     }
 
     fn why_resolved(&self, finding: &Finding, former: &Occurrence) -> String {
+        if finding.rule == refused::RULE_NAME {
+            return "No node has reported a call for a week.".to_owned();
+        }
         let row = self.rows.get(&*former.device_id);
         let Some(row) = row.filter(|row| row.is_in_service() || !row.is_enrolled()) else {
             return "It is no longer in service.".to_owned();

@@ -8,6 +8,7 @@ pub(crate) mod list;
 mod order;
 mod product;
 mod rating;
+pub(crate) mod refused;
 pub(crate) mod register;
 pub(crate) mod rule;
 pub(crate) mod rules;

@@ -8,6 +8,8 @@ use findings::Decisions;
 use findings::patch::PatchState;
 use inventory::{Row, Snapshot};
 
+use super::refused::Refused;
+
 /// A rule: a pure function, and its name in findings and decisions.
 pub(crate) struct Rule {
     pub(crate) name: &'static str,
@@ -19,6 +21,7 @@ pub(crate) struct Input<'a> {
     pub(crate) snapshot: &'a Snapshot,
     pub(crate) catalog: &'a Catalog,
     pub(crate) decisions: &'a Decisions,
+    pub(crate) refused: &'a [Refused],
     pub(crate) now_ms: u64,
 }
 

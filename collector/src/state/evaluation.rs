@@ -13,11 +13,12 @@ use tokio::time::sleep;
 use super::worker::Worker;
 use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
+use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
 use crate::discovery;
 use crate::findings::evaluate::evaluate;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
-use crate::findings::{list, totals};
+use crate::findings::{list, refused, totals};
 use crate::limits::{
     DAY_MS, DECLARATIONS_PAUSE_MIN, DECLARATIONS_TTL, EVALUATION_INTERVAL, EVALUATION_PAUSE_MIN,
     OCCURRENCES_MAX,
@@ -29,6 +30,7 @@ pub(super) struct Evaluator {
     worker: Worker,
     register: RwLock<Register>,
     declarations: Mutex<Option<Arc<Declarations>>>,
+    refusals: Refusals,
     /// Held while the cluster is read.
     reading: tokio::sync::Mutex<Option<Reading>>,
     /// Held during an evaluation: the totals that were last stored.
@@ -57,6 +59,7 @@ impl Evaluator {
             evaluating: Mutex::new(register.totals.clone()),
             register: RwLock::new(register),
             declarations: Mutex::default(),
+            refusals: Refusals::default(),
             evaluated: Mutex::default(),
             reading: tokio::sync::Mutex::default(),
             problem: Mutex::default(),
@@ -114,11 +117,25 @@ impl Collector {
         }
     }
 
+    /// Evaluates whenever the nodes have refused another identity.
+    pub(crate) async fn follow_refusals(self: &Arc<Self>) -> Infallible {
+        loop {
+            sleep(REFUSALS_POLL).await;
+            self.read_refusals().await;
+        }
+    }
+
+    async fn read_refusals(self: &Arc<Self>) {
+        if self.evaluator.refusals.read(&self.client).await {
+            self.evaluate_findings(sys::clock::monotonic()).await;
+        }
+    }
+
     /// Evaluates what the cluster has now. Callers that wait together share one reading.
     pub(crate) async fn refresh_findings(self: &Arc<Self>) {
         let since = sys::clock::monotonic();
-        self.read_declarations_if(|last| last.is_none_or(|it| it.began < since))
-            .await;
+        let read = self.read_declarations_if(|last| last.is_none_or(|it| it.began < since));
+        futures::future::join(read, self.read_refusals()).await;
         self.evaluate_findings(since).await;
     }
 
@@ -230,7 +247,10 @@ impl Collector {
             notices: Vec::new(),
         };
         drop(observations);
+        let reported = self.evaluator.refusals.latest();
+        let refused = refused::recent(&reported, &self.evaluator.register(), now_ms);
         let input = Input {
+            refused: &refused,
             snapshot: &Snapshot::join(&declarations.declared, &observed),
             catalog: &self.feeds.catalog(),
             decisions: &declarations.decisions,

@@ -7,6 +7,19 @@ use ward_proto::v1;
 use super::Client;
 use crate::model::CollectorAction;
 
+/// The latest call at one node with a key that the cluster no longer accepts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RefusedIdentity {
+    /// Role and id, such as `operator:eve`.
+    pub identity: String,
+    /// `revoked` or `replaced`.
+    pub cause: String,
+    /// The caller's IP address; empty for a call to the collector.
+    pub address: String,
+    /// Milliseconds since that call.
+    pub age_ms: u64,
+}
+
 impl Client {
     /// Succeeds if the holder of `certificate` may do this. The caller has verified the certificate
     /// in a TLS handshake, and needs `ReviewAccess`.
@@ -85,5 +98,22 @@ impl Client {
     /// Only those of every verb: no node answered before the deadline.
     pub async fn own_privileges(&self) -> Result<Vec<String>, Error> {
         Ok(self.call(v1::ListOwnPrivilegesRequest {}).await?.policies)
+    }
+
+    /// Lists the revoked and replaced identities that the reachable nodes have refused since they
+    /// started.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without `ReviewAccess`; `VERSION_NEWER` from older nodes.
+    pub async fn refused_identities(&self) -> Result<Vec<RefusedIdentity>, Error> {
+        let response = self.call(v1::ListRefusedIdentitiesRequest {}).await?;
+        let identities = response.identities.into_iter().map(|it| RefusedIdentity {
+            identity: it.identity,
+            cause: it.cause,
+            address: it.address,
+            age_ms: it.age_ms,
+        });
+        Ok(identities.collect())
     }
 }

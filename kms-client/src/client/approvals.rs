@@ -27,19 +27,32 @@ impl Client {
     ///
     /// `APPROVAL_NOT_FOUND` when none has this id; it may have been carried out or have expired.
     pub async fn describe_approval(&self, id: &ApprovalId) -> Result<ApprovalRequest, Error> {
+        Ok(self.describe_approval_with_effects(id).await?.0)
+    }
+
+    /// Also returns what the request would do that its fields do not show, a sentence each.
+    ///
+    /// # Errors
+    ///
+    /// As [`describe_approval`](Self::describe_approval).
+    pub async fn describe_approval_with_effects(
+        &self,
+        id: &ApprovalId,
+    ) -> Result<(ApprovalRequest, Vec<String>), Error> {
         let request = admin::DescribeApprovalRequest {
             approval_id: Bytes::copy_from_slice(id),
         };
         let response = self.call(request).await?;
         let cluster_id: ClusterId = id_from_wire("id of the cluster", &response.cluster_id)?;
         let approval = response.approval;
-        Ok(ApprovalRequest {
+        let shown = ApprovalRequest {
             approval: approval
                 .ok_or_else(|| malformed_answer("approval"))?
                 .try_into()?,
             request: response.request.to_vec(),
             cluster_id,
-        })
+        };
+        Ok((shown, response.effects))
     }
 
     /// Approves the request that [`describe_approval`](Self::describe_approval) showed, by a

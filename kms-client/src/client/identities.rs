@@ -20,8 +20,21 @@ impl Client {
         identities.map(TryInto::try_into).collect()
     }
 
+    /// Lists the ids of the policies that name an identity which has joined. Older nodes list none.
+    ///
+    /// # Errors
+    ///
+    /// As [`list_identities`](Self::list_identities).
+    pub async fn policies_naming(&self, role: Role, id: &str) -> Result<Vec<String>, Error> {
+        let response = self.call(admin::ListIdentitiesRequest {}).await?;
+        let mut identities = response.identities.into_iter();
+        let identity = identities.find(|it| it.role == role.as_str() && it.id == id);
+        Ok(identity.map(|it| it.policies).unwrap_or_default())
+    }
+
     /// Revokes an operator or application: every request that begins afterwards is refused. A
-    /// token that is created later lets its id join again.
+    /// token that is created later lets its id join again. An operator's personal grants are
+    /// deleted.
     ///
     /// # Errors
     ///

@@ -51,6 +51,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+pub use access::RefusedIdentity;
 pub use archives::{ArchiveReader, SigningKey};
 pub use backups::BackupStream;
 pub use batch::Batch;

@@ -1,17 +1,21 @@
-//! ReviewAccess, RecordView and ListOwnPrivileges: decisions for the collector and the console.
+//! The verbs of AccessService: decisions for the collector and the console.
 
 use common::identity::CertificateInfo;
 use common::reason::Reason;
+use futures::future::join_all;
 use rustls_pki_types::CertificateDer;
 use ward_proto::v1::{
-    ListOwnPrivilegesRequest, ListOwnPrivilegesResponse, RecordViewRequest, RecordViewResponse,
-    ReviewAccessRequest, ReviewAccessResponse,
+    ListOwnPrivilegesRequest, ListOwnPrivilegesResponse, ListRefusedIdentitiesRequest,
+    ListRefusedIdentitiesResponse, RecordViewRequest, RecordViewResponse, ReviewAccessRequest,
+    ReviewAccessResponse,
 };
 
 use crate::api::caller::Caller;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
+use crate::api::refusals;
 use crate::api::request::{RequestContext, principal, record_text};
+use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::{Action, RequestAttributes, Resource};
 
 /// Serves ReviewAccess. A refusal and a permitted import are audited. Permitted reports and queries
@@ -20,17 +24,14 @@ pub(crate) async fn review(
     call: &RequestContext,
     request: ReviewAccessRequest,
 ) -> Result<ReviewAccessResponse, ApiError> {
-    call.barrier().await?;
-    if let Err(denied) = authorize(call, Action::ReviewAccess) {
-        let record = call.record(Action::ReviewAccess.name(), "cluster");
-        call.finish(record, Err::<(), _>(denied)).await?;
-    }
+    authorize_reviewer(call).await?;
     let action = Action::named(&request.action).filter(|it| REVIEWED.contains(it));
     let action = action.ok_or_else(|| {
         ApiError::invalid("the action is ReportEvents, ReadObservations or ImportObservations")
     })?;
     let peer = RequestContext::on_behalf(&call.node, peer(call, &request.certificate)?, None);
-    let decided = match peer.check_caller() {
+    let decided = match refusals::check_recorded(&peer, action.name()).await {
+        Ok(()) if peer.caller.expired => return Err(ApiError::new(Reason::Denied, EXPIRED)),
         Ok(()) => authorize(&peer, action),
         // Not the refusal of an identity, which the caller would take for its own.
         Err(_) => Err(ApiError::new(Reason::Denied, NOT_ACCEPTED)),
@@ -49,22 +50,48 @@ pub(crate) async fn review(
     Ok(ReviewAccessResponse { applied })
 }
 
+/// Serves ListRefusedIdentities. The collector polls it, so only a refusal is audited.
+pub(crate) async fn refused_identities(
+    call: &RequestContext,
+    _request: ListRefusedIdentitiesRequest,
+) -> Result<ListRefusedIdentitiesResponse, ApiError> {
+    authorize_reviewer(call).await?;
+    let node = &call.node;
+    let members = node.replica.status().members;
+    let mut queries = Vec::new();
+    for other in members.iter().filter(|it| it.node_id != node.id) {
+        let status = node.peers.status(other.node_id, &other.member);
+        queries.push(tokio::time::timeout(PEER_STATUS_TIMEOUT, status));
+    }
+    let answers = join_all(queries).await.into_iter().flatten().flatten();
+    let mut identities = node.refused_calls.identities(sys::clock::monotonic());
+    identities.extend(answers.flat_map(|answer| answer.refused_identities));
+    let applied = convert::applied(node.replica.applied_index());
+    Ok(ListRefusedIdentitiesResponse {
+        identities,
+        applied,
+    })
+}
+
+async fn authorize_reviewer(call: &RequestContext) -> Result<(), ApiError> {
+    call.barrier().await?;
+    if let Err(denied) = authorize(call, Action::ReviewAccess) {
+        let record = call.record(Action::ReviewAccess.name(), "cluster");
+        call.finish(record, Err::<(), _>(denied)).await?;
+    }
+    Ok(())
+}
+
 /// The certificate's signature is not checked: the cluster must know its key under its identity.
 fn peer(call: &RequestContext, certificate: &[u8]) -> Result<Caller, ApiError> {
     let facts = CertificateInfo::read(&CertificateDer::from(certificate)).ok();
     let facts = facts.filter(|it| it.id.trust_domain() == call.caller.id.trust_domain());
     let facts = facts.ok_or_else(|| ApiError::invalid("this is no certificate of this cluster"))?;
-    if facts.is_expired(call.node.replica.agreed_ms()) {
-        return Err(ApiError::new(
-            Reason::Denied,
-            "the certificate has expired; renew it",
-        ));
-    }
     Ok(Caller {
+        expired: facts.is_expired(call.node.replica.agreed_ms()),
         role: facts.id.role().into(),
         id: facts.id,
         spki_sha256: facts.spki_sha256,
-        expired: false,
     })
 }
 
@@ -120,6 +147,8 @@ const REVIEWED: [Action; 3] = [
     Action::ReadObservations,
     Action::ImportObservations,
 ];
+
+const EXPIRED: &str = "the certificate has expired; renew it";
 
 const NOT_ACCEPTED: &str = "the cluster does not accept this identity: it is unknown, was revoked \
     or has a new key";

@@ -1,11 +1,14 @@
 //! The request that a second operator is asked to approve.
 
+use common::identity::SpiffeId;
 use common::reason::Reason;
 use envelope::approval::{approval_id, request_sha256};
 use prost::Message;
 
+use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::Applied;
 use crate::state::commands::{Command, RequestApproval};
 use crate::state::{ApprovalId, ApprovalRecord, Outcome, RecordPath, Role};
@@ -100,6 +103,31 @@ impl ApprovalDraft {
             target_revision,
         })))
     }
+}
+
+/// Whether a request has an approver who could not approve it now: the key, the roles or the
+/// policies have changed. The last two change the epoch of policies, which apply compares.
+pub(crate) fn has_void_approval(call: &RequestContext, request: &ApprovalRecord) -> bool {
+    let Some(approver) = &request.approver else {
+        return false;
+    };
+    let (domain, role) = (call.caller.id.trust_domain(), Role::Operator);
+    let Ok(id) = SpiffeId::new(domain, role.into(), &approver.id) else {
+        return true;
+    };
+    let caller = Caller {
+        id,
+        role,
+        spki_sha256: approver.spki_sha256,
+        expired: false,
+    };
+    let approver = RequestContext::on_behalf(&call.node, caller, None);
+    let permitted = approver.authorize(
+        Action::ApproveRequest,
+        Resource::Cluster,
+        RequestAttributes::None,
+    );
+    approver.check_caller().is_err() || permitted.is_err()
 }
 
 /// Tells the caller how to get the approval that the cluster now waits for.

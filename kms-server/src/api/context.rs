@@ -20,6 +20,7 @@ use crate::api::node_backups::NodeBackups;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
+use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
 use crate::api::write_tasks::WriteTasks;
@@ -76,6 +77,8 @@ pub(crate) struct NodeContext {
     pub(crate) audit_key: BoundKey,
     /// Who was recently recorded as a reader of the audit log.
     pub(crate) audit_readers: RecentReaders,
+    /// The calls of identities that the cluster does not accept.
+    pub(crate) refused_calls: RefusedCalls,
     /// The connections to other nodes.
     pub(crate) peers: NodeClients,
     /// Executes what handlers forward to the leader, where this node leads.

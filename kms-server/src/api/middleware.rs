@@ -9,13 +9,14 @@
 //! `Authorized`, `DurableRecord`) without which there is no response.
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use common::generation::{GENERATION_METADATA, Generation};
 use common::identity::CertificateInfo;
-use common::reason::{REASON_METADATA, Reason};
+use common::reason::{IdentityRefusal, REASON_METADATA, Reason};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::{HeaderMap, Request, Response};
@@ -29,10 +30,11 @@ use tracing::Instrument;
 use crate::api::caller::Caller;
 use crate::api::context::{Leader, NodeContext};
 use crate::api::error::ApiError;
-use crate::api::grpc_errors;
+use crate::api::refused_calls::{Cause, RefusedCall};
 use crate::api::request::{check_caller, count_response};
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::verbs::{Mode, ServedBy, Verb};
+use crate::api::{grpc_errors, refusals};
 use crate::limits::REQUEST_DEADLINE;
 use crate::listener::connection::PeerInfo;
 use crate::raft::limits::IDENTITY_AGE_MAX;
@@ -123,7 +125,19 @@ impl Middleware {
         if self.callers == Callers::Identities {
             let peer = request.extensions().get::<PeerInfo>();
             let certificate = peer.and_then(|peer| peer.certificate.clone());
-            let caller = authenticate(&self.node, certificate.as_deref(), verb).await?;
+            let address = peer.map(|peer| peer.address);
+            let caller = authenticate(&self.node, certificate.as_deref(), verb).await;
+            if let (Err(failure), Some(certificate)) = (&caller, &certificate) {
+                Box::pin(record_refusal(
+                    &self.node,
+                    certificate,
+                    address,
+                    verb,
+                    failure,
+                ))
+                .await;
+            }
+            let caller = caller?;
             is_operator = caller.role == Role::Operator;
             request.extensions_mut().insert(caller);
         }
@@ -242,6 +256,48 @@ async fn authenticate(
         check_caller(node, &caller)?;
     }
     Ok(caller)
+}
+
+/// Records a call that [`authenticate`] has failed, if its certificate is the cause.
+async fn record_refusal(
+    node: &NodeContext,
+    certificate: &CertificateInfo,
+    peer: Option<SocketAddr>,
+    verb: Verb,
+    failure: &ApiError,
+) {
+    let caller = Caller {
+        id: certificate.id.clone(),
+        role: certificate.id.role().into(),
+        spki_sha256: certificate.spki_sha256,
+        expired: failure.reason == Reason::CertificateExpired,
+    };
+    let in_state = check_caller(node, &caller).err();
+    if let Some(cause) = refusal_cause(failure, in_state.as_ref().map(refusals::cause)) {
+        let (id, verb) = (caller.id, verb.name);
+        refusals::record(
+            node,
+            RefusedCall {
+                id,
+                cause,
+                verb,
+                peer,
+            },
+        )
+        .await;
+    }
+}
+
+/// A stolen certificate expires within a day, and must still be recorded as revoked. Without a read
+/// barrier, a key that this node does not know may only be new.
+fn refusal_cause(failure: &ApiError, in_state: Option<Cause>) -> Option<Cause> {
+    if failure.reason == Reason::CertificateExpired {
+        return in_state.or(Some(Cause::Expired));
+    }
+    if failure.identity.is_some() || failure.reason == Reason::Unauthenticated {
+        return Some(refusals::cause(failure));
+    }
+    in_state.filter(|cause| *cause == Cause::Ended(IdentityRefusal::Revoked))
 }
 
 /// An expired certificate is good for its own renewal alone.
@@ -411,6 +467,24 @@ mod tests {
             assert_eq!(check(Some(&expired), path), refused);
         }
         assert_eq!(check(Some(&expired), ISSUE), Ok(()));
+    }
+
+    #[test]
+    fn a_revoked_key_is_recorded_as_such_also_when_expired_or_without_a_quorum() {
+        let revoked = Some(Cause::Ended(IdentityRefusal::Revoked));
+        let replaced = Some(Cause::Ended(IdentityRefusal::Replaced));
+        for (reason, in_state, expected) in [
+            (Reason::CertificateExpired, revoked, revoked),
+            (Reason::CertificateExpired, replaced, replaced),
+            (Reason::CertificateExpired, None, Some(Cause::Expired)),
+            (Reason::Unauthenticated, None, Some(Cause::Unknown)),
+            (Reason::NoLeader, revoked, revoked),
+            (Reason::NoLeader, replaced, None),
+            (Reason::NoLeader, None, None),
+        ] {
+            let cause = refusal_cause(&ApiError::new(reason, ""), in_state);
+            assert_eq!(cause, expected, "{reason} {in_state:?}");
+        }
     }
 
     fn check(is_sealed: bool, leader: Leader, path: &str, expected: Result<(), Reason>) {

@@ -40,6 +40,8 @@ pub(crate) mod policy_refresh;
 mod propose;
 mod quotas;
 pub(crate) mod recent_readers;
+pub(crate) mod refusals;
+pub(crate) mod refused_calls;
 pub(crate) mod request;
 pub(crate) mod request_limits;
 pub(crate) mod retention;

@@ -7,7 +7,7 @@ use envelope::secret::SecretBytes;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::policy::{PolicyError, PolicySet, PolicyText};
+use crate::policy::{PolicyError, PolicySet, PolicyText, check_capacity};
 use crate::state::RecordPath;
 
 /// Loads the state's policies if their epoch is not the engine's, or one of them has ended. Usually
@@ -42,8 +42,8 @@ pub(crate) fn refresh(node: &NodeContext) -> Result<(), ApiError> {
 pub(crate) enum PutError {
     /// It is not a valid policy.
     Refused(PolicyError),
-    /// Together with the stored ones it is too long.
-    TooLong,
+    /// Together with the stored ones it is beyond a limit, which the text names.
+    Full(String),
     /// The stored ones cannot be read.
     Stored(ApiError),
 }
@@ -65,12 +65,9 @@ pub(crate) fn try_policy(node: &NodeContext, id: &str, text: &str) -> Result<Pol
         ..
     } = open(node)?;
     let mut texts = texts(&opened)?;
-    texts.retain(|stored| stored.name != id);
-    let bytes: usize = texts.iter().map(|stored| stored.text.len()).sum();
-    if bytes + text.len() > TEXTS_BYTES_MAX {
-        return Err(PutError::TooLong);
-    }
     let new = PolicyText { name: id, text };
+    check_capacity(new, &texts).map_err(PutError::Full)?;
+    texts.retain(|stored| stored.name != id);
     let set = |current: &PolicySet| current.then_put(new, &texts, epoch);
     node.policies.with_current(set).map_err(PutError::Refused)
 }
@@ -122,7 +119,3 @@ fn texts(opened: &BTreeMap<String, SecretBytes>) -> Result<Vec<PolicyText<'_>>, 
         })
         .collect()
 }
-
-/// Of all stored policies together. Each node decrypts and checks them all at its start and at each
-/// change.
-const TEXTS_BYTES_MAX: usize = 128 * 1_024;

@@ -5,7 +5,7 @@ use envelope::id::KeyId;
 use ward_proto::v1::WriteOptions;
 
 use crate::api::approval_draft::{
-    ApprovableRequest, ApprovalDraft, approval_note, approval_required,
+    ApprovableRequest, ApprovalDraft, approval_note, approval_required, has_void_approval,
 };
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -13,7 +13,7 @@ use crate::audit::AuditRecord;
 use crate::limits::CONFLICT_RETRIES_MAX;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::raft::{Applied, ProposeError, ReadBarrier};
-use crate::state::commands::{Approved, Command};
+use crate::state::commands::{Approved, Command, RejectRequest};
 use crate::state::{Idempotency, Outcome, Proposal, Refusal};
 
 /// What identifies a repetition of a write, and what a second operator would approve.
@@ -170,13 +170,16 @@ pub(crate) async fn propose_recorded(
         }
         let (authorized, step) = decide_step(call, intent, &barrier, record, &mut decide)?;
         let needs_approval = matches!(step, WriteStep::RequestApproval(_));
+        let discards = matches!(step, WriteStep::DiscardApproval(_));
         let (command, idempotency) = match step {
             WriteStep::Execute(command) => {
                 record.policies = authorized.policies().to_vec();
                 (command, intent.idempotency.clone())
             }
             // The idempotency key is for the write itself, which is not done yet.
-            WriteStep::RequestApproval(command) => (command, None),
+            WriteStep::RequestApproval(command) | WriteStep::DiscardApproval(command) => {
+                (command, None)
+            }
         };
         let proposal = Proposal {
             time_ms: call.now_ms(),
@@ -185,6 +188,7 @@ pub(crate) async fn propose_recorded(
             command,
         };
         match call.node.replica.propose(proposal).await {
+            Ok(_) if discards => {}
             Ok(applied) if needs_approval => return Err(approval_required(&applied)),
             Ok(applied) => {
                 record_key(record, &applied);
@@ -211,6 +215,8 @@ enum WriteStep {
     Execute(Command),
     /// Propose to store the request, since only a second operator can permit it.
     RequestApproval(Command),
+    /// Propose to delete a request whose approval is void, and decide again.
+    DiscardApproval(Command),
 }
 
 /// Decides, with the approval where one is needed.
@@ -234,6 +240,11 @@ fn decide_step(
         let command = draft.request_command(call, &command, &record.resource)?;
         return Ok((authorized, WriteStep::RequestApproval(command)));
     };
+    if has_void_approval(call, &approval) {
+        let approval_id = approval.approval_id;
+        let command = Command::RejectRequest(RejectRequest { approval_id });
+        return Ok((authorized, WriteStep::DiscardApproval(command)));
+    }
     let approver = approval.approver.map(|approver| approver.id);
     let note = approval_note(&approval.approval_id, &approver.unwrap_or_default());
     match &mut record.order {

@@ -203,17 +203,28 @@ impl RequestContext {
     /// # Errors
     /// APPROVAL_REQUIRED.
     pub(crate) fn check_approved_like_invitations(&self) -> Result<(), ApiError> {
+        let role = Role::Operator.as_str();
+        self.check_approved_like(Action::CreateJoinToken, RequestAttributes::Invite { role })
+    }
+
+    /// Demands a second operator if an administrator would need one for this other action.
+    ///
+    /// # Errors
+    /// APPROVAL_REQUIRED.
+    pub(crate) fn check_approved_like(
+        &self,
+        action: Action,
+        facts: RequestAttributes<'_>,
+    ) -> Result<(), ApiError> {
         let principal = Principal {
             kind: PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR),
             id: self.caller.id.id().to_owned(),
         };
         let request = crate::policy::Request {
             principal: &principal,
-            action: Action::CreateJoinToken,
+            action,
             resource: Resource::Cluster,
-            facts: RequestAttributes::Invite {
-                role: Role::Operator.as_str(),
-            },
+            facts,
             circumstances: RequestEnvironment {
                 now_ms: self.node.replica.agreed_ms(),
                 approved: self.approved.load(Ordering::Relaxed),

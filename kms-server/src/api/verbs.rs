@@ -212,6 +212,8 @@ services! {
         record_view(RecordViewRequest) -> RecordViewResponse: Read = access::record_view;
         list_own_privileges(ListOwnPrivilegesRequest) -> ListOwnPrivilegesResponse:
             Read = access::own_privileges;
+        list_refused_identities(ListRefusedIdentitiesRequest) -> ListRefusedIdentitiesResponse:
+            Read = access::refused_identities;
     }
     v1::audit_service_server::{AuditService, AuditServiceServer}, Unsealed, REQUEST_BYTES_MAX {
         list_audit_files(ListAuditFilesRequest) -> ListAuditFilesResponse: Read = audit::list;

@@ -13,6 +13,7 @@ use crate::api::node_backups::NodeBackups;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
+use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
 use crate::api::write_tasks::WriteTasks;
@@ -100,6 +101,7 @@ pub(super) async fn assemble(
         audit,
         audit_key,
         audit_readers: RecentReaders::default(),
+        refused_calls: RefusedCalls::default(),
         peers: NodeClients::new(connector),
         execute_forwarded: crate::api::execute_forwarded::execute,
         writes: WriteTasks::new(),

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use tonic::Status;
 use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway};
-use ward_proto::v1::NodeStatus;
+use ward_proto::v1::{NodeStatus, RefusedIdentity};
 
 use crate::api::cluster::node_status;
 use crate::api::context::NodeContext;
@@ -30,6 +30,10 @@ impl PeerHandler for Handler {
 
     fn gateways(&self) -> Vec<HeardGateway> {
         self.0.leases.gateway_health(sys::clock::monotonic())
+    }
+
+    fn refused_identities(&self) -> Vec<RefusedIdentity> {
+        self.0.refused_calls.identities(sys::clock::monotonic())
     }
 
     fn fitness(&self) -> LeaderFitness {

@@ -13,6 +13,7 @@ use ward_proto::peer::v1::key_peer_service_server::KeyPeerServiceServer;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
+use crate::api::refused_calls::{Cause, RefusedCall};
 use crate::api::server::bounded;
 use crate::limits::{PEER_MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX};
 use crate::listener::accept::Incoming;
@@ -32,8 +33,9 @@ pub(super) async fn serve_peers(
     let service = node
         .replica
         .peer_service(Arc::new(Handler(Arc::clone(&node))));
+    let own = Arc::clone(&node);
     let identify = move |mut request: Request<()>| {
-        let peer = identify(known.as_ref(), request.extensions().get())?;
+        let peer = identify(&own, known.as_ref(), request.extensions().get())?;
         request.extensions_mut().insert(peer);
         Ok::<_, Status>(request)
     };
@@ -51,7 +53,11 @@ pub(super) async fn serve_peers(
 ///
 /// # Errors
 /// UNAUTHENTICATED for a caller that is no member, NODE_REMOVED for a former one.
-fn identify(known: &dyn KnownPeers, peer: Option<&PeerInfo>) -> Result<PeerIdentity, ApiError> {
+fn identify(
+    own: &NodeContext,
+    known: &dyn KnownPeers,
+    peer: Option<&PeerInfo>,
+) -> Result<PeerIdentity, ApiError> {
     let no_member = || ApiError::new(Reason::Unauthenticated, "this node is no member");
     let certificate = peer.and_then(|peer| peer.certificate.as_deref());
     let certificate = certificate.ok_or_else(no_member)?;
@@ -61,6 +67,15 @@ fn identify(known: &dyn KnownPeers, peer: Option<&PeerInfo>) -> Result<PeerIdent
         PeerStatus::Member | PeerStatus::Unknown => Ok(PeerIdentity(node)),
         PeerStatus::Refused => Err(no_member()),
         PeerStatus::Removed => {
+            let call = RefusedCall {
+                id: certificate.id.clone(),
+                cause: Cause::Removed,
+                verb: "PeerRequest",
+                peer: peer.map(|peer| peer.address),
+            };
+            if let Some(record) = own.refused_calls.count(call, sys::clock::monotonic()) {
+                own.audit.record_without_waiting(Box::new(record));
+            }
             let message = "this node was removed from the cluster";
             Err(ApiError::new(Reason::NodeRemoved, message))
         }

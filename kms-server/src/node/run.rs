@@ -13,6 +13,7 @@ use futures::future::LocalBoxFuture;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
+use crate::api::{refusals, refused_calls};
 use crate::config::Config;
 use crate::node::assembly::{NodeParts, assemble};
 use crate::node::identity_file::IdentityFile;
@@ -102,6 +103,10 @@ pub async fn run_until(
         anchoring.abort();
     }
     serving.step_down(&node).await;
+    let all_ended = sys::clock::monotonic() + refused_calls::WINDOW;
+    for summary in node.refused_calls.end_windows(all_ended) {
+        node.audit.record_without_waiting(Box::new(summary));
+    }
     serving.drain(&node).await;
     jobs.abort();
     outcome
@@ -172,7 +177,7 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
 /// How long the last anchor of the audit logs may keep a node from stopping.
 const LAST_ANCHOR: Duration = Duration::from_millis(500);
 
-/// Wipes expired unwrapped keys and shares, also without requests.
+/// Wipes expired unwrapped keys and shares, and records refused calls, also without requests.
 async fn sweep(node: &NodeContext, draining: CancellationToken) {
     let mut tick = tokio::time::interval(SWEEP_INTERVAL);
     loop {
@@ -181,6 +186,7 @@ async fn sweep(node: &NodeContext, draining: CancellationToken) {
             _ = tick.tick() => node.crypto.sweep(),
         }
         node.keys.memory().sweep();
+        refusals::record_summaries(node, sys::clock::monotonic()).await;
     }
 }
 

@@ -7,6 +7,7 @@
 mod action;
 mod built_in;
 mod cache;
+mod capacity;
 mod complexity;
 mod decision;
 mod engine;
@@ -15,6 +16,7 @@ pub(crate) mod error;
 mod file;
 mod flows;
 mod format;
+mod identities;
 mod names;
 mod privileges;
 mod relevance;
@@ -28,6 +30,7 @@ mod unreadable;
 
 pub use action::Action;
 pub use built_in::built_in_text;
+pub(crate) use capacity::check_capacity;
 pub use decision::{Authorized, DenialReason, Denied};
 pub use engine::Engine;
 pub use error::PolicyError;

@@ -2,6 +2,8 @@
 //! never applies, though it seems to.
 
 use cedar_policy::{EntityUid, Policy};
+use common::document::DocumentKind;
+use protocols::protocol::Protocol;
 use serde_json::Value;
 
 use super::PolicyError;
@@ -10,7 +12,8 @@ use crate::state::{is_id, is_key_name, is_service};
 /// Something that a policy refers to by name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Named {
-    /// Its type in the schema, such as `Device`; of a key also where its `name` is compared.
+    /// Its type in the schema, such as `Device`; of a key also where its `name` is compared. Or
+    /// another attribute that is compared with a text, such as `context.role`.
     pub kind: String,
     /// Its id, or a key's name.
     pub id: String,
@@ -18,13 +21,12 @@ pub struct Named {
 
 /// Refuses a policy with a name that nothing can have.
 pub(super) fn check(file: &str, policy: &Policy) -> Result<(), PolicyError> {
-    let impossible = of(policy).into_iter().find_map(|named| {
-        let why = named.problem()?;
-        Some(PolicyError::Impossible {
-            name: file.to_owned(),
-            id: policy.id().to_string(),
-            why,
-        })
+    let why = of(policy).iter().find_map(Named::problem);
+    let why = why.or_else(|| unmatched_pattern(&policy.to_json().ok()?));
+    let impossible = why.map(|why| PolicyError::Impossible {
+        name: file.to_owned(),
+        id: policy.id().to_string(),
+        why,
     });
     impossible.map_or(Ok(()), Err)
 }
@@ -71,42 +73,117 @@ impl Named {
             "Service" if !is_service(id) => Some(format!(
                 "no service can be called \"{id}\": write its name in the core's gateway.toml"
             )),
-            "protocol" if !id.bytes().all(is_of_protocol) => Some(format!(
-                "no protocol is called \"{id}\": write it as a gateway's settings do, such as hl7"
+            "Node" if id.parse::<u64>().is_err() => {
+                Some(format!("no node can be called \"{id}\": write its number"))
+            }
+            "context.secret" if common::secret::check_name(id).is_err() => Some(format!(
+                "no secret can be called \"{id}\"; write a pattern with `context.secret like`"
             )),
-            _ => None,
+            _ => {
+                let values = values(kind).filter(|values| !values.contains(&&**id))?;
+                Some(format!("{kind} is never \"{id}\": it is one of {values:?}"))
+            }
         }
     }
 }
 
-fn is_of_protocol(byte: u8) -> bool {
-    byte.is_ascii_lowercase() || byte.is_ascii_digit()
+/// All values of a kind, if it has a fixed set of them.
+fn values(kind: &str) -> Option<Vec<&'static str>> {
+    Some(match kind {
+        "Cluster" => vec!["cluster"],
+        // A gateway becomes an edge or a core only after it has joined.
+        "context.role" => vec!["node", "gateway", "app", "operator"],
+        GATEWAY_ROLE => vec!["edge", "core"],
+        "context.kind" => DocumentKind::ALL.iter().map(|it| it.as_str()).collect(),
+        "context.protocol" => Protocol::ALL.map(Protocol::as_str).to_vec(),
+        "context.purpose" => vec!["get", "show", "export", "replay", "verify", ""],
+        _ => return None,
+    })
 }
 
-/// Adds the texts that are compared with a key's name or a flow's protocol, in Cedar's JSON.
+/// The kind of an attribute in Cedar's JSON, unless it can be any text.
+fn attribute_kind(json: &Value) -> Option<&'static str> {
+    Some(match json["."]["attr"].as_str()? {
+        "name" => "Key",
+        "role" if json["."]["left"]["Var"] == "context" => "context.role",
+        "role" => GATEWAY_ROLE,
+        "kind" => "context.kind",
+        "protocol" => "context.protocol",
+        "purpose" => "context.purpose",
+        "secret" => "context.secret",
+        _ => return None,
+    })
+}
+
+/// Adds the texts that are compared with such an attribute.
 fn compared(json: &Value, named: &mut Vec<Named>) {
-    for operator in ["==", "!=", "contains"] {
+    for operator in ["==", "!=", "contains", "containsAny", "containsAll"] {
         let sides = [&json[operator]["left"], &json[operator]["right"]];
         for (attribute, texts) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-            let kind = match attribute["."]["attr"].as_str() {
-                Some("name") => "Key",
-                Some("protocol") => "protocol",
-                Some(_) | None => continue,
+            let [attribute] = elements(attribute) else {
+                continue;
             };
-            let set = texts["Set"].as_array();
-            let texts = set.into_iter().flatten().chain([texts]);
-            let texts = texts.filter_map(|text| text["Value"].as_str());
+            let Some(kind) = attribute_kind(attribute) else {
+                continue;
+            };
+            let texts = elements(texts)
+                .iter()
+                .filter_map(|text| text["Value"].as_str());
             named.extend(texts.map(|text| Named {
                 kind: kind.to_owned(),
                 id: text.to_owned(),
             }));
         }
     }
-    let fields = json
-        .as_object()
-        .into_iter()
-        .flat_map(|fields| fields.values());
-    for inner in fields.chain(json.as_array().into_iter().flatten()) {
+    for inner in children(json) {
         compared(inner, named);
     }
 }
+
+/// Finds a `like` that matches none of the values of its attribute.
+fn unmatched_pattern(json: &Value) -> Option<String> {
+    if let Some(kind) = attribute_kind(&json["like"]["left"])
+        && let Some(values) = values(kind)
+        && let Some(pattern) = json["like"]["pattern"].as_array()
+        && !values.iter().any(|value| is_match(pattern, value))
+    {
+        return Some(format!(
+            "{kind} never matches the pattern: it is one of {values:?}"
+        ));
+    }
+    children(json).find_map(unmatched_pattern)
+}
+
+fn is_match(pattern: &[Value], text: &str) -> bool {
+    // What may be left of the text after each element, the longest first.
+    let mut suffixes = vec![text];
+    for element in pattern {
+        let Some(&longest) = suffixes.first() else {
+            return false;
+        };
+        suffixes = match element["Literal"].as_str() {
+            Some(literal) => suffixes
+                .iter()
+                .filter_map(|it| it.strip_prefix(literal))
+                .collect(),
+            None => (0..=longest.len())
+                .filter_map(|at| longest.get(at..))
+                .collect(),
+        };
+    }
+    suffixes.contains(&"")
+}
+
+/// Those of a set; any other expression itself.
+fn elements(json: &Value) -> &[Value] {
+    json["Set"]
+        .as_array()
+        .map_or(std::slice::from_ref(json), Vec::as_slice)
+}
+
+fn children(json: &Value) -> impl Iterator<Item = &Value> {
+    let fields = json.as_object().into_iter().flat_map(|it| it.values());
+    fields.chain(json.as_array().into_iter().flatten())
+}
+
+const GATEWAY_ROLE: &str = "a gateway's role";

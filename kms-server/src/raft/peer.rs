@@ -11,7 +11,7 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
 use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway};
-use ward_proto::v1::NodeStatus;
+use ward_proto::v1::{NodeStatus, RefusedIdentity};
 
 use super::Member;
 use crate::state::NodeId;
@@ -66,6 +66,11 @@ pub trait PeerHandler: Send + Sync + 'static {
 
     /// The gateways that this node has granted leases to.
     fn gateways(&self) -> Vec<HeardGateway>;
+
+    /// The revoked and replaced identities that this node has refused.
+    fn refused_identities(&self) -> Vec<RefusedIdentity> {
+        Vec::new()
+    }
 
     /// How well this node could lead.
     fn fitness(&self) -> LeaderFitness;

@@ -7,7 +7,7 @@ use kms_client::model::CollectorAction::{ImportObservations, ReadObservations, R
 use kms_client::model::{CollectorAction, OperatorRole};
 
 use crate::audit::records;
-use crate::harness::Cluster;
+use crate::harness::{Cluster, eventually};
 use crate::recovery::reason;
 use crate::roles::person;
 
@@ -46,6 +46,8 @@ async fn a_peer_of_the_collector_is_decided_by_its_own_identity_and_roles() {
     }
     admin.revoke_identity(Role::Operator, "vera").await.unwrap();
     assert_eq!(review(&collector, &vera, ReadObservations).await, denied);
+    let refused = collector.refused_identities().await.unwrap();
+    assert_eq!(refused[0].identity, "operator:vera");
     cluster.stop().await;
 }
 
@@ -89,5 +91,38 @@ async fn the_subject_of_a_login_is_in_the_audit_record() {
     assert_eq!(lines.len(), 1);
     assert_eq!(lines[0]["subject"], "user-7");
     assert_eq!(lines[0]["resource"], "mon-1");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn calls_with_revoked_and_replaced_keys_are_recorded_and_listed_by_every_node() {
+    let cluster = Cluster::of_three().await;
+    let admin = cluster.operator();
+    admin.put_policy("collector", COLLECTOR).await.unwrap();
+    for id in ["collector", "eve", "portal"] {
+        cluster.enlist(Role::App, id).await;
+    }
+    let at = |node, id: &str| {
+        let builder = Client::builder().dir(cluster.dir.path().join(format!("app-{id}")));
+        builder.only_node(node).open().unwrap()
+    };
+    let (eve, portal) = (at(1, "eve"), at(1, "portal"));
+    admin.revoke_identity(Role::App, "eve").await.unwrap();
+    cluster.enlist_again(Role::App, "portal").await;
+    // Its read barrier lets node 1 apply both.
+    assert_eq!(at(1, "collector").refused_identities().await.unwrap(), []);
+    for (client, order) in [(eve, "identity=revoked"), (portal, "identity=replaced")] {
+        assert_eq!(reason(client.list_keys("").await), Some(Reason::Denied));
+        let record = records(&cluster, "ListKeys").pop().unwrap();
+        assert_eq!(record["principal"], client.id().to_string());
+        assert_eq!([&record["outcome"], &record["order"]], ["denied", order]);
+    }
+    let collector = at(2, "collector");
+    eventually("the refusals of the other node", || async {
+        let listed = collector.refused_identities().await.unwrap();
+        let listed = listed.iter().map(|it| [&*it.identity, &*it.cause]);
+        listed.eq([["app:portal", "replaced"], ["app:eve", "revoked"]])
+    })
+    .await;
     cluster.stop().await;
 }

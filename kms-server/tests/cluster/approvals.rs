@@ -422,3 +422,80 @@ async fn where_invitations_take_two_nobody_removes_an_approver_alone() {
     assert_eq!(reason(demotion), Some(Reason::ApprovalRequired));
     cluster.stop().await;
 }
+
+/// The effects of an invitation, which must wait for an approval.
+async fn effects_of_invitation(client: &Client, role: Role, id: Option<&str>) -> String {
+    let waits = client.create_join_token(role, id, Duration::ZERO).await;
+    assert_eq!(
+        reason(waits),
+        Some(Reason::ApprovalRequired),
+        "{role} {id:?}"
+    );
+    let id = only(client).await.approval.id;
+    let (_, effects) = client.describe_approval_with_effects(&id).await.unwrap();
+    client.reject_request(&id).await.unwrap();
+    effects.join("\n")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invitation_that_gives_what_takes_two_waits_and_shows_what_it_gives() {
+    let cluster = Cluster::of_one().await;
+    let bob = cluster.enlist(Role::Operator, "bob").await;
+    let seals = r#"@id("seals") forbid (principal, action == Ward::Action::"AddSeal", resource)
+        unless { context.approved };"#;
+    bob.put_policy("lab", HARMLESS).await.unwrap();
+    bob.put_policy("second", seals).await.unwrap();
+    effects_of_invitation(&bob, Role::Node, None).await;
+    bob.put_policy("second", SECOND).await.unwrap();
+    for (role, id, expected) in [
+        (Role::Node, None, "receives the root key"),
+        (Role::App, Some("lab"), "policies name app:lab: lab"),
+        (Role::Operator, Some("zed"), "gets the roles: administrator"),
+        (
+            Role::Operator,
+            Some("admin"),
+            "replaces the key of operator:admin",
+        ),
+    ] {
+        let effects = effects_of_invitation(&bob, role, id).await;
+        assert!(effects.contains(expected), "{effects}");
+    }
+    let record = crate::audit::records(&cluster, "CreateJoinToken")
+        .pop()
+        .unwrap();
+    assert_eq!(record["order"], "roles=administrator replaces-key");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_approval_ends_with_the_rights_of_its_approver_and_with_its_requester() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let bob = cluster.enlist(Role::Operator, "bob").await;
+    let sam = cluster.enlist(Role::Operator, "sam").await;
+    let tom = cluster.enlist(Role::Operator, "tom").await;
+    let keys = r#"@id("keys") forbid (principal, action == Ward::Action::"CreateKey", resource)
+        unless { context.approved };"#;
+    admin.put_policy("keys", keys).await.unwrap();
+    let waits = Some(Reason::ApprovalRequired);
+    assert_eq!(reason(bob.create_key("lab").await), waits);
+    approve_only(&sam).await;
+    let viewer = [kms_client::model::OperatorRole::Viewer];
+    admin.set_operator_roles("sam", &viewer).await.unwrap();
+    assert_eq!(reason(bob.create_key("lab").await), waits);
+
+    approve_only(&tom).await;
+    let not_tom = r#"@id("not-tom") forbid (principal == Ward::Operator::"tom",
+        action == Ward::Action::"ApproveRequest", resource);"#;
+    admin.put_policy("not-tom", not_tom).await.unwrap();
+    assert_eq!(only(&admin).await.approval.approver, None);
+    approve_only(&admin).await;
+    bob.create_key("lab").await.unwrap();
+
+    assert_eq!(reason(bob.create_key("other").await), waits);
+    approve_only(&admin).await;
+    admin.revoke_identity(Role::Operator, "bob").await.unwrap();
+    let newcomer = cluster.enlist_again(Role::Operator, "bob").await;
+    assert_eq!(reason(newcomer.create_key("other").await), waits);
+    cluster.stop().await;
+}

@@ -134,3 +134,40 @@ async fn the_tokens_of_a_demoted_administrator_are_refused_whatever_they_invite(
     assert_eq!(reason(joined), None);
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_holder_of_a_revoked_id_gets_none_of_its_personal_grants() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let blob = secret_under(&admin, "billing").await;
+    let policy = |effect: &str, id: &str, action: &str| {
+        format!(
+            r#"@id("{effect}-{id}-{action}") {effect} (principal == Ward::Operator::"{id}",
+            action == Ward::Action::"{action}", resource);"#
+        )
+    };
+    let grant = policy("permit", "jm", "Decrypt");
+    let shared = policy("permit", "jm", "Sign") + &policy("permit", "ada", "Sign");
+    let limit = policy("forbid", "jm", "ListKeys");
+    for (id, text) in [("own", &grant), ("shared", &shared), ("limit", &limit)] {
+        admin.put_policy(id, text).await.unwrap();
+    }
+    person(&cluster, "jm", Viewer).await;
+    // The same person with a new key.
+    let jm = cluster.enlist_again(Role::Operator, "jm").await;
+    assert_eq!(opens(&jm, &blob).await, Ok(()));
+    admin.revoke_identity(Role::Operator, "jm").await.unwrap();
+    let left = admin.policies_naming(Role::Operator, "jm").await.unwrap();
+    assert_eq!(left, ["limit", "shared"]);
+    let record = crate::audit::records(&cluster, "DeletePolicy")
+        .pop()
+        .unwrap();
+    assert_eq!(record["order"], "revoked=operator/jm");
+
+    // As after a revocation by an older version.
+    admin.put_policy("own", &grant).await.unwrap();
+    let created = admin.create_operator_token("jm", &[Viewer], TTL).await;
+    let newcomer = cluster.join_with(&created.unwrap().token, "newcomer").await;
+    assert_eq!(opens(&newcomer.unwrap(), &blob).await, Err(Reason::Denied));
+    cluster.stop().await;
+}

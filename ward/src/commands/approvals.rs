@@ -66,11 +66,11 @@ pub(super) async fn run(global: &GlobalOptions, verb: ApprovalVerb) -> Result<()
     match verb {
         ApprovalVerb::List => print(global.format(), &client.list_approvals().await?),
         ApprovalVerb::Show(which) => {
-            let shown = find(&client, &which.id).await?;
-            print(global.format(), &RequestView::of(shown)?)
+            let (shown, effects) = find(&client, &which.id).await?;
+            print(global.format(), &RequestView::of(shown, effects)?)
         }
         ApprovalVerb::Reject(which) => {
-            let shown = find(&client, &which.id).await?;
+            let (shown, _) = find(&client, &which.id).await?;
             client.reject_request(&shown.approval.id).await?;
             let id = hex::encode(shown.approval.id);
             print(global.format(), &RejectedView { id })
@@ -84,23 +84,26 @@ pub(super) async fn approve(
     arguments: ApproveArguments,
 ) -> Result<(), Failure> {
     let client = client(global)?;
-    let shown = find(&client, &arguments.which.id).await?;
+    let (shown, effects) = find(&client, &arguments.which.id).await?;
     if !arguments.yes {
-        confirm(&RequestView::of(shown.clone())?)?;
+        confirm(&RequestView::of(shown.clone(), effects)?)?;
     }
     let approved = client.approve_request(&shown).await?;
     print(global.format(), &Approved(approved))
 }
 
-/// The one request whose id has this prefix.
-async fn find(client: &Client, prefix: &ApprovalPrefix) -> Result<ApprovalRequest, Failure> {
+/// The one request whose id has this prefix, and its effects.
+async fn find(
+    client: &Client,
+    prefix: &ApprovalPrefix,
+) -> Result<(ApprovalRequest, Vec<String>), Failure> {
     let waiting = client.list_approvals().await?;
     let ids = waiting.iter().map(|approval| approval.id);
     let found: Vec<_> = ids
         .filter(|id| hex::encode(id).starts_with(&prefix.0))
         .collect();
     match &*found {
-        [id] => Ok(client.describe_approval(id).await?),
+        [id] => Ok(client.describe_approval_with_effects(id).await?),
         [] => {
             let sentence = "no request of this id waits: `ward approval list` shows what does";
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
@@ -138,6 +141,8 @@ struct RequestView {
     request_sha256: String,
     /// The fields of the request, a line each or more.
     fields: Vec<String>,
+    /// What it would do that the fields do not show.
+    effects: Vec<String>,
 }
 
 /// A request that this command has approved.
@@ -154,12 +159,13 @@ struct RejectedView {
 impl RequestView {
     /// # Errors
     /// When the node's response is inconsistent, or this version does not know the request.
-    fn of(shown: ApprovalRequest) -> Result<Self, Failure> {
+    fn of(shown: ApprovalRequest, effects: Vec<String>) -> Result<Self, Failure> {
         shown.statement()?;
         Ok(Self {
             target_revision: shown.approval.target_revision,
             request_sha256: hex::encode(shown.approval.request_sha256),
             fields: shown.fields()?,
+            effects,
             approval: shown.approval,
         })
     }
@@ -202,6 +208,9 @@ impl Output for RequestView {
         );
         for field in &self.fields {
             text += &format!("    {field}\n");
+        }
+        for effect in &self.effects {
+            text += &format!("  effect: {}\n", sys::talk::visible_value(effect));
         }
         text
     }

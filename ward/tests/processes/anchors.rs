@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::archive::{listed, message, send_messages};
 use crate::harness::{Stack, free_address, refused, wait_for};
+use crate::policies::entered_with;
 use crate::servers::Server;
 
 /// A stack that was started so often that its archive has closed segments, each with a message.
@@ -112,6 +113,21 @@ fn enter_deletion(dir: &Path, sequence: u64) {
     std::fs::write(dir.join(LEDGER), bytes).unwrap();
 }
 
+/// The role `auditor` finds the same, and attempts no reading.
+fn check_as_auditor(stack: &Stack, whole: &Path, tampered: &[&Path]) {
+    let auditor = entered_with(stack, &["--role", "operator", "--as", "auditor"], "ada");
+    let options = ["--gateway", "core", "--data-dir", auditor.to_str().unwrap()];
+    let (ledger, why) = verified(stack, whole, &options);
+    assert_eq!((&ledger["good"], why), (&json!(3), None));
+    for dir in tampered {
+        assert!(verified(stack, dir, &options).1.is_some());
+    }
+    let readers = stack
+        .json(&["audit", "readers", "device/mon-1"])
+        .to_string();
+    assert!(!readers.contains("operator:ada"), "{readers}");
+}
+
 fn remove(dir: &Path, sequence: u64) {
     for name in [segment_name(sequence), index_name(sequence)] {
         std::fs::remove_file(dir.join(name)).unwrap();
@@ -146,6 +162,7 @@ fn removed_segments_are_found_even_if_the_gateway_is_compromised() {
         (&json!([]), &json!("rewritten"))
     );
     assert!(why.unwrap().contains("the archive was rewritten"));
+    check_as_auditor(&stack, &whole, &[&shorter, &rewritten]);
 
     let forged = copy(&stack, "forged");
     let summary = Index::open(&forged, 2).unwrap().unwrap().summary().clone();

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::harness::{Stack, refused};
+use crate::harness::{Stack, refused, wait_for};
 use crate::policies::{entered, entered_with};
 use crate::routes::{column, json_of, run};
 use crate::typing::{assert_prints, assert_refused};
@@ -46,11 +46,25 @@ fn a_person_has_the_roles_of_the_invitation_until_they_are_changed_or_revoked() 
     let output = run(&stack, "identity revoke app:protal");
     assert_refused(&output, "INVALID_ARGUMENT", "did you mean app:portal?");
     let revoked = ["operator:alice", "app:portal", "gateway:edge"];
-    for identity in revoked {
-        json_of(&stack, &format!("identity revoke {identity}"));
+    for (identity, id) in [("operator:alice", "hers"), ("app:portal", "its")] {
+        json_of(
+            &stack,
+            &format!("policy grant {identity} --action ListKeys --for 1d --id {id}"),
+        );
     }
+    let [person, app, _] = revoked.map(|it| json_of(&stack, &format!("identity revoke {it}")));
+    assert_eq!(person["deleted_grants"], json!(["hers"]));
+    assert_eq!(app["policies"], json!(["its"]));
+    let output = run(&stack, "token create --role app --id portal");
+    assert_prints(output, &["policies   its"]);
     assert_eq!(names("--state revoked"), revoked);
     refused(&as_alice("device list"));
+    wait_for("the finding", || {
+        let listed = json_of(&stack, "finding list").to_string();
+        listed
+            .contains("operator:alice: a revoked or replaced key is in use")
+            .then_some(())
+    });
     let output = run(&stack, "identity revoke operator:operator");
     assert_refused(&output, "INVALID_ARGUMENT", "administrator");
 }

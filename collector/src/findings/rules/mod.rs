@@ -11,6 +11,7 @@ mod evidence;
 mod not_enrolled;
 mod past_ward;
 mod plaintext;
+mod refused_identity;
 mod risky_port;
 mod scan_vulnerability;
 mod silent;
@@ -36,6 +37,7 @@ pub(super) const RULES: &[Rule] = &[
     not_enrolled::RULE,
     past_ward::RULE,
     plaintext::RULE,
+    refused_identity::RULE,
     risky_port::RULE,
     scan_vulnerability::RULE,
     silent::RULE,

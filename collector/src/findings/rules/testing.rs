@@ -18,6 +18,7 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
         snapshot,
         catalog: &Default::default(),
         decisions: &Default::default(),
+        refused: &[],
         now_ms: day(TODAY),
     };
     let lines = (rule.detect)(&input).into_iter().map(|it| {

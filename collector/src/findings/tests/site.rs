@@ -117,6 +117,7 @@ impl Site {
             snapshot: &self.snapshot,
             catalog: &Catalog::new(self.documents.clone()),
             decisions: &Decisions::new(self.decisions.clone()),
+            refused: &[],
             now_ms: self.now_ms(),
         };
         let update = evaluate(&self.register, &input, &Patches::default());

@@ -176,6 +176,7 @@ const PLAIN_TITLES: &[(&str, &str)] = &[
     ("not-enrolled", "equipment that nobody has registered is on the devices' network"),
     ("past-ward", "it also communicates outside the protected connections"),
     ("plaintext", "its encryption was switched off, so its data can be read on the network"),
+    ("refused-identity", "somebody tries to use access that was withdrawn, and is refused"),
     ("risky-port", "it offers a kind of remote access that attackers often use"),
     ("scan-vulnerability", "a security scan has found a weakness in it"),
     ("silent", "it has stopped sending data, and no reason is recorded"),

@@ -11,13 +11,14 @@ use ward_proto::admin::v1::{
 };
 
 use super::read::{approval_message, parse_id, unexpired};
-use crate::api::approval_draft::resource;
+use crate::api::approval_draft::{has_void_approval, resource};
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::RequestContext;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::Refusal;
+use crate::state::commands::approvals::FORMAT_LATEST_APPROVER;
 use crate::state::commands::{ApproveRequest, Command, RejectRequest};
 
 /// Serves ApproveRequest. The audit record has all that was signed, and the signature.
@@ -52,9 +53,9 @@ pub(crate) async fn approve(
     let approved = call
         .node
         .replica
-        .read(|index| index.approval(&approval_id).map(approval_message));
+        .read(|index| index.approval(&approval_id).cloned());
     Ok(ApproveRequestResponse {
-        approval: approved,
+        approval: approved.map(|it| approval_message(call, &it)),
         applied: convert::applied(made.index),
     })
 }
@@ -87,6 +88,14 @@ fn verify(
     request: &ApproveRequestRequest,
 ) -> Result<(), ApiError> {
     let stored = unexpired(call, &command.approval_id)?;
+    if call.node.replica.format_version() < FORMAT_LATEST_APPROVER
+        && has_void_approval(call, &stored)
+    {
+        return Err(ApiError::invalid(
+            "an earlier approval of this request is void; let its operator repeat the request, \
+             then approve it",
+        ));
+    }
     if digest(&SHA256, &request.public_key).as_ref() != call.caller.spki_sha256 {
         return Err(ApiError::invalid(
             "the public key is not that of the caller's certificate; sign with your own",

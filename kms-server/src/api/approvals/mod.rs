@@ -9,6 +9,7 @@
 //! [`crate::api::propose`] does this for every write; handlers do not see it.
 
 mod approve;
+mod effects;
 mod read;
 
 pub(crate) use approve::{approve, reject};

@@ -6,7 +6,8 @@ use ward_proto::admin::v1::{
     ListApprovalsResponse,
 };
 
-use crate::api::approval_draft::resource;
+use super::effects;
+use crate::api::approval_draft::{has_void_approval, resource};
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -20,10 +21,11 @@ pub(crate) async fn list(
 ) -> Result<ListApprovalsResponse, ApiError> {
     authorize(call, "ListApprovals", "cluster").await?;
     let now_ms = call.now_ms();
-    let approvals = call
+    let stored: Vec<_> = call
         .node
         .replica
-        .read(|index| index.approvals(now_ms).map(approval_message).collect());
+        .read(|index| index.approvals(now_ms).cloned().collect());
+    let approvals = stored.iter().map(|it| approval_message(call, it)).collect();
     let applied = convert::applied(call.node.replica.applied_index());
     Ok(ListApprovalsResponse { approvals, applied })
 }
@@ -41,7 +43,8 @@ pub(crate) async fn describe(
         .crypto
         .open_record(&RecordPath::approval(&id), &found.sealed)?;
     Ok(DescribeApprovalResponse {
-        approval: Some(approval_message(&found)),
+        approval: Some(approval_message(call, &found)),
+        effects: effects::of(&call.node, &found.message, opened.expose()),
         request: Bytes::copy_from_slice(opened.expose()),
         cluster_id: Bytes::copy_from_slice(call.node.cluster_id.as_bytes()),
         applied: convert::applied(call.node.replica.applied_index()),
@@ -64,9 +67,10 @@ pub(super) fn unexpired(
     found.ok_or_else(|| Refusal::ApprovalNotFound.into())
 }
 
-/// An approval as a message of the contract.
-pub(super) fn approval_message(record: &ApprovalRecord) -> Approval {
+/// An approval as a message of the contract. With a void approval, the request waits again.
+pub(super) fn approval_message(call: &RequestContext, record: &ApprovalRecord) -> Approval {
     let approver = record.approver.as_ref();
+    let approver = approver.filter(|_| !has_void_approval(call, record));
     Approval {
         approval_id: Bytes::copy_from_slice(&record.approval_id),
         proposer: record.proposer.clone(),

@@ -22,9 +22,9 @@ use ward_proto::v1::{
 
 use super::{PendingResponse, data_keys, decrypt, encrypt, re_encrypt, signatures};
 use crate::api::context::Api;
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::request::{RequestContext, count_response};
+use crate::api::{convert, refusals};
 use crate::limits::{REQUEST_BYTES_MAX, REQUEST_DEADLINE, USES_PER_STREAM_MAX};
 use common::limiter::LimitReached;
 
@@ -223,7 +223,7 @@ async fn respond(
     call: &RequestContext,
     request: UseKeysRequest,
 ) -> Result<UseKeysResponse, Status> {
-    call.check_caller()?;
+    refusals::check_recorded(call, "UseKeys").await?;
     let began = sys::clock::monotonic();
     let item = request.item.unwrap_or_default();
     let verb = item.r#use.as_ref().map(verb_name);

@@ -7,13 +7,15 @@ use rustls_pki_types::CertificateDer;
 use ward_proto::admin::v1::{CreateJoinTokenRequest, CreateJoinTokenResponse};
 use zeroize::Zeroizing;
 
-use super::authority;
-use super::manage::{parse_roles, roles_note};
+use super::invitation::Invitation;
+use super::manage::parse_roles;
+use super::{authority, revoked};
 use crate::api::convert;
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, propose};
+use crate::api::propose::{OnConflict, WriteIntent, propose_recorded};
 use crate::api::request::RequestContext;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::audit::AuditRecord;
+use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::state::commands::{Command, CreateJoinToken, InviteOperator};
 use crate::state::{NodeId, OperatorRoles};
 
@@ -40,25 +42,13 @@ pub(crate) async fn create(
         None => format!("{role}/{}", request.id),
     };
     let mut record = call.record(action.name(), &resource);
-    record.order = roles.map(roles_note);
-    let facts = RequestAttributes::Invite {
-        role: role.as_str(),
-    };
-    let made = propose(
+    let made = propose_recorded(
         call,
         &WriteIntent::repeatable_request(&request),
         OnConflict::Retry,
         &mut record,
-        |_barrier| {
-            let authorized = call.authorize(action, Resource::Cluster, facts)?;
-            if replaces.is_some() {
-                // The cluster will remove the replaced member without another request.
-                drop(call.authorize(
-                    Action::RemoveNode,
-                    Resource::Cluster,
-                    RequestAttributes::None,
-                )?);
-            }
+        |_barrier, record| {
+            let authorized = authorize(call, role, &request, record)?;
             // For each decision: the time may have been set back since the last one.
             token.expires_ms = call.now_ms().saturating_add(ttl_ms);
             let token = CreateJoinToken {
@@ -73,6 +63,10 @@ pub(crate) async fn create(
     )
     .await;
     let (made, _durable) = call.finish(record, made).await?;
+    if role == Role::Operator {
+        // The revocation may have been interrupted, or made by an older version.
+        revoked::delete_grants(call, &request.id).await?;
+    }
     let text: Zeroizing<String> = token
         .encode()
         .map_err(|_| ApiError::internal("a join token cannot be written"))?;
@@ -82,6 +76,32 @@ pub(crate) async fn create(
         expires_ms: token.expires_ms,
         applied,
     })
+}
+
+/// Checks that the caller may give what the token gives, and writes that into `record`.
+fn authorize(
+    call: &RequestContext,
+    role: Role,
+    request: &CreateJoinTokenRequest,
+    record: &mut AuditRecord,
+) -> Result<Authorized, ApiError> {
+    let facts = RequestAttributes::Invite {
+        role: role.as_str(),
+    };
+    let authorized = call.authorize(Action::CreateJoinToken, Resource::Cluster, facts);
+    let invitation = Invitation::of(&call.node, role.into(), request)?;
+    record.order = invitation.note();
+    let authorized = authorized?;
+    invitation.check_approved(call)?;
+    if request.replaces != 0 {
+        // The cluster will remove the replaced member without another request.
+        drop(call.authorize(
+            Action::RemoveNode,
+            Resource::Cluster,
+            RequestAttributes::None,
+        )?);
+    }
+    Ok(authorized)
 }
 
 fn invitation(token: CreateJoinToken, roles: Option<OperatorRoles>) -> Command {

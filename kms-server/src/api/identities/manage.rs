@@ -6,12 +6,13 @@ use ward_proto::admin::v1::{
     RevokeIdentityResponse, SetOperatorRolesRequest, SetOperatorRolesResponse,
 };
 
+use super::revoked;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::ca::lifetime_ms;
-use crate::policy::{Action, RequestAttributes, Resource};
+use crate::policy::{Action, PolicySet, RequestAttributes, Resource};
 use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
 use crate::state::{IdentityRecord, IdentityState, Index, OperatorRoles, Role};
 
@@ -24,10 +25,15 @@ pub(crate) async fn list(
     call.authorize_read(call.record(action.name(), "cluster"), action)
         .await?;
     let applied = convert::applied(call.node.replica.applied_index());
+    let mut naming = call.node.policies.with_current(PolicySet::by_identity);
     let identities = call.node.replica.read(|index| {
         let roles = [Role::Operator, Role::App, Role::Gateway].into_iter();
         let all = roles.flat_map(|role| index.identities(role));
-        all.map(|identity| describe(index, identity)).collect()
+        all.map(|identity| {
+            let policies = naming.remove(&(identity.role, identity.id.clone()));
+            describe(index, identity, policies.unwrap_or_default())
+        })
+        .collect()
     });
     Ok(ListIdentitiesResponse {
         identities,
@@ -35,7 +41,7 @@ pub(crate) async fn list(
     })
 }
 
-fn describe(index: &Index, identity: &IdentityRecord) -> Identity {
+fn describe(index: &Index, identity: &IdentityRecord, policies: Vec<String>) -> Identity {
     let ends = identity.keys.iter().map(|key| key.not_after_ms);
     let not_after_ms = ends.max().unwrap_or_default();
     let roles = (identity.role == Role::Operator).then(|| index.operator_roles(&identity.id));
@@ -46,6 +52,7 @@ fn describe(index: &Index, identity: &IdentityRecord) -> Identity {
         operator_roles: roles.map(role_names).unwrap_or_default(),
         issued_ms: not_after_ms.saturating_sub(lifetime_ms(identity.role.into())),
         not_after_ms,
+        policies,
     }
 }
 
@@ -82,6 +89,12 @@ pub(crate) async fn revoke(
     });
     let made = made.await;
     let made = finish_revocation(&call.node, record, made).await?;
+    if role == Role::Operator
+        && call.check_caller().is_ok()
+        && let Err(error) = revoked::delete_grants(call, &request.id).await
+    {
+        tracing::warn!(%error, "grants of a revoked operator stay until its id is invited again");
+    }
     Ok(RevokeIdentityResponse {
         applied: convert::applied(made.index),
     })
@@ -127,6 +140,7 @@ pub(super) fn roles_note(roles: OperatorRoles) -> String {
     format!("roles={}", role_names(roles).join(","))
 }
 
-fn role_names(roles: OperatorRoles) -> Vec<String> {
+/// The names of roles.
+pub(crate) fn role_names(roles: OperatorRoles) -> Vec<String> {
     roles.iter().map(|role| role.to_string()).collect()
 }

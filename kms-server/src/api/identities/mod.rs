@@ -2,7 +2,9 @@
 
 pub(crate) mod authority;
 pub(crate) mod create_token;
+pub(crate) mod invitation;
 pub(crate) mod issue;
 pub(crate) mod join;
 pub(crate) mod manage;
 mod marks;
+mod revoked;

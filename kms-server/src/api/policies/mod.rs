@@ -6,5 +6,5 @@ mod put;
 mod read;
 
 pub(crate) use explain::explain;
-pub(crate) use put::{delete, put};
+pub(crate) use put::{delete, put, record_deleted};
 pub(crate) use read::{describe, list};

@@ -66,14 +66,7 @@ fn decide(
         RequestAttributes::None,
     )?;
     let (node, id) = (&call.node, &request.policy_id);
-    let (known, expected_revision, count) = node.replica.read(|index| {
-        let known = index.policy(id).is_some();
-        (known, index.policy_revision(id), index.policies().count())
-    });
-    if !known && count >= POLICIES_MAX {
-        let message = "a cluster has at most 64 policies; replace one, or put several into one";
-        return Err(ApiError::invalid(message));
-    }
+    let expected_revision = node.replica.read(|index| index.policy_revision(id));
     let set = check_format(id, &request.text, node.replica.read(Index::format_version))?;
     let text = match plaintext::device(id, &set)? {
         None => Cow::Borrowed(&*request.text),
@@ -154,7 +147,7 @@ pub(crate) async fn delete(
 
 /// Writes the text of a deleted policy into the audit log: the file that has it from when it was
 /// put may have expired.
-async fn record_deleted(
+pub(crate) async fn record_deleted(
     call: &RequestContext,
     record: &AuditRecord,
     sealed: &Sealed,
@@ -182,10 +175,7 @@ impl From<PutError> for ApiError {
     fn from(error: PutError) -> Self {
         match error {
             PutError::Refused(error) => Self::invalid(error.to_string()),
-            PutError::TooLong => {
-                let message = "all policies together have at most 128 KiB; shorten or replace some";
-                Self::invalid(message)
-            }
+            PutError::Full(message) => Self::invalid(message),
             PutError::Stored(failure) => failure,
         }
     }
@@ -272,8 +262,6 @@ fn now(approved: bool) -> RequestEnvironment {
 
 /// More than a policy needs, and less than a request may have.
 const TEXT_BYTES_MAX: usize = 32 * 1_024;
-/// Every node reads them all at each change, and one response lists them all.
-const POLICIES_MAX: usize = 64;
 
 #[cfg(test)]
 mod tests {

@@ -68,3 +68,66 @@ fn the_names_in_policies_are_found() {
     let entities: Vec<_> = entities.filter(|(kind, _)| *kind != "Action").collect();
     assert_eq!(entities, [("App", "portal"), ("Key", "lab"), ("Key", "x")]);
 }
+
+#[test]
+fn a_value_that_an_attribute_never_has_is_refused() {
+    for (action, condition, possible, impossible) in [
+        ("CreateJoinToken", "context.role == ?", "gateway", "core"),
+        (
+            "CreateJoinToken",
+            "? != context.role",
+            "operator",
+            "administrator",
+        ),
+        (
+            "CreateJoinToken",
+            "[?].contains(context.role)",
+            "node",
+            "device",
+        ),
+        (
+            "CreateJoinToken",
+            "[context.role].containsAny([?])",
+            "app",
+            "edge",
+        ),
+        ("CreateJoinToken", "context.role like ?", "g*a*y", "*core*"),
+        (
+            "RenewLease",
+            "principal has role && principal.role == ?",
+            "core",
+            "gateway",
+        ),
+        (
+            "RenewCertificate",
+            "principal == Ward::Node::?",
+            "1",
+            "node-1",
+        ),
+        (
+            "PutPolicy",
+            "resource == Ward::Cluster::?",
+            "cluster",
+            "ward",
+        ),
+        ("PutDocument", "context.kind == ?", "decision", "decisions"),
+        ("ReadArchive", "context.purpose == ?", "", "read"),
+        ("ReadSecret", "context.secret == ?", "device/a", "device/*"),
+        ("Connect", "context.protocol == ?", "hl7", "mllp"),
+    ] {
+        let with = |value: &str| {
+            let condition = condition.replace('?', &format!("{value:?}"));
+            let head = format!("principal, action == Ward::Action::{action:?}, resource");
+            put(&format!(
+                "@id(\"a\") forbid ({head}) when {{ {condition} }};"
+            ))
+            .map(drop)
+        };
+        with(possible).unwrap();
+        let refused = with(impossible);
+        assert!(
+            matches!(refused, Err(PolicyError::Impossible { .. })),
+            "{condition}"
+        );
+    }
+}

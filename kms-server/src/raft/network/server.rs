@@ -251,6 +251,7 @@ impl PeerService for PeerApi {
             leader_view: self.replica.leader_view(),
             wall_ms: sys::clock::wall_ms(),
             gateways: self.handler.gateways(),
+            refused_identities: self.handler.refused_identities(),
         }))
     }
 

@@ -1,5 +1,6 @@
 //! Requests that wait for a second operator: made, approved, rejected, executed.
 
+use common::flow_policy::PLAIN_ORDER_PREFIX;
 use serde::{Deserialize, Serialize};
 
 use super::{Command, sealed};
@@ -49,7 +50,8 @@ impl ApproveRequest {
         if operator == waiting.proposer || invited {
             return Err(Refusal::ApproverUnfit);
         }
-        if waiting.approver.is_none() {
+        // The earlier approval may be void, which only the policies show.
+        if waiting.approver.is_none() || context.index.format_version() >= FORMAT_LATEST_APPROVER {
             let mut record = waiting.clone();
             record.approver = Some(Approver {
                 id: operator.to_owned(),
@@ -147,7 +149,7 @@ impl RequestApproval {
             return Ok(requested(id, waiting.expires_ms));
         }
         if alive.is_none() {
-            check_capacity(context.index, context.now_ms, &proposer)?;
+            check_capacity(context.index, context.now_ms, &proposer, self)?;
         }
         let path = RecordPath::approval(&id);
         let former_sealed = former.map(|former| &former.sealed);
@@ -181,11 +183,23 @@ fn requested(approval_id: ApprovalId, expires_ms: u64) -> Outcome {
     }
 }
 
-/// One operator cannot use up the requests of all others.
-fn check_capacity(index: &Index, now_ms: u64, proposer: &str) -> Result<(), Refusal> {
-    let own = index.approvals(now_ms).filter(|it| it.proposer == proposer);
-    let full = own.count() >= APPROVALS_OF_ONE_MAX;
-    match full || index.approvals(now_ms).count() >= APPROVALS_MAX {
+/// One operator cannot use up the requests of all others, nor other requests those for emergencies.
+fn check_capacity(
+    index: &Index,
+    now_ms: u64,
+    proposer: &str,
+    new: &RequestApproval,
+) -> Result<(), Refusal> {
+    let is_order = |message: &str, resource: &str| {
+        index.format_version() >= FORMAT_SEPARATE_ORDERS
+            && message == "PutPolicyRequest"
+            && resource.starts_with(PLAIN_ORDER_PREFIX)
+    };
+    let new_is_order = is_order(&new.message, &new.resource);
+    let mut counted: Vec<_> = index.approvals(now_ms).collect();
+    counted.retain(|it| is_order(&it.message, &it.resource) == new_is_order);
+    let own = counted.iter().filter(|it| it.proposer == proposer);
+    match own.count() >= APPROVALS_OF_ONE_MAX || counted.len() >= APPROVALS_MAX {
         true => Err(Refusal::ApprovalsFull),
         false => Ok(()),
     }
@@ -206,6 +220,11 @@ pub(super) fn remove(writes: &mut Writes, expires_ms: u64, id: ApprovalId) {
     writes.remove(RecordId::Approval(id));
     writes.remove(RecordId::ApprovalExpiry(expires_ms, id));
 }
+
+/// From this format on, a later approval of a request replaces an earlier one.
+pub(crate) const FORMAT_LATEST_APPROVER: u32 = 11;
+/// From this format on, requests for plaintext orders are counted separately.
+const FORMAT_SEPARATE_ORDERS: u32 = 11;
 
 /// Requests that wait at once: an approver must read them all.
 pub(super) const APPROVALS_MAX: usize = 64;

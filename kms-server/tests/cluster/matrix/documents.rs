@@ -30,7 +30,7 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
             device_id: String::new(),
         }
         .encode_to_vec(),
-        "ReviewAccess" | "ListOwnPrivileges" => Vec::new(),
+        "ReviewAccess" | "ListOwnPrivileges" | "ListRefusedIdentities" => Vec::new(),
         _ => return None,
     })
 }

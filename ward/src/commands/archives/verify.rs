@@ -5,6 +5,7 @@ use archive::reader::{
 };
 use common::archive_read::Purpose;
 use envelope::segment::segment_name;
+use kms_client::Client;
 use kms_client::client::SigningKey;
 use serde::Serialize;
 
@@ -25,14 +26,21 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let (archive, client) = (archive(global)?, client(global)?);
     let structure = archive.verify_structure()?;
-    // What cannot be listed is in the report.
-    let objects = archive.list(Filter::default())?.flatten();
-    let reading = Reading::new(&client, Purpose::Verify, &arguments.reason).of(objects);
     let mut lost = LostObjects::default();
-    let report = archive.verify_except(Filter::default(), &reading, |it, why| lost.add(it, why));
-    let report = report.await?;
+    let decrypts = decrypts(&client, arguments).await;
+    let report = if decrypts {
+        // What cannot be listed is in the report.
+        let objects = archive.list(Filter::default())?.flatten();
+        let reading = Reading::new(&client, Purpose::Verify, &arguments.reason).of(objects);
+        let report =
+            archive.verify_except(Filter::default(), &reading, |it, why| lost.add(it, why));
+        report.await?
+    } else {
+        VerifyReport::default()
+    };
     let mut found = ReportView::new(&structure, &report);
     found.lost = lost;
+    found.decrypted = decrypts;
     // A KMS that gives no keys gives no anchors either.
     let reachable = report.stopped.is_none().then_some(&client);
     found.compare_ledger(LedgerView::find(&archive, reachable, arguments).await?);
@@ -78,6 +86,15 @@ pub(crate) async fn run(
     }
 }
 
+/// Whether objects are opened. An identity that may only read records does not try: that would be
+/// recorded as a refused reading of each device.
+async fn decrypts(client: &Client, arguments: &VerifyArchiveArguments) -> bool {
+    if arguments.gateway.is_none() {
+        return true;
+    }
+    !arguments.no_decrypt && !client.own_privileges().await.is_ok_and(|it| it.is_empty())
+}
+
 /// Checks what can be checked without a KMS; nothing is decrypted.
 pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
     let archive = archive(global)?;
@@ -113,6 +130,8 @@ struct ReportView {
     intact: bool,
     /// Whether everything was checked; false where the KMS did not answer, or was not to be used.
     finished: bool,
+    /// Whether opening the objects was among the checks.
+    decrypted: bool,
     objects: u64,
     bytes: u64,
     truncated: u64,
@@ -199,6 +218,7 @@ impl ReportView {
         Self {
             intact: structure.is_sound() && report.is_sound(),
             finished: report.stopped.is_none(),
+            decrypted: false,
             objects: report.opened,
             bytes: report.bytes,
             truncated: report.truncated,
@@ -257,6 +277,12 @@ impl Output for ReportView {
             text.push_str(&line(("not signed", signatures.missing.len() as u64)));
         }
         text.extend(self.lost.lines());
+        if !self.decrypted {
+            text.push_str(
+                "nothing was decrypted: closed segments were compared with the ledger, the open \
+                 one only with its checksums\n",
+            );
+        }
         for finding in &self.findings {
             let object = finding.object_id.as_deref().unwrap_or("a place");
             text.push_str(&format!("{object}: {}\n", finding.what));

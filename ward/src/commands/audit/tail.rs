@@ -202,8 +202,19 @@ impl Shown {
         if let Ok(read) = ArchiveRead::deserialize(&self.json["read"]) {
             text += &format!(" read: {}", visible_value(&describe(&read)));
         }
-        if field("resource").starts_with("secret/") && !field("order").is_empty() {
-            text += &format!(" {}", visible_value(&field("order")));
+        for name in ["incarnation", "count"] {
+            if let Some(number @ 2..) = self.json[name].as_u64() {
+                text += &format!(" {name}={number}");
+            }
+        }
+        for (label, name) in [
+            ("", "order"),
+            ("person: ", "subject"),
+            ("account: ", "account"),
+        ] {
+            if !field(name).is_empty() {
+                text += &format!(" {label}{}", visible_value(&field(name)));
+            }
         }
         text
     }
@@ -224,5 +235,27 @@ mod tests {
             text.contains("Encrypt") && !text.contains(['\u{1b}', '\n']),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_line_has_the_details_of_its_record() {
+        for (field, expected) in [
+            (r#""order":"roles=administrator""#, "roles=administrator"),
+            (r#""order":"isolate case=7\n""#, "isolate case=7"),
+            (
+                r#""order":"approval/0a by operator/bob""#,
+                "by operator/bob",
+            ),
+            (
+                r#""subject":"ada@example.org\n""#,
+                "person: ada@example.org",
+            ),
+            (r#""account":"Ada L.""#, "account: Ada L."),
+            (r#""count":490,"incarnation":2"#, "incarnation=2 count=490"),
+        ] {
+            let line = format!(r#"{{"kind":"call","resource":"mon-1",{field}}}"#);
+            let text = Shown::new(1, line.as_bytes()).text();
+            assert!(text.contains(expected) && !text.contains('\n'), "{text}");
+        }
     }
 }

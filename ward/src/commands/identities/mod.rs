@@ -69,16 +69,24 @@ pub(super) async fn run(global: &GlobalOptions, verb: IdentityVerb) -> Result<()
             let (role, id) = identity;
             check_known(&client, role, &id).await?;
             let identity = format!("{}:{id}", role.as_str());
+            let before = client.policies_naming(role, &id).await.unwrap_or_default();
             if role == Role::Gateway {
-                revoke::run(global, &RevokeGatewayArguments { id, yes }).await?;
+                revoke::run(
+                    global,
+                    &RevokeGatewayArguments {
+                        id: id.clone(),
+                        yes,
+                    },
+                )
+                .await?;
             } else {
                 if !yes {
                     confirm::confirm_identity(&identity)?;
                 }
                 client.revoke_identity(role, &id).await?;
             }
-            let state = "revoked";
-            print(global.format(), &RevokedView { identity, state })
+            let view = RevokedView::read(&client, role, &id, before).await;
+            print(global.format(), &view)
         }
     }
 }
@@ -161,10 +169,49 @@ impl Output for RolesView {
 struct RevokedView {
     identity: String,
     state: &'static str,
+    deleted_grants: Vec<String>,
+    /// Those that still name the id.
+    policies: Vec<String>,
+}
+
+impl RevokedView {
+    /// Compares the policies that name the id with those `before` the revocation.
+    async fn read(client: &Client, role: Role, id: &str, before: Vec<String>) -> Self {
+        let own = client.id();
+        // A call with a key that has just revoked itself would open a finding.
+        let after = match before.is_empty() || (own.role(), own.id()) == (role, id) {
+            true => None,
+            false => client.policies_naming(role, id).await.ok(),
+        };
+        let policies = after.unwrap_or_else(|| before.clone());
+        Self {
+            identity: format!("{}:{id}", role.as_str()),
+            state: "revoked",
+            deleted_grants: before
+                .into_iter()
+                .filter(|it| !policies.contains(it))
+                .collect(),
+            policies,
+        }
+    }
 }
 
 impl Output for RevokedView {
     fn text(&self) -> String {
-        format!("{} is revoked: its requests are refused\n", self.identity)
+        let mut text = format!("{} is revoked: its requests are refused\n", self.identity);
+        if !self.deleted_grants.is_empty() {
+            text += &format!(
+                "its grants are deleted: {}\n",
+                self.deleted_grants.join(", ")
+            );
+        }
+        if !self.policies.is_empty() {
+            text += &format!(
+                "these policies still name it, and apply to the next holder of its id: {}\n\
+                 review them: ward policy show ID\n",
+                self.policies.join(", ")
+            );
+        }
+        text
     }
 }

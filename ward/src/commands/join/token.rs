@@ -41,7 +41,12 @@ pub(crate) async fn create(
     };
     let token = created.token.encode();
     let token = token.map_err(|error| Failure::with_reason("INTERNAL", &error))?;
+    let policies = match id {
+        Some(id) => client.policies_naming(role, id).await.unwrap_or_default(),
+        None => Vec::new(),
+    };
     let view = TokenView {
+        policies,
         role: arguments.role.name(),
         joiner: arguments.role,
         has_default_roles: arguments.roles.is_empty(),
@@ -103,6 +108,9 @@ struct TokenView<'a> {
     /// Those of an operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     roles: Vec<OperatorRole>,
+    /// Those that name an id which has joined before.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    policies: Vec<String>,
     #[serde(skip)]
     has_default_roles: bool,
     endpoint: String,
@@ -127,13 +135,17 @@ impl Output for TokenView<'_> {
             }
             (roles, _) => format!("roles      {}\n", roles_text(roles)),
         };
+        let policies = match self.policies.join(", ").as_str() {
+            "" => String::new(),
+            ids => format!("policies   {ids} (they name this id, and apply to its new holder)\n"),
+        };
         let (endpoint, ca_sha256, token) = (&self.endpoint, &self.ca_sha256, self.token);
         format!(
             "endpoint   {endpoint}\n\
              ca sha256  {ca_sha256}\n\
              token      {token}\n\
              expires    {} (can be used once)\n\
-             {roles}\n\
+             {roles}{policies}\n\
              On the new host:\n\
              ward enroll --endpoint {endpoint} --ca-sha256 {ca_sha256} \\\n  --token {token} \\\n  \
              {more}\n",

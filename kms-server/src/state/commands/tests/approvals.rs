@@ -328,3 +328,30 @@ fn only_operators_ask_and_approve() {
     let command = request_command(&state, ID);
     state.refuse(command, Refusal::IdentityNotFound);
 }
+
+#[test]
+fn from_format_11_the_latest_approval_counts_and_other_requests_block_no_plaintext_order() {
+    for (format, approver, refusal) in [
+        (10, "bob", Some(Refusal::ApprovalsFull)),
+        (11, "dora", None),
+    ] {
+        let mut state = State::begun_in(format);
+        for id in ["alice", "bob", "dora"] {
+            join(&mut state, id);
+        }
+        for number in 0..16 {
+            let command = request_command(&state, [number; 16]);
+            by(&mut state, "alice", command).unwrap();
+        }
+        approve(&mut state, "bob").unwrap();
+        approve(&mut state, "dora").unwrap();
+        let stored = state.index.approval(&ID).unwrap();
+        assert_eq!(stored.approver.as_ref().unwrap().id, approver);
+        let Command::RequestApproval(mut order) = request_command(&state, [99; 16]) else {
+            panic!("another command");
+        };
+        (order.message, order.resource) = ("PutPolicyRequest".into(), "plain-mon-1".into());
+        let order = Command::RequestApproval(order);
+        assert_eq!(by(&mut state, "alice", order).err(), refusal);
+    }
+}

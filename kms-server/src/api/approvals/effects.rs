@@ -1,0 +1,32 @@
+//! What a request would do that its fields do not show, for the operator who approves it.
+
+use prost::Message;
+use ward_proto::admin::v1::{CreateJoinTokenRequest, SetOperatorRolesRequest};
+
+use crate::api::context::NodeContext;
+use crate::api::identities::invitation::Invitation;
+use crate::api::identities::manage::role_names;
+
+/// The effects of an encoded request in the present state, a sentence each.
+pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<String> {
+    let effects = match message {
+        "CreateJoinTokenRequest" => of_invitation(node, request),
+        "SetOperatorRolesRequest" => of_roles(node, request),
+        _ => None,
+    };
+    effects.unwrap_or_default()
+}
+
+fn of_invitation(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
+    let request = CreateJoinTokenRequest::decode(request).ok()?;
+    let role: common::identity::Role = request.role.parse().ok()?;
+    Some(Invitation::of(node, role.into(), &request).ok()?.effects())
+}
+
+fn of_roles(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
+    let id = SetOperatorRolesRequest::decode(request).ok()?.id;
+    let roles = role_names(node.replica.read(|index| index.operator_roles(&id))).join(", ");
+    Some(vec![format!(
+        "replaces the present roles of operator:{id}: {roles}"
+    )])
+}

@@ -1,0 +1,118 @@
+//! What a join token would give its holder in the present state. That decides whether it takes two
+//! operators, and is shown to the approver and in the audit record.
+
+use ward_proto::admin::v1::CreateJoinTokenRequest;
+
+use super::manage::{parse_roles, role_names, roles_note};
+use crate::api::context::NodeContext;
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::policy::{Action, RequestAttributes};
+use crate::state::{IdentityState, OperatorRoles, Role};
+
+/// A requested join token.
+pub(crate) struct Invitation<'a> {
+    role: Role,
+    id: &'a str,
+    /// Those that an operator gets, whether or not the request names them.
+    roles: Option<OperatorRoles>,
+    /// Of the identity that has the id now.
+    holder: Option<IdentityState>,
+    /// The stored policies that name the id, and will apply to the joiner.
+    policies: Vec<String>,
+}
+
+impl<'a> Invitation<'a> {
+    /// Reads the state, and the policies of the caller's last decision.
+    ///
+    /// # Errors
+    /// INVALID_ARGUMENT for an unknown role of an operator.
+    pub(crate) fn of(
+        node: &NodeContext,
+        role: Role,
+        request: &'a CreateJoinTokenRequest,
+    ) -> Result<Self, ApiError> {
+        let id = request.id.as_str();
+        let (holder, present_roles) = node.replica.read(|index| {
+            (
+                index.identity(role, id).map(|it| it.state),
+                index.operator_roles(id),
+            )
+        });
+        let roles = parse_roles(&request.operator_roles)?.unwrap_or(present_roles);
+        let policies = node.policies.with_current(|set| {
+            let mut naming = set
+                .by_identity()
+                .remove(&(role, id.to_owned()))
+                .unwrap_or_default();
+            if role == Role::Operator && holder == Some(IdentityState::Revoked) {
+                let deleted = set.personal_grants(id);
+                naming.retain(|policy| !deleted.contains(policy));
+            }
+            naming
+        });
+        let roles = (role == Role::Operator).then_some(roles);
+        Ok(Self {
+            role,
+            id,
+            roles,
+            holder,
+            policies,
+        })
+    }
+
+    /// Demands a second operator where the token gives what otherwise takes two: a node receives
+    /// the root key, and an application gets what policies permit its id.
+    ///
+    /// # Errors
+    /// APPROVAL_REQUIRED.
+    pub(super) fn check_approved(&self, call: &RequestContext) -> Result<(), ApiError> {
+        match self.role {
+            Role::Node => {
+                call.check_approved_like_invitations()?;
+                call.check_approved_like(Action::AddSeal, RequestAttributes::None)
+            }
+            Role::App if !self.policies.is_empty() => call.check_approved_like_invitations(),
+            Role::App | Role::Operator | Role::Gateway | Role::Device => Ok(()),
+        }
+    }
+
+    /// The details of its audit record.
+    pub(super) fn note(&self) -> Option<String> {
+        let holder = self.holder.map(|state| match state {
+            IdentityState::Active => "replaces-key".to_owned(),
+            IdentityState::Revoked => "was-revoked".to_owned(),
+        });
+        let parts = Vec::from_iter(self.roles.map(roles_note).into_iter().chain(holder));
+        (!parts.is_empty()).then(|| parts.join(" "))
+    }
+
+    /// For the approver, a sentence each.
+    pub(crate) fn effects(&self) -> Vec<String> {
+        let name = format!("{}:{}", self.role, self.id);
+        let mut effects = Vec::new();
+        if self.role == Role::Node {
+            effects.push("the new node receives the root key, which opens every key".to_owned());
+        }
+        if let Some(roles) = self.roles {
+            effects.push(format!(
+                "{name} gets the roles: {}",
+                role_names(roles).join(", ")
+            ));
+        }
+        effects.extend(self.holder.map(|state| match state {
+            IdentityState::Active => format!(
+                "replaces the key of {name}: whoever has the token acts under that name, and the \
+                 present holder is refused"
+            ),
+            IdentityState::Revoked => format!("{name} was revoked, and can join again"),
+        }));
+        if !self.policies.is_empty() {
+            effects.push(format!(
+                "these policies name {name}: {}",
+                self.policies.join(", ")
+            ));
+        }
+        effects
+    }
+}
