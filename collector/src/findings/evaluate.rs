@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use collector_api::finding::{QUESTION, change, state};
 use collector_api::v1::{Finding, Occurrence, PatchStatus};
+use common::confirmed_time::ClockReading;
 use findings::patch::Patches;
 use findings::{Outcome, same_version};
 use inventory::Row;
@@ -20,12 +21,18 @@ use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
 
 /// Returns what has changed since `register` was stored.
-pub(crate) fn evaluate(register: &Register, input: &Input<'_>, patches: &Patches) -> Update {
+pub(crate) fn evaluate(
+    register: &Register,
+    input: &Input<'_>,
+    patches: &Patches,
+    clock: &ClockReading,
+) -> Update {
     let entries = register.entries.values();
     let stored: usize = entries.clone().map(|it| it.devices.len()).sum();
     let mut evaluation = Evaluation {
         input,
         patches,
+        clock,
         rows: input
             .snapshot
             .rows
@@ -79,6 +86,7 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
 struct Evaluation<'a> {
     input: &'a Input<'a>,
     patches: &'a Patches,
+    clock: &'a ClockReading,
     rows: HashMap<&'a str, &'a Row>,
     /// Of resolved occurrences; short if they could displace new ones.
     retention_ms: u64,
@@ -175,7 +183,7 @@ impl Evaluation<'_> {
             if former.state != state::RESOLVED {
                 let step = (change::RESOLVED, self.why_resolved(&entry.finding, former));
                 self.push(number, resolve(former, now_ms), vec![step]);
-            } else if now_ms.saturating_sub(former.changed_ms) > self.retention_ms {
+            } else if self.clock.has_passed(former.changed_ms, self.retention_ms) {
                 self.update.expired.push((number, id.clone()));
             }
         }

@@ -256,7 +256,8 @@ impl Collector {
             decisions: &declarations.decisions,
             now_ms,
         };
-        let update = evaluate(&self.evaluator.register(), &input, &declarations.patches);
+        let (patches, clock) = (&declarations.patches, self.clock.read());
+        let update = evaluate(&self.evaluator.register(), &input, patches, &clock);
         if !update.is_empty() {
             self.writer().store.save_findings(&update, now_ms)?;
         }

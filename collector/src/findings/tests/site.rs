@@ -3,6 +3,7 @@
 use advisories::{Catalog, Document};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{Finding, ListFindingsRequest};
+use common::confirmed_time::ClockReading;
 use findings::patch::Patches;
 use findings::{Decision, Decisions, Named, Outcome, Target, Who};
 use inventory::{Field, Row, Snapshot, Stored};
@@ -120,7 +121,8 @@ impl Site {
             refused: &[],
             now_ms: self.now_ms(),
         };
-        let update = evaluate(&self.register, &input, &Patches::default());
+        let clock = ClockReading::at(input.now_ms);
+        let update = evaluate(&self.register, &input, &Patches::default(), &clock);
         let changes = update.changes.iter();
         let changes =
             changes.map(|it| format!("F-{} {} {}", it.number, it.occurrence.device_id, it.kind));
@@ -128,7 +130,7 @@ impl Site {
         self.messages = update.changes.iter().map(|it| it.message.clone()).collect();
         self.register.apply(update);
         self.register.totals = totals::count(&self.register, &input);
-        let again = evaluate(&self.register, &input, &Patches::default());
+        let again = evaluate(&self.register, &input, &Patches::default(), &clock);
         assert!(
             again.is_empty(),
             "the same input changes it again: {again:?}"
