@@ -1,5 +1,7 @@
 //! Routes and services: operators change and list them, gateways follow them.
 
+use std::collections::BTreeMap;
+
 use std::time::Duration;
 
 use common::error::Error;
@@ -70,6 +72,18 @@ impl Client {
     ///
     /// Only those of every verb: no node answered before the deadline.
     pub async fn list_routes(&self, device_id: Option<&str>) -> Result<RouteList, Error> {
+        Ok(self.list_routes_with_progress(device_id).await?.0)
+    }
+
+    /// As [`Self::list_routes`], with the progress of each gateway that reports it, by its id.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn list_routes_with_progress(
+        &self,
+        device_id: Option<&str>,
+    ) -> Result<(RouteList, BTreeMap<String, RouteProgress>), Error> {
         let request = |page_token| admin::ListRoutesRequest {
             device_id: device_id.unwrap_or_default().to_owned(),
             page_token,
@@ -80,7 +94,11 @@ impl Client {
             list.routes.extend(page.routes);
             list.next_page_token = page.next_page_token;
         }
-        list.try_into()
+        let progress = list.gateways.iter_mut().filter_map(|gateway| {
+            Some((gateway.gateway_id.clone(), gateway.progress.take()?.into()))
+        });
+        let progress = progress.collect();
+        Ok((list.try_into()?, progress))
     }
 
     /// Returns this gateway's routes and services, or `None` when their revision is still

@@ -70,10 +70,8 @@ pub enum NodeProblem {
     Stopping,
     /// Its removal is decided.
     Leaving,
-    /// A problem that this version does not know.
+    /// A problem that this version does not know, or one of [`ClusterReport::clocks_ahead`].
     Other,
-    /// Its clock is far ahead of those of most voters.
-    ClockAhead,
 }
 
 impl NodeProblem {
@@ -88,7 +86,6 @@ impl NodeProblem {
             Self::AuditUnavailable => "audit_unavailable",
             Self::StorageFull => "storage_full",
             Self::ClockBehind => "clock_behind",
-            Self::ClockAhead => "clock_ahead",
             Self::LogTorn => "log_torn",
             Self::Stopping => "stopping",
             Self::Leaving => "leaving",
@@ -257,6 +254,8 @@ pub struct ClusterReport {
     pub postponed: BTreeSet<String>,
     /// The time that an operator last confirmed, in milliseconds since 1970-01-01 UTC, or 0.
     pub confirmed_time_ms: u64,
+    /// The nodes whose clock is far ahead of those of most voters.
+    pub clocks_ahead: BTreeSet<NodeId>,
 }
 
 /// Who sealed the cluster by hand.
@@ -275,7 +274,12 @@ pub(crate) fn cluster_report_from_wire(
     let hinted = status.nodes.iter().filter(|it| !it.seal_hint.is_empty());
     let seal_hints = hinted.map(|node| (NodeId(node.node_id), node.seal_hint.clone()));
     let postponed = status.nodes.iter().flat_map(|it| &it.postponed);
+    let ahead = status
+        .nodes
+        .iter()
+        .filter(|node| node.ailments.contains(&v1::Ailment::ClockAhead.into()));
     Ok(ClusterReport {
+        clocks_ahead: ahead.map(|node| NodeId(node.node_id)).collect(),
         postponed: postponed.cloned().collect(),
         confirmed_time_ms: status.confirmed_time_ms,
         seal_hints: seal_hints.collect(),
@@ -331,12 +335,11 @@ fn problem_from_wire(problem: i32) -> NodeProblem {
         Ok(v1::Ailment::AuditUnavailable) => NodeProblem::AuditUnavailable,
         Ok(v1::Ailment::StorageFull) => NodeProblem::StorageFull,
         Ok(v1::Ailment::ClockBehind) => NodeProblem::ClockBehind,
-        Ok(v1::Ailment::ClockAhead) => NodeProblem::ClockAhead,
         Ok(v1::Ailment::LogTorn) => NodeProblem::LogTorn,
         Ok(v1::Ailment::Stopping) => NodeProblem::Stopping,
         Ok(v1::Ailment::Leaving) => NodeProblem::Leaving,
         // A newer node may report problems that this version does not know.
-        Ok(v1::Ailment::Unspecified) | Err(_) => NodeProblem::Other,
+        Ok(v1::Ailment::Unspecified | v1::Ailment::ClockAhead) | Err(_) => NodeProblem::Other,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Changes of routes and services, and their state at the gateways.
 
 use common::error::Error;
-use common::route::{EntryError, EntryName, Route, RouteProgress, Service};
+use common::route::{EntryError, EntryName, Route, Service};
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -78,8 +78,6 @@ pub struct GatewayRoutes {
     pub revision: Option<u64>,
     /// As in [`RouteReport`](common::route::RouteReport).
     pub bounds: Vec<String>,
-    /// `None` where it or a node is too old to report that.
-    pub progress: Option<RouteProgress>,
 }
 
 impl EntryStatus {
@@ -126,7 +124,6 @@ impl TryFrom<admin::ListRoutesResponse> for RouteList {
             },
             revision: gateway.revision,
             bounds: gateway.bounds,
-            progress: gateway.progress.map(Into::into),
         };
         let routes = list.routes.into_iter().map(route);
         Ok(Self {

@@ -166,20 +166,19 @@ fn variants_of_node_role(it: &NodeRole) -> bool {
     )
 }
 fn variants_of_ailment(it: &Ailment) -> bool {
-    matches!(
-        it,
+    match it {
         Ailment::Unreachable
-            | Ailment::Silent
-            | Ailment::Behind
-            | Ailment::Sealed
-            | Ailment::AuditUnavailable
-            | Ailment::StorageFull
-            | Ailment::ClockBehind
-            | Ailment::LogTorn
-            | Ailment::Stopping
-            | Ailment::Leaving
-            | Ailment::Other
-    )
+        | Ailment::Silent
+        | Ailment::Behind
+        | Ailment::Sealed
+        | Ailment::AuditUnavailable
+        | Ailment::StorageFull
+        | Ailment::ClockBehind
+        | Ailment::LogTorn
+        | Ailment::Stopping
+        | Ailment::Leaving
+        | Ailment::Other => true,
+    }
 }
 fn variants_of_gateway_role(it: &GatewayRole) -> bool {
     matches!(it, GatewayRole::Edge | GatewayRole::Core)

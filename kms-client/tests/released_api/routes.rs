@@ -86,6 +86,12 @@ fn entry_status_has(it: &EntryStatus) {
     let _: &Vec<(String, String)> = &it.errors;
 }
 fn gateway_routes_has(it: &GatewayRoutes) {
+    let GatewayRoutes {
+        gateway_id: _,
+        role: _,
+        revision: _,
+        bounds: _,
+    } = it;
     let _: &String = &it.gateway_id;
     let _: &GatewayRole = &it.role;
     let _: &Option<u64> = &it.revision;

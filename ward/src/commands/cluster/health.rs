@@ -31,6 +31,18 @@ impl State {
             (false, Some(elapsed), Some(health)) => Self::CaughtUp(elapsed, health.steady_needed),
         }
     }
+
+    /// Names the problem of a clock that is ahead, for which `NodeProblem` has only `Other`.
+    pub(super) fn with_clock_ahead(mut self, is_ahead: bool) -> Self {
+        let other = problem_text(NodeProblem::Other, None);
+        if is_ahead
+            && let Self::Failing(problems) = &mut self
+            && let Some(problem) = problems.iter_mut().find(|text| **text == other)
+        {
+            "clock far ahead".clone_into(problem);
+        }
+        self
+    }
 }
 
 impl fmt::Display for State {
@@ -61,7 +73,6 @@ fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String 
         NodeProblem::AuditUnavailable => "cannot write its audit log",
         NodeProblem::StorageFull => "disk full",
         NodeProblem::ClockBehind => "clock far behind",
-        NodeProblem::ClockAhead => "clock far ahead",
         NodeProblem::LogTorn => "log lost its end, catching up",
         NodeProblem::Stopping => "stopping",
         NodeProblem::Leaving => "being removed",
@@ -148,6 +159,8 @@ mod tests {
     #[test]
     fn the_summary_names_failing_nodes_and_how_many_more_may_fail() {
         let state = |ailments: &[NodeProblem]| State::of(&node(true, ailments, None), None);
+        let ahead = state(&[NodeProblem::Other]).with_clock_ahead(true);
+        assert_eq!(ahead.to_string(), "clock far ahead");
         let states = [state(&[]), state(&[NodeProblem::Unreachable])];
         let names = ["node-1", "node-2"].map(str::to_owned);
         let text = |health: &ClusterHealth| {

@@ -47,6 +47,8 @@ struct StatusView {
     manual_seal: Option<ManualSeal>,
     /// Destructions and deletions that are due and wait, each with what to do.
     postponed: Vec<String>,
+    /// The member ids of the nodes whose clock is far ahead; their `ailments` have `other`.
+    clocks_ahead: Vec<u64>,
     #[serde(skip)]
     summary: String,
 }
@@ -120,7 +122,10 @@ impl StatusView {
         let states: Vec<_> = status
             .nodes
             .iter()
-            .map(|node| State::of(node, health.as_ref()))
+            .map(|node| {
+                State::of(node, health.as_ref())
+                    .with_clock_ahead(report.clocks_ahead.contains(&node.id))
+            })
             .collect();
         let named = status.nodes.iter().map(name).zip(&states);
         let summary = health::summary(health.as_ref(), named);
@@ -143,6 +148,7 @@ impl StatusView {
             generation: report.generation.number(),
             backups: report.backups,
             manual_seal: report.manual_seal,
+            clocks_ahead: report.clocks_ahead.iter().map(|id| id.0).collect(),
             postponed: report.postponed.into_iter().collect(),
             summary,
         }

@@ -10,6 +10,7 @@ use kms_client::model::{EntryStatus, RouteList};
 use super::fields::Field;
 use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
+use super::outdated::Progress;
 use super::rollout::WaitArgument;
 use super::values;
 use crate::error::{Failure, Reason};
@@ -182,8 +183,11 @@ pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Resul
 /// Removes a route; its device stays enrolled.
 pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> Result<(), Failure> {
     let RouteName { device, service } = &arguments.route;
-    let list = editor.client.list_routes(Some(device)).await?;
-    let removed = removed_routes(&list, &arguments.route);
+    let (list, progress) = editor
+        .client
+        .list_routes_with_progress(Some(device))
+        .await?;
+    let removed = removed_routes(&list, &progress, &arguments.route);
     // The command is repeated to end the connections.
     if arguments.wait.end_connections && !removed.is_empty() {
         return editor
@@ -196,7 +200,7 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
 }
 
 /// The routes of this name that are removed and still have connections.
-fn removed_routes(list: &RouteList, name: &RouteName) -> Vec<EntryName> {
+fn removed_routes(list: &RouteList, progress: &Progress, name: &RouteName) -> Vec<EntryName> {
     let is_removed = |entry: &&EntryName| match entry {
         EntryName::Route { device, service } => {
             *device == name.device
@@ -208,7 +212,7 @@ fn removed_routes(list: &RouteList, name: &RouteName) -> Vec<EntryName> {
         }
         EntryName::Service(_) => false,
     };
-    let progress = list.gateways.iter().flat_map(|it| &it.progress);
+    let progress = progress.values();
     let entries = progress.flat_map(|it| &it.outdated_flows).map(|it| &it.0);
     entries.filter(is_removed).cloned().collect()
 }

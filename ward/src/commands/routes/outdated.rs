@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::route::EntryName;
+use common::route::{EntryName, RouteProgress};
 use kms_client::model::{GatewayRole, RouteList};
 use serde::Serialize;
 
 use crate::text::counted;
+
+/// What gateways have reported, by their ids.
+pub(super) type Progress = BTreeMap<String, RouteProgress>;
 
 /// By the latest reports of the gateways.
 #[derive(Debug, Default, Serialize)]
@@ -30,6 +33,7 @@ impl OutdatedConnections {
     /// have. The gateways in `expected` should have reported.
     pub(super) fn of(
         list: &RouteList,
+        progress: &Progress,
         names: &BTreeSet<EntryName>,
         expected: &BTreeSet<String>,
     ) -> Self {
@@ -43,7 +47,7 @@ impl OutdatedConnections {
         // An edge and a core may both report a connection.
         let mut counts = BTreeMap::<&EntryName, [u64; 2]>::new();
         for gateway in &list.gateways {
-            let Some(progress) = &gateway.progress else {
+            let Some(progress) = progress.get(&gateway.gateway_id) else {
                 found
                     .unknown_at
                     .extend(expected.get(&gateway.gateway_id).cloned());

@@ -12,7 +12,7 @@ use serde::Serialize;
 use sys::talk::visible_value;
 
 use super::lookup;
-use super::outdated::OutdatedConnections;
+use super::outdated::{OutdatedConnections, Progress};
 use crate::error::{Failure, Reason};
 use crate::output::Output;
 use crate::text::counted;
@@ -163,10 +163,14 @@ impl Change<'_> {
         let mut end = sys::clock::monotonic() + timeout;
         let (mut interval, mut pending) = (POLL_INTERVAL_MIN, usize::MAX);
         loop {
-            let list = client.list_routes(self.device).await.map_err(|error| {
+            let listed = client.list_routes_with_progress(self.device).await;
+            let (list, progress) = listed.map_err(|error| {
                 Failure::from(error).of("the change is stored, and its progress cannot be read")
             })?;
-            let (rollout, now) = (self.state(&list, stored, others), sys::clock::monotonic());
+            let (rollout, now) = (
+                self.state(&list, &progress, stored, others),
+                sys::clock::monotonic(),
+            );
             if rollout.pending.len() < pending && wait.is_none() {
                 (pending, end) = (rollout.pending.len(), now + idle);
             }
@@ -181,6 +185,7 @@ impl Change<'_> {
     fn state(
         &self,
         list: &RouteList,
+        progress: &Progress,
         stored: Option<RoutesChanged>,
         others: &BTreeSet<String>,
     ) -> Rollout {
@@ -213,7 +218,8 @@ impl Change<'_> {
         applied.retain(|id| !rollout.pending.contains(id));
         applied.retain(|id| !rollout.errors.iter().any(|error| error.gateway == *id));
         let expected = &gateways_of(self.before, &self.names()) & &applied;
-        rollout.outdated_connections = OutdatedConnections::of(list, &self.names(), &expected);
+        rollout.outdated_connections =
+            OutdatedConnections::of(list, progress, &self.names(), &expected);
         rollout.applied = applied;
         rollout
     }

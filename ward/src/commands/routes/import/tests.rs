@@ -25,7 +25,6 @@ fn cluster() -> RouteList {
         )],
         services: vec![(serde_json::from_str::<Service>(service).unwrap(), status)],
         gateways: vec![GatewayRoutes {
-            progress: None,
             gateway_id: "edge-1".to_owned(),
             role: GatewayRole::Edge,
             revision: Some(1),
