@@ -110,7 +110,7 @@ impl Jump<'_> {
     /// Waits until the cluster follows all clocks, or its status names exactly the wrong ones.
     fn wait_noticed(&self, nodes: &[usize]) -> Checked<()> {
         let (sign, problem) = match self.ahead {
-            true => (1, NodeProblem::ClockAhead),
+            true => (1, NodeProblem::Other),
             false => (-1, NodeProblem::ClockBehind),
         };
         if nodes.len() == self.cluster.numbers().count() {
@@ -120,11 +120,13 @@ impl Jump<'_> {
             .iter()
             .map(|node| (self.cluster.member(*node), vec![problem]));
         self.until("the status names the wrong clock", None, async |client| {
-            let all = client.cluster_status().await?.nodes.into_iter();
+            let report = client.cluster_report().await?;
+            let is_explained = report.clocks_ahead.is_empty() != self.ahead;
+            let all = report.status.nodes.into_iter();
             let named = all
                 .filter(|it| !it.ailments.is_empty())
                 .map(|it| (it.id.0, it.ailments));
-            Ok(named.eq(expected.clone()).then_some(()))
+            Ok((is_explained && named.eq(expected.clone())).then_some(()))
         })
     }
 
