@@ -11,7 +11,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use common::route::{ChangingRoute, EntryName, RouteTable};
+use common::route::{ChangingRoute, EntryName, FROM_ANY, RouteTable};
 
 use crate::config::{Config, CoresState, Entries, Handover, RoleConfig, RouteEntry, SavedRoutes};
 use crate::limits::ROUTE_HANDOVER_GRACE;
@@ -97,6 +97,7 @@ impl Handovers {
             is_used || now < *replaced.until.get_or_insert(now + ROUTE_HANDOVER_GRACE)
         });
         let mut requested = self.table.clone();
+        self.add_former_sources(&mut requested, in_force);
         let is_replaced = |it: &&RouteEntry| self.replaced.contains_key(&it.route.name());
         for entry in in_force.routes.iter().filter(is_replaced) {
             let name = &entry.route.service;
@@ -107,6 +108,28 @@ impl Handovers {
             requested.routes.push(entry.clone());
         }
         requested
+    }
+
+    /// An edge that has not applied a new `from` admits only the former addresses. If its core
+    /// admitted only the new ones, the device would get through from neither.
+    fn add_former_sources(&self, requested: &mut Entries, in_force: &Entries) {
+        let formers = in_force.routes.iter().map(|entry| &entry.route);
+        let formers: BTreeMap<_, _> = formers.map(|route| (route.name(), route)).collect();
+        for RouteEntry { route, .. } in &mut requested.routes {
+            let name = route.name();
+            if let (Some(former), Some(changing)) = (formers.get(&name), self.changing.get(&name))
+                && changing.in_force_at.is_empty()
+                && former.edge == route.edge
+                && former.from != route.from
+            {
+                let both: BTreeSet<_> = route.from.iter().chain(&former.from).cloned().collect();
+                route.from = if both.contains(FROM_ANY) {
+                    vec![FROM_ANY.to_owned()]
+                } else {
+                    both.into_iter().collect()
+                };
+            }
+        }
     }
 
     fn of_edge(&self, file: &Config, current: &SavedRoutes) -> Entries {

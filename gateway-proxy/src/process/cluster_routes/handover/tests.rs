@@ -115,3 +115,16 @@ fn a_removed_route_ends_at_once_also_beside_one_that_has_failed() {
         assert_eq!((requested.routes.len(), requested.handovers.len()), (1, 0));
     }
 }
+
+#[test]
+fn a_core_admits_the_former_addresses_until_the_edge_has_the_new_ones() {
+    for (former, both) in [("10.0.0.1", "10.0.0.1 10.0.0.2"), ("any", "any")] {
+        let (mut core, mut next) = (Gateway::new(CORE), table(2, &["a"]).unwrap());
+        core.current.in_force.routes[0].route.from = vec![former.into()];
+        next.routes[0].from = vec!["10.0.0.2".into()];
+        core.current.in_force = core.receive(Some(next), changing("a", &[]), 0);
+        assert_eq!(core.current.in_force.routes[0].route.from.join(" "), both);
+        let applied = core.receive(None, changing("a", &["g"]), 0);
+        assert_eq!(applied.routes[0].route.from, ["10.0.0.2"]);
+    }
+}
