@@ -8,7 +8,8 @@ use common::identity::{Endpoint, IdentityDir, NodeId};
 use gateway_proxy::config::file as gateway;
 use kms_server::config::{ConfigFile, FileSealSection, ListenSection, PeerSection, SealSection};
 use protocols::protocol::Protocol;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::collector_ports::CollectorPorts;
 use super::options::UpOptions;
@@ -31,7 +32,7 @@ impl Settings<'_> {
     /// Writes the settings of `name`.
     pub(crate) fn write(&self, name: ProcessName) -> Result<(), Failure> {
         let text = match name {
-            ProcessName::Node(number) => self.node(number)?,
+            ProcessName::Node(number) => format!("{SECTIONS_STAY}{}", self.node(number)?),
             ProcessName::Edge => to_toml(&self.edge())?,
             ProcessName::Core => format!("{RULES_STAY}{}", to_toml(&self.core()?)?),
             ProcessName::Collector => format!("{LIMITS_STAY}{}", to_toml(&self.collector()?)?),
@@ -53,6 +54,7 @@ impl Settings<'_> {
             address: local(node.peer).to_string(),
         };
         let others = self.cluster.nodes.iter().filter(|node| node.id != own.id);
+        let path = self.layout.config(ProcessName::Node(number));
         let file = ConfigFile {
             one_machine: true,
             data_dir: self.layout.home(ProcessName::Node(number)),
@@ -67,9 +69,9 @@ impl Settings<'_> {
                 file: Some(FileSealSection {
                     path: self.layout.seal(),
                 }),
-                pkcs11: None,
+                pkcs11: written_section(&path, "seal.pkcs11")?,
             },
-            backup: None,
+            backup: written_section(&path, "backup")?,
             membership: None,
             log: None,
             peers: others.map(peer).collect(),
@@ -169,7 +171,10 @@ impl Settings<'_> {
         };
         let dir = self.layout.archive();
         Ok(
-            match written_archive(&self.layout.config(ProcessName::Core))? {
+            match written_section::<gateway::Archive>(
+                &self.layout.config(ProcessName::Core),
+                "archive",
+            )? {
                 Some(rules) => gateway::Archive { mode, dir, ..rules },
                 None => gateway::Archive::new(mode, dir),
             },
@@ -292,13 +297,8 @@ fn services<'a>(listeners: impl Iterator<Item = &'a RouteListener>) -> Vec<gatew
         .collect()
 }
 
-/// The section `[archive]` of the core's settings at `path`.
-fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
-    /// The other sections are rewritten.
-    #[derive(Deserialize)]
-    struct Written {
-        archive: Option<gateway::Archive>,
-    }
+/// One section of the settings at `path`, such as `seal.pkcs11`, which a person may have written.
+fn written_section<T: DeserializeOwned>(path: &Path, name: &str) -> Result<Option<T>, Failure> {
     let text = match sys::text::read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -307,16 +307,21 @@ fn written_archive(path: &Path) -> Result<Option<gateway::Archive>, Failure> {
             return Err(Failure::io(what, &error));
         }
     };
-    let written = toml::from_str::<Written>(&text).map_err(|error| {
+    let section = toml::from_str::<toml::Value>(&text).and_then(|file| {
+        let section = name.split('.').try_fold(&file, |table, key| table.get(key));
+        section.cloned().map(toml::Value::try_into).transpose()
+    });
+    section.map_err(|error| {
         let sentence = format!(
-            "{} cannot be understood ({}): correct its [archive], or remove the file",
+            "{} cannot be understood ({}): correct its [{name}], or remove the file",
             path.display(),
             error.message()
         );
         Failure::new(Reason::INVALID_ARGUMENT, sentence)
-    })?;
-    Ok(written.archive)
+    })
 }
+
+const SECTIONS_STAY: &str = "# Only [backup] and [seal.pkcs11] are yours to add here: they stay.\n";
 
 const RULES_STAY: &str =
     "# Only the rules in [archive] are yours to edit: all but mode and dir stay.\n";
@@ -403,7 +408,9 @@ mod tests {
         let edited = format!("{before}[archive]\n{own}\n{rules}\n{behind}");
         std::fs::write(&core, edited).unwrap();
         settings.write(ProcessName::Core).unwrap();
-        let archive = written_archive(&core).unwrap().unwrap();
+        let archive = written_section::<gateway::Archive>(&core, "archive")
+            .unwrap()
+            .unwrap();
         assert_eq!(
             (archive.retention_days, archive.devices.len()),
             (Some(30), 1)

@@ -198,6 +198,7 @@ impl Output for RestoredView {
         text + &format!(
             "\n{}\
              Make a backup:    ward --data-dir {operator} backup save FILE\n\
+             Schedule backups: [backup] in node.toml, which a restore does not write\n\
              On each gateway:  ward endpoints set {address} --config gateway.toml\n\
              On the collector: ward endpoints set {address} --config collector.toml\n\
              Other identities: ward endpoints set {address} --data-dir DIR\n",
