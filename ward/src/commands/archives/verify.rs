@@ -63,8 +63,27 @@ pub(crate) async fn run(
     if let Some(signatures) = found.signatures.filter(|_| !found.intact) {
         signatures.refuse()?;
     }
+    let not_compared = found.ledger.and_then(|ledger| ledger.not_compared);
+    let unfinished = refuse_unfinished(
+        report,
+        not_compared,
+        found.objects + found.truncated,
+        found.withheld,
+    );
+    // What is known to be lost comes before what is not known.
+    match (found.lost.refuse(), unfinished) {
+        (Err(lost), Err(unfinished)) => Err(lost.and(unfinished.sentence())),
+        (lost, unfinished) => lost.and(unfinished),
+    }
+}
+
+fn refuse_unfinished(
+    report: VerifyReport,
+    not_compared: Option<Failure>,
+    checked: u64,
+    withheld: u64,
+) -> Result<(), Failure> {
     if let Some(why) = report.stopped {
-        let checked = found.objects + found.truncated;
         return Err(Failure::from(why).of(format!(
             "{checked} objects were checked and no damage was found, then the KMS or the store \
              could not be asked; check again when it answers"
@@ -72,17 +91,16 @@ pub(crate) async fn run(
     }
     if let Some(why) = report.withheld_why {
         return Err(Failure::from(why).of(format!(
-            "no damage was found, and {} objects were not checked since the KMS refuses their \
-             keys",
-            found.withheld
+            "no damage was found, and {withheld} objects were not checked since the KMS refuses \
+             their keys"
         )));
     }
-    match found.ledger.and_then(|ledger| ledger.not_compared) {
+    match not_compared {
         Some(why) => Err(why.of(
             "no damage was found, and the ledger was not compared with its anchor in the \
              cluster, so the newest segments may be missing",
         )),
-        None => found.lost.refuse(),
+        None => Ok(()),
     }
 }
 

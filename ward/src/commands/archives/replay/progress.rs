@@ -1,6 +1,7 @@
 //! Sends the objects of a plan one after the other, notes each answer, and names the object at
 //! which a replay that has stopped continues.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::pin::pin;
 use std::time::Duration;
@@ -47,6 +48,7 @@ pub(super) async fn send_all(
             sent: 0,
             unanswered: 0,
             failed: None,
+            all_failed: BTreeSet::new(),
             fault: None,
         },
     };
@@ -191,6 +193,8 @@ struct AnswerLog<'a> {
     unanswered: u64,
     /// The index of the first object that was refused or is unconfirmed, and a sentence about it.
     failed: Option<(usize, String)>,
+    /// The indexes of all such objects: late answers can refuse several.
+    all_failed: BTreeSet<usize>,
     /// Why an answer could not be noted; nothing more is sent then.
     fault: Option<Failure>,
 }
@@ -203,11 +207,13 @@ impl AnswerLog<'_> {
             Outcome::Refused(answer) => {
                 let sentence = format!("the receiver answered {answer} to object {id}");
                 self.failed.get_or_insert((at, sentence));
+                self.all_failed.insert(at);
                 ("refused", answer)
             }
             Outcome::Unconfirmed(why) => {
                 let sentence = format!("check whether the receiver has object {id}: {why}");
                 self.failed.get_or_insert((at, sentence));
+                self.all_failed.insert(at);
                 ("unconfirmed", why)
             }
             Outcome::Unanswered if self.expects_answers => ("sent", "it requests no answer".into()),
@@ -244,6 +250,12 @@ impl AnswerLog<'_> {
         let mut count = format!("{} of {total} sent", self.sent);
         if matches!(stopped, Err(SendError::Unconfirmed(_))) {
             count += ", and one more without an answer";
+        }
+        if self.all_failed.len() > 1 {
+            count += &format!(
+                ", {} refused or unconfirmed (see their lines)",
+                self.all_failed.len()
+            );
         }
         let refusal = self.failed.as_ref().map(|(at, sentence)| {
             format!(
