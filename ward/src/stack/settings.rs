@@ -394,7 +394,12 @@ mod tests {
         for name in [ProcessName::Node(1), ProcessName::Edge, ProcessName::Core] {
             settings.write(name).unwrap();
         }
-        let node = kms_server::Config::load(&layout.config(ProcessName::Node(1))).unwrap();
+        let path = layout.config(ProcessName::Node(1));
+        let added = "[backup]\nfolder = '/b'\n[seal.pkcs11]\nmodule='m'\ntoken='t'\npin_file='p'";
+        std::fs::write(&path, added).unwrap();
+        settings.write(ProcessName::Node(1)).unwrap();
+        let node = kms_server::Config::load(&path).unwrap();
+        assert!(node.backup.is_some() && node.seals.pkcs11.is_some());
         assert_eq!(node.peers.len(), 2);
         for gateway in [ProcessName::Edge, ProcessName::Core] {
             gateway_proxy::config::Config::load(&layout.config(gateway)).unwrap();

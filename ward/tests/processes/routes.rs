@@ -162,6 +162,11 @@ fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
     // First the edge cannot apply the change, and then the core cannot.
     let (listen, taken) = (connect(&stack, "mon-3"), free_address());
     let _other_program = TcpListener::bind(taken).unwrap();
+    let unmoved = connect(&stack, "mon-4");
+    let edit = format!("route edit mon-4 --listen {taken} --from 127.0.0.21 --wait=60");
+    assert_refused(&run(&stack, &edit), "NOT_APPLIED", "former version stays");
+    send_messages(unmoved, &[message(1)]);
+    json_of(&stack, "route remove mon-4 --wait=60");
     run(
         &stack,
         &format!("service add bad --protocol hl7 --upstream {upstream} --profile none"),
