@@ -55,5 +55,5 @@ impl Clock {
     }
 }
 
-/// Each process reads its clock's file within a second.
-pub(crate) const CLOCKS_FOLLOW: Duration = Duration::from_millis(1_100);
+/// Each process reads its clock's file within a second, and nodes compare theirs 200 ms later.
+pub(crate) const CLOCKS_FOLLOW: Duration = Duration::from_millis(1_400);

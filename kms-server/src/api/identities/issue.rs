@@ -70,6 +70,8 @@ pub(crate) async fn on_leader(
     call: &RequestContext,
     request: &IssueRequest,
 ) -> Result<(Certificate, u64), ApiError> {
+    // After a jump of all clocks, other nodes would find a certificate of the former time expired.
+    Box::pin(call.node.replica.compare_clocks_if_far_off()).await;
     let subject = Subject::of(call, request)?;
     let mut record = call.record(subject.action.name(), &subject.id.to_string());
     let incarnation = subject.incarnation(call);

@@ -50,6 +50,14 @@ impl Replica {
         self.read_clocks().await;
     }
 
+    /// Reads the voters' clocks if this node's is far from what they showed last: they may all
+    /// have jumped since.
+    pub(crate) async fn compare_clocks_if_far_off(&self) {
+        if self.agreed_ms().abs_diff(sys::clock::wall_ms()) > FAR_OFF_MS {
+            self.compare_clocks().await;
+        }
+    }
+
     /// Reads the voters' clocks if this node has only its own.
     pub(super) async fn ensure_agreed_time(&self) {
         let has_agreed = || self.with_estimate(|estimate, _| estimate.has_agreed());
@@ -138,6 +146,8 @@ impl Replica {
         estimate.unwrap_or_else(PoisonError::into_inner)
     }
 }
+
+const FAR_OFF_MS: u64 = 3_600_000;
 
 fn own_clock() -> Reading {
     Reading {
