@@ -111,7 +111,7 @@ mod tests {
             (
                 hl7,
                 r#"hl7 = ["ORU R01"]"#,
-                "route[0].allow.hl7: write a kind of message",
+                "route[0].allow.hl7: write the first two parts of MSH-9",
             ),
             (
                 hl7,

@@ -105,7 +105,7 @@ fn what_the_edge_would_refuse_is_wrong() {
                 mon-5,10.0.0.4:5,any,lab,,,1";
     let expected = [
         "mon-2 → lab: 10.0.0.5 is outside the bounds of edge-1 (10.0.0.4)",
-        "mon-3 → lab: allow_hl7: write a kind of message",
+        "mon-3 → lab: allow_hl7: write the first two parts of MSH-9",
         "mon-4 → lab: allow_http: it is a rule for another protocol",
         "mon-5 → lab: replay_kib is 0, or",
     ];
