@@ -43,7 +43,8 @@ pub enum TokenError {
     PinLocked(String),
     /// The token has no AES key with this label.
     #[error(
-        "the token has no AES key `{0}`: restore it from the token's backup, or use another seal"
+        "the token has no AES key `{0}`: check that no other token has the same label, restore \
+         the key from the token's backup, or use another seal"
     )]
     NoKey(String),
     /// The key with this label did not make the ciphertext.
