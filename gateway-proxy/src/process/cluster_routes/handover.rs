@@ -11,7 +11,8 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use common::route::{ChangingRoute, EntryName, FROM_ANY, RouteTable};
+use common::route::{ChangingRoute, EntryName, FROM_ANY, Route, RouteTable};
+use ipnet::IpNet;
 
 use crate::config::{Config, CoresState, Entries, Handover, RoleConfig, RouteEntry, SavedRoutes};
 use crate::limits::ROUTE_HANDOVER_GRACE;
@@ -122,12 +123,7 @@ impl Handovers {
                 && former.edge == route.edge
                 && former.from != route.from
             {
-                let both: BTreeSet<_> = route.from.iter().chain(&former.from).cloned().collect();
-                route.from = if both.contains(FROM_ANY) {
-                    vec![FROM_ANY.to_owned()]
-                } else {
-                    both.into_iter().collect()
-                };
+                route.from = sources_of_both(route, former);
             }
         }
     }
@@ -189,6 +185,16 @@ impl Handovers {
         }
         formers
     }
+}
+
+/// As `from` must be written: no network is a part of another.
+fn sources_of_both(one: &Route, other: &Route) -> Vec<String> {
+    if one.is_from_any() || other.is_from_any() {
+        return vec![FROM_ANY.to_owned()];
+    }
+    let (one, other) = (one.sources(), other.sources());
+    let both = IpNet::aggregate(&one.iter().chain(other.iter()).copied().collect());
+    both.iter().map(ToString::to_string).collect()
 }
 
 fn has_changing_successor(

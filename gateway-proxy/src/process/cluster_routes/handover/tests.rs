@@ -1,6 +1,6 @@
 //! What an edge and a core request while the other one is behind.
 
-use common::route::{Route, Service};
+use common::route::Service;
 use serde_json::{from_value, json};
 
 use super::*;
@@ -118,7 +118,12 @@ fn a_removed_route_ends_at_once_also_beside_one_that_has_failed() {
 
 #[test]
 fn a_core_admits_the_former_addresses_until_the_edge_has_the_new_ones() {
-    for (former, both) in [("10.0.0.1", "10.0.0.1 10.0.0.2"), ("any", "any")] {
+    for (former, both) in [
+        ("10.0.0.1", "10.0.0.1/32 10.0.0.2/32"),
+        ("10.0.0.0/8", "10.0.0.0/8"),
+        ("10.0.0.2/32", "10.0.0.2/32"),
+        ("any", "any"),
+    ] {
         let (mut core, mut next) = (Gateway::new(CORE), table(2, &["a"]).unwrap());
         core.current.in_force.routes[0].route.from = vec![former.into()];
         next.routes[0].from = vec!["10.0.0.2".into()];
