@@ -58,11 +58,15 @@ async fn its_special_devices_are_found_and_its_inventory_is_not_stored() {
             .iter()
             .all(|it| it.ignored + it.lost == 0)
     );
+    // Findings are what copies declared fields, so they must have been made.
+    until("a finding with a location", async || {
+        stored(&site).contains("Radiology").then_some(())
+    })
+    .await;
     assert_no_inventory_is_stored(&site);
 }
 
-/// Findings have vendor, model, version and criticality (ADR 0057), and no other field.
-fn assert_no_inventory_is_stored(site: &Site) {
+fn stored(site: &Site) -> String {
     let files = [
         "collector/collector.db",
         "collector/collector.db-wal",
@@ -71,12 +75,18 @@ fn assert_no_inventory_is_stored(site: &Site) {
     let stored = files
         .map(|file| std::fs::read(site.path(file)).expect("it exists"))
         .concat();
-    let stored = String::from_utf8_lossy(&stored);
+    String::from_utf8_lossy(&stored).into_owned()
+}
+
+/// Findings have vendor, model, version, criticality, MAC address and location (ADR 0057), and no
+/// other field.
+fn assert_no_inventory_is_stored(site: &Site) {
+    let stored = stored(site);
     assert!(
         stored.contains("MINDRAY_N_SERIES"),
         "what devices state is there"
     );
-    for declared in ["SN4100000", "Clinical engineering", "Radiology"] {
+    for declared in ["SN4100000", "Clinical engineering"] {
         assert!(!stored.contains(declared), "{declared}");
     }
     assert!(!site.metrics().contains("ct-2"));
