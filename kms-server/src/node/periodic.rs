@@ -22,6 +22,9 @@ pub(super) fn leads_unsealed(node: &NodeContext) -> bool {
 }
 
 /// The time by most voters' wall clocks; none if fewer than most of them answer.
+///
+/// It is never after the cluster time, which follows a jump of the clocks a moment later. An entry
+/// cannot be dated after that, so a key's next period would begin before the jump and be over.
 pub(super) async fn agreed_ms(node: &NodeContext) -> Option<u64> {
     let members = node.replica.status().members;
     let voters: Vec<_> = members.into_iter().filter(|member| member.voter).collect();
@@ -30,7 +33,7 @@ pub(super) async fn agreed_ms(node: &NodeContext) -> Option<u64> {
         other => node.peers.wall_ms(other, &voter.member).await,
     });
     let clocks = join_all(requests).await.into_iter().flatten().collect();
-    agreed(clocks, voters.len())
+    agreed(clocks, voters.len()).map(|ms| ms.min(node.replica.now_ms()))
 }
 
 /// The median clock, or the lower one of two: rotating or deleting slightly late does no harm.

@@ -1,5 +1,5 @@
 //! Rotates one key by its period. No operator requests it: the one who set the period was permitted
-//! to. `node/rotation.rs` calls this on the leader.
+//! to. `node/key_rotation.rs` calls this on the leader.
 
 use envelope::id::{KeyId, KeyVersion};
 use ring::digest::{SHA256, digest};
