@@ -21,6 +21,8 @@ pub(crate) enum Cookie {
     Session,
     /// Binds a login at the provider to the browser that began it.
     Login,
+    /// Set from a logout to the next login, which the provider must not answer from its session.
+    LoggedOut,
 }
 
 impl Site {
@@ -81,7 +83,12 @@ impl Site {
     pub(crate) fn set_cookie(&self, cookie: Cookie, value: &str) -> String {
         let name = self.cookie_name(cookie);
         let secure = if self.is_https() { "; Secure" } else { "" };
-        let age = if value.is_empty() { "; Max-Age=0" } else { "" };
+        let age = match cookie {
+            _ if value.is_empty() => "; Max-Age=0",
+            // The provider's session may outlast the browser's. Browsers keep a cookie 400 days.
+            Cookie::LoggedOut => "; Max-Age=34560000",
+            Cookie::Session | Cookie::Login => "",
+        };
         format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}")
     }
 
@@ -104,6 +111,7 @@ impl Site {
         match cookie {
             Cookie::Session => format!("{prefix}ward-session-{}", self.port),
             Cookie::Login => format!("{prefix}ward-login-{}", self.port),
+            Cookie::LoggedOut => format!("{prefix}ward-logged-out-{}", self.port),
         }
     }
 }

@@ -30,7 +30,12 @@ pub(super) fn begin(state: &State, request: &Request) -> Result<Response, Error>
     let Some(oidc) = &state.oidc else {
         return exchange::json(&json!({"url": null}));
     };
-    let (url, cookie) = oidc.begin(request.address)?;
+    let (mut url, cookie) = oidc.begin(request.address)?;
+    let mut logouts = state.site.cookies(Cookie::LoggedOut, &request.head.headers);
+    if logouts.next().is_some() {
+        // On a shared workstation, the next person would otherwise get in as the former.
+        url.query_pairs_mut().append_pair("prompt", "login");
+    }
     let response = exchange::json(&json!({"url": url.as_str()}))?;
     let cookie = state.site.set_cookie(Cookie::Login, cookie.expose());
     Ok(exchange::with_cookie(response, &cookie))
@@ -52,9 +57,11 @@ pub(super) async fn complete(state: &State, request: &Request) -> Result<Respons
     tracing::info!(subject = ?person.subject, account = ?person.account, "logged in");
     let (session, credentials) = state.sessions.start(Some(person))?;
     session.set_recorded(None);
-    let cookie = state.site.set_cookie(Cookie::Login, "");
-    let response = started(state, &credentials)?;
-    Ok(exchange::with_cookie(response, &cookie))
+    let mut response = started(state, &credentials)?;
+    for cookie in [Cookie::Login, Cookie::LoggedOut] {
+        response = exchange::with_cookie(response, &state.site.set_cookie(cookie, ""));
+    }
+    Ok(response)
 }
 
 /// Called when the page is loaded. People do that to see what has changed.
@@ -67,7 +74,12 @@ pub(super) fn describe(state: &State, session: &Session) -> Result<Response, Err
 pub(super) fn end(state: &State, session: &Session) -> Result<Response, Error> {
     state.sessions.end(session);
     let cookie = state.site.set_cookie(Cookie::Session, "");
-    Ok(exchange::with_cookie(exchange::json(&())?, &cookie))
+    let response = exchange::with_cookie(exchange::json(&())?, &cookie);
+    if state.oidc.is_none() {
+        return Ok(response);
+    }
+    let cookie = state.site.set_cookie(Cookie::LoggedOut, "1");
+    Ok(exchange::with_cookie(response, &cookie))
 }
 
 pub(super) fn no_session(state: &State) -> Error {

@@ -153,9 +153,37 @@ async fn fetch<T: DeserializeOwned>(request: RequestBuilder, what: &str) -> Resu
     }
     if !response.status().is_success() {
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let code = body["error"].as_str().unwrap_or("no error code");
-        return Err(failed(format!("HTTP {}, {code:.64}", response.status())));
+        let status = response.status();
+        return Err(failed(format!("HTTP {status}, {}", refusal(&body))));
     }
     // Without the parser's error, which may quote a token.
     serde_json::from_slice(&body).map_err(|_| failed("the response is not as specified".to_owned()))
+}
+
+/// The code and the description of an error response (RFC 6749, section 5.2). Long words are left
+/// out, since some providers quote the token that they refuse.
+fn refusal(body: &Value) -> String {
+    let code = body["error"].as_str().unwrap_or("no error code");
+    let Some(description) = body["error_description"].as_str() else {
+        return format!("{code:.64}");
+    };
+    let words = description.split(|letter: char| letter.is_whitespace() || letter.is_control());
+    let words: Vec<_> = words.filter(|word| (1..20).contains(&word.len())).collect();
+    format!("{code:.64}: {:.200}", words.join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::refusal;
+
+    #[test]
+    fn a_refusal_has_its_description_without_tokens_and_line_ends() {
+        let description = "AADSTS7000222: The secret has expired.\r\n8xLOxBtZp8kq3Vn7Yc2Fw1 Again";
+        let body = json!({"error": "invalid_client", "error_description": description});
+        let expected = "invalid_client: AADSTS7000222: The secret has expired. Again";
+        assert_eq!(refusal(&body), expected);
+        assert_eq!(refusal(&json!({"error": "invalid_grant"})), "invalid_grant");
+    }
 }

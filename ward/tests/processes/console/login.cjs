@@ -151,6 +151,10 @@ async function aColleagueIsAuditedOnceForEachViewAndCannotChange(shared) {
   assert.equal(await statusOf(page, "decide", {}), 403);
   const cookie = (await page.context().cookies()).find((it) => it.name.includes("ward-session"));
   assert.deepEqual([cookie.secure, cookie.httpOnly, cookie.sameSite], [true, true, "Strict"]);
+  // The provider still has a session of this browser, and must ask all the same.
+  await page.getByRole("button", { name: "Log out" }).click();
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.locator("[name=password]").waitFor();
   await page.close();
 }
 
