@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use collector_api::{fact, refusal, v1};
+use common::confirmed_time::TOLERANCE_MS;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
 use crate::declared::Declared;
@@ -29,8 +30,8 @@ pub(crate) struct Parts<'a> {
 
 impl Join<'_> {
     pub(crate) fn device(&self, device: &Device, parts: &Parts<'_>) -> Row {
-        let since_ms = history_start_ms(device);
-        let mut observed = parts.observed.and_then(|it| since_enrolment(it, device));
+        let since_ms = history_start_ms(device, self.now_ms);
+        let mut observed = parts.observed.and_then(|it| observed_since(it, since_ms));
         let conversations = observed.as_mut().map(|it| it.conversations.drain(..));
         let mut peers: Vec<_> = conversations.into_iter().flatten().map(peer).collect();
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
@@ -155,21 +156,26 @@ impl Join<'_> {
 }
 
 /// An id is used again only after a revocation, which is a containment order.
-fn history_start_ms(device: &Device) -> u64 {
-    match device.containment.epoch {
-        0 => 0,
-        _ => device.enrolled_ms,
+///
+/// After a clock was ahead, enrolments are dated in the future. Such a date is after the present or
+/// after the device's last order, and does not say which observations are a former device's.
+fn history_start_ms(device: &Device, now_ms: u64) -> u64 {
+    let order = &device.containment;
+    let earliest_ms = device.enrolled_ms.saturating_sub(TOLERANCE_MS);
+    let is_misdated = now_ms < earliest_ms || (1..earliest_ms).contains(&order.ordered_ms);
+    if order.epoch == 0 || is_misdated {
+        return 0;
     }
+    device.enrolled_ms
 }
 
 /// What was observed of this device, without what was observed of a former one with its id.
-fn since_enrolment(observed: &v1::ObservedDevice, device: &Device) -> Option<v1::ObservedDevice> {
-    let since_ms = history_start_ms(device);
+fn observed_since(observed: &v1::ObservedDevice, since_ms: u64) -> Option<v1::ObservedDevice> {
     let last_refusal = observed.last_refusal.clone();
     let last_refusal = last_refusal.filter(|it| it.time_ms >= since_ms);
     if (1..since_ms).contains(&observed.last_seen_ms) {
         return last_refusal.map(|refusal| v1::ObservedDevice {
-            device_id: device.id.clone(),
+            device_id: observed.device_id.clone(),
             gateway: refusal.gateway.clone(),
             last_refusal: Some(refusal),
             ..v1::ObservedDevice::default()

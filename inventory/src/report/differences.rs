@@ -158,7 +158,10 @@ impl Period {
 /// One finding for each fact or service that has changed, from its first value to its last.
 fn changes(events: &[&v1::Event], row: &Row) -> Vec<(Kind, String)> {
     let mut groups: BTreeMap<_, Vec<&v1::Event>> = BTreeMap::new();
-    for event in events.iter().filter(|it| it.time_ms >= row.enrolled_ms) {
+    for event in events
+        .iter()
+        .filter(|it| it.time_ms >= row.history_start_ms)
+    {
         let (kind, prefix) = match &*event.kind {
             event::VERSION_CHANGED => (Kind::ChangedVersion, String::new()),
             event::PEER_CHANGED => (Kind::ChangedPeer, format!("server of {}: ", event.subject)),

@@ -150,7 +150,8 @@ fn a_change_that_arrives_after_the_report_of_its_period_is_in_the_next_one() {
     let mut site = Site::new();
     let mut history = History::default();
     for (id, device) in [(7, "reported"), (8, "late")] {
-        site.enroll(device, &[]);
+        // A date in the future hides no change.
+        site.enroll(device, &[]).enrolled_ms = NOW_MS + 400 * DAY_MS;
         site.see(device, "N");
         history.events.push(v1::Event {
             id,

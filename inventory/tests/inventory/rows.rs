@@ -145,6 +145,22 @@ fn a_device_that_is_enrolled_anew_has_nothing_of_the_former_one() {
 }
 
 #[test]
+fn an_enrolment_that_is_dated_in_the_future_hides_no_observation() {
+    let ahead_ms = NOW_MS + 400 * DAY_MS;
+    // The second is the day on which the clocks reach the wrong date.
+    for (enrolled_ms, ordered_ms) in [(ahead_ms, ahead_ms), (NOW_MS, NOW_MS - 400 * DAY_MS)] {
+        let mut site = Site::new();
+        let device = site.enroll("mon-1", &[]);
+        device.enrolled_ms = enrolled_ms;
+        device.containment.epoch = 2;
+        device.containment.ordered_ms = ordered_ms;
+        site.see("mon-1", "N");
+        let row = site.row("mon-1");
+        assert_eq!((row.state, row.peers.len()), (State::Active, 1));
+    }
+}
+
+#[test]
 fn a_host_belongs_to_a_device_only_if_that_is_certain() {
     let mut site = Site::new();
     site.enroll("mon-1", &[]);
