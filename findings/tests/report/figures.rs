@@ -110,6 +110,18 @@ fn a_decision_counts_once_and_in_its_own_month() {
 }
 
 #[test]
+fn a_report_says_how_many_decisions_are_dated_in_the_future() {
+    let mut hospital = Hospital::new();
+    let html = |hospital: &Hospital| hospital.report("2031-02").document().html();
+    assert!(!html(&hospital).contains("dated in the future"));
+    let ahead = decision(Outcome::NotAffected, "2032-04-14", "another product");
+    hospital.decisions.push(ahead);
+    assert!(html(&hospital).contains("1 decision dated in the future"));
+    let march = figures(&hospital, "2031-03");
+    assert_eq!(march["decisions"]["month_unknown"], 1);
+}
+
+#[test]
 fn only_a_month_of_the_calendar_is_read() {
     assert_eq!("2031-12".parse::<Month>().unwrap().to_string(), "2031-12");
     for text in [

@@ -18,6 +18,13 @@ pub(super) fn section(report: &Report) -> Section {
     };
     let text = format!("In {month}, staff {}. {in_force}", made(&report.decisions));
     let mut blocks = vec![Block::Paragraph(Text::plain(text))];
+    if report.decisions.month_unknown > 0 {
+        let text = format!(
+            "Not counted: {} dated in the future. A clock was wrong, so the month is not known.",
+            count(report.decisions.month_unknown, "decision", "decisions")
+        );
+        blocks.push(Block::Paragraph(Text::plain(text)));
+    }
     let shown = report.acceptances.iter().take(ACCEPTANCE_ROWS_MAX);
     let rows: Vec<_> = shown.map(|it| row(report, it)).collect();
     let more = (report.acceptances.len() - rows.len()) as u64;

@@ -1,9 +1,11 @@
 //! The decisions of a month, and the acceptances that are in force.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use collector_api::finding::state;
 use collector_api::v1::Finding;
+use common::confirmed_time::TOLERANCE_MS;
 use inventory::Stored;
 use serde::Serialize;
 
@@ -20,6 +22,8 @@ pub(crate) struct DecisionCounts {
     pub(crate) affected: u64,
     pub(crate) not_affected: u64,
     pub(crate) withdrawn: u64,
+    /// Those of any outcome that are dated in the future, so that their month is not known.
+    pub(crate) month_unknown: u64,
 }
 
 /// One acceptance, with the devices that it applies to today.
@@ -40,7 +44,7 @@ pub(crate) struct Acceptance {
 impl DecisionCounts {
     pub(super) fn new(sources: &Sources<'_>) -> Self {
         let mut counts = Self::default();
-        for (stored, _) in made_in_month(sources) {
+        for (stored, _) in dated_within(sources, &sources.month.range_ms()) {
             *match stored.value.outcome {
                 Outcome::Accepted => &mut counts.accepted,
                 Outcome::Affected => &mut counts.affected,
@@ -48,6 +52,9 @@ impl DecisionCounts {
                 Outcome::Withdrawn => &mut counts.withdrawn,
             } += 1;
         }
+        let future_ms = sources.findings.now_ms.saturating_add(TOLERANCE_MS);
+        let future_ms = future_ms.max(sources.month.range_ms().end);
+        counts.month_unknown = dated_within(sources, &(future_ms..u64::MAX)).len() as u64;
         counts
     }
 }
@@ -62,7 +69,7 @@ impl Acceptance {
         let accepted = occurrences.filter(|it| it.state == state::ACCEPTED);
         let applied = accepted.filter_map(|it| Some(&*it.decision.as_ref()?.name));
         let applied: BTreeSet<_> = applied.collect();
-        for (stored, names) in made_in_month(sources) {
+        for (stored, names) in dated_within(sources, &sources.month.range_ms()) {
             if stored.value.outcome == Outcome::Accepted && names.is_disjoint(&applied) {
                 all.push(Self::ended(stored));
             }
@@ -111,9 +118,11 @@ impl Acceptance {
     }
 }
 
-/// Each decision of the month once, with the names of its documents: a large one has several.
-fn made_in_month<'a>(sources: &'a Sources<'_>) -> Vec<(&'a Stored<Decision>, BTreeSet<&'a str>)> {
-    let range_ms = sources.month.range_ms();
+/// Each decision of a period once, with the names of its documents: a large one has several.
+fn dated_within<'a>(
+    sources: &'a Sources<'_>,
+    range_ms: &Range<u64>,
+) -> Vec<(&'a Stored<Decision>, BTreeSet<&'a str>)> {
     let mut distinct = BTreeMap::new();
     for named in &sources.decisions {
         let (stored, it) = (&named.stored, &named.stored.value);
