@@ -104,11 +104,13 @@ pub(crate) async fn uses(node: &NodeContext, of: Option<KeyId>) -> Vec<KeyUse> {
         .await
         .into_iter()
         .flat_map(|(_, response)| response.keys);
+    // A member may not have noticed yet that the clocks went back.
+    let now_ms = node.replica.agreed_ms();
     let reported = reported.filter_map(|used| {
         Some(KeyUse {
             key_id: KeyId::try_from(used.key_id.as_ref()).ok()?,
             version: used.key_version,
-            used_ms: used.used_ms,
+            used_ms: used.used_ms.min(now_ms),
         })
     });
     reported.chain(own_uses(node, of)).collect()
@@ -118,7 +120,7 @@ pub(crate) async fn uses(node: &NodeContext, of: Option<KeyId>) -> Vec<KeyUse> {
 pub(crate) fn own_uses(node: &NodeContext, of: Option<KeyId>) -> Vec<KeyUse> {
     let uses = &node.crypto.uses;
     loop {
-        let some = uses.some(of);
+        let some = uses.some(of, sys::clock::boottime(), node.replica.agreed_ms());
         if some.is_empty() {
             return some;
         }

@@ -149,8 +149,7 @@ impl CryptoEngine {
         let material = KeyMaterial::parse(key.key_type, plaintext)
             .map_err(|error| failed(RecordError::Format(error)))?;
         // Once a minute for a key in constant use, since the cache holds it no longer.
-        self.uses
-            .note(key.key_id, key.version.0, sys::clock::wall_ms());
+        self.uses.note(key.key_id, key.version.0, now);
         let material = Arc::new(material);
         self.cache().put(slot, Arc::clone(&material), now);
         Ok(material)

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use envelope::id::KeyId;
 
@@ -13,29 +14,34 @@ use crate::state::commands::KeyUse;
 /// key in use.
 pub(crate) const USE_PRECISION_MS: u64 = 60 * 60 * 1_000;
 
-/// The time of each version's last use.
+/// The time of each version's last use, by `sys::clock::boottime`: this node's wall clock may be
+/// wrong.
 #[derive(Default)]
-pub(crate) struct RecentUses(Mutex<BTreeMap<(KeyId, u32), u64>>);
+pub(crate) struct RecentUses(Mutex<BTreeMap<(KeyId, u32), Duration>>);
 
 impl RecentUses {
-    pub(super) fn note(&self, key_id: KeyId, version: u32, used_ms: u64) {
+    pub(super) fn note(&self, key_id: KeyId, version: u32, now: Duration) {
         let mut uses = self.uses();
         if uses.len() < USES_MAX {
-            uses.insert((key_id, version), used_ms);
+            uses.insert((key_id, version), now);
         }
     }
 
-    /// Some uses, of one key or of any.
-    pub(crate) fn some(&self, of: Option<KeyId>) -> Vec<KeyUse> {
+    /// Some uses, of one key or of any. They are dated by `now_ms`, which is the time at `now`.
+    pub(crate) fn some(&self, of: Option<KeyId>, now: Duration, now_ms: u64) -> Vec<KeyUse> {
         let ids = of.map_or((LOWEST, HIGHEST), |key_id| (key_id, key_id));
         let uses = self.uses();
         let uses = uses
             .range((ids.0, 0)..=(ids.1, u32::MAX))
             .take(USES_PER_REPORT_MAX);
-        let uses = uses.map(|(&(key_id, version), &used_ms)| KeyUse {
-            key_id,
-            version,
-            used_ms,
+        let uses = uses.map(|(&(key_id, version), &used)| {
+            let age_ms = u64::try_from(now.saturating_sub(used).as_millis()).unwrap_or(u64::MAX);
+            KeyUse {
+                key_id,
+                version,
+                // 0 means that it was never used.
+                used_ms: now_ms.saturating_sub(age_ms).max(1),
+            }
         });
         uses.collect()
     }
@@ -53,7 +59,7 @@ impl RecentUses {
         uses
     }
 
-    fn uses(&self) -> MutexGuard<'_, BTreeMap<(KeyId, u32), u64>> {
+    fn uses(&self) -> MutexGuard<'_, BTreeMap<(KeyId, u32), Duration>> {
         // Every change is one insertion or removal.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -64,3 +70,18 @@ const USES_MAX: usize = 250_000;
 const USES_PER_REPORT_MAX: usize = 1_024;
 const LOWEST: KeyId = KeyId::from_bytes([0; 16]);
 const HIGHEST: KeyId = KeyId::from_bytes([0xff; 16]);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_use_is_dated_by_its_age_when_it_is_reported() {
+        let uses = RecentUses::default();
+        uses.note(LOWEST, 1, Duration::from_secs(10));
+        for now_ms in [9_000_000, 50_000] {
+            let reported = uses.some(None, Duration::from_secs(13), now_ms);
+            assert_eq!(reported[0].used_ms, now_ms - 3_000);
+        }
+    }
+}

@@ -32,6 +32,7 @@ impl SetTimeBack {
         self.move_imports(context);
         self.move_destructions(context);
         self.move_rotations(context);
+        self.move_last_uses(context);
         if let Some(latest_ms) = context.index.latest_date_ms().filter(|ms| *ms > self.to_ms) {
             context
                 .writes
@@ -167,6 +168,16 @@ impl SetTimeBack {
                 writes.put(due(moved.due_ms), Record::RotationDue);
             }
             context.writes.append_new(std::mem::take(&mut writes));
+        }
+    }
+
+    /// Dates uses in the future to the present. Otherwise they would hide all later ones.
+    fn move_last_uses(&self, context: &mut ApplyContext<'_>) {
+        let (index, writes) = (context.index, &mut context.writes);
+        for (id, used_ms) in index.last_uses() {
+            if used_ms > self.to_ms {
+                writes.put_new(id.clone(), Record::LastUse(self.to_ms));
+            }
         }
     }
 }

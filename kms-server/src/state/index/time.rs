@@ -29,6 +29,18 @@ impl Index {
         })
     }
 
+    /// The last recorded use of each key version that has one.
+    pub(crate) fn last_uses(&self) -> impl Iterator<Item = (&RecordId, u64)> {
+        let first = RecordId::LastUse(KeyId::from_bytes([0; 16]), 0);
+        self.range((Included(first), Unbounded))
+            .map_while(|(id, record)| {
+                let Record::LastUse(used_ms) = record else {
+                    return None;
+                };
+                Some((id, *used_ms))
+            })
+    }
+
     /// The latest date of any document or enrolment.
     pub(crate) fn latest_date_ms(&self) -> Option<u64> {
         let first = RecordId::Document(DocumentKey {

@@ -6,7 +6,9 @@ use super::policies::ending;
 use super::rotation::{awaited, every};
 use super::*;
 use crate::state::DocumentKey;
-use crate::state::commands::{ScheduleDestruction, SetTimeBack, WriteDocument};
+use crate::state::commands::{
+    KeyUse, RecordKeyUses, ScheduleDestruction, SetTimeBack, WriteDocument,
+};
 use crate::state::restore::NewGeneration;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000;
@@ -114,6 +116,26 @@ fn only_periods_that_began_in_the_future_move() {
     let due = |days| state.index.destructions_due(NOW + days * DAY).count();
     assert_eq!([7, 8, 9, 999].map(due), [0, 1, 2, 2]);
     assert_eq!(state.index.after_all_versions_ms(NOW), AHEAD);
+}
+
+#[test]
+fn only_uses_in_the_future_move() {
+    let mut state = State::begun();
+    state.now_ms = AHEAD;
+    for (number, used_ms) in [(1, NOW - DAY), (2, AHEAD)] {
+        state
+            .run(create_key(&format!("k{number}"), number))
+            .unwrap();
+        let uses = RecordKeyUses(vec![KeyUse {
+            key_id: key_id(number),
+            version: 1,
+            used_ms,
+        }]);
+        state.run(Command::RecordKeyUses(uses)).unwrap();
+    }
+    state.run(back(&state, true)).unwrap();
+    let last_use_ms = |number| state.index.last_use_ms(key_id(number), 1);
+    assert_eq!([1, 2].map(last_use_ms), [NOW - DAY, NOW]);
 }
 
 #[test]
