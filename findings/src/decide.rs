@@ -68,9 +68,12 @@ pub struct Decided {
 ///
 /// # Errors
 ///
-/// `INVALID_ARGUMENT` when it does not fit the finding; `DENIED`; `APPROVAL_REQUIRED`, after which
-/// the same choice is repeated.
+/// `INVALID_ARGUMENT` when it does not fit the finding, and for an acceptance under a wrong clock;
+/// `DENIED`; `APPROVAL_REQUIRED`, after which the same choice is repeated.
 pub async fn decide(client: &Client, finding: &Finding, choice: &Choice) -> Result<Decided, Error> {
+    if choice.outcome == Outcome::Accepted {
+        inventory::edit::check_clock(client).await?;
+    }
     check(finding, choice, sys::clock::wall_ms())?;
     let chosen = select(finding, choice)?;
     let owner = match choice.owner.trim() {

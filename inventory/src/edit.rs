@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use collector_api::v1::GetCollectorStatusRequest;
+use common::confirmed_time::TOLERANCE_MS;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
@@ -12,7 +14,8 @@ use serde::Serialize;
 use crate::declared::fields_of;
 use crate::documents::{Class, DeviceDocument};
 use crate::field::{Field, Fields, check_length};
-use crate::limits::{ABSENCES_MAX, ATTEMPTS_MAX};
+use crate::limits::{ABSENCES_MAX, ATTEMPTS_MAX, COLLECTOR_STATUS_WAIT};
+use crate::observed::{collector_client, within};
 use crate::row::Revisions;
 
 /// New values of fields; the empty text empties one.
@@ -136,18 +139,49 @@ pub async fn delete_class(client: &Client, fingerprint: &str, revision: u64) -> 
     client.delete_document(kind, fingerprint, revision).await
 }
 
+/// Compares this host's clock, from which the end of an absence or acceptance is computed, with the
+/// collector's, by which it ends. Without a collector that answers, nothing is compared.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` if they differ by more than an hour.
+pub async fn check_clock(client: &Client) -> Result<(), Error> {
+    let Some(collector_ms) = Box::pin(collector_time_ms(client)).await else {
+        return Ok(());
+    };
+    let own_ms = sys::clock::wall_ms();
+    if own_ms.abs_diff(collector_ms) <= TOLERANCE_MS {
+        return Ok(());
+    }
+    let [own, collector] = [own_ms, collector_ms].map(crate::export::time);
+    let message = format!(
+        "this host's clock shows {own} and the collector's {collector}; set the clock that is \
+         wrong, and repeat this"
+    );
+    Err(Error::new(Reason::InvalidArgument, message))
+}
+
+async fn collector_time_ms(client: &Client) -> Option<u64> {
+    let endpoint = client.collector_endpoint().await.ok()??;
+    let collector = collector_client(client, &endpoint).ok()?;
+    let status = collector.get_collector_status(GetCollectorStatusRequest {});
+    let status = within(&collector, COLLECTOR_STATUS_WAIT, status).await;
+    Some(status.ok()?.now_ms)
+}
+
 /// Adds a planned absence of a device. Returns all its absences.
 ///
 /// # Errors
 ///
 /// `INVALID_ARGUMENT` for a period that is empty or over, and beyond 64 future absences;
-/// `DEVICE_NOT_FOUND`; `DENIED`.
+/// `DEVICE_NOT_FOUND`; `DENIED`; as [`check_clock`].
 pub async fn add_absence(
     client: &Client,
     id: &str,
     absence: &Absence,
 ) -> Result<Vec<Absence>, Error> {
     check_length("the reason", &absence.reason)?;
+    check_clock(client).await?;
     let now_ms = sys::clock::wall_ms();
     let invalid = |message| Error::new(Reason::InvalidArgument, message);
     if absence.period_ms.end <= absence.period_ms.start.max(now_ms) {
@@ -175,8 +209,9 @@ pub async fn add_absence(
 ///
 /// # Errors
 ///
-/// `DEVICE_NOT_FOUND`; `DENIED`.
+/// `DEVICE_NOT_FOUND`; `DENIED`; as [`check_clock`].
 pub async fn end_absences(client: &Client, id: &str) -> Result<Vec<Absence>, Error> {
+    check_clock(client).await?;
     let now_ms = sys::clock::wall_ms();
     let end = |absences: &mut Vec<Absence>| {
         absences.retain(|it| it.period_ms.start < now_ms);

@@ -1,6 +1,7 @@
 //! Findings and decisions through the tool, with a collector.
 
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -8,6 +9,7 @@ use crate::harness::{Stack, wait_for};
 use crate::policies::{entered, entered_with};
 use crate::routes::{json_of, run};
 use crate::typing::{assert_prints, assert_refused};
+use crate::wall_clock::{Offset, WallClock};
 
 /// Writes an advisory for one model of Norvane, up to version 2.5.
 pub(crate) fn write_advisory(folder: &Path, id: &str, model: &str, cve: &str, score: f64) {
@@ -173,6 +175,23 @@ fn a_changed_version_reopens_its_acceptance_and_nothing_else() {
     json_of(&stack, "finding reopen F-3 --reason mistake");
     enroll(&stack, "mon-4", "Vitalux", "autumn");
     assert!(states(&stack)[2..].iter().all(|it| it.ends_with(" open")));
+    refuses_ends_by_a_wrong_clock(&mut stack);
+}
+
+/// Only the verbs get the wrong clock, since `ward up` runs already.
+fn refuses_ends_by_a_wrong_clock(stack: &mut Stack) {
+    let Some(clock) = WallClock::find() else {
+        return;
+    };
+    clock.set(Offset::Ahead(Duration::from_hours(2)));
+    stack.set_clock(clock);
+    for line in [
+        "finding accept F-1 --until 1d --reason letter",
+        "device absence pump-1 --for 1d",
+        "device absence pump-1 --end",
+    ] {
+        assert_refused(&run(stack, line), "INVALID_ARGUMENT", "this host's clock");
+    }
 }
 
 #[test]
