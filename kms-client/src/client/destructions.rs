@@ -59,7 +59,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `DENIED` without `PutDocument` for the kind `clock`.
+    /// `DENIED` without `PutDocument` for the kind `clock`; `INVALID_ARGUMENT` for a time more than
+    /// an hour after the cluster's.
     pub async fn confirm_time(&self, time_ms: u64) -> Result<(), Error> {
         let former = self.document(DocumentKind::Clock, CONFIRMATION).await?;
         let (body, revision) = (time_ms.to_string(), former.map_or(0, |it| it.revision));

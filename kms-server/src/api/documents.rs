@@ -1,6 +1,6 @@
 //! ListDocuments, PutDocument and DeleteDocument. Audit records name a document, never its body.
 
-use common::confirmed_time::CONFIRMATION;
+use common::confirmed_time::{CONFIRMATION, TOLERANCE_MS};
 use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use ward_proto::admin::v1::{
     DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
@@ -93,9 +93,26 @@ pub(crate) fn confirmed_time_ms(node: &NodeContext) -> u64 {
     let time_ms = stored.filter(DocumentRecord::exists).and_then(|stored| {
         let path = RecordPath::document(&key);
         let body = node.crypto.open_record(&path, &stored.sealed).ok()?;
-        str::from_utf8(body.expose()).ok()?.parse().ok()
+        parse_time_ms(body.expose())
     });
     time_ms.unwrap_or(0)
+}
+
+fn parse_time_ms(body: &[u8]) -> Option<u64> {
+    str::from_utf8(body).ok()?.parse().ok()
+}
+
+/// Refuses to confirm a time in the future. It would do nothing now, and confirm a later jump.
+async fn check_confirmation(node: &NodeContext, body: &[u8]) -> Result<(), ApiError> {
+    node.replica.compare_clocks_if_far_off().await;
+    let latest_ms = node.replica.agreed_ms().saturating_add(TOLERANCE_MS);
+    if parse_time_ms(body).is_some_and(|time_ms| time_ms > latest_ms) {
+        return Err(ApiError::invalid(
+            "this time is more than an hour after the cluster's; correct it, or set the clocks \
+             that are wrong",
+        ));
+    }
+    Ok(())
 }
 
 /// Serves PutDocument.
@@ -108,6 +125,9 @@ pub(crate) async fn put(
     }
     let intent = WriteIntent::new(call, "PutDocument", &request, request.write.as_ref())?;
     let key = checked_key(&request.kind, &request.name)?;
+    if key.kind == DocumentKind::Clock.as_str() && key.name == CONFIRMATION {
+        Box::pin(check_confirmation(&call.node, &request.body)).await?;
+    }
     let made = write(call, &intent, &key, request.revision, Some(&request.body)).await?;
     let Outcome::DocumentWritten { revision } = made.outcome else {
         return Err(ApiError::internal(

@@ -80,6 +80,8 @@ fn a_destroyed_key_is_irrecoverable_once_no_backup_has_it() {
         .set(Offset::Ahead(Duration::from_hours(8 * 24)));
     stack.start();
     wait_postponed(&stack, "ward cluster confirm-time");
+    let mistyped = stack.ward(&["cluster", "confirm-time", "2999-03-01T09:30:00Z"]);
+    assert_refused(&mistyped, "INVALID_ARGUMENT", "after the cluster's");
     stack.json(&["cluster", "confirm-time"]);
     let until = |stage: &str| {
         wait_for(stage, || {
