@@ -1,5 +1,6 @@
 //! Findings and decisions through the tool, with a collector.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -203,6 +204,10 @@ fn a_decision_needs_a_role_and_two_people_where_a_policy_says_so() {
     let accept = "finding accept F-1 --until 2999-03-31 --reason letter-12";
     assert_prints(by(&viewer, "finding list"), &["NV-1"]);
     assert_refused(&by(&viewer, accept), "DENIED", "");
+    let report = stack.dir().join("board.html");
+    json_of(&stack, &format!("report --html {}", report.display()));
+    let mode = report.metadata().unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
 
     let policy = stack.dir().join("two.cedar");
     let text = r#"@id("two") forbid (principal, action == Ward::Action::"PutDocument", resource)

@@ -49,7 +49,11 @@ fn a_value_outlives_a_restart_and_a_restore_and_is_in_no_file() {
     let (input, backup) = (nodes.text("input"), nodes.text("a.wbk"));
     let value = format!("{CANARY}\r\n\0\u{1b}[2J\0\n").into_bytes();
     std::fs::write(&input, &value).unwrap();
-    nodes.json(&["secret", "put", PUMP, "--file", &input]);
+    std::fs::set_permissions(&input, std::fs::Permissions::from_mode(0o644)).unwrap();
+    let put = nodes.ward(&["secret", "put", PUMP, "--file", &input]);
+    let warning = format!("others may read the confidential file {input}");
+    assert!(String::from_utf8_lossy(&put.stderr).contains(&warning));
+    assert_prints(put, &["has version 1"]);
     assert_eq!(files_with(&nodes, CANARY.as_bytes()), 1, "the search works");
     std::fs::remove_file(&input).unwrap();
     nodes.json(&["secret", "rotate", PUMP]);
