@@ -13,6 +13,7 @@ use crate::archive::{listed, send_messages};
 use crate::archive_queries::{failure, field, json_lines, text};
 use crate::harness::{Stack, WARD, files_below, free_address, skip, wait_for};
 use crate::readers::{put_policy, readings};
+use crate::routes::run;
 use crate::servers::{Server, mllp, read_mllp};
 
 fn message(kind: &str, id: &str, more: &str) -> Vec<u8> {
@@ -139,6 +140,7 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
 
     check_unusual_receivers(&stack, field(&answers[1], "object_id"));
     check_batches_and_equal_ids(&stack, edge);
+    check_short_wait_is_reported(&stack, edge);
 
     put_policy(&stack, "tls", TLS_ONLY);
     let denied = failure(&stack, &receiver.replay("--yes"));
@@ -261,6 +263,25 @@ fn check_batches_and_equal_ids(stack: &Stack, edge: SocketAddr) {
         assert!(text(stack, &format!("{export} {kind}")).starts_with("2 objects"));
     }
     assert!(stack.dir().join("readable/missing.csv").exists());
+}
+
+/// Only the first of two messages with one control id gets the whole timeout for its error.
+fn check_short_wait_is_reported(stack: &Stack, edge: SocketAddr) {
+    let same = mllp("MSH|^~\\&|MON|ICU|LIS|LAB|20261124||ESU^U01|e|P|2.5|||AL|ER\r");
+    let mut device = TcpStream::connect(edge).unwrap();
+    device.write_all(&same.repeat(2)).unwrap();
+    wait_for("both messages", || {
+        let output = stack.ward(&["archive", "list", "--message", "ESU"]);
+        let listed = String::from_utf8_lossy(&output.stdout);
+        (listed.matches("ESU^U01").count() == 2).then_some(())
+    });
+    let receiver = ScriptedReceiver::start(|id| format!("CA|{id}"));
+    let output = run(stack, &receiver.replay("--yes --message ESU --timeout 5"));
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.success() && notes.contains("to 1 message was awaited for only 2 s"),
+        "{notes}"
+    );
 }
 
 /// A program that listens, until this is dropped.

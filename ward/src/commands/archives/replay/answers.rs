@@ -217,6 +217,13 @@ impl Answers {
         all.max().unwrap_or(Outstanding::Nothing)
     }
 
+    /// How many messages on the open connection get a further answer only if they are refused.
+    pub(super) fn possible_errors(&self) -> u64 {
+        let open = self.of_connection().iter();
+        open.filter(|it| it.outstanding == Outstanding::OnError)
+            .count() as u64
+    }
+
     /// The outcome of the object that was begun last: the worst of its messages. Further refusals
     /// in a batch are added to `late`.
     pub(super) fn take_outcome(&mut self) -> Outcome {

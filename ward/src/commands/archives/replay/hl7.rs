@@ -11,6 +11,7 @@ use super::answers::{Answers, Ending, Outstanding};
 use super::connection::{Connection, Receiver, timed_out, unexpected};
 use super::outcome::{Omission, Outcome, SendError};
 use crate::error::Failure;
+use crate::text::counted;
 
 /// The sender of one replay.
 pub(super) struct Hl7Sender<'a> {
@@ -28,6 +29,8 @@ pub(super) struct Hl7Sender<'a> {
     /// receiver has shown that they do not come.
     second_answer_wait: Duration,
     close_wait: Duration,
+    /// Messages whose error answer was awaited for less than the timeout.
+    briefly_awaited: u64,
 }
 
 impl<'a> Hl7Sender<'a> {
@@ -42,6 +45,7 @@ impl<'a> Hl7Sender<'a> {
             answers: Answers::default(),
             second_answer_wait: receiver.timeout,
             close_wait: receiver.timeout,
+            briefly_awaited: 0,
         }
     }
 
@@ -103,12 +107,19 @@ impl<'a> Hl7Sender<'a> {
     /// Waits for the outstanding answers, closes, and reads until the receiver closes too.
     pub(super) async fn finish(&mut self) {
         let wait = match self.answers.outstanding() {
-            Outstanding::Required if self.answers.answers_twice => self.receiver.timeout,
+            Outstanding::Required | Outstanding::OnError | Outstanding::Possible
+                if self.answers.answers_twice =>
+            {
+                self.receiver.timeout
+            }
             Outstanding::Required | Outstanding::OnError => self.second_answer_wait,
             Outstanding::Possible | Outstanding::Nothing => SHORT_WAIT,
         };
         let is_open = |answers: &Answers| answers.outstanding() > Outstanding::Nothing;
         drop(self.receive_while(wait, is_open).await);
+        if wait < self.receiver.timeout {
+            self.briefly_awaited += self.answers.possible_errors();
+        }
         if self.answers.outstanding() >= Outstanding::OnError {
             self.second_answer_wait = SHORT_WAIT;
         }
@@ -143,6 +154,27 @@ impl<'a> Hl7Sender<'a> {
     pub(super) fn end(&mut self, ending: Ending) {
         self.connection = None;
         self.answers.end_connection(ending);
+    }
+
+    /// What is not known of messages that did not stop the replay.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if self.answers.only_committed > 0 {
+            warnings.push(format!(
+                "the receiver has stored {} without its application's answer: check there for \
+                 errors",
+                counted(self.answers.only_committed, "message")
+            ));
+        }
+        if self.briefly_awaited > 0 {
+            warnings.push(format!(
+                "an error answer to {} was awaited for only {} s, so a later one is not shown: \
+                 check the receiver for errors",
+                counted(self.briefly_awaited, "message"),
+                SHORT_WAIT.as_secs()
+            ));
+        }
+        warnings
     }
 
     async fn connect(&mut self) -> Result<Connection, Failure> {

@@ -165,12 +165,8 @@ impl Replay<'_, '_> {
         }
         self.hl7.end(Ending::Lost);
         self.note_late_answers();
-        if self.hl7.answers.only_committed > 0 {
-            print_note(format_args!(
-                "warning: the receiver has stored {} without its application's answer: check there \
-                 for errors",
-                counted(self.hl7.answers.only_committed, "message")
-            ));
+        for warning in self.hl7.warnings() {
+            print_note(format_args!("warning: {warning}"));
         }
     }
 
