@@ -225,6 +225,7 @@ fn check_unusual_receivers(stack: &Stack, second: &str) {
         text(stack, &receiver.replay(&format!("--yes {option}")));
         assert_eq!(receiver.take(), "+1+2+3");
     }
+    check_resetting_receiver(stack);
     let repeating = ScriptedReceiver::start(|id| match id {
         "2" => "AA|1 AE|2".into(),
         id => format!("AA|{id}"),
@@ -235,6 +236,24 @@ fn check_unusual_receivers(stack: &Stack, second: &str) {
     let receiver = ScriptedReceiver::start(|id| format!("AA|{id}"));
     text(stack, &receiver.replay(&format!("--yes --only {second}")));
     assert_eq!(receiver.take(), "+2");
+}
+
+/// A connection that is closed with unread bytes is reset.
+fn check_resetting_receiver(stack: &Stack) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            drop(stream.peek(&mut [0]));
+        }
+    });
+    let replay = format!("{REPLAY} --to {address} --plaintext --yes --no-answers");
+    let output = run(stack, &replay);
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.success() && notes.contains("may not have read 3 messages"),
+        "{notes}"
+    );
 }
 
 fn check_batches_and_equal_ids(stack: &Stack, edge: SocketAddr) {

@@ -269,6 +269,7 @@ impl Answers {
                 | Outcome::Refused(_)
                 | Outcome::Unconfirmed(_)
                 | Outcome::Unanswered
+                | Outcome::Reset
                 | Outcome::LeftOut(_) => {
                     self.only_committed += u64::from(is_required);
                     continue;

@@ -27,6 +27,8 @@ pub(super) struct Connection {
     received: Vec<u8>,
     /// Whether the receiver has closed it, without a reset.
     pub(super) is_closed: bool,
+    /// Whether the receiver has reset it.
+    pub(super) is_reset: bool,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Unpin {}
@@ -62,6 +64,7 @@ impl Receiver {
             timeout: self.timeout,
             received: Vec::new(),
             is_closed: false,
+            is_reset: false,
         })
     }
 }
@@ -99,6 +102,9 @@ impl Connection {
             }
             self.received.reserve(CHUNK_BYTES);
             let read = self.stream.read_buf(&mut self.received).await;
+            self.is_reset = read
+                .as_ref()
+                .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionReset);
             self.is_closed = match read {
                 // Many servers end TLS without their last alert.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => true,

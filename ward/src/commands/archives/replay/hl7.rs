@@ -22,6 +22,8 @@ pub(super) struct Hl7Sender<'a> {
     is_persistent: bool,
     /// Whether everything was sent on it.
     is_shut_down: bool,
+    /// Whether a receiver that is not expected to answer has reset it.
+    is_reset: bool,
     /// Whether the receiver has answered before without naming the message.
     omits_control_ids: bool,
     pub(super) answers: Answers,
@@ -31,6 +33,8 @@ pub(super) struct Hl7Sender<'a> {
     close_wait: Duration,
     /// Messages whose error answer was awaited for less than the timeout.
     briefly_awaited: u64,
+    /// Messages that got a reset and no answer.
+    resets: u64,
 }
 
 impl<'a> Hl7Sender<'a> {
@@ -41,11 +45,13 @@ impl<'a> Hl7Sender<'a> {
             connection: None,
             is_persistent: false,
             is_shut_down: false,
+            is_reset: false,
             omits_control_ids: false,
             answers: Answers::default(),
             second_answer_wait: receiver.timeout,
             close_wait: receiver.timeout,
             briefly_awaited: 0,
+            resets: 0,
         }
     }
 
@@ -101,7 +107,12 @@ impl<'a> Hl7Sender<'a> {
         if is_silent || self.answers.has_unnamed || self.arguments.connection_per_message {
             self.finish().await;
         }
-        Ok(self.answers.take_outcome())
+        let outcome = self.answers.take_outcome();
+        if self.is_reset && outcome == Outcome::Unanswered {
+            self.resets += 1;
+            return Ok(Outcome::Reset);
+        }
+        Ok(outcome)
     }
 
     /// Waits for the outstanding answers, closes, and reads until the receiver closes too.
@@ -174,11 +185,18 @@ impl<'a> Hl7Sender<'a> {
                 SHORT_WAIT.as_secs()
             ));
         }
+        if self.resets > 0 {
+            warnings.push(format!(
+                "the receiver may not have read {}, after which it reset the connection: check \
+                 there what has arrived",
+                counted(self.resets, "message")
+            ));
+        }
         warnings
     }
 
     async fn connect(&mut self) -> Result<Connection, Failure> {
-        (self.is_persistent, self.is_shut_down) = (false, false);
+        (self.is_persistent, self.is_shut_down, self.is_reset) = (false, false, false);
         self.answers.begin_connection();
         self.receiver.connect().await
     }
@@ -219,6 +237,11 @@ impl<'a> Hl7Sender<'a> {
                 Ok(Some(false)) => continue,
                 Ok(None) => (Ending::Unreadable, unexpected("no HL7 acknowledgement")),
                 Err(failure) if connection.has_unread_text() => (Ending::Unreadable, failure),
+                // Some receivers end each connection so, after they have read the message.
+                Err(failure) if connection.is_reset && self.arguments.no_answers => {
+                    self.is_reset = true;
+                    (Ending::ClosedByReceiver, failure)
+                }
                 Err(failure) if !connection.is_closed => (Ending::Lost, failure),
                 Err(failure) if self.is_shut_down => (Ending::Finished, failure),
                 Err(failure) => (Ending::ClosedByReceiver, failure),

@@ -15,6 +15,8 @@ pub(super) enum Outcome {
     Unconfirmed(String),
     /// It was sent, and no answer is due.
     Unanswered,
+    /// The same, and the receiver then reset the connection: it may not have read the message.
+    Reset,
     /// It was not sent.
     LeftOut(Omission),
 }

@@ -107,7 +107,8 @@ impl Replay<'_, '_> {
             let outcome = outcome.map_err(|_| SendError::Unconfirmed(signal()))??;
             self.log.done += 1;
             self.log.sent += u64::from(!matches!(outcome, Outcome::LeftOut(_)));
-            self.log.unanswered += u64::from(outcome == Outcome::Unanswered);
+            self.log.unanswered +=
+                u64::from(matches!(outcome, Outcome::Unanswered | Outcome::Reset));
             self.log.note(at, outcome);
             if self.log.failed.is_some() || self.log.done == self.plan.objects.len() {
                 break;
@@ -214,6 +215,10 @@ impl AnswerLog<'_> {
             }
             Outcome::Unanswered if self.expects_answers => ("sent", "it requests no answer".into()),
             Outcome::Unanswered => ("sent", "no answer is expected".to_owned()),
+            Outcome::Reset => {
+                let answer = "the receiver reset the connection, and may not have read it";
+                ("sent", answer.to_owned())
+            }
             Outcome::LeftOut(omission) => ("left out", omission.why().to_owned()),
         };
         let object = &self.objects[at];
