@@ -53,16 +53,18 @@ impl<'a> DicomSender<'a> {
         for message in &messages {
             open.check_accepted(message).map_err(SendError::NotSent)?;
         }
+        let is_reused = open.answered.is_some();
+        let unconfirmed = |failure| SendError::Unconfirmed(with_advice(failure, is_reused));
         let mut outcome = Outcome::LeftOut(Omission::NoImage);
         for message in &messages {
             for pdu in message.pdus(open.answer.pdu_bytes_max) {
                 let sent = open.connection.send(&pdu).await;
-                sent.map_err(SendError::Unconfirmed)?;
+                sent.map_err(unconfirmed)?;
             }
             let status = timeout(wait, open.status(message)).await;
             let status = status.map_err(|_| timed_out(wait)).flatten();
             // PS3.7, annex C.
-            outcome = match status.map_err(SendError::Unconfirmed)? {
+            outcome = match status.map_err(unconfirmed)? {
                 0 => Outcome::Accepted("status 0000".to_owned()),
                 status @ (0x0001 | 0x0107 | 0x0116 | 0xb000..=0xbfff) => {
                     Outcome::Accepted(format!("status {status:04X}, a warning"))
@@ -185,6 +187,16 @@ impl OpenAssociation {
     }
 }
 
+/// Names the option that helps where an association has failed after its first image.
+fn with_advice(failure: Failure, is_reused: bool) -> Failure {
+    match is_reused {
+        true => {
+            failure.and("a receiver that closes after each image needs --connection-per-message")
+        }
+        false => failure,
+    }
+}
+
 fn pdu_length(bytes: &[u8]) -> Option<usize> {
     let [_, _, length @ ..] = *bytes.first_chunk::<6>()?;
     Some(6 + u32::from_be_bytes(length) as usize)
@@ -216,3 +228,17 @@ const RESPONSE_BYTES_MAX: usize = 64 * 1024;
 
 /// How long the end of an association may take.
 const CLOSE_WAIT: std::time::Duration = std::time::Duration::from_secs(5);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_after_the_first_image_names_the_option_that_helps() {
+        for is_reused in [false, true] {
+            let failure = with_advice(refusal(&ABORT), is_reused);
+            let is_named = failure.sentence().contains("--connection-per-message");
+            assert_eq!(is_named, is_reused);
+        }
+    }
+}
