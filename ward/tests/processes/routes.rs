@@ -133,6 +133,19 @@ fn is_answered(device: &mut TcpStream) -> bool {
 }
 
 #[test]
+fn a_service_has_the_connections_of_its_removed_routes() {
+    let (stack, _server) = with_lab();
+    let mut device = open_connection(connect(&stack, "mon-1"));
+    json_of(&stack, "route remove mon-1 --wait=60");
+    let output = run(&stack, "service remove lab --wait=60");
+    assert_prints(output, &["\n1 open connection still using"]);
+    assert!(is_answered(&mut device));
+    let output = run(&stack, "service remove lab --wait=60 --end-connections");
+    assert_prints(output, &["1 open connection ended"]);
+    assert!(!is_answered(&mut device));
+}
+
+#[test]
 fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
     let ((stack, _server), other) = (with_lab(), Server::hl7());
     let (listen, upstream) = (connect(&stack, "mon-1"), other.address);

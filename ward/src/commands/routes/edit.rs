@@ -191,7 +191,7 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
     // The command is repeated to end the connections.
     if arguments.wait.end_connections && !removed.is_empty() {
         return editor
-            .end_connections(&list, device, removed, arguments.wait)
+            .end_connections(&list, Some(device), removed, arguments.wait)
             .await;
     }
     let (route, _) = lookup::route(&list, device, service.as_deref())?;

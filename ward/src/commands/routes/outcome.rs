@@ -143,17 +143,18 @@ impl Editor<'_> {
         view.rollout.into_result()
     }
 
-    /// Ends the connections of a device's routes that are `removed` already.
+    /// Ends the connections of entries that are `removed` already. `before` was listed for
+    /// `device`.
     pub(super) async fn end_connections(
         &self,
         before: &RouteList,
-        device: &str,
+        device: Option<&str>,
         removed: Vec<EntryName>,
         wait: WaitArgument,
     ) -> Result<(), Failure> {
         let change = Change {
             before,
-            device: Some(device),
+            device,
             changes: RouteChanges::default(),
             unchanged: removed,
         };

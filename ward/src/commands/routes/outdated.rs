@@ -29,8 +29,8 @@ pub(super) struct OutdatedConnections {
 }
 
 impl OutdatedConnections {
-    /// Those of the entries with these `names`, and of the routes that their devices no longer
-    /// have. The gateways in `expected` should have reported.
+    /// Those of the entries with these `names`, and of the routes that their devices and services
+    /// no longer have. The gateways in `expected` should have reported.
     pub(super) fn of(
         list: &RouteList,
         progress: &Progress,
@@ -39,9 +39,14 @@ impl OutdatedConnections {
     ) -> Self {
         let devices: BTreeSet<_> = names.iter().filter_map(device_of).collect();
         let stored: BTreeSet<_> = list.routes.iter().map(|it| it.0.name()).collect();
-        let is_concerned = |name: &EntryName| {
+        let is_concerned = |name: &EntryName, is_core: bool| {
             let is_of_device = device_of(name).is_some_and(|it| devices.contains(it));
-            names.contains(name) || (is_of_device && !stored.contains(name))
+            let is_of_service = names.contains(&EntryName::Service(service_of(name).to_owned()));
+            let is_removed = !stored.contains(name);
+            // A core names a stored route once it no longer serves the route's service.
+            names.contains(name)
+                || (is_of_device && is_removed)
+                || (is_of_service && (is_removed || is_core))
         };
         let mut found = Self::default();
         // An edge and a core may both report a connection.
@@ -53,11 +58,12 @@ impl OutdatedConnections {
                     .extend(expected.get(&gateway.gateway_id).cloned());
                 continue;
             };
-            let side = usize::from(gateway.role == GatewayRole::Core);
+            let is_core = gateway.role == GatewayRole::Core;
+            let side = usize::from(is_core);
             for (name, count) in progress
                 .outdated_flows
                 .iter()
-                .filter(|it| is_concerned(&it.0))
+                .filter(|it| is_concerned(&it.0, is_core))
             {
                 counts.entry(name).or_default()[side] += u64::from(*count);
                 found.gateways.insert(gateway.gateway_id.clone());
@@ -89,6 +95,18 @@ impl OutdatedConnections {
             );
         }
         text
+    }
+}
+
+/// Whether a gateway reports outdated connections to this service.
+pub(super) fn has_connections_to(progress: &Progress, service: &str) -> bool {
+    let mut flows = progress.values().flat_map(|it| &it.outdated_flows);
+    flows.any(|(name, _)| service_of(name) == service)
+}
+
+fn service_of(name: &EntryName) -> &str {
+    match name {
+        EntryName::Route { service, .. } | EntryName::Service(service) => service,
     }
 }
 

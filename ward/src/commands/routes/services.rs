@@ -1,13 +1,14 @@
 //! `ward service …`.
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
-use common::route::Service;
+use common::route::{EntryName, Service};
 use kms_client::model::{EntryStatus, RouteList};
 use serde::Serialize;
 
 use super::edit::check_revision;
 use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
+use super::outdated::has_connections_to;
 use super::rollout::WaitArgument;
 use super::status::Shown;
 use super::{fields, values};
@@ -126,6 +127,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
     let (client, format) = (&client(global)?, global.format());
     let list = client.list_routes(None).await?;
     let find = |which: &ServiceName| lookup::service(&list, &which.name).map_err(invalid);
+    let editor = Editor { client, format };
     let (edit, wait) = match verb {
         ServiceVerb::List => {
             let views = list.services.iter().map(|it| ServiceView::new(&list, it));
@@ -140,11 +142,19 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
             (Edit::service(Some(before), after), arguments.wait)
         }
         ServiceVerb::Remove(RemoveArguments { service, wait }) => {
+            // The command is repeated to end the connections.
+            if wait.end_connections && find(&service).is_err() {
+                let (_, progress) = client.list_routes_with_progress(None).await?;
+                if has_connections_to(&progress, &service.name) {
+                    let removed = vec![EntryName::Service(service.name.clone())];
+                    return editor.end_connections(&list, None, removed, wait).await;
+                }
+            }
             let (service, _) = find(&service)?;
             (Edit::removal(Entry::Service(service.clone())), wait)
         }
     };
-    Editor { client, format }.apply(&list, edit, wait).await
+    editor.apply(&list, edit, wait).await
 }
 
 /// A service that exists with the same fields is left as it is.
