@@ -2,27 +2,33 @@
 //! admitted, and before it is opened: no handshake is made for a device that may not be served, and
 //! no tunnel waits for a device that does not finish one.
 
+use std::net::{IpAddr, SocketAddr};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 use protocols::protocol::Protocol;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use super::{DeviceConnection, report};
 use crate::admission::FlowGuard;
 use crate::admission::refusal::RejectReason;
 use crate::config::Route;
 use crate::flow::reject::FirstBytes;
-use crate::socket::tls::device::{DetectedTls, DeviceTlsAcceptor, detect};
+use crate::limits::REFUSAL_LINES_MAX;
+use crate::socket::tls::device::{DetectedTls, DeviceTlsAcceptor, DeviceTlsError, detect};
 use crate::telemetry;
 
 /// Makes the handshake, for as long as the device may be served. With rules the stream has to be
-/// understood, so that TLS which is too old is refused.
+/// understood, so that TLS which is too old is refused. Breaks after a port check, which is
+/// neither a flow nor a refusal.
 pub(super) async fn secure(
     connection: &mut DeviceConnection,
     route: &Route,
     guard: &FlowGuard,
     acceptor: &Arc<DeviceTlsAcceptor>,
-) -> Result<(), RejectReason> {
+) -> Result<ControlFlow<()>, RejectReason> {
+    static FAILED: Repeats<DeviceId> = Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
     let (device, has_rules) = (&route.device, route.rules.is_some());
     let received = tokio::select! {
         biased;
@@ -32,8 +38,10 @@ pub(super) async fn secure(
     match received {
         Ok(DetectedTls::Weak(offer)) if has_rules => {
             let tls = offer.as_str();
-            tracing::info!(%device, tls, "TLS of the device too old for the rules of its route: \
-                its content cannot be checked");
+            if let Some(Line { left_out }) = FAILED.next(device.clone()) {
+                tracing::info!(%device, tls, left_out, "TLS of the device too old for the rules \
+                    of its route: its content cannot be checked");
+            }
             let detail =
                 format!("it offers no newer TLS than {tls}, in which `allow` sees nothing");
             connection.detail = Some(detail.into());
@@ -55,14 +63,31 @@ pub(super) async fn secure(
             }
             telemetry::device_tls("none", "carried");
         }
+        Err(DeviceTlsError::PortCheck) => {
+            log_port_check(route, connection.source);
+            return Ok(ControlFlow::Break(()));
+        }
         Err(error) => {
             let error = common::error::with_causes(&error);
-            tracing::info!(%device, error, "TLS of the device not usable");
+            if let Some(Line { left_out }) = FAILED.next(device.clone()) {
+                tracing::info!(%device, error, left_out, "TLS of the device not usable");
+            }
             connection.detail = Some(error.into());
             return Err(RejectReason::DeviceTls);
         }
     }
-    Ok(())
+    Ok(ControlFlow::Continue(()))
+}
+
+/// A load balancer checks the port every second.
+fn log_port_check(route: &Route, source: SocketAddr) {
+    type Key = (DeviceId, ServiceName, IpAddr);
+    static CHECKED: Repeats<Key> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    let (device, service) = (&route.device, &route.service);
+    if let Some(Line { left_out }) = CHECKED.next((device.clone(), service.clone(), source.ip())) {
+        tracing::info!(%device, %service, %source, left_out,
+            "connection ended before its first byte");
+    }
 }
 
 /// The server ends the TLS session. The gateways cannot read it, and add nothing to it.

@@ -3,6 +3,7 @@
 
 mod attempts;
 
+use std::io;
 use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -27,7 +28,7 @@ use crate::socket::filter::FilteredReader;
 use crate::socket::listener::IncomingConnection;
 use crate::socket::tls::device::DeviceTlsAcceptor;
 use crate::socket::{LocalConnection, LocalOptions};
-use crate::tunnel::frame::{Open, ResumeKey};
+use crate::tunnel::frame::{FlowNumber, Open, ResumeKey};
 
 /// Forwards the connections of one route.
 pub(super) struct ForwardToCore {
@@ -140,14 +141,14 @@ impl ForwardToCore {
         reason
     }
 
-    /// Accepts the device's TLS, where the route has it.
+    /// Accepts the device's TLS, where the route has it. Breaks after a port check.
     async fn secure(
         &self,
         connection: &mut DeviceConnection,
         guard: &FlowGuard,
-    ) -> Result<(), RejectReason> {
+    ) -> Result<ControlFlow<()>, RejectReason> {
         let Some(acceptor) = &self.acceptor else {
-            return Ok(());
+            return Ok(ControlFlow::Continue(()));
         };
         // Boxed: the flow's task would otherwise reserve the memory of a handshake for as long as
         // it lasts.
@@ -163,7 +164,10 @@ impl ForwardToCore {
         guard: &FlowGuard,
     ) -> Result<FlowResult, RejectReason> {
         guard.set_version(self.route.version);
-        self.secure(connection, guard).await?;
+        if self.secure(connection, guard).await?.is_break() {
+            let ending = FlowEnd::LocalLost(io::ErrorKind::UnexpectedEof.into());
+            return Ok(FlowResult::not_opened(FlowNumber::CONNECTION, ending));
+        }
         let mut open = self.open_frame(connection);
         let record = self.begin_record(connection, &open, guard)?;
         let mut hold = Hold::new(record.info(), guard);

@@ -401,7 +401,10 @@ async fn secure(
             Ok(())
         }
         Err(error) => {
-            tracing::warn!(server = %at, %error, "TLS of the server not usable");
+            static FAILED: Repeats<HostPort> = Repeats::new(1, REPEATED_LINE_PERIOD);
+            if let Some(Line { left_out }) = FAILED.next(at.clone()) {
+                tracing::warn!(server = %at, %error, left_out, "TLS of the server not usable");
+            }
             Err(error)
         }
     }
@@ -427,8 +430,11 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
     });
     let connected = connected.await;
     if let (Some(source), Err(error)) = (target.source, &connected) {
-        tracing::info!(%source, target = %target.address, %error,
-            "server unreachable from the device's own address");
+        static FAILED: Repeats<(IpAddr, HostPort)> = Repeats::new(1, REPEATED_LINE_PERIOD);
+        if let Some(Line { left_out }) = FAILED.next((source, target.address.clone())) {
+            tracing::info!(%source, target = %target.address, %error, left_out,
+                "server unreachable from the device's own address");
+        }
     }
     connected
 }

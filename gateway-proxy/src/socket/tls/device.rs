@@ -62,6 +62,9 @@ pub enum DeviceTlsError {
     /// It did not send in time what it speaks, or did not finish the handshake.
     #[error("it took longer than {HANDSHAKE_TIMEOUT:?}")]
     Late,
+    /// It ended the connection before its first byte, as a load balancer's port check does.
+    #[error("it ended the connection before its first byte")]
+    PortCheck,
     /// The connection or the handshake failed.
     #[error("the handshake failed")]
     Failed(#[from] io::Error),
@@ -162,13 +165,19 @@ fn suits(own: &CertifiedKey, hello: &ClientHello<'_>) -> bool {
 
 /// Reads the first bytes, leaves them in the socket and returns them. Unfinished is the beginning
 /// of a client that sends nothing more for so long.
-async fn begin(tcp: &TcpStream, limit: Duration) -> io::Result<(FirstRecord, Vec<u8>)> {
+async fn begin(tcp: &TcpStream, limit: Duration) -> Result<(FirstRecord, Vec<u8>), DeviceTlsError> {
+    use io::ErrorKind::{ConnectionReset, UnexpectedEof};
     let (mut buffer, mut seen) = (vec![0; HELLO_BYTES_MAX], 0);
     loop {
         let Ok(more) = timeout(limit, more(tcp, &mut buffer, seen)).await else {
             return Ok((FirstRecord::Unfinished, Vec::new()));
         };
-        seen = more?;
+        seen = more.map_err(|error| {
+            match seen == 0 && matches!(error.kind(), UnexpectedEof | ConnectionReset) {
+                true => DeviceTlsError::PortCheck,
+                false => DeviceTlsError::Failed(error),
+            }
+        })?;
         match parse(&buffer[..seen]) {
             FirstRecord::Unfinished => {}
             found @ (FirstRecord::Hello(_) | FirstRecord::Other) => {
@@ -266,4 +275,25 @@ impl ResolvesServerCert for Certificates {
 fn is_for(own: &CertifiedKey, name: &ServerName<'_>) -> bool {
     let parsed = own.end_entity_cert().map(ParsedCertificate::try_from);
     matches!(parsed, Ok(Ok(parsed)) if verify_server_name(&parsed, name).is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_an_end_before_the_first_byte_is_a_port_check() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        for sent in [&b""[..], b"\x16\x03"] {
+            let mut peer = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            peer.write_all(sent).unwrap();
+            drop(peer);
+            let (tcp, _) = listener.accept().await.unwrap();
+            let begun = begin(&tcp, Duration::MAX).await;
+            let is_port_check = matches!(begun, Err(DeviceTlsError::PortCheck));
+            assert_eq!(is_port_check, sent.is_empty());
+        }
+    }
 }
