@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use super::Route;
+use super::{FROM_ANY, Route};
 
 /// Listeners lead to services, and services to the addresses of their servers.
 #[derive(Debug, Default)]
@@ -16,10 +16,10 @@ pub struct RouteGraph {
 type Address = (IpAddr, u16);
 
 impl RouteGraph {
-    /// Adds a route. One with a profile is left out: only its edge knows whether it is transparent,
-    /// and so rightly has the address of its server.
+    /// Adds a route. One that may be transparent is left out: it rightly has the address of its
+    /// server.
     pub fn add_route(&mut self, route: &Route) {
-        if route.profile.is_none() {
+        if !may_be_transparent(route) {
             let services = self.listeners.entry(canonical(route.listen)).or_default();
             services.insert(route.service.clone());
         }
@@ -40,12 +40,18 @@ impl RouteGraph {
             .get(&route.service)
             .cloned()
             .unwrap_or_default();
-        if route.profile.is_some() || !self.reached_from(server).contains(&canonical(route.listen))
+        if may_be_transparent(route)
+            || !self.reached_from(server).contains(&canonical(route.listen))
         {
             return Ok(());
         }
+        let alternative = match route.profile {
+            Some(_) => ", or for a transparent route give the device's address as `from`",
+            None => "",
+        };
         Err(format!(
-            "service {} leads back to the listener {}, so flows would loop; choose another port",
+            "service {} leads back to the listener {}, so flows would loop; choose another \
+             port{alternative}",
             route.service, route.listen
         ))
     }
@@ -78,6 +84,44 @@ impl RouteGraph {
     }
 }
 
+/// Only its edge knows what a route's profile sets, and refuses `transparent` with `from` any.
+fn may_be_transparent(route: &Route) -> bool {
+    route.profile.is_some() && route.from.iter().all(|it| it != FROM_ANY)
+}
+
 fn canonical(address: SocketAddr) -> Address {
     (address.ip().to_canonical(), address.port())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_route_that_may_be_transparent_may_listen_at_its_server() {
+        let listen: SocketAddr = "10.20.0.4:2587".parse().unwrap();
+        for (profile, from, is_allowed) in [
+            (None, "10.20.0.64", false),
+            (Some("tls"), FROM_ANY, false),
+            (Some("inline"), "10.20.0.64", true),
+        ] {
+            let route = Route {
+                device: "mon-1".into(),
+                service: "lab".into(),
+                protocol: "hl7".into(),
+                edge: "edge-1".into(),
+                listen,
+                from: vec![from.into()],
+                profile: profile.map(str::to_owned),
+                allow: BTreeMap::new(),
+                replay_kib: None,
+                tcp_user_timeout_seconds: None,
+            };
+            let mut graph = RouteGraph::default();
+            graph.add_route(&route);
+            graph.add_service("lab", vec![listen]);
+            assert_eq!(graph.check_route(&route).is_ok(), is_allowed);
+            assert_eq!(graph.check_service("lab", &[listen]).is_ok(), is_allowed);
+        }
+    }
 }
