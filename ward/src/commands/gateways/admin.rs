@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use gateway_proxy::admin::{
     self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
 };
-use gateway_proxy::config::{ConfigDiff, LoadedConfig};
+use gateway_proxy::config::{ChangeKind, ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::UPGRADE_DRAIN_TIMEOUT;
@@ -73,13 +73,21 @@ pub(crate) fn reload(config: &Path, format: Format) -> Result<(), Failure> {
         .map_err(|error| Failure::io(format!("cannot find {}", config.display()), &error))?;
     let changes: ConfigDiff = gateway.request(&Request::Reload { file })?;
     let open = flows_of(config).map_or(0, |flows| flows.len());
-    if !changes.is_empty() && open > 0 {
-        print_note(format_args!(
-            "{} still using the former settings; `ward gateway flows` lists them",
-            crate::text::counted(open as u64, "open connection")
-        ));
+    if let Some(note) = reload_note(changes.iter().map(|it| it.kind), open) {
+        print_note(note);
     }
     print(format, &ChangeList(changes))
+}
+
+/// What a reload means for the `open` connections. Which of them it concerns is not known.
+fn reload_note(mut changes: impl Iterator<Item = ChangeKind>, open: usize) -> Option<String> {
+    (open > 0 && changes.any(|kind| kind != ChangeKind::Added)).then(|| {
+        format!(
+            "a connection keeps the server and the rules that it was opened with; `ward gateway \
+             flows` lists this gateway's {}",
+            crate::text::counted(open as u64, "open connection")
+        )
+    })
 }
 
 /// Lets the gateway accept nothing more, and waits for its flows.
@@ -356,6 +364,14 @@ mod tests {
             last_answer_s,
             flows,
         }
+    }
+
+    #[test]
+    fn a_reload_that_only_adds_concerns_no_connection() {
+        assert_eq!(reload_note([ChangeKind::Added].into_iter(), 3), None);
+        assert_eq!(reload_note([ChangeKind::Changed].into_iter(), 0), None);
+        let note = reload_note([ChangeKind::Added, ChangeKind::Removed].into_iter(), 3);
+        assert!(note.unwrap().ends_with("this gateway's 3 open connections"));
     }
 
     #[test]

@@ -32,8 +32,9 @@ pub(crate) struct WaitArgument {
         value_parser = clap::value_parser!(u32).range(1..=100_000)
     )]
     wait: Option<u32>,
-    /// Reset the open connections that still use a former server or former settings, so that their
-    /// devices connect again. A message that is under way gets no answer.
+    /// Reset the open connections that still use a former version of the route or service, so that
+    /// their devices connect again. A message that is under way gets no answer. A change within a
+    /// profile of gateway.toml makes no new version.
     #[arg(long)]
     pub(super) end_connections: bool,
 }
