@@ -44,10 +44,13 @@ impl Charset {
         if names.is_empty() {
             return charset;
         }
+        // An alternate set fills the upper half only of a default that has none, such as ASCII.
+        let mut is_utf8 = false;
         for (index, name) in names.split(|byte| *byte == separator).enumerate() {
             let named = Self::named(name);
             charset.has_escapes |= named.has_escapes || index > 0;
-            if charset.table == Table::Utf8 {
+            is_utf8 |= index == 0 && UTF8_NAMES.contains(&normalized(name).as_str());
+            if charset.table == Table::Utf8 && !is_utf8 {
                 charset.table = named.table;
             }
             if !named.has_escapes && charset.table == named.table && named.scheme() == Scheme::Pairs
@@ -92,10 +95,7 @@ impl Charset {
 
     /// A name of HL7's table 0211, of DICOM PS3.3 C.12.1.1.2, or of IANA.
     fn named(name: &[u8]) -> Self {
-        let letters = name.iter().filter(|byte| byte.is_ascii_alphanumeric());
-        let letters: String = letters
-            .map(|it| char::from(it.to_ascii_uppercase()))
-            .collect();
+        let letters = normalized(name);
         let key = letters.trim_start_matches("ISO");
         let (table, needs_escapes) = match key.trim_start_matches("2022") {
             "ASCII" | "USASCII" => (Table::Utf8, false),
@@ -188,6 +188,17 @@ pub(crate) fn decode(encoding: &'static Encoding, bytes: &[u8]) -> String {
         }
     }
 }
+
+/// The letters and digits of a name, in capitals.
+fn normalized(name: &[u8]) -> String {
+    let letters = name.iter().filter(|byte| byte.is_ascii_alphanumeric());
+    letters
+        .map(|it| char::from(it.to_ascii_uppercase()))
+        .collect()
+}
+
+/// What declares UTF-8, as [`normalized`] writes it.
+const UTF8_NAMES: [&str; 4] = ["UNICODEUTF8", "UNICODE", "UTF8", "ISOIR192"];
 
 /// The registered name of a part of ISO 8859, its number, and the last byte of its escape sequence.
 const ISO_8859: [(&str, u8, u8); 11] = [

@@ -146,6 +146,7 @@ const NAMES: &[(&str, &str, &[u8])] = &[
     ("ISO_IR 166", "นาม", b"\xb9\xd2\xc1"),
     ("windows-1251", "Анна", b"\xc0\xed\xed\xe0"),
     ("UNICODE UTF-8", "王", b"\xe7\x8e\x8b"),
+    ("UNICODE UTF-8~8859/1", "王", b"\xe7\x8e\x8b"),
     ("BIG-5", "四院許", b"\xa5|\xb0|\xb3\x5c"),
     ("ASCII~BIG-5", "院", b"\xb0|"),
     ("GB 18030-2000", "東㐀區", b"\x96|\x819\xee9\x85^"),
