@@ -149,6 +149,13 @@ impl Health {
     /// Looks at every device. The gateway is ready as long as it serves one of those that it should
     /// serve, and, with an archive, archives one of them.
     pub(crate) fn check(&self) -> Condition {
+        let host_names = self.0.host_names.load();
+        let stale = host_names.stale_devices();
+        self.check_with(&stale)
+    }
+
+    /// The `stale` devices depend on the last known addresses of a name.
+    fn check_with(&self, stale: &HashSet<&DeviceId>) -> Condition {
         let devices = self.0.devices.load();
         let (mut expected, mut unserved, mut unarchived) = (0, 0, 0);
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
@@ -159,8 +166,6 @@ impl Health {
             .unserved_devices(&self.0.device_table);
         let no_lease = self.0.no_lease.load();
         let is_revoked = no_lease.as_ref().is_some_and(|it| it.is_revoked);
-        let host_names = self.0.host_names.load();
-        let stale = host_names.stale_devices();
         for device in devices.iter() {
             let cause = match self.0.device_table.leave(device) {
                 Leave::Forbidden => continue,
@@ -489,6 +494,16 @@ mod tests {
         health.record_lease_request(None);
         health.progress().stopping();
         check(&health, "stopping", &[]);
+    }
+
+    #[test]
+    fn a_failed_name_server_is_a_risk_and_does_not_affect_readiness() {
+        let (health, device_table) = health(&[("mon-1", ContainLevel::None, 3_600)]);
+        device_table.lease().extend(Duration::MAX);
+        let now = health.check_with(&HashSet::from([&device("mon-1")]));
+        let faults = Vec::from_iter(now.faults.iter().map(|it| (&*it.reason, &*it.effect)));
+        assert_eq!(faults, [("NAME_SERVER_FAILED", "at_risk")]);
+        assert!(now.is_ready);
     }
 
     #[test]
