@@ -328,8 +328,9 @@ fn check_node(
         return Ok(());
     }
     if is_sealed {
-        let message = "this node is sealed: it lacks the root key; put its seal's secret back (the \
-                       path is in its log), it unseals by itself; or ask another node";
+        let message = "this node is sealed: it lacks the root key, and unseals by itself when its \
+                       seal file or its token is back; `ward cluster status` says what is missing; \
+                       or ask another node";
         return Err(ApiError::new(Reason::Sealed, message));
     }
     if served_by == ServedBy::Unsealed {

@@ -39,7 +39,9 @@ async fn a_node_without_its_seal_votes_and_reports_its_status_until_the_seal_is_
     let refused = at_sealed.list_keys("").await.err().unwrap();
     assert_eq!(refused.reason(), Reason::Sealed);
     assert!(
-        refused.to_string().contains("put its seal's secret back"),
+        refused
+            .to_string()
+            .contains("its seal file or its token is back"),
         "{refused}"
     );
     at_sealed.cluster_status().await.unwrap();
