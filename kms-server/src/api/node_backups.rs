@@ -1,7 +1,7 @@
 //! What a node knows of backups outside the replicated state.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::sleep;
@@ -17,6 +17,8 @@ pub(crate) struct NodeBackups {
     pub(crate) streams: Arc<Semaphore>,
     failure: Mutex<String>,
     continuity: Mutex<Continuity>,
+    /// When a probe was last written to the target.
+    probed: Mutex<Option<Instant>>,
     /// Requests for a round of the job before its interval is over.
     now: Notify,
     soon: Notify,
@@ -30,6 +32,7 @@ impl NodeBackups {
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
             failure: Mutex::default(),
             continuity: Mutex::default(),
+            probed: Mutex::default(),
             now: Notify::new(),
             soon: Notify::new(),
             round_ended: Notify::new(),
@@ -77,6 +80,17 @@ impl NodeBackups {
         Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)
     }
 
+    /// Tests that the target can be written, unless that succeeded recently: Object Lock retains
+    /// each probe. Blocking.
+    pub(crate) fn probe_target(&self) -> std::io::Result<()> {
+        let mut probed = self.probed.lock().unwrap_or_else(PoisonError::into_inner);
+        if probed.is_none_or(|at| at.elapsed() >= PROBE_INTERVAL) {
+            self.open_target()?.probe()?;
+            *probed = Some(sys::clock::monotonic());
+        }
+        Ok(())
+    }
+
     /// The location of a scheduled backup with this name.
     pub(crate) fn location(&self, name: &str) -> String {
         format!(
@@ -114,3 +128,4 @@ impl NodeBackups {
 
 const STREAMS_MAX: usize = 2;
 const SOON: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_mins(1);

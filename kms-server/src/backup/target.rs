@@ -142,20 +142,39 @@ impl Target {
         prefix: &str,
         is_deleted: impl Fn(&str) -> bool,
     ) -> io::Result<()> {
-        let Location::Store(store, path) = &self.0 else {
-            return Ok(());
-        };
         for _ in 0..VERSION_PAGES_MAX {
-            let page = store.versioned_names(&format!("{path}{prefix}"))?;
-            let names = page.iter().filter_map(|it| it.strip_prefix(path.as_str()));
-            let names: Vec<_> = names.filter(|it| is_deleted(it)).collect();
+            let mut names = self.versioned_names(prefix)?;
+            names.retain(|name| is_deleted(name));
             if names.is_empty() {
                 return Ok(());
             }
-            names.into_iter().try_for_each(|name| self.remove(name))?;
+            names.iter().try_for_each(|name| self.remove(name))?;
         }
         let message = format!("{self} has more versions of {prefix}*; they are deleted later");
         Err(io::Error::other(message))
+    }
+
+    /// The first names with this prefix of which a store has a version, also a hidden one; sorted.
+    pub(crate) fn versioned_names(&self, prefix: &str) -> io::Result<Vec<String>> {
+        let Location::Store(store, path) = &self.0 else {
+            return Ok(Vec::new());
+        };
+        let page = store.versioned_names(&format!("{path}{prefix}"))?;
+        let names = page.iter().filter_map(|it| it.strip_prefix(path.as_str()));
+        Ok(names.map(str::to_owned).collect())
+    }
+
+    /// Writes a small file and removes it. It fails only if the file cannot be written.
+    pub(crate) fn probe(&self) -> io::Result<()> {
+        // Sorted by age, so that those whose Object Lock has ended are found first.
+        let name = format!("{PROBE_PREFIX}{:013}", sys::clock::wall_ms());
+        let mut upload = self.create(&name)?;
+        upload.write_all(&[0; PROBE_BYTES])?;
+        upload.finish()?;
+        // What a store retains now is removed by a later probe.
+        drop(self.remove(&name));
+        drop(self.remove_hidden(PROBE_PREFIX, |_| true));
+        Ok(())
     }
 
     /// Removes what interrupted uploads left more than a day ago. Younger ones may be those of
@@ -406,6 +425,9 @@ fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> io::Error {
 
 /// Listings of versions in one removal, during which no backup is written.
 const VERSION_PAGES_MAX: usize = 3;
+const PROBE_PREFIX: &str = "ward-probe-";
+/// A full file system may still store a few bytes in its metadata.
+const PROBE_BYTES: usize = 4 << 10;
 const TEMPORARY_SUFFIX: &str = ".partial";
 const LEFTOVER_AGE_MS: u64 = 24 * 60 * 60 * 1_000;
 const FIRST_RANGE_BYTES: usize = 64 << 10;

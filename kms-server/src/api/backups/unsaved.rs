@@ -32,12 +32,13 @@ pub(crate) async fn is_target_ready(node: &Arc<NodeContext>) -> bool {
     }
     // Without changes the job writes nothing, and so does not notice that the target is away.
     let own = Arc::clone(node);
-    let probe = blocking(move || {
-        let target = own.backups.open_target()?;
-        target.names()?;
-        target.create("probe").map(drop)
-    });
-    probe.await.is_ok() && save_now(node).await
+    let listed = blocking(move || own.backups.open_target()?.names()).await;
+    if listed.is_err() || !save_now(node).await {
+        return false;
+    }
+    // Last, so that no probes accumulate while rotation is postponed.
+    let own = Arc::clone(node);
+    blocking(move || own.backups.probe_target()).await.is_ok()
 }
 
 /// Forces an increment, and returns whether a backup then has every change up to now.

@@ -49,6 +49,7 @@ fn suite(target: &Target) {
     for name in ["b", "c", "c"] {
         target.remove(name).unwrap();
     }
+    target.probe().unwrap();
     assert_eq!(target.names().unwrap(), ["a"]);
     let missing = get(target, "c").unwrap_err();
     assert_eq!(missing.kind(), io::ErrorKind::NotFound);
@@ -94,6 +95,7 @@ fn a_file_whose_sync_failed_replaces_none() {
     upload.write_all(&large()).unwrap();
     syncs.fail("");
     upload.write_all(b"more").unwrap_err();
+    target.probe().unwrap_err();
     syncs.mend();
     upload.finish().unwrap_err();
     assert_eq!(get(&target, "a").unwrap(), b"old");
@@ -144,6 +146,7 @@ fn a_store_has_only_finished_files() {
     let mut upload = target.create("a").unwrap();
     server.answers(Answers::Unavailable);
     upload.write_all(&large()).unwrap_err();
+    target.probe().unwrap_err();
     server.answers(Answers::Well);
     upload.finish().unwrap_err();
     assert_eq!(get(&target, "a").unwrap(), b"new");
@@ -156,6 +159,7 @@ fn a_store_has_only_finished_files() {
         put(&locked, name, b"b").unwrap();
     }
     locked.remove_all(["b.1", "b.2"].into_iter()).unwrap_err();
+    locked.probe().unwrap();
     assert!(locked.names().unwrap().is_empty(), "all are hidden");
     let retained = locked.remove_hidden("b.", |it| it == "b.1").unwrap_err();
     assert_eq!(retained.kind(), io::ErrorKind::ReadOnlyFilesystem);
