@@ -39,6 +39,8 @@ pub enum Answers {
     Hold,
     /// It takes files that must not be there yet, and are.
     Replace,
+    /// It refuses to delete versions, as Object Lock does.
+    Retain,
 }
 
 impl S3Server {
@@ -144,6 +146,7 @@ impl Answers {
             Self::Cut => "cut",
             Self::Hold => "hold",
             Self::Replace => "replace",
+            Self::Retain => "retain",
         }
     }
 }

@@ -8,6 +8,7 @@ It writes the user's credentials to DIR/credentials and its port to DIR/port. Wh
 happens to the requests that come after: `503` refuses them, `cut` breaks their connections when
 half of what the client sends is there, `hold` keeps the second part of a file until the word
 changes, `replace` takes files that must not be there yet, as a store that ignores If-None-Match.
+`retain` refuses to delete versions, as Object Lock does.
 """
 
 import os
@@ -78,6 +79,9 @@ class Faults:
             self.tell(answer)
             while self.answer() == "hold":
                 time.sleep(0.01)
+        if answer == "retain" and environ["QUERY_STRING"].startswith("versionId="):
+            start("403 Forbidden", [("Content-Length", "0")])
+            return [b""]
         names = [name.lower() for name in environ]
         sums = [name for name in names if "content_md5" in name or "x_amz_checksum_" in name]
         if environ["REQUEST_METHOD"] == "PUT" and length and not sums:

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::audit_parts::Part;
+use super::audit_removals::Removals;
 use super::target::Target;
 use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, first_sequence};
 use crate::state::NodeId;
@@ -36,6 +37,8 @@ pub(crate) struct AuditCopier {
     last_expiry: Option<Instant>,
     /// The oldest date that had not expired then.
     oldest_ms: Option<u64>,
+    /// By the folder of each node.
+    removals: BTreeMap<String, Removals>,
 }
 
 /// What the copy has of the open file.
@@ -55,11 +58,12 @@ impl AuditCopier {
             progress: None,
             last_expiry: None,
             oldest_ms: None,
+            removals: BTreeMap::new(),
         }
     }
 
     /// Copies what the target lacks of this node's log, whose newest file is `open`, and deletes
-    /// the expired copies of all nodes.
+    /// some of the surplus copies of all nodes.
     pub(crate) fn upload(
         &mut self,
         target: &Target,
@@ -72,7 +76,8 @@ impl AuditCopier {
             .last_expiry
             .is_some_and(|at| at.elapsed() < EXPIRY_INTERVAL);
         if is_recent && !self.oldest_ms.is_some_and(is_expired) {
-            return self.copy(&own, open, is_expired);
+            let copied = self.copy(&own, open, is_expired);
+            return copied.and(self.remove_some(&copies));
         }
         (self.progress, self.oldest_ms) = (None, None);
         self.last_expiry = Some(sys::clock::monotonic());
@@ -88,11 +93,29 @@ impl AuditCopier {
         let mut result = self.copy(&own, open, is_expired);
         for folder in copies.folders()? {
             if folder.starts_with("node-") {
-                result = result.and(expire(&copies.child(&folder)?, is_expired));
+                let copy = copies.child(&folder)?;
+                let removals = self.removals.entry(folder).or_default();
+                result = result.and(expire(&copy, removals, is_expired));
             }
         }
         self.oldest_ms = retained.into_inner().into_iter().min();
-        result.and(own.remove_leftovers())
+        let removed = self.remove_some(&copies);
+        result.and(removed).and(own.remove_leftovers())
+    }
+
+    /// Why a store still has expired copies, as under Object Lock.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        self.removals.values().find_map(Removals::refusal)
+    }
+
+    fn remove_some(&mut self, copies: &Target) -> io::Result<()> {
+        let mut result = Ok(());
+        for (folder, removals) in &mut self.removals {
+            if removals.is_pending() {
+                result = result.and(removals.run(&copies.child(folder)?));
+            }
+        }
+        result
     }
 
     fn copy(
@@ -227,15 +250,20 @@ fn copy_anchors(copy: &Target, node: NodeId, anchors_file: &Path, end: u64) -> i
     Ok(is_anchored)
 }
 
-/// Deletes the files of one node whose last line has expired.
-fn expire(copy: &Target, is_expired: &dyn Fn(u64) -> bool) -> io::Result<()> {
+/// Plans the removal of one node's surplus parts, and of its files whose last line has expired.
+fn expire(
+    copy: &Target,
+    removals: &mut Removals,
+    is_expired: &dyn Fn(u64) -> bool,
+) -> io::Result<()> {
     let names = copy.names()?;
     let files = log_files(names.iter().cloned());
     let recorded = read_expired(copy)?;
     let mut before = recorded;
     let is_old = |line: &LineStamp| is_expired(line.time_ms);
     // A file ends when the next one begins.
-    for (at, (sequence, name)) in files.iter().enumerate() {
+    let waiting = files.partition_point(|(sequence, _)| *sequence < recorded);
+    for (at, (sequence, name)) in files.iter().enumerate().skip(waiting) {
         if !LineStamp::first(copy.read(name)?)?.is_some_and(|line| is_old(&line)) {
             break;
         }
@@ -252,27 +280,26 @@ fn expire(copy: &Target, is_expired: &dyn Fn(u64) -> bool) -> io::Result<()> {
         write_expired(copy, before)?;
     }
     let expired = files.partition_point(|(sequence, _)| *sequence < before);
-    let has_parts = remove_parts(copy, &names, is_expired)?;
+    let (parts, has_parts) = surplus_parts(copy, &names, is_expired)?;
     let is_empty = expired == files.len() && !has_parts;
-    let anchors = (is_empty && names.iter().any(|name| name == ANCHORS)).then_some(ANCHORS);
-    let names = files[..expired].iter().map(|(_, name)| name.as_str());
-    copy.remove_all(anchors.into_iter().chain(names))?;
-    if before == 0 {
+    removals.plan(parts, &files, before);
+    if !is_empty || !names.iter().any(|name| name == ANCHORS) {
         return Ok(());
     }
-    copy.remove_hidden("audit-", |name| {
-        let file = Part::parse(name).map_or_else(|| name.to_owned(), |part| part.file);
-        first_sequence(Path::new(&file)).is_some_and(|it| it < before)
-    })
+    // Not in a later round: the node may have written new anchors by then.
+    match copy.remove(ANCHORS) {
+        Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => Ok(()),
+        removed => removed,
+    }
 }
 
-/// Deletes the parts of files that the copy has whole, and the others once their last line has
-/// expired. Returns whether any is still needed.
-fn remove_parts(
+/// The parts of files that the copy has whole, and the others once their last line has expired;
+/// and whether any part is still needed.
+fn surplus_parts(
     copy: &Target,
     names: &[String],
     is_expired: &dyn Fn(u64) -> bool,
-) -> io::Result<bool> {
+) -> io::Result<(Vec<String>, bool)> {
     let (mut surplus, mut needed): (Vec<_>, Vec<_>) =
         Part::among(names).partition(|part| names.binary_search(&part.file).is_ok());
     if let Some(last) = needed.last()
@@ -280,12 +307,8 @@ fn remove_parts(
     {
         surplus.append(&mut needed);
     }
-    let surplus: Vec<_> = surplus.iter().map(Part::to_string).collect();
-    match copy.remove_all(surplus.iter().map(String::as_str)) {
-        Err(error) if error.kind() != io::ErrorKind::ReadOnlyFilesystem => Err(error),
-        // What Object Lock only hides is deleted when its file expires.
-        Ok(()) | Err(_) => Ok(!needed.is_empty()),
-    }
+    let surplus = surplus.iter().map(Part::to_string).collect();
+    Ok((surplus, !needed.is_empty()))
 }
 
 /// The files of a log among sorted names, each with the sequence of its first line.

@@ -5,6 +5,7 @@
 
 pub(crate) mod audit_files;
 pub mod audit_parts;
+mod audit_removals;
 mod chain;
 mod continuity;
 mod error;

@@ -257,8 +257,12 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
             let (target, open) = (own.backups.open_target(), own.audit.open_file());
             let copied = target.and_then(|it| copier.upload(&it, &open, &is_expired));
             let sentence = || format!("the expiry of copies of audit files: {UNCONFIRMED}");
-            own.retention
-                .set_postponed(Job::AuditExpiry, is_postponed.get().then(sentence));
+            let retained = |why: &str| format!("the removal of expired audit files: {why}");
+            let unconfirmed = is_postponed.get().then(sentence);
+            let sentences = unconfirmed
+                .into_iter()
+                .chain(copier.refusal().map(retained));
+            own.retention.set_postponed(Job::AuditExpiry, sentences);
             (copied, copier)
         })
         .await;

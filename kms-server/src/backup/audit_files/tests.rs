@@ -8,6 +8,7 @@ use crate::audit::{
     AnchorView, Audit, AuditConfig, AuditRecord, LogAnchors, LogName, LogVerifier, Problem,
 };
 use crate::backup::audit_parts;
+use crate::backup::audit_removals::STEPS_PER_ROUND_MAX;
 use crate::backup::target::TargetSettings;
 
 struct Node {
@@ -244,5 +245,61 @@ async fn what_expires_is_deleted_in_the_next_round() {
             })
             .unwrap();
         assert_eq!(node.verify(&target), (files, vec![]));
+    }
+}
+
+#[tokio::test]
+async fn a_round_removes_only_some_parts() {
+    let (node, (_dir, target)) = (Node::new(1), folder());
+    let (copy, mut copier) = (node.copy(&target), node.copier());
+    let first = node.audit.open_file().name;
+    node.close_files(1).await;
+    for start in 0..=STEPS_PER_ROUND_MAX as u64 {
+        let (file, end) = (first.clone(), start + 1);
+        write(&copy, &Part { file, start, end }.to_string(), b"x").unwrap();
+    }
+    for left in [1, 0] {
+        let open = node.audit.open_file();
+        copier.upload(&target, &open, &|_| false).unwrap();
+        let names = copy.names().unwrap();
+        assert_eq!(
+            Part::among(&names).filter(|it| it.file == first).count(),
+            left
+        );
+    }
+}
+
+#[tokio::test]
+async fn hidden_parts_are_removed_and_a_locked_file_is_no_failure() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(server) = archive::testing::S3Server::start(dir.path()) else {
+        return;
+    };
+    let open = |locked| {
+        let settings = server.versioned_settings("backups", locked);
+        Target::open(&TargetSettings::Store(settings)).unwrap()
+    };
+    let node = Node::new(1);
+    let file = node.audit.open_file().name;
+    let cutoff_ms = node.close_files(1).await;
+    node.close_files(1).await;
+
+    let (target, start, end) = (open(false), 0, 1);
+    let (copy, part) = (node.copy(&target), Part { file, start, end }.to_string());
+    write(&copy, &part, b"x").unwrap();
+    server.answers(archive::testing::Answers::Retain);
+    copy.remove(&part).unwrap_err();
+    server.answers(archive::testing::Answers::Well);
+    assert_eq!(copy.versioned_names(&part).unwrap().len(), 1);
+    node.upload(&target, 0);
+    assert!(copy.versioned_names(&part).unwrap().is_empty());
+
+    let (locked, mut copier) = (open(true), node.copier());
+    for (cutoff_ms, is_retained) in [(0, false), (cutoff_ms, true)] {
+        let is_expired = |date_ms: u64| date_ms < cutoff_ms;
+        copier
+            .upload(&locked, &node.audit.open_file(), &is_expired)
+            .unwrap();
+        assert_eq!(copier.refusal().is_some(), is_retained);
     }
 }
