@@ -41,6 +41,8 @@ pub enum Answers {
     Replace,
     /// It refuses to delete versions, as Object Lock does.
     Retain,
+    /// It answers a request for versions with an empty list of files.
+    Files,
 }
 
 impl S3Server {
@@ -147,6 +149,7 @@ impl Answers {
             Self::Hold => "hold",
             Self::Replace => "replace",
             Self::Retain => "retain",
+            Self::Files => "files",
         }
     }
 }

@@ -8,7 +8,8 @@ It writes the user's credentials to DIR/credentials and its port to DIR/port. Wh
 happens to the requests that come after: `503` refuses them, `cut` breaks their connections when
 half of what the client sends is there, `hold` keeps the second part of a file until the word
 changes, `replace` takes files that must not be there yet, as a store that ignores If-None-Match.
-`retain` refuses to delete versions, as Object Lock does.
+`retain` refuses to delete versions, as Object Lock does, and `files` answers a request for
+versions with an empty list of files.
 """
 
 import os
@@ -29,6 +30,7 @@ ANYTHING = """{"Version": "2012-10-17", "Statement": [
 
 
 NO_CHECKSUM = b"<Error><Code>InvalidRequest</Code></Error>"
+NO_FILES = b"<ListBucketResult></ListBucketResult>"
 
 
 class Request(access_control.S3IAMRequest):
@@ -82,6 +84,9 @@ class Faults:
         if answer == "retain" and environ["QUERY_STRING"].startswith("versionId="):
             start("403 Forbidden", [("Content-Length", "0")])
             return [b""]
+        if answer == "files" and environ["QUERY_STRING"].startswith("versions="):
+            start("200 OK", [("Content-Length", str(len(NO_FILES)))])
+            return [NO_FILES]
         names = [name.lower() for name in environ]
         sums = [name for name in names if "content_md5" in name or "x_amz_checksum_" in name]
         if environ["REQUEST_METHOD"] == "PUT" and length and not sums:

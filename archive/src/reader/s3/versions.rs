@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
-use http::{Method, Request, StatusCode};
+use http::{HeaderMap, Method, Request, StatusCode};
 use object_store::aws::{AmazonS3, AwsAuthorizer, AwsCredential};
 use object_store::client::{HttpClient, HttpRequestBody};
 use object_store::path::Path as Key;
@@ -62,22 +62,26 @@ impl Deref for Bucket {
 impl Bucket {
     /// Removes a file that may have versions.
     pub(super) async fn remove(&self, key: &Key) -> Result<Removed> {
-        for _ in 0..PAGES_MAX {
+        for round in 0..PAGES_MAX {
             let page = match self.versions(key).await? {
                 VersionListing::Versions(page) => versions(&page, key.as_ref()),
+                // The store has listed versions before, so this is its empty list.
+                VersionListing::Unavailable(Removed::Whole) if round > 0 => Vec::new(),
                 VersionListing::Unavailable(removed) => {
-                    return match self.files.delete(key).await {
-                        Err(Error::NotFound { .. }) if removed == Removed::Unchecked => Ok(removed),
-                        deleted => deleted.map(|()| removed),
-                    };
+                    let is_hidden = self.delete_or_hide(key).await?;
+                    return Ok(if is_hidden {
+                        Removed::Unchecked
+                    } else {
+                        removed
+                    });
                 }
             };
             if page.iter().all(|it| it.id == NO_VERSION && !it.is_mark) {
-                // The bucket has no versions.
-                return match page.is_empty() {
-                    true => Ok(Removed::Whole),
-                    false => self.files.delete(key).await.map(|()| Removed::Whole),
-                };
+                // The bucket had no versions when the file was written. It may have them now.
+                if page.is_empty() || !self.delete_or_hide(key).await? {
+                    return Ok(Removed::Whole);
+                }
+                continue;
             }
             let refused = self.remove_all(key, &page).await?;
             if refused > 0 {
@@ -90,6 +94,17 @@ impl Bucket {
             }
         }
         Ok(Removed::Partly)
+    }
+
+    /// Deletes a file without naming a version. Returns whether the store has only hidden it.
+    async fn delete_or_hide(&self, key: &Key) -> Result<bool> {
+        let uri = format!("{}/{key}", self.url);
+        let (status, headers, answer) = self.send(Method::DELETE, uri).await?;
+        if !status.is_success() && status != StatusCode::NOT_FOUND {
+            return Err(failed(status, &answer));
+        }
+        let mark = headers.get("x-amz-delete-marker");
+        Ok(mark.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"true")))
     }
 
     /// The first keys with this prefix that have a version or a mark; `None` if these credentials
@@ -168,13 +183,19 @@ impl Bucket {
         query: &str,
     ) -> Result<(StatusCode, String)> {
         let uri = format!("{}/{key}?{query}", self.url);
+        let (status, _, answer) = self.send(method, uri).await?;
+        Ok((status, answer))
+    }
+
+    async fn send(&self, method: Method, uri: String) -> Result<(StatusCode, HeaderMap, String)> {
         let request = Request::builder().method(method).uri(uri);
         let mut request = request.body(HttpRequestBody::empty()).map_err(lost)?;
         let authorizer = AwsAuthorizer::new(&self.credential, "s3", &self.region);
         authorizer.try_authorize(&mut request, None)?;
         let (parts, body) = self.http.execute(request).await.map_err(lost)?.into_parts();
         let body = body.bytes().await.map_err(lost)?;
-        Ok((parts.status, String::from_utf8_lossy(&body).into_owned()))
+        let answer = String::from_utf8_lossy(&body).into_owned();
+        Ok((parts.status, parts.headers, answer))
     }
 }
 
@@ -183,7 +204,9 @@ fn listing(status: StatusCode, answer: String) -> Result<VersionListing> {
     let is_unsupported = [StatusCode::NOT_IMPLEMENTED, StatusCode::METHOD_NOT_ALLOWED]
         .contains(&status)
         || text(&answer, "Code") == Some("NotImplemented");
-    if status.is_success() && answer.contains("<ListVersionsResult") {
+    // Some stores list versions in a `ListBucketResult`.
+    let tags = ["<ListVersionsResult", "<Version>", "<DeleteMarker>"];
+    if status.is_success() && tags.into_iter().any(|tag| answer.contains(tag)) {
         Ok(VersionListing::Versions(answer))
     } else if is_unsupported || (status.is_success() && answer.contains("<ListBucketResult")) {
         Ok(VersionListing::Unavailable(Removed::Whole))
@@ -282,6 +305,15 @@ mod tests {
                 Err(_) => None,
             };
             assert_eq!(removed, expected, "{status} {answer}");
+        }
+    }
+
+    #[test]
+    fn versions_count_under_any_root_element() {
+        for tag in ["Version", "DeleteMarker"] {
+            let answer = format!("<ListBucketResult><{tag}><Key>a</Key></{tag}>");
+            let listed = listing(StatusCode::OK, answer);
+            assert!(matches!(listed, Ok(VersionListing::Versions(_))), "{tag}");
         }
     }
 

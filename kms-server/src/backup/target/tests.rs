@@ -165,3 +165,20 @@ fn a_store_has_only_finished_files() {
     assert_eq!(retained.kind(), io::ErrorKind::ReadOnlyFilesystem);
     locked.remove_hidden("c.", |_| true).unwrap();
 }
+
+#[test]
+fn a_delete_marker_shows_versions_that_a_store_does_not_list() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(server) = S3Server::start(dir.path()) else {
+        return;
+    };
+    server.answers(Answers::Files);
+    let remove = |settings| {
+        let target = Target::open(&TargetSettings::Store(settings)).unwrap();
+        put(&target, "a", b"a").unwrap();
+        target.remove("a").map_err(|error| error.kind())
+    };
+    assert_eq!(remove(server.settings("backups")), Ok(()));
+    let hidden = remove(server.versioned_settings("backups", false));
+    assert_eq!(hidden, Err(io::ErrorKind::ReadOnlyFilesystem));
+}
