@@ -13,7 +13,7 @@ use super::snapshot::SnapshotWriter;
 use super::{
     AppliedPosition, AppliedState, Member, Replica, SnapshotFolder, SnapshotPin, TypeConfig,
 };
-use crate::state::{Index, NodeId, Write};
+use crate::state::{Index, NodeId, RecordId, Write};
 
 /// Records as they were at one index, while apply continues.
 pub(crate) struct Export {
@@ -70,6 +70,11 @@ impl Replica {
             let index = applied.index();
             Some((Export { index, records }, read(&state)))
         })
+    }
+
+    /// The records that changed after `since`, sorted; none if that is not known.
+    pub(crate) fn changed_after(&self, since: u64) -> Option<Vec<RecordId>> {
+        self.inner.core.state.journal.after(since)
     }
 
     /// Tracks changes for [`Self::export_changes`], and forgets those up to `saved`. Blocking.

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::dates::is_future;
 use ward_proto::v1::BackupStatus;
 
 use crate::api::context::NodeContext;
@@ -70,8 +71,11 @@ pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) 
         call.authorize(action, Resource::Cluster, RequestAttributes::None)
             .is_ok()
     };
+    let changed = saved.and_then(|point| replica.changed_after(point.index));
     let scan = Scan {
-        since_ms: saved.map_or(0, |point| point.time_ms),
+        saved_ms: saved.map(|point| point.time_ms),
+        now_ms: replica.read(|index| index.counters().time_ms),
+        changed: changed.unwrap_or_default(),
         keys: may(Action::ListKeys),
         secrets: may(Action::ListSecrets),
     };
@@ -85,7 +89,11 @@ pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) 
 
 /// What is searched, in steps so that no writer waits long.
 struct Scan {
-    since_ms: u64,
+    /// The date of the newest backup.
+    saved_ms: Option<u64>,
+    now_ms: u64,
+    /// The records that are known to have changed after that backup, sorted.
+    changed: Vec<RecordId>,
     keys: bool,
     secrets: bool,
 }
@@ -113,17 +121,29 @@ impl Scan {
     fn unsaved_name(&self, index: &Index, id: &RecordId, record: &Record) -> Option<String> {
         match (id, record) {
             (RecordId::KeyVersion(key_id, number), Record::KeyVersion(version))
-                if self.keys && version.created_ms > self.since_ms =>
+                if self.keys && self.is_newer(id, version.created_ms) =>
             {
                 let key = index.key(key_id)?;
                 (key.primary == *number).then(|| key.name.clone())
             }
             (RecordId::Secret(name), Record::Secret(secret)) if self.secrets => {
-                let is_newer = secret.versions.last()?.written_ms > self.since_ms;
+                let is_newer = self.is_newer(id, secret.versions.last()?.written_ms);
                 is_newer.then(|| format!("secret/{name}"))
             }
             _ => None,
         }
+    }
+
+    /// Whether a record with this date was written after the newest backup. If only one of the two
+    /// dates is from a time when the clocks were ahead, they do not show the order.
+    fn is_newer(&self, id: &RecordId, date_ms: u64) -> bool {
+        let Some(saved_ms) = self.saved_ms else {
+            return true;
+        };
+        if is_future(date_ms, self.now_ms) == is_future(saved_ms, self.now_ms) {
+            return date_ms > saved_ms;
+        }
+        self.changed.binary_search(id).is_ok()
     }
 }
 
@@ -131,3 +151,33 @@ impl Scan {
 const WAIT_MAX: Duration = Duration::from_secs(2);
 const NAMES_MAX: usize = 20;
 const STEP_RECORDS: usize = 4_096;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_in_the_future_does_not_show_what_a_backup_lacks() {
+        let (now_ms, ahead_ms) = (1_000, 400 * 86_400_000);
+        let id = RecordId::Secret("pin".to_owned());
+        for (saved_ms, date_ms, is_changed, expected) in [
+            (Some(500), 400, true, false),
+            (Some(500), 600, false, true),
+            (Some(500), ahead_ms, false, false),
+            (Some(500), ahead_ms, true, true),
+            (Some(ahead_ms), 600, true, true),
+            (Some(ahead_ms), ahead_ms + 1, false, true),
+            (None, ahead_ms, false, true),
+        ] {
+            let scan = Scan {
+                saved_ms,
+                now_ms,
+                changed: Vec::from_iter(is_changed.then(|| id.clone())),
+                keys: true,
+                secrets: true,
+            };
+            let is_newer = scan.is_newer(&id, date_ms);
+            assert_eq!(is_newer, expected, "{saved_ms:?} {date_ms} {is_changed}");
+        }
+    }
+}
