@@ -195,6 +195,12 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
     assert!(rotated.status.success());
     assert!(String::from_utf8_lossy(&rotated.stderr).contains("no backup has it yet"));
     assert!(status().contains("no backup has the newest version of by-hand\n"));
+    for command in [["key", "create", "new"], ["device", "enroll", "pump-1"]] {
+        let made = nodes.ward(&command);
+        let said = String::from_utf8_lossy(&made.stderr);
+        assert!(made.status.success(), "{said}");
+        assert_eq!(said.matches("no backup has it yet").count(), 1, "{said}");
+    }
     assert_eq!(primary(), 1);
     std::fs::rename(&away, &target).unwrap();
     wait_for("the rotation", || (primary() == 2).then_some(()));

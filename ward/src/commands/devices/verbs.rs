@@ -14,7 +14,7 @@ use super::{
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::commands::devices::view::DeviceView;
-use crate::commands::{DeviceVerb, NewDeviceArguments};
+use crate::commands::{DeviceVerb, NewDeviceArguments, backup_wait};
 use crate::error::Failure;
 use crate::output::{print, print_note};
 
@@ -72,6 +72,10 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
         true => client.reenroll_device(&device).await?,
         false => client.enroll_device(&device).await?,
     };
+    match replace_revoked {
+        true => backup_wait::wait_or_warn(client).await,
+        false => backup_wait::warn_if_failing(client).await,
+    }
     if let Some(gateway) = &device.gateway
         && let Ok(status) = client.cluster_status().await
     {

@@ -113,6 +113,10 @@ impl KeyVerb {
 /// Does what was typed after `ward key`.
 pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Failure> {
     let client = client(global)?;
+    let is_new = matches!(
+        verb,
+        KeyVerb::Create(_) | KeyVerb::Import(_) | KeyVerb::ImportWrapped(_)
+    );
     let key = match verb {
         KeyVerb::List(filter) => return list::run(&client, global.format(), &filter).await,
         KeyVerb::Alias(verb) => return aliases::run(&client, global.format(), verb).await,
@@ -134,14 +138,8 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         KeyVerb::Destroy(what) => return destruction::destroy(global, &client, what).await,
         KeyVerb::Destruction(key) => return destruction::describe(global, &client, key).await,
         KeyVerb::Create(key) => {
-            let (key_type, labels) = (key.key_type.0, labels(&key.label)?);
             let every = key.rotate_every;
-            let key = NewKey {
-                name: key.name,
-                key_type,
-                labels,
-            };
-            rotation::create(&client, key, every).await?
+            rotation::create(&client, new_key(key)?, every).await?
         }
         KeyVerb::Import(arguments) => import::import(&client, arguments).await?,
         KeyVerb::ImportWrapped(arguments) => import::wrapped(&client, arguments).await?,
@@ -178,7 +176,18 @@ pub(super) async fn run(global: &GlobalOptions, verb: KeyVerb) -> Result<(), Fai
         }
         KeyVerb::SetRotation(arguments) => rotation::set(&client, arguments).await?,
     };
+    if is_new {
+        backup_wait::warn_if_failing(&client).await;
+    }
     print(global.format(), &key)
+}
+
+fn new_key(arguments: CreateKeyArguments) -> Result<NewKey, Failure> {
+    Ok(NewKey {
+        labels: labels(&arguments.label)?,
+        key_type: arguments.key_type.0,
+        name: arguments.name,
+    })
 }
 
 fn labels(typed: &[Label]) -> Result<Labels, Failure> {

@@ -13,6 +13,7 @@ use sys::talk::visible_value;
 
 use super::lookup;
 use super::outdated::{OutdatedConnections, Progress};
+use crate::commands::backup_wait;
 use crate::error::{Failure, Reason};
 use crate::output::Output;
 use crate::text::counted;
@@ -93,6 +94,9 @@ impl Change<'_> {
             true => None,
             false => Some(client.change_routes(&self.changes).await.map_err(refusal)?),
         };
+        if stored.is_some_and(|it| it.enrolled > 0) {
+            backup_wait::warn_if_failing(client).await;
+        }
         let mut rollout = self.follow(client, stored, wait, &BTreeSet::new()).await?;
         // A connection that works is not ended for a change that does not.
         if end_connections && rollout.errors.is_empty() {

@@ -13,7 +13,7 @@ use kms_client::Client;
 use self::file::{DeviceFile, MapArguments};
 use self::view::ImportView;
 use super::notices::{print_notices, print_plain};
-use crate::commands::confirm;
+use crate::commands::{backup_wait, confirm};
 use crate::error::{Failure, Reason};
 use crate::output::{Format, print};
 
@@ -63,6 +63,9 @@ pub(super) async fn run(
             print_plain(format!("the mapping is not kept: {error}"));
         }
         written = import::apply(client, &declared, &mut plan, !arguments.no_enroll).await;
+        if !arguments.no_enroll && plan.with(Outcome::New).count() > 0 {
+            backup_wait::warn_if_failing(client).await;
+        }
     }
     let view = ImportView::new(
         &plan,
