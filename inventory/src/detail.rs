@@ -32,7 +32,7 @@ pub struct Detail {
     pub events: Vec<v1::Event>,
     /// Whether it gets through, and why not.
     pub diagnosis: Diagnosis,
-    /// What could not be read; sentences for people.
+    /// What could not be read or was lost; sentences for people.
     pub notices: Vec<String>,
 }
 
@@ -106,7 +106,7 @@ impl Detail {
             events: answers.events,
             now_ms: snapshot.now_ms,
             is_observed: snapshot.is_observed,
-            notices: snapshot.notices,
+            notices: snapshot.notices_with_loss(),
         })
     }
 }

@@ -117,6 +117,15 @@ impl Snapshot {
         }
     }
 
+    /// The notices, and the collector's warning if it has lost its store: a device that seems to be
+    /// never seen may have been seen before.
+    #[must_use]
+    pub fn notices_with_loss(&self) -> Vec<String> {
+        let is_loss = |it: &&String| it.starts_with(collector_api::STORE_LOST);
+        let loss = self.warnings.iter().filter(is_loss);
+        self.notices.iter().chain(loss).cloned().collect()
+    }
+
     /// The row with this id.
     #[must_use]
     pub fn row(&self, id: &str) -> Option<&Row> {

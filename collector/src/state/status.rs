@@ -1,6 +1,6 @@
 //! The collector's status, its readiness and its gauges.
 
-use collector_api::v1;
+use collector_api::{STORE_LOST, v1};
 use metrics::gauge;
 
 use super::{Collector, locked};
@@ -49,9 +49,9 @@ impl Collector {
             .filter(|it| *it != 0 && now_ms.abs_diff(*it) < DELETION_WARNING_MS)
             .max()?;
         Some(format!(
-            "The collector's store was lost or restored (noticed {} ago), so findings may be \
-             missing. Gateways report their active devices again. Add what `ward advisory feeds` \
-             lacks, and import scans again.",
+            "{STORE_LOST} (noticed {} ago), so observations and findings may be missing. Gateways \
+             report their active devices again. Add what `ward advisory feeds` lacks, and import \
+             scans again.",
             duration_text(now_ms.saturating_sub(lost_ms))
         ))
     }

@@ -105,7 +105,11 @@ async fn rows(
             (declared, snapshot.rows, snapshot.notices)
         }
     };
-    match notices.iter().find(|it| !declared.notices.contains(it)) {
+    // The findings have the warning of a lost store.
+    let mut notices = notices
+        .iter()
+        .filter(|it| !it.starts_with(collector_api::STORE_LOST));
+    match notices.find(|it| !declared.notices.contains(it)) {
         Some(notice) => {
             let message = format!("a VEX document needs the collector's observations ({notice})");
             Err(Error::new(Reason::Unavailable, message))

@@ -309,7 +309,12 @@ fn a_collector_that_lost_its_store_says_so_and_gets_the_names_again() {
     }
     kill_process(collector, Signal::KILL).unwrap();
     assert_eq!(fingerprint(&stack, "mon-1"), before);
-    for command in ["collector status", "finding list"] {
+    for command in [
+        "collector status",
+        "finding list",
+        "device list",
+        "device diagnose mon-1",
+    ] {
         let output = run(&stack, command);
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(text.contains(warning), "{command}: {text}");

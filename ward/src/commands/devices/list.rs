@@ -62,7 +62,7 @@ pub(super) async fn run(
     let (halves, plain) = futures::join!(Snapshot::load_halves(client), plaintext::orders(client));
     let (declared, observed) = halves?;
     let snapshot = Snapshot::join(&declared, &observed);
-    print_notices(&snapshot.notices, format);
+    print_notices(&snapshot.notices_with_loss(), format);
     let mut rows = arguments.filter.select(&snapshot)?;
     let is_observed = snapshot.is_observed && !arguments.declared;
     let has_hosts = match format {
