@@ -5,7 +5,9 @@ use std::io::Write;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -44,7 +46,7 @@ struct ScriptedReceiver {
 
 impl ScriptedReceiver {
     /// `answers` returns pairs such as `AA|1`; `close` ends the connection, and `stall` ends it
-    /// once the peer sends or closes.
+    /// once the peer sends or closes. `slow` delays the next answer.
     fn start(answers: fn(&str) -> String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, received) = (listener.local_addr().unwrap(), Arc::default());
@@ -62,6 +64,10 @@ impl ScriptedReceiver {
                 {
                     if answer == "stall" {
                         return drop(stream.peek(&mut [0]));
+                    }
+                    if answer == "slow" {
+                        std::thread::sleep(Duration::from_secs(5));
+                        continue;
                     }
                     if answer == "close" {
                         return;
@@ -140,7 +146,7 @@ fn a_replay_asks_leaves_orders_out_and_stops_at_an_error() {
 
     check_unusual_receivers(&stack, field(&answers[1], "object_id"));
     check_batches_and_equal_ids(&stack, edge);
-    check_short_wait_is_reported(&stack, edge);
+    check_late_error_is_awaited(&stack, edge);
 
     put_policy(&stack, "tls", TLS_ONLY);
     let denied = failure(&stack, &receiver.replay("--yes"));
@@ -284,8 +290,9 @@ fn check_batches_and_equal_ids(stack: &Stack, edge: SocketAddr) {
     assert!(stack.dir().join("readable/missing.csv").exists());
 }
 
-/// Only the first of two messages with one control id gets the whole timeout for its error.
-fn check_short_wait_is_reported(stack: &Stack, edge: SocketAddr) {
+/// That the first of two messages gets no error says nothing about the second.
+fn check_late_error_is_awaited(stack: &Stack, edge: SocketAddr) {
+    static IS_SECOND: AtomicBool = AtomicBool::new(false);
     let same = mllp("MSH|^~\\&|MON|ICU|LIS|LAB|20261124||ESU^U01|e|P|2.5|||AL|ER\r");
     let mut device = TcpStream::connect(edge).unwrap();
     device.write_all(&same.repeat(2)).unwrap();
@@ -294,12 +301,15 @@ fn check_short_wait_is_reported(stack: &Stack, edge: SocketAddr) {
         let listed = String::from_utf8_lossy(&output.stdout);
         (listed.matches("ESU^U01").count() == 2).then_some(())
     });
-    let receiver = ScriptedReceiver::start(|id| format!("CA|{id}"));
-    let output = run(stack, &receiver.replay("--yes --message ESU --timeout 5"));
-    let notes = String::from_utf8_lossy(&output.stderr);
+    let receiver = ScriptedReceiver::start(|id| match IS_SECOND.swap(true, Ordering::Relaxed) {
+        false => format!("CA|{id}"),
+        true => format!("CA|{id} slow AE|{id}"),
+    });
+    let output = run(stack, &receiver.replay("--yes --message ESU --timeout 9"));
+    let lines = String::from_utf8_lossy(&output.stdout);
     assert!(
-        output.status.success() && notes.contains("to 1 message was awaited for only 2 s"),
-        "{notes}"
+        !output.status.success() && lines.contains("refused"),
+        "{lines}"
     );
 }
 

@@ -217,11 +217,10 @@ impl Answers {
         all.max().unwrap_or(Outstanding::Nothing)
     }
 
-    /// How many messages on the open connection get a further answer only if they are refused.
-    pub(super) fn possible_errors(&self) -> u64 {
-        let open = self.of_connection().iter();
-        open.filter(|it| it.outstanding == Outstanding::OnError)
-            .count() as u64
+    /// Whether a message on the open connection gets a further answer only if it is refused.
+    pub(super) fn may_get_error(&self) -> bool {
+        let mut open = self.of_connection().iter();
+        open.any(|it| it.outstanding == Outstanding::OnError)
     }
 
     /// The outcome of the object that was begun last: the worst of its messages. Further refusals

@@ -31,8 +31,8 @@ pub(super) struct Hl7Sender<'a> {
     /// receiver has shown that they do not come.
     second_answer_wait: Duration,
     close_wait: Duration,
-    /// Messages whose error answer was awaited for less than the timeout.
-    briefly_awaited: u64,
+    /// How long an answer is awaited that comes only for an error. Silence shows nothing there.
+    error_wait: Duration,
     /// Messages that got a reset and no answer.
     resets: u64,
 }
@@ -50,7 +50,7 @@ impl<'a> Hl7Sender<'a> {
             answers: Answers::default(),
             second_answer_wait: receiver.timeout,
             close_wait: receiver.timeout,
-            briefly_awaited: 0,
+            error_wait: receiver.timeout,
             resets: 0,
         }
     }
@@ -123,15 +123,13 @@ impl<'a> Hl7Sender<'a> {
             {
                 self.receiver.timeout
             }
+            _ if self.answers.may_get_error() => self.error_wait,
             Outstanding::Required | Outstanding::OnError => self.second_answer_wait,
             Outstanding::Possible | Outstanding::Nothing => SHORT_WAIT,
         };
         let is_open = |answers: &Answers| answers.outstanding() > Outstanding::Nothing;
         drop(self.receive_while(wait, is_open).await);
-        if wait < self.receiver.timeout {
-            self.briefly_awaited += self.answers.possible_errors();
-        }
-        if self.answers.outstanding() >= Outstanding::OnError {
+        if self.answers.outstanding() == Outstanding::Required {
             self.second_answer_wait = SHORT_WAIT;
         }
         let Some(connection) = &mut self.connection else {
@@ -159,6 +157,7 @@ impl<'a> Hl7Sender<'a> {
     /// The replay has failed already: only answers that are known to come are awaited for long.
     pub(super) fn shorten_waits(&mut self) {
         (self.second_answer_wait, self.close_wait) = (SHORT_WAIT, SHORT_WAIT);
+        self.error_wait = SHORT_WAIT;
     }
 
     /// Drops the connection, and notes which messages that leaves unconfirmed.
@@ -175,14 +174,6 @@ impl<'a> Hl7Sender<'a> {
                 "the receiver has stored {} without its application's answer: check there for \
                  errors",
                 counted(self.answers.only_committed, "message")
-            ));
-        }
-        if self.briefly_awaited > 0 {
-            warnings.push(format!(
-                "an error answer to {} was awaited for only {} s, so a later one is not shown: \
-                 check the receiver for errors",
-                counted(self.briefly_awaited, "message"),
-                SHORT_WAIT.as_secs()
             ));
         }
         if self.resets > 0 {
