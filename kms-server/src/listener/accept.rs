@@ -62,6 +62,14 @@ pub(crate) fn log_accept_error(listener: &'static str, error: &io::Error) {
     }
 }
 
+/// A load balancer checks the port every second.
+fn log_failed_handshake(address: SocketAddr, error: &io::Error) {
+    static FAILED: Repeats<(IpAddr, io::ErrorKind)> = Repeats::new(3, REPEATED_LINE_PERIOD);
+    if let Some(Line { left_out }) = FAILED.next((address.ip(), error.kind())) {
+        tracing::info!(%address, %error, left_out, "a handshake failed");
+    }
+}
+
 impl Acceptor {
     /// The accepted connections, and the accept loop. The loop ends when the stream is dropped, and
     /// closes the port.
@@ -175,11 +183,11 @@ impl Handshake {
         let stream = match tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await {
             Ok(Ok(stream)) => stream,
             Ok(Err(error)) => {
-                tracing::info!(%address, %error, "a handshake failed");
+                log_failed_handshake(address, &error);
                 return;
             }
             Err(_) => {
-                tracing::info!(%address, "a handshake took too long");
+                log_failed_handshake(address, &io::ErrorKind::TimedOut.into());
                 return;
             }
         };
