@@ -63,9 +63,18 @@ impl<'a> Message<'a> {
 
     /// FHS-11 and BHS-11, which may be empty.
     pub fn batch_control_ids(&self) -> impl Iterator<Item = &[u8]> {
+        self.batch_fields(11)
+    }
+
+    /// FHS-12 and BHS-12 where they are set: the control ids of the batch that this one answers.
+    pub fn answered_batch_ids(&self) -> impl Iterator<Item = &[u8]> {
+        self.batch_fields(12).filter(|id| !id.is_empty())
+    }
+
+    fn batch_fields(&self, number: usize) -> impl Iterator<Item = &[u8]> {
         let scheme = self.first_charset().scheme();
         let headers = self.named(b"FHS").chain(self.named(b"BHS"));
-        headers.map(move |header| declaration::field(header, scheme, 11))
+        headers.map(move |header| declaration::field(header, scheme, number))
     }
 
     /// Whether a receiver may act on it as on an order. So it is unless each MSH in the frame names

@@ -109,7 +109,11 @@ impl Answers {
             is_new |= self.record_one(answer);
         }
         // HL7 lets the answer to a batch list only its errors.
-        if frame.is_batch() && !self.batch_ids.is_empty() && answers.is_empty() {
+        let is_own = |id: &[u8]| self.batch_ids.iter().any(|own| own == id);
+        let answers_own_batch = frame.is_batch()
+            && !self.batch_ids.is_empty()
+            && frame.answered_batch_ids().all(is_own);
+        if answers_own_batch && answers.is_empty() {
             let answer = Answer {
                 code: "AA",
                 control_id: Vec::new(),

@@ -33,6 +33,10 @@ fn check(modes: &str, steps: &str, expected: &[&str]) -> Answers {
             "connect" => answers.begin_connection(),
             "waits" => assert_eq!(answers.unanswered(), Some(Outstanding::Required)),
             "empty" => assert!(answers.record(&frame("BHS|\rBTS|0\r")).is_some()),
+            "empty-for-B" | "empty-for-X" => {
+                let batch = format!("BHS|^~\\&|||||||||R|{}\rBTS|0\r", &step[10..]);
+                assert!(answers.record(&frame(&batch)).is_some());
+            }
             "block" => assert!(answers.record(&frame("\x06")).is_some()),
             _ if step.starts_with('>') => {
                 sent += 1;
@@ -67,7 +71,8 @@ fn each_message_of_a_batch_needs_its_answer() {
     check("AL|AL", ">111 CA|1,CA|1,CA|1 AA|1,AE|1,AA|1 next", &second);
     check("|", ">12 AE|1,AR|2 next", &["1 Refused(AE", "1 Refused(AR"]);
     check("|", ">12 AA|1 closed next", &["1 Unconfirmed"]);
-    for answer in ["AA|1,AA|2", "AA|B", "empty"] {
+    check("|", ">12 empty-for-X waits closed next", &["1 Unconfirmed"; 2]);
+    for answer in ["AA|1,AA|2", "AA|B", "empty", "empty-for-B"] {
         check("|", &format!(">12 {answer} next"), &["1 Accepted(all 2"]);
     }
 }
