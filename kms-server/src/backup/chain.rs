@@ -1,5 +1,6 @@
 //! A full backup with the increments next to it, and the names of both in a target.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -311,6 +312,24 @@ pub fn download(target: &TargetSettings, out: &Path) -> Result<Vec<String>, Back
         io::copy(&mut from.read(name)?, &mut copy)?;
         copy.finish()?;
     }
+    Ok(names)
+}
+
+/// The files that a store only hides, behind delete markers, and that are newer than its newest
+/// visible full backup. In a large bucket some may be missed.
+///
+/// # Errors
+/// When the target cannot be read, or its versions cannot be listed.
+pub fn hidden_files(target: &TargetSettings) -> Result<BTreeSet<String>, BackupError> {
+    let target = Target::open(target)?;
+    let visible = target.names()?;
+    let newest = visible.iter().rev().find_map(|it| it.strip_suffix(FULL));
+    let mut names = BTreeSet::new();
+    for prefix in newest.into_iter().chain(["ward-"]) {
+        names.extend(target.versioned_names(prefix)?);
+    }
+    names.retain(|name| name.ends_with(FULL) || name.ends_with(INCREMENT));
+    names.retain(|name| Some(name.as_str()) > newest && visible.binary_search(name).is_err());
     Ok(names)
 }
 

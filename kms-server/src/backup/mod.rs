@@ -15,7 +15,7 @@ mod target;
 mod verify;
 mod write;
 
-pub use chain::{Backup, download};
+pub use chain::{Backup, download, hidden_files};
 pub(crate) use chain::{full_name, increment_name, remove, scheduled_name};
 pub(crate) use continuity::Continuity;
 pub use error::BackupError;

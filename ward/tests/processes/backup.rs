@@ -331,6 +331,25 @@ pub(crate) fn save_download_and_restore(target: &str) {
         &copy,
     ];
     assert_prints(former.ward(&download), &["ward init --restore"]);
+    let (empty, no_backups) = (former.text("empty"), former.text("empty.toml"));
+    std::fs::create_dir(&empty).unwrap();
+    let settings = std::fs::read_to_string(&config).unwrap();
+    let settings = settings.split_once("[backup]").unwrap().0;
+    std::fs::write(
+        &no_backups,
+        format!("{settings}[backup]\nfolder = '{empty}'\n"),
+    )
+    .unwrap();
+    let nothing = former.ward(&[
+        "backup",
+        "download",
+        "--config",
+        &no_backups,
+        "--out",
+        &empty,
+    ]);
+    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was copied"));
+    assert!(!nothing.status.success());
 
     let mut nodes = Nodes::unfounded();
     nodes.plan(101);

@@ -164,6 +164,15 @@ fn a_store_has_only_finished_files() {
     let retained = locked.remove_hidden("b.", |it| it == "b.1").unwrap_err();
     assert_eq!(retained.kind(), io::ErrorKind::ReadOnlyFilesystem);
     locked.remove_hidden("c.", |_| true).unwrap();
+
+    let hidden = ["ward-1.wbk", "ward-2.7.wbi", "ward-3.wbk"];
+    for name in hidden.into_iter().chain(["ward-2.wbk", "ward-2.5.wbi"]) {
+        put(&locked, name, b"x").unwrap();
+    }
+    locked.remove_all(hidden.into_iter()).unwrap_err();
+    let settings = TargetSettings::Store(server.versioned_settings("backups", true));
+    let newer = crate::backup::hidden_files(&settings).unwrap();
+    assert_eq!(Vec::from_iter(newer), hidden[1..]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kms_server::backup::{Backup, audit_parts};
+use kms_server::backup::{Backup, TargetSettings, audit_parts};
 use kms_server::{Config, NodeError};
 use serde::Serialize;
 
@@ -34,8 +34,19 @@ pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Resul
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
     let files = kms_server::backup::download(&schedule.target, &out)?;
+    warn_of_hidden_files(&schedule.target);
+    let newest = Backup::inspect(&out);
+    if files.is_empty() && newest.is_err() {
+        let sentence = format!(
+            "nothing was copied, and {} has no backup that can be read: check the folder, bucket \
+             and prefix in {}",
+            out.display(),
+            config.display()
+        );
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     // A restore must not fail for want of them.
-    if let Ok(newest) = Backup::inspect(&out)
+    if let Ok(newest) = newest
         && let Err(error) = audit_parts::download(&schedule.target, &out, newest.last().created_ms)
     {
         print_note(format_args!(
@@ -44,6 +55,26 @@ pub(crate) fn run(global: &GlobalOptions, arguments: DownloadArguments) -> Resul
         ));
     }
     print(global.format(), &DownloadView { out, files })
+}
+
+/// A lifecycle rule or an intruder may have deleted files whose versions are still in the bucket.
+fn warn_of_hidden_files(target: &TargetSettings) {
+    match kms_server::backup::hidden_files(target) {
+        Ok(hidden) => {
+            if let Some(last) = hidden.last() {
+                print_note(format_args!(
+                    "warning: the bucket hides {} of newer backups behind delete markers, such as \
+                     {}. To restore those changes, remove the markers and repeat this command",
+                    counted(hidden.len() as u64, "file"),
+                    sys::talk::visible_value(last)
+                ));
+            }
+        }
+        Err(error) => print_note(format_args!(
+            "warning: it is unknown whether the bucket hides newer backups: {}",
+            sys::talk::chain(&error)
+        )),
+    }
 }
 
 /// What was copied.

@@ -71,7 +71,11 @@ fn each_message_of_a_batch_needs_its_answer() {
     check("AL|AL", ">111 CA|1,CA|1,CA|1 AA|1,AE|1,AA|1 next", &second);
     check("|", ">12 AE|1,AR|2 next", &["1 Refused(AE", "1 Refused(AR"]);
     check("|", ">12 AA|1 closed next", &["1 Unconfirmed"]);
-    check("|", ">12 empty-for-X waits closed next", &["1 Unconfirmed"; 2]);
+    check(
+        "|",
+        ">12 empty-for-X waits closed next",
+        &["1 Unconfirmed"; 2],
+    );
     for answer in ["AA|1,AA|2", "AA|B", "empty", "empty-for-B"] {
         check("|", &format!(">12 {answer} next"), &["1 Accepted(all 2"]);
     }
