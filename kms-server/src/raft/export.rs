@@ -77,6 +77,14 @@ impl Replica {
         self.inner.core.state.journal.after(since)
     }
 
+    /// Whether a complete backup is known to have a record as it is now. Dates would not show that,
+    /// since the time can be set back.
+    pub(crate) fn is_saved(&self, id: &RecordId) -> bool {
+        let (saved, unsaved) = self.read(|index| (index.saved_through(), index.unsaved_changes()));
+        let journal = &self.inner.core.state.journal;
+        saved.is_some_and(|point| unsaved == 0 || journal.is_unchanged_after(id, point.index))
+    }
+
     /// Tracks changes for [`Self::export_changes`], and forgets those up to `saved`. Blocking.
     pub(crate) fn track_changes(&self, saved: u64) {
         let core = &self.inner.core;

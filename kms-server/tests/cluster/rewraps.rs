@@ -11,6 +11,7 @@ use kms_client::model::{
 };
 
 use crate::harness::{Cluster, eventually};
+use crate::recovery::{saved, schedule};
 
 const KEY: &str = "device/mon-1";
 
@@ -247,5 +248,29 @@ async fn gaps_in_the_reports_of_archives_are_shown() {
     assert_eq!(refused.reason(), Reason::InvalidArgument);
     let refused = operator.census(Some("nobody".into())).await.unwrap_err();
     assert_eq!(refused.reason(), Reason::KeyNotFound);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_keys_move_only_to_a_version_that_a_backup_has() {
+    let mut cluster = Cluster::of_one().await;
+    let folder = schedule(&mut cluster).await;
+    let (operator, core, key_id) = with_core(&cluster).await;
+    let items = [item(&archived(&core, 1).await[0], None)];
+    operator.rotate_key(KEY, None).await.unwrap();
+    saved(&operator).await;
+    let away = folder.with_extension("away");
+    std::fs::rename(&folder, &away).unwrap();
+    operator.create_key("another").await.unwrap();
+    let moved = core.rewrap_data_keys(key_id, &items).await.unwrap();
+    assert_eq!(moved[0].as_ref().unwrap().key_version, KeyVersion(2));
+
+    operator.rotate_key(KEY, None).await.unwrap();
+    let refused = core.rewrap_data_keys(key_id, &items).await.err().unwrap();
+    assert_eq!(refused.reason(), Reason::Unavailable);
+    std::fs::rename(&away, &folder).unwrap();
+    saved(&operator).await;
+    let moved = core.rewrap_data_keys(key_id, &items).await.unwrap();
+    assert_eq!(moved[0].as_ref().unwrap().key_version, KeyVersion(3));
     cluster.stop().await;
 }

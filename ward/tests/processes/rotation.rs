@@ -204,4 +204,16 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
     assert_eq!(primary(), 1);
     std::fs::rename(&away, &target).unwrap();
     wait_for("the rotation", || (primary() == 2).then_some(()));
+
+    // The next version is dated before the newest backup, which lacks it all the same.
+    wait_for("its backup", || {
+        status().contains(" 0 changes in no backup").then_some(())
+    });
+    std::fs::rename(&target, &away).unwrap();
+    nodes.clock.as_ref().unwrap().set(Offset::None);
+    wait_for("the correction of the time", || {
+        nodes.log(1).contains("is set back").then_some(())
+    });
+    assert!(nodes.ward(&["key", "rotate", "by-hand"]).status.success());
+    assert!(status().contains("no backup has the newest version of by-hand\n"));
 }

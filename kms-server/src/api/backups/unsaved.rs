@@ -71,11 +71,10 @@ pub(crate) async fn name_keys(call: &RequestContext, status: &mut BackupStatus) 
         call.authorize(action, Resource::Cluster, RequestAttributes::None)
             .is_ok()
     };
-    let changed = saved.and_then(|point| replica.changed_after(point.index));
     let scan = Scan {
         saved_ms: saved.map(|point| point.time_ms),
         now_ms: replica.read(|index| index.counters().time_ms),
-        changed: changed.unwrap_or_default(),
+        changed: saved.and_then(|point| replica.changed_after(point.index)),
         keys: may(Action::ListKeys),
         secrets: may(Action::ListSecrets),
     };
@@ -92,8 +91,8 @@ struct Scan {
     /// The date of the newest backup.
     saved_ms: Option<u64>,
     now_ms: u64,
-    /// The records that are known to have changed after that backup, sorted.
-    changed: Vec<RecordId>,
+    /// The records that have changed after that backup, sorted; none if that is not known.
+    changed: Option<Vec<RecordId>>,
     keys: bool,
     secrets: bool,
 }
@@ -134,16 +133,20 @@ impl Scan {
         }
     }
 
-    /// Whether a record with this date was written after the newest backup. If only one of the two
-    /// dates is from a time when the clocks were ahead, they do not show the order.
+    /// Whether a record with this date was written after the newest backup. Dates decide only
+    /// where the changes are not known, since a wrong clock can reverse their order.
     fn is_newer(&self, id: &RecordId, date_ms: u64) -> bool {
         let Some(saved_ms) = self.saved_ms else {
             return true;
         };
-        if is_future(date_ms, self.now_ms) == is_future(saved_ms, self.now_ms) {
+        if let Some(changed) = &self.changed {
+            return changed.binary_search(id).is_ok();
+        }
+        let is_ahead = is_future(date_ms, self.now_ms);
+        if is_ahead == is_future(saved_ms, self.now_ms) {
             return date_ms > saved_ms;
         }
-        self.changed.binary_search(id).is_ok()
+        !is_ahead
     }
 }
 
@@ -157,27 +160,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_date_in_the_future_does_not_show_what_a_backup_lacks() {
+    fn dates_show_what_a_backup_lacks_only_where_the_changes_are_unknown() {
         let (now_ms, ahead_ms) = (1_000, 400 * 86_400_000);
         let id = RecordId::Secret("pin".to_owned());
         for (saved_ms, date_ms, is_changed, expected) in [
-            (Some(500), 400, true, false),
-            (Some(500), 600, false, true),
-            (Some(500), ahead_ms, false, false),
-            (Some(500), ahead_ms, true, true),
-            (Some(ahead_ms), 600, true, true),
-            (Some(ahead_ms), ahead_ms + 1, false, true),
-            (None, ahead_ms, false, true),
+            (Some(500), 400, Some(true), true),
+            (Some(500), 600, Some(false), false),
+            (Some(500), 400, None, false),
+            (Some(500), 600, None, true),
+            (Some(500), ahead_ms, None, false),
+            (Some(ahead_ms), 600, None, true),
+            (Some(ahead_ms), ahead_ms + 1, None, true),
+            (None, ahead_ms, None, true),
         ] {
             let scan = Scan {
                 saved_ms,
                 now_ms,
-                changed: Vec::from_iter(is_changed.then(|| id.clone())),
+                changed: is_changed.map(|it| Vec::from_iter(it.then(|| id.clone()))),
                 keys: true,
                 secrets: true,
             };
             let is_newer = scan.is_newer(&id, date_ms);
-            assert_eq!(is_newer, expected, "{saved_ms:?} {date_ms} {is_changed}");
+            assert_eq!(is_newer, expected, "{saved_ms:?} {date_ms} {is_changed:?}");
         }
     }
 }

@@ -31,7 +31,7 @@ use crate::crypto::{
 use crate::limits::RESPONSE_BYTES_MAX;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::raft::ReadBarrier;
-use crate::state::KeyUsage;
+use crate::state::{KeyUsage, RecordId};
 
 /// The checked fields of both requests that make data keys.
 struct DataKeyOrder {
@@ -284,11 +284,8 @@ async fn move_all(
 /// With scheduled backups, data keys move only to a version that a backup has: a restore would
 /// otherwise lose old archives too.
 fn check_saved(call: &RequestContext, key: &ResolvedKey) -> Result<(), ApiError> {
-    let is_saved = call.node.backups.schedule.is_none()
-        || call.node.replica.read(|index| {
-            let version = index.key_version(&key.key_id, key.version);
-            version.is_some_and(|version| index.is_saved(version.created_ms))
-        });
+    let version = RecordId::KeyVersion(key.key_id, key.version.0);
+    let is_saved = call.node.backups.schedule.is_none() || call.node.replica.is_saved(&version);
     let message = "no backup has the key's newest version yet; try again";
     is_saved
         .then_some(())

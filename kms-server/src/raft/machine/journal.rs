@@ -63,6 +63,13 @@ impl Journal {
         Some(later.map(|(id, _)| id.clone()).collect())
     }
 
+    /// Whether a record is known to be as it was at `index`.
+    pub(crate) fn is_unchanged_after(&self, id: &RecordId, index: u64) -> bool {
+        self.changed().as_ref().is_some_and(|changed| {
+            changed.since <= index && changed.records.get(id).is_none_or(|at| *at <= index)
+        })
+    }
+
     fn changed(&self) -> MutexGuard<'_, Option<Changed>> {
         // An id too many only makes an increment larger.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -87,6 +94,9 @@ mod tests {
         journal.note(&[device(2)], 7);
         assert_eq!(journal.after(4), None);
         assert_eq!(journal.after(5), Some(vec![device(1).0, device(2).0]));
+        let is_unchanged = |number, index| journal.is_unchanged_after(&device(number).0, index);
+        assert!(is_unchanged(0, 5) && is_unchanged(1, 6));
+        assert!(!is_unchanged(0, 4) && !is_unchanged(1, 5));
         journal.forget_through(6);
         assert_eq!(journal.after(5), None);
         assert_eq!(journal.after(6), Some(vec![device(2).0]));

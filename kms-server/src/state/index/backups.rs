@@ -2,8 +2,6 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
-use common::dates::is_future;
-
 use crate::state::{BackupId, BackupPoint, BackupRecord, Index, Record, RecordId};
 
 impl Index {
@@ -23,14 +21,6 @@ impl Index {
         saved.map_or(self.changes().max(1), |saved| {
             self.changes().saturating_sub(saved)
         })
-    }
-
-    /// Whether a complete backup has what was made at this time.
-    pub fn is_saved(&self, created_ms: u64) -> bool {
-        let changes = self.changes();
-        let mut complete = self.backups().filter(|backup| backup.bytes > 0);
-        let is_later = |ms| ms > created_ms && !is_future(ms, self.counters().time_ms);
-        complete.any(|it| it.through.changes >= changes || is_later(it.through.time_ms))
     }
 
     /// The latest point that a complete backup has.
