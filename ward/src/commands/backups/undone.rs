@@ -8,7 +8,9 @@ use crate::text::{counted, identity};
 pub(super) fn text(undone: &Undone, lines_max: usize) -> String {
     let has_logs = undone.logs.iter().any(|log| log.through.is_some());
     let mut text = match undone.changes.len() {
-        0 if has_logs => "The audit logs show no change after the backup.\n".to_owned(),
+        0 if has_logs => "The restore may have undone changes: the audit logs below have none \
+                          after the backup, and what followed their ends is unknown.\n"
+            .to_owned(),
         0 => "No audit log was found, so it is unknown what the restore undid.\n".to_owned(),
         count => format!(
             "The restore undid {}, by audit logs that it has not verified. Check each and repeat \
