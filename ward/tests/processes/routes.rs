@@ -205,6 +205,9 @@ fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
         let notes = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && notes.contains(note), "{notes}");
     }
+    let output = run(&stack, &add("mon-5", free_address()));
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(notes.contains("mon-2 is contained, and can now"), "{notes}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
+mod contained;
 pub(super) mod edit;
 mod fields;
 mod import;

@@ -11,8 +11,8 @@ use kms_client::model::{EntryStatus, RouteChanges, RouteList, RoutesChanged};
 use serde::Serialize;
 use sys::talk::visible_value;
 
-use super::lookup;
 use super::outdated::{OutdatedConnections, Progress};
+use super::{contained, lookup};
 use crate::commands::backup_wait;
 use crate::error::{Failure, Reason};
 use crate::output::Output;
@@ -97,6 +97,7 @@ impl Change<'_> {
         if stored.is_some_and(|it| it.enrolled > 0) {
             backup_wait::warn_if_failing(client).await;
         }
+        Box::pin(contained::warn(client, &self.changes.routes)).await;
         let mut rollout = self.follow(client, stored, wait, &BTreeSet::new()).await?;
         // A connection that works is not ended for a change that does not.
         if end_connections && rollout.errors.is_empty() {
