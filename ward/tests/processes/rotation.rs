@@ -210,10 +210,18 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
         status().contains(" 0 changes in no backup").then_some(())
     });
     std::fs::rename(&target, &away).unwrap();
-    nodes.clock.as_ref().unwrap().set(Offset::None);
+    nodes.clock.as_ref().unwrap().set(Offset::Behind(2 * HOUR));
     wait_for("the correction of the time", || {
         nodes.log(1).contains("is set back").then_some(())
     });
     assert!(nodes.ward(&["key", "rotate", "by-hand"]).status.success());
     assert!(status().contains("no backup has the newest version of by-hand\n"));
+
+    // By this host's clock, a policy that such a cluster dates has ended already.
+    let file = nodes.text("pause.cedar");
+    let text = r#"@id("pause") forbid (principal == Ward::Device::"pump-1", action, resource);"#;
+    std::fs::write(&file, text).unwrap();
+    let put = nodes.ward(&["policy", "put", &file, "--for", "1h"]);
+    let said = String::from_utf8_lossy(&put.stderr);
+    assert!(said.contains("or is not in force at all"), "{said}");
 }

@@ -22,6 +22,7 @@ pub(crate) struct WallClock {
 pub(crate) enum Offset {
     None,
     Ahead(Duration),
+    Behind(Duration),
     /// The machine has lost its battery: it was 1970 a minute ago.
     Since1970,
 }
@@ -62,6 +63,7 @@ impl WallClock {
         let seconds = match offset {
             Offset::None => "+0".to_owned(),
             Offset::Ahead(by) => format!("+{}", by.as_secs()),
+            Offset::Behind(by) => format!("-{}", by.as_secs()),
             Offset::Since1970 => format!("-{}", sys::clock::wall_ms() / 1_000 - 60),
         };
         let new = self.dir.path().join("new");

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use crate::commands::PlainArguments;
 use crate::commands::policies::grant::quoted;
+use crate::commands::policies::warn_of_early_end;
 use crate::error::Failure;
 use crate::output::{Output, print_note};
 use crate::text::time;
@@ -42,6 +43,7 @@ pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<P
             let text = text(&policy, device, reason);
             let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
             let put = client.put_ending_policy(&policy, &text, ttl).await?;
+            warn_of_early_end(&put, Some(ttl));
             put.ends_ms.map(time).unwrap_or_default()
         }
     };

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use common::dates::is_future;
 use common::identity::Role;
 use kms_client::Client;
 use kms_client::model::Policy;
@@ -280,8 +281,27 @@ pub(super) async fn put_text(
     let put = client.put_policy_with_warnings(id, text, ttl);
     let (policy, warnings) = put.await?;
     warn(&warnings);
+    warn_of_early_end(&policy, ttl);
     known_services::check_policy(global, client, text).await;
     Ok(policy)
+}
+
+/// The cluster dates the end, and each gateway compares it with its own clock.
+pub(super) fn warn_of_early_end(policy: &Policy, ttl: Option<Duration>) {
+    let Some((ends_ms, ttl)) = policy.ends_ms.zip(ttl) else {
+        return;
+    };
+    let now_ms = sys::clock::wall_ms();
+    let start_ms = ends_ms.saturating_sub(ttl.as_secs().saturating_mul(1_000));
+    if is_future(now_ms, start_ms) {
+        print_note(format_args!(
+            "warning: the cluster's time is {} and this host's {}. At a gateway with this host's \
+             time, the policy ends that much earlier or is not in force at all. Set the clocks \
+             that are wrong, and repeat this",
+            time(start_ms),
+            time(now_ms)
+        ));
+    }
 }
 
 /// Prints the warnings of the cluster.
