@@ -331,25 +331,7 @@ pub(crate) fn save_download_and_restore(target: &str) {
         &copy,
     ];
     assert_prints(former.ward(&download), &["ward init --restore"]);
-    let (empty, no_backups) = (former.text("empty"), former.text("empty.toml"));
-    std::fs::create_dir(&empty).unwrap();
-    let settings = std::fs::read_to_string(&config).unwrap();
-    let settings = settings.split_once("[backup]").unwrap().0;
-    std::fs::write(
-        &no_backups,
-        format!("{settings}[backup]\nfolder = '{empty}'\n"),
-    )
-    .unwrap();
-    let nothing = former.ward(&[
-        "backup",
-        "download",
-        "--config",
-        &no_backups,
-        "--out",
-        &empty,
-    ]);
-    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was copied"));
-    assert!(!nothing.status.success());
+    check_download_of_nothing_fails(&former);
 
     let mut nodes = Nodes::unfounded();
     nodes.plan(101);
@@ -427,4 +409,26 @@ fn an_archive_without_a_store_is_named_and_a_gateway_gets_endpoints() {
         &["collector", "now calls node-1"],
     );
     assert_refused(&set("node-1/node.toml"), "INVALID_ARGUMENT", "--data-dir");
+}
+
+fn check_download_of_nothing_fails(nodes: &Nodes) {
+    let (empty, no_backups) = (nodes.text("empty"), nodes.text("empty.toml"));
+    std::fs::create_dir(&empty).unwrap();
+    let settings = std::fs::read_to_string(nodes.config(1)).unwrap();
+    let settings = settings.split_once("[backup]").unwrap().0;
+    std::fs::write(
+        &no_backups,
+        format!("{settings}[backup]\nfolder = '{empty}'\n"),
+    )
+    .unwrap();
+    let nothing = nodes.ward(&[
+        "backup",
+        "download",
+        "--config",
+        &no_backups,
+        "--out",
+        &empty,
+    ]);
+    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was copied"));
+    assert!(!nothing.status.success());
 }

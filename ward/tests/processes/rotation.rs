@@ -197,9 +197,9 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
     assert!(status().contains("no backup has the newest version of by-hand\n"));
     for command in [["key", "create", "new"], ["device", "enroll", "pump-1"]] {
         let made = nodes.ward(&command);
-        let said = String::from_utf8_lossy(&made.stderr);
-        assert!(made.status.success(), "{said}");
-        assert_eq!(said.matches("no backup has it yet").count(), 1, "{said}");
+        let notes = String::from_utf8_lossy(&made.stderr);
+        assert!(made.status.success(), "{notes}");
+        assert_eq!(notes.matches("no backup has it yet").count(), 1, "{notes}");
     }
     assert_eq!(primary(), 1);
     std::fs::rename(&away, &target).unwrap();
@@ -219,9 +219,9 @@ fn without_the_backup_target_a_rotation_warns_and_one_by_period_is_postponed() {
 
     // By this host's clock, a policy that such a cluster dates has ended already.
     let file = nodes.text("pause.cedar");
-    let text = r#"@id("pause") forbid (principal == Ward::Device::"pump-1", action, resource);"#;
+    let text = r#"@id("pause") forbid (principal, action == Ward::Action::"Connect", resource);"#;
     std::fs::write(&file, text).unwrap();
     let put = nodes.ward(&["policy", "put", &file, "--for", "1h"]);
-    let said = String::from_utf8_lossy(&put.stderr);
-    assert!(said.contains("or is not in force at all"), "{said}");
+    let notes = String::from_utf8_lossy(&put.stderr);
+    assert!(notes.contains("or is not in force at all"), "{notes}");
 }

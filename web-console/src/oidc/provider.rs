@@ -167,9 +167,9 @@ fn refusal(body: &Value) -> String {
     let Some(description) = body["error_description"].as_str() else {
         return format!("{code:.64}");
     };
-    let words = description.split(|letter: char| letter.is_whitespace() || letter.is_control());
-    let words: Vec<_> = words.filter(|word| (1..20).contains(&word.len())).collect();
-    format!("{code:.64}: {:.200}", words.join(" "))
+    let parts = description.split(|letter: char| letter.is_whitespace() || letter.is_control());
+    let short: Vec<_> = parts.filter(|part| (1..20).contains(&part.len())).collect();
+    format!("{code:.64}: {:.200}", short.join(" "))
 }
 
 #[cfg(test)]
