@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use collector_api::finding::state;
+use common::confirmed_time::ClockReading;
 use inventory::{Row, State};
 use jiff::Timestamp;
 use kms_client::client::RefusedIdentity;
@@ -27,8 +28,9 @@ pub(crate) struct Refused {
 pub(crate) fn recent(
     reported: &[RefusedIdentity],
     register: &Register,
-    now_ms: u64,
+    clock: &ClockReading,
 ) -> Vec<Refused> {
+    let today = clock.now_ms / DAY_MS;
     let entries = register
         .entries
         .values()
@@ -36,16 +38,23 @@ pub(crate) fn recent(
     let stored = entries.flat_map(|it| it.devices.values());
     let stored = stored.filter(|it| it.state != state::RESOLVED);
     let stored = stored.filter_map(|it| Some((&it.device_id, day_in(&it.why)?, it.why.clone())));
-    let reported = reported.iter().map(|it| {
-        let time_ms = now_ms.saturating_sub(it.age_ms);
-        (&it.identity, time_ms / DAY_MS, evidence(it, time_ms))
+    let stored = stored.filter(|(_, day, _)| {
+        // A day in the future is from a wrong clock: its week begins with the clock's last jump.
+        let start_ms = if *day > today {
+            clock.since_ms
+        } else {
+            day * DAY_MS
+        };
+        !clock.has_passed(start_ms, (OPEN_DAYS + 1) * DAY_MS - 1)
     });
-    let mut latest = BTreeMap::<&String, (u64, String)>::new();
-    for (id, day, why) in stored.chain(reported) {
-        // A day in the future is from a wrong clock.
-        let is_recent = day.abs_diff(now_ms / DAY_MS) <= OPEN_DAYS;
-        if is_recent && latest.get(id).is_none_or(|(known, _)| *known < day) {
-            latest.insert(id, (day, why));
+    let mut latest: BTreeMap<_, _> = stored.map(|(id, day, why)| (id, (day, why))).collect();
+    for call in reported {
+        let time_ms = clock.now_ms.saturating_sub(call.age_ms);
+        let day = time_ms / DAY_MS;
+        let known = latest.get(&call.identity);
+        let is_known = known.is_some_and(|(known, _)| (day..=today).contains(known));
+        if today - day <= OPEN_DAYS && !is_known {
+            latest.insert(&call.identity, (day, evidence(call, time_ms)));
         }
     }
     let refused = latest.into_iter().map(|(id, (_, why))| Refused {
@@ -97,7 +106,7 @@ mod tests {
         };
         let on = |day: u64, calls: &[RefusedIdentity], register: &Register| {
             Vec::from_iter(
-                recent(calls, register, day * DAY_MS)
+                recent(calls, register, &ClockReading::at(day * DAY_MS))
                     .into_iter()
                     .map(|it| it.why),
             )
@@ -117,5 +126,12 @@ mod tests {
         assert_eq!(on(107, &[], &register), [why]);
         assert!(on(108, &[], &register).is_empty());
         assert_eq!(on(102, &[call(0)], &register), [why.replace("-11", "-13")]);
+        for (jump_to, days_later, expected) in [(500, 0, 1), (500, 8, 0), (50, 0, 1), (50, 8, 0)] {
+            let mut clock = ClockReading::at(100 * DAY_MS + 1);
+            clock.jump(jump_to * DAY_MS);
+            clock.now_ms += days_later * DAY_MS;
+            let open = recent(&[], &register, &clock).len();
+            assert_eq!(open, expected, "{jump_to} {days_later}");
+        }
     }
 }

@@ -248,7 +248,8 @@ impl Collector {
         };
         drop(observations);
         let reported = self.evaluator.refusals.latest();
-        let refused = refused::recent(&reported, &self.evaluator.register(), now_ms);
+        let (patches, clock) = (&declarations.patches, self.clock.read());
+        let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
         let input = Input {
             refused: &refused,
             snapshot: &Snapshot::join(&declarations.declared, &observed),
@@ -256,7 +257,6 @@ impl Collector {
             decisions: &declarations.decisions,
             now_ms,
         };
-        let (patches, clock) = (&declarations.patches, self.clock.read());
         let update = evaluate(&self.evaluator.register(), &input, patches, &clock);
         if !update.is_empty() {
             self.writer().store.save_findings(&update, now_ms)?;
