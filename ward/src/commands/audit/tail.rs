@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use common::archive_read::ArchiveRead;
 use kms_client::Client;
+use kms_client::model::AuditFile;
 use serde::Deserialize;
 use serde_json::Value;
 use sys::talk::visible_value;
@@ -23,10 +24,9 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: TailArguments) -> Res
     let mut missing = Ok(());
     for node in members(global).await? {
         let number = names.number_of(node).unwrap_or(node);
-        let opened = async { Tail::open(bound_to(global, node)?, number).await };
+        let opened = async { Tail::open(bound_to(global, node)?, number, arguments.lines).await };
         match opened.await {
-            Ok(mut tail) => {
-                let lines = tail.newest(arguments.lines).await?;
+            Ok((tail, lines)) => {
                 shown.extend(lines.into_iter().map(|line| Shown::new(number, &line)));
                 tails.push(tail);
             }
@@ -71,6 +71,8 @@ async fn follow(format: Format, tails: &mut [Tail]) -> Result<(), Failure> {
     }
 }
 
+type Lines = Vec<Vec<u8>>;
+
 /// The end of one node's log.
 struct Tail {
     client: Client,
@@ -84,33 +86,35 @@ struct Tail {
 }
 
 impl Tail {
-    /// Starts a little before the end of the newest file.
-    async fn open(client: Client, number: u64) -> Result<Self, Failure> {
-        let newest = client.audit_files().await?.pop();
-        let (file, bytes) = newest.map_or_else(Default::default, |it| (it.name, it.bytes));
-        Ok(Self {
+    /// Returns it with the last `count` lines, which may be in several files.
+    async fn open(client: Client, number: u64, count: usize) -> Result<(Self, Lines), Failure> {
+        let files = client.audit_files().await?;
+        let all_bytes: u64 = files.iter().map(|file| file.bytes).sum();
+        let mut tail = Self {
             client,
             number,
-            file,
-            offset: bytes.saturating_sub(BYTES_BACK),
+            file: String::new(),
+            offset: 0,
             pending: Vec::new(),
             silent: false,
-        })
-    }
-
-    async fn newest(&mut self, count: usize) -> Result<Vec<Vec<u8>>, Failure> {
-        let cut = self.offset > 0;
-        let mut lines = self.next().await?;
-        if cut && !lines.is_empty() {
-            // Read from its middle on.
-            lines.remove(0);
+        };
+        let mut back_bytes = (count.max(1) as u64).saturating_mul(LINE_BYTES);
+        loop {
+            (tail.file, tail.offset) = position(&files, back_bytes);
+            tail.pending.clear();
+            // Reading may begin in the middle of a line.
+            let cut = usize::from(tail.offset > 0);
+            let mut lines = tail.next().await?;
+            if lines.len() >= count.saturating_add(cut) || back_bytes >= all_bytes {
+                let last = lines.split_off(lines.len().saturating_sub(count));
+                return Ok((tail, last));
+            }
+            back_bytes = back_bytes.saturating_mul(4);
         }
-        let surplus = lines.len().saturating_sub(count);
-        Ok(lines.split_off(surplus))
     }
 
     /// What was recorded since.
-    async fn next(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
+    async fn next(&mut self) -> Result<Lines, Failure> {
         let mut lines = Vec::new();
         // Queried before the file is read: a file that is created later is read next time.
         let files = self.client.audit_files().await?;
@@ -132,7 +136,7 @@ impl Tail {
         }
     }
 
-    fn take(&mut self, data: &[u8], lines: &mut Vec<Vec<u8>>) {
+    fn take(&mut self, data: &[u8], lines: &mut Lines) {
         let mut pieces = data.split(|byte| *byte == b'\n');
         self.pending
             .extend_from_slice(pieces.next().unwrap_or_default());
@@ -146,6 +150,18 @@ impl Tail {
             print_note(failure.of(format!("node-{}", self.number)));
         }
     }
+}
+
+/// The file and the offset that are so many bytes before the end of a log, or its beginning.
+fn position(files: &[AuditFile], mut back_bytes: u64) -> (String, u64) {
+    for file in files.iter().rev() {
+        if back_bytes <= file.bytes {
+            return (file.name.clone(), file.bytes - back_bytes);
+        }
+        back_bytes -= file.bytes;
+    }
+    let first = files.first().map(|file| file.name.clone());
+    (first.unwrap_or_default(), 0)
 }
 
 /// A record, as shown.
@@ -220,12 +236,25 @@ impl Shown {
     }
 }
 
-const BYTES_BACK: u64 = 256 * 1_024;
+/// More than most lines have.
+const LINE_BYTES: u64 = 1_024;
 const POLL: Duration = Duration::from_millis(300);
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reading_begins_in_an_older_file_when_the_newest_is_short() {
+        let files = [("a", 100), ("b", 50), ("c", 10)].map(|(name, bytes)| AuditFile {
+            name: name.to_owned(),
+            bytes,
+        });
+        for (back_bytes, name, offset) in [(4, "c", 6), (60, "b", 0), (61, "a", 99), (999, "a", 0)]
+        {
+            assert_eq!(position(&files, back_bytes), (name.to_owned(), offset));
+        }
+    }
 
     #[test]
     fn control_characters_from_callers_are_escaped() {
