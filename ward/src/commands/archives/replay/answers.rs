@@ -221,12 +221,6 @@ impl Answers {
         all.max().unwrap_or(Outstanding::Nothing)
     }
 
-    /// Whether a message on the open connection gets a further answer only if it is refused.
-    pub(super) fn may_get_error(&self) -> bool {
-        let mut open = self.of_connection().iter();
-        open.any(|it| it.outstanding == Outstanding::OnError)
-    }
-
     /// The outcome of the object that was begun last: the worst of its messages. Further refusals
     /// in a batch are added to `late`.
     pub(super) fn take_outcome(&mut self) -> Outcome {

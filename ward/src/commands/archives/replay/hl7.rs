@@ -27,12 +27,11 @@ pub(super) struct Hl7Sender<'a> {
     /// Whether the receiver has answered before without naming the message.
     omits_control_ids: bool,
     pub(super) answers: Answers,
-    /// How long second answers and the receiver's close are awaited: the whole timeout, until the
-    /// receiver has shown that they do not come.
+    /// How long second answers and errors are awaited: the whole timeout, until the replay has
+    /// failed. That one message got none says nothing about the next.
     second_answer_wait: Duration,
+    /// How long the receiver's close is awaited: the same, until it has once not come.
     close_wait: Duration,
-    /// How long an answer is awaited that comes only for an error. Silence shows nothing there.
-    error_wait: Duration,
     /// Messages that got a reset and no answer.
     resets: u64,
 }
@@ -50,7 +49,6 @@ impl<'a> Hl7Sender<'a> {
             answers: Answers::default(),
             second_answer_wait: receiver.timeout,
             close_wait: receiver.timeout,
-            error_wait: receiver.timeout,
             resets: 0,
         }
     }
@@ -123,15 +121,11 @@ impl<'a> Hl7Sender<'a> {
             {
                 self.receiver.timeout
             }
-            _ if self.answers.may_get_error() => self.error_wait,
             Outstanding::Required | Outstanding::OnError => self.second_answer_wait,
             Outstanding::Possible | Outstanding::Nothing => SHORT_WAIT,
         };
         let is_open = |answers: &Answers| answers.outstanding() > Outstanding::Nothing;
         drop(self.receive_while(wait, is_open).await);
-        if self.answers.outstanding() == Outstanding::Required {
-            self.second_answer_wait = SHORT_WAIT;
-        }
         let Some(connection) = &mut self.connection else {
             return;
         };
@@ -157,7 +151,6 @@ impl<'a> Hl7Sender<'a> {
     /// The replay has failed already: only answers that are known to come are awaited for long.
     pub(super) fn shorten_waits(&mut self) {
         (self.second_answer_wait, self.close_wait) = (SHORT_WAIT, SHORT_WAIT);
-        self.error_wait = SHORT_WAIT;
     }
 
     /// Drops the connection, and notes which messages that leaves unconfirmed.
