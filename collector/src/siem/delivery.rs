@@ -94,6 +94,8 @@ impl Delivery {
                 self.store_delivered(sink.confirm().await?).await?;
                 if let Some(problem) = sink.problem() {
                     self.destination.progress().problem = Some(problem.to_string());
+                    // No confirmation may ever store it.
+                    self.store_sent().await;
                 }
                 sleep(POLL).await;
             }
