@@ -208,6 +208,9 @@ fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
     let output = run(&stack, &add("mon-5", free_address()));
     let notes = String::from_utf8_lossy(&output.stderr);
     assert!(notes.contains("mon-2 is contained, and can now"), "{notes}");
+    let output = run(&stack, "route remove mon-2");
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(notes.contains("and without its route"), "{notes}");
 }
 
 #[test]

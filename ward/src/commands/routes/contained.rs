@@ -1,34 +1,46 @@
-//! Warns when a route that was stored accepts the address of a contained device under another id.
+//! Warns when a stored change of routes could let a contained device connect under another id.
 
-use common::route::Route;
-use kms_client::model::ContainLevel;
+use common::route::EntryName;
+use kms_client::model::{ContainLevel, RouteChanges};
 use kms_client::{Client, Error};
 
 use crate::output::print_note;
 
-/// Warns of each contained device whose address one of the `stored` routes covers.
-pub(super) async fn warn(client: &Client, stored: &[Route]) {
-    if stored.is_empty() {
+/// Warns of each contained device whose address a route now covers, or whose route is removed.
+pub(super) async fn warn(client: &Client, changes: &RouteChanges) {
+    if changes.routes.is_empty() && changes.remove.is_empty() {
         return;
     }
-    match warnings(client, stored).await {
+    match warnings(client, changes).await {
         Ok(warnings) => warnings.into_iter().for_each(print_note),
         Err(error) => print_note(format_args!(
-            "whether this covers the address of a contained device could not be read: {error}"
+            "whether this concerns a contained device could not be read: {error}"
         )),
     }
 }
 
-async fn warnings(client: &Client, stored: &[Route]) -> Result<Vec<String>, Error> {
+async fn warnings(client: &Client, changes: &RouteChanges) -> Result<Vec<String>, Error> {
     let mut contained = client.list_devices().await?;
     contained.retain(|device| device.containment.level >= ContainLevel::Restrict);
     if contained.is_empty() {
         return Ok(Vec::new());
     }
-    let stored: Vec<_> = stored.iter().map(|it| (it, it.sources())).collect();
+    let is_contained = |id: &str| contained.iter().any(|device| device.id == id);
     let mut warnings = Vec::new();
+    for name in &changes.remove {
+        if let EntryName::Route { device, .. } = name
+            && is_contained(device)
+            && changes.routes.iter().all(|it| it.device != *device)
+        {
+            warnings.push(format!(
+                "warning: {device} is contained, and without its route anybody who may add routes \
+                 can give its address to another id; block the address in the network"
+            ));
+        }
+    }
+    let stored: Vec<_> = changes.routes.iter().map(|it| (it, it.sources())).collect();
     for (own, _) in client.list_routes(None).await?.routes {
-        if !contained.iter().any(|device| device.id == own.device) {
+        if !is_contained(&own.device) {
             continue;
         }
         for address in own.single_sources() {
