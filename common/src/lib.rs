@@ -29,6 +29,7 @@ pub mod reason;
 pub mod route;
 pub mod secret;
 pub mod signature;
+pub mod status;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 #[cfg(feature = "time")]

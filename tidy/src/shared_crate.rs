@@ -31,6 +31,7 @@ const MODULES: [&str; 27] = [
     "route",
     "secret",
     "signature",
+    "status",
     "testing",
     "time",
     "tls",

@@ -1,0 +1,180 @@
+//! What Ward knows about whether something works: good, bad or unknown (ADR 0071).
+//!
+//! Commands, pages and metrics derive their good news from a [`Status`]. It has no default, and
+//! [`Status::observed`] is the only function that makes a good one.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::dates::is_future;
+
+/// Whether something works, and how that is known.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+#[must_use]
+pub enum Status {
+    /// It was seen to work, recently enough.
+    Good(Evidence),
+    /// It was seen to fail.
+    Bad {
+        /// What is wrong.
+        cause: String,
+        /// What to do about it.
+        remedy: String,
+    },
+    /// Neither was seen.
+    Unknown {
+        /// The evidence that is missing.
+        missing: String,
+    },
+}
+
+/// An observation that was recent enough. Only [`Status::observed`] makes one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Evidence {
+    #[serde(rename = "evidence")]
+    seen: String,
+    age_ms: u64,
+}
+
+impl Status {
+    /// Good if `seen`, a clause such as "the server accepted a message", happened at most `age_max`
+    /// ago. Unknown if it is older, or if `age` is `None` because it never happened.
+    pub fn observed(seen: impl Into<String>, age: Option<Duration>, age_max: Duration) -> Self {
+        let seen = seen.into();
+        match age {
+            Some(age) if age <= age_max => Self::Good(Evidence {
+                seen,
+                age_ms: age.as_millis().try_into().unwrap_or(u64::MAX),
+            }),
+            Some(age) => Self::unknown(format!("{seen} {} ago, and not since", rounded(age))),
+            None => Self::unknown(format!("nothing shows that {seen}")),
+        }
+    }
+
+    /// Good, for what the caller has itself just seen, such as the answer to its request.
+    pub fn observed_now(seen: impl Into<String>) -> Self {
+        Self::observed(seen, Some(Duration::ZERO), Duration::ZERO)
+    }
+
+    /// A failure that was seen.
+    pub fn bad(cause: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self::Bad {
+            cause: cause.into(),
+            remedy: remedy.into(),
+        }
+    }
+
+    /// Neither success nor failure was seen.
+    pub fn unknown(missing: impl Into<String>) -> Self {
+        Self::Unknown {
+            missing: missing.into(),
+        }
+    }
+
+    /// The status of a whole: its first bad part, else its first unknown part, else its oldest
+    /// evidence. `None` without parts, which is no good news.
+    pub fn worst(parts: impl IntoIterator<Item = Self>) -> Option<Self> {
+        parts.into_iter().min_by_key(|part| match part {
+            Self::Bad { .. } => (0, 0),
+            Self::Unknown { .. } => (1, 0),
+            Self::Good(evidence) => (2, u64::MAX - evidence.age_ms),
+        })
+    }
+
+    /// Whether there is recent evidence that it works.
+    #[must_use]
+    pub fn is_good(&self) -> bool {
+        matches!(self, Self::Good(_))
+    }
+
+    /// Whether it was seen to fail.
+    #[must_use]
+    pub fn is_bad(&self) -> bool {
+        matches!(self, Self::Bad { .. })
+    }
+}
+
+impl Evidence {
+    /// What was seen.
+    #[must_use]
+    pub fn seen(&self) -> &str {
+        &self.seen
+    }
+
+    /// How old the observation was when the status was made.
+    #[must_use]
+    pub fn age(&self) -> Duration {
+        Duration::from_millis(self.age_ms)
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Good(evidence) if evidence.age_ms == 0 => out.write_str(&evidence.seen),
+            Self::Good(evidence) => {
+                write!(out, "{} {} ago", evidence.seen, rounded(evidence.age()))
+            }
+            Self::Bad { cause, remedy } if remedy.is_empty() => out.write_str(cause),
+            Self::Bad { cause, remedy } => write!(out, "{cause}; {remedy}"),
+            Self::Unknown { missing } => out.write_str(missing),
+        }
+    }
+}
+
+/// The age of a recorded time. `None` for 0, which means never, and for a date in the future.
+#[must_use]
+pub fn age_of(time_ms: u64, now_ms: u64) -> Option<Duration> {
+    let is_known = time_ms != 0 && !is_future(time_ms, now_ms);
+    is_known.then(|| Duration::from_millis(now_ms.saturating_sub(time_ms)))
+}
+
+/// A duration in its largest useful unit, such as `4 s` or `2 min`.
+#[must_use]
+pub fn rounded(duration: Duration) -> String {
+    match duration.as_secs() {
+        seconds @ 0..120 => format!("{seconds} s"),
+        seconds @ 120..7_200 => format!("{} min", seconds / 60),
+        seconds @ 7_200..172_800 => format!("{} h", seconds / 3_600),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW_MS: u64 = 1_800_000_000_000;
+
+    fn answered_at(time_ms: u64) -> Status {
+        let age = age_of(time_ms, NOW_MS);
+        Status::observed("it answered", age, Duration::from_secs(60))
+    }
+
+    #[test]
+    fn only_a_recent_observation_is_good() {
+        assert!(answered_at(NOW_MS - 60_000).is_good());
+        let old = Status::unknown("it answered 61 s ago, and not since");
+        assert_eq!(answered_at(NOW_MS - 61_000), old);
+        let never = Status::unknown("nothing shows that it answered");
+        assert_eq!(answered_at(0), never);
+        assert_eq!(answered_at(NOW_MS + 3_600_000), never);
+    }
+
+    #[test]
+    fn a_whole_is_as_good_as_its_worst_part() {
+        let parts = [
+            answered_at(NOW_MS),
+            answered_at(NOW_MS - 5_000),
+            Status::unknown("no report"),
+            Status::bad("it is off", "start it"),
+        ];
+        assert_eq!(Status::worst([]), None);
+        for (last, part) in parts.iter().enumerate() {
+            assert_eq!(Status::worst(parts[..=last].to_vec()).as_ref(), Some(part));
+        }
+    }
+}
