@@ -6,7 +6,7 @@ use crate::modules::Crate;
 use crate::tree::File;
 
 /// The modules of `common`.
-const MODULES: [&str; 27] = [
+const MODULES: [&str; 28] = [
     "address",
     "archive_read",
     "backoff",
