@@ -18,6 +18,7 @@ mod formats;
 mod limits;
 mod model;
 mod name;
+mod remedy;
 mod text;
 mod version;
 
@@ -27,5 +28,6 @@ pub use formats::parse;
 pub use limits::FILE_BYTES_MAX;
 pub use model::{
     Advisory, Assessment, Content, Document, Epss, Kev, ParseError, Product, Remediation,
-    RemediationKind, Verdict, Vulnerability,
+    RemediationKind, Rows, Verdict, Vulnerability,
 };
+pub use remedy::Remedy;

@@ -12,6 +12,11 @@ pub(crate) const LINE_CHARS_MAX: usize = 600;
 /// Longer remediations and notes are cut.
 pub(crate) const TEXT_CHARS_MAX: usize = 4_000;
 
+/// Most rows, products or vulnerabilities that one note names.
+pub(crate) const NAMED_MAX: usize = 20;
+/// No further remediation is added to advice of this length.
+pub(crate) const ADVICE_BYTES_MAX: usize = 700;
+
 /// Most product entries of an advisory.
 pub(crate) const ENTRIES_MAX: usize = 20_000;
 /// Most terms in all names of its products.

@@ -11,12 +11,34 @@ use crate::name::Term;
 /// The content of one file. Cheap to clone.
 #[derive(Debug, Clone)]
 pub enum Document {
-    /// CSAF 2.0 or OSV.
+    /// CSAF or OSV.
     Advisory(Arc<Advisory>),
     /// CISA's catalog of known exploited vulnerabilities.
     Kev(Arc<Kev>),
     /// FIRST's exploit prediction scores of one day.
     Epss(Arc<Epss>),
+}
+
+impl Document {
+    /// What was skipped, assumed or missing in its file; clauses for people.
+    #[must_use]
+    pub fn notes(&self) -> &[String] {
+        match self {
+            Self::Advisory(advisory) => &advisory.notes,
+            Self::Kev(kev) => &kev.rows.notes,
+            Self::Epss(epss) => &epss.rows.notes,
+        }
+    }
+}
+
+/// What became of the rows of a KEV or EPSS file. One with a damaged row is refused whole.
+#[derive(Debug, Clone, Default)]
+pub struct Rows {
+    /// How many apply.
+    pub taken: u64,
+    /// How many repeat a CVE number.
+    pub skipped: u64,
+    pub(crate) notes: Vec<String>,
 }
 
 /// Why a file is refused: a sentence that says what to do.
@@ -39,6 +61,12 @@ pub struct Advisory {
     pub title: String,
     /// Who published it.
     pub publisher: String,
+    /// Within which its id is unique, such as `cisa.gov`; `osv` for OSV, whose ids are global.
+    pub namespace: String,
+    /// Whether it has no products, or refers to some that it does not define.
+    pub is_partial: bool,
+    /// See [`Document::notes`].
+    pub notes: Vec<String>,
     /// Where people read it, or empty.
     pub url: String,
     /// When this revision was released, in milliseconds since 1970-01-01 UTC.
@@ -53,6 +81,24 @@ pub struct Advisory {
 }
 
 impl Advisory {
+    /// Whether both are revisions of one advisory (CSAF 2.0, section 3.2.1.12.4).
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.id.eq_ignore_ascii_case(&other.id) && self.namespace == other.namespace
+    }
+
+    /// A name that no other publisher's advisory has, such as `SA-1@vendor.example`.
+    #[must_use]
+    pub fn qualified_id(&self) -> String {
+        format!("{}@{}", self.id, self.namespace)
+    }
+
+    /// Whether this is its id or its qualified id, in any case.
+    #[must_use]
+    pub fn is_named(&self, name: &str) -> bool {
+        self.id.eq_ignore_ascii_case(name) || self.qualified_id().eq_ignore_ascii_case(name)
+    }
+
     /// How many product entries it has.
     #[must_use]
     pub fn entry_count(&self) -> usize {
@@ -132,6 +178,10 @@ pub struct Kev {
     pub updated_ms: u64,
     /// CVE numbers.
     pub ids: HashSet<String>,
+    /// Whether it came as CSV, which does not show that it is complete.
+    pub is_csv: bool,
+    /// Of its file.
+    pub rows: Rows,
 }
 
 /// The exploit prediction scores.
@@ -139,6 +189,10 @@ pub struct Kev {
 pub struct Epss {
     /// The day of the scores.
     pub updated_ms: u64,
+    /// Where it begins, if it is one page of a longer answer of FIRST's API.
+    pub page_offset: Option<u64>,
+    /// Of its file.
+    pub rows: Rows,
     /// By year and number of the CVE.
     pub(crate) scores: HashMap<(u16, u32), f32>,
 }

@@ -17,7 +17,8 @@ pub struct Catalog {
     /// The same, each followed by the other files that claim its id and revision.
     revisions: Vec<Arc<Advisory>>,
     index: Index,
-    kev: Option<Arc<Kev>>,
+    /// The newest first.
+    kevs: Vec<Arc<Kev>>,
     /// The newest first: a file from the API has only some scores.
     epss: Vec<Arc<Epss>>,
 }
@@ -51,9 +52,7 @@ impl Catalog {
             advisories: groups.map(|group| Arc::clone(&group[0])).collect(),
             index: Index::new(&revisions),
             revisions,
-            kev: kevs
-                .into_iter()
-                .max_by_key(|it| (it.updated_ms, it.ids.len())),
+            kevs: current_kevs(kevs),
             epss,
         }
     }
@@ -97,7 +96,7 @@ impl Catalog {
     /// Whether the KEV catalog lists a CVE.
     #[must_use]
     pub fn is_known_exploited(&self, id: &str) -> bool {
-        self.kev.as_ref().is_some_and(|kev| kev.ids.contains(id))
+        self.kevs.iter().any(|kev| kev.ids.contains(id))
     }
 
     /// The probability that a CVE is exploited within 30 days.
@@ -112,7 +111,7 @@ impl Catalog {
     /// When the KEV catalog was released, if there is one.
     #[must_use]
     pub fn kev_updated_ms(&self) -> Option<u64> {
-        self.kev.as_ref().map(|kev| kev.updated_ms)
+        self.kevs.first().map(|kev| kev.updated_ms)
     }
 
     /// The day of the newest EPSS scores, if there are any.
@@ -147,7 +146,19 @@ impl Catalog {
 }
 
 fn has_same_id(one: &Advisory, other: &Advisory) -> bool {
-    one.id.eq_ignore_ascii_case(&other.id)
+    one.is_same(other)
+}
+
+/// The newest catalog in JSON, and those in CSV that may be newer: they only add to it.
+fn current_kevs(mut all: Vec<Arc<Kev>>) -> Vec<Arc<Kev>> {
+    const DAY_MS: u64 = 86_400_000;
+    all.sort_by_key(|kev| Reverse((kev.updated_ms, kev.ids.len())));
+    if let Some(complete) = all.iter().find(|kev| !kev.is_csv).cloned() {
+        let is_older =
+            |kev: &Kev| (1..complete.updated_ms / DAY_MS).contains(&(kev.updated_ms / DAY_MS));
+        all.retain(|kev| Arc::ptr_eq(kev, &complete) || (kev.is_csv && !is_older(kev)));
+    }
+    all
 }
 
 /// By id; of each id the different files that have its newest revision.
@@ -156,6 +167,7 @@ fn newest(mut all: Vec<Arc<Advisory>>) -> Vec<Arc<Advisory>> {
     all.sort_by_cached_key(|it| {
         (
             it.id.to_ascii_uppercase(),
+            it.namespace.clone(),
             age(it),
             it.withdrawn,
             it.content.checksum,

@@ -7,6 +7,7 @@ mod epss;
 mod json;
 mod kev;
 mod osv;
+mod rows;
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use serde_json::Value;
 
 use crate::model::{Advisory, Document, ParseError};
 
-/// Reads a file in any of the formats: CSAF 2.0, OSV, KEV or EPSS, also compressed with gzip.
+/// Reads a file in any of the formats: CSAF, OSV, KEV or EPSS, also compressed with gzip.
 ///
 /// # Errors
 ///
@@ -29,27 +30,59 @@ pub fn parse(content: &[u8]) -> Result<Document, ParseError> {
         return Ok(Document::Epss(Arc::new(epss::read_csv(text)?)));
     }
     if !text.starts_with(['{', '[']) {
-        return Err(no_advisory());
+        let header = kev::Header::find(text).ok_or_else(no_advisory)?;
+        return Ok(Document::Kev(Arc::new(kev::read_csv(text, &header)?)));
     }
-    let root: Value = serde_json::from_str(text).map_err(|error| json::refusal(&error))?;
+    let mut root: Value = serde_json::from_str(text).map_err(|error| json::refusal(&error))?;
     let document = |mut advisory: Advisory| {
         advisory.content.checksum = crc32fast::hash(text.as_bytes());
+        note_gaps(&mut advisory);
         Document::Advisory(Arc::new(advisory))
     };
     if root["document"].is_object() {
+        csaf::convert_to_2_0(&mut root)?;
         csaf::read(&root).map(document)
     } else if root["catalogVersion"].is_string() || root["vulnerabilities"][0]["cveID"].is_string()
     {
-        Ok(Document::Kev(Arc::new(kev::read(&root)?)))
+        Ok(Document::Kev(Arc::new(kev::read_json(&root)?)))
     } else if !root["data"][0]["epss"].is_null() {
         Ok(Document::Epss(Arc::new(epss::read_json(&root)?)))
     } else if root["id"].is_string() && !root["modified"].is_null() {
         osv::read(&root).map(document)
+    } else if root["aggregator"].is_object()
+        || root["distributions"].is_array()
+        || root["feed"].is_object()
+    {
+        Err(ParseError::new(
+            "the file is no advisory but an index; add the address of a provider-metadata.json \
+             or of a ROLIE feed",
+        ))
     } else {
         Err(no_advisory())
     }
 }
 
+fn note_gaps(advisory: &mut Advisory) {
+    if advisory.withdrawn {
+        return;
+    }
+    if advisory.entry_count() == 0 {
+        advisory.is_partial = true;
+        advisory.notes.push("it lists no product".to_owned());
+    }
+    let unrated = advisory
+        .vulnerabilities
+        .iter()
+        .filter(|listed| listed.cvss.is_none());
+    let ids: Vec<_> = unrated.map(|listed| &listed.id).collect();
+    if !ids.is_empty() {
+        let ids = rows::enumerated(&ids);
+        advisory
+            .notes
+            .push(format!("unrated, without a readable CVSS score: {ids}"));
+    }
+}
+
 fn no_advisory() -> ParseError {
-    ParseError::new("the file is no advisory; use a file in CSAF 2.0, OSV, KEV or EPSS")
+    ParseError::new("the file is no advisory; use a file in CSAF, OSV, KEV or EPSS")
 }

@@ -42,8 +42,12 @@ pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
     let url = url
         .map(|it| text(it, LINE_CHARS_MAX))
         .find(|it| it.starts_with("https://"));
+    let unnamed = affected.len().saturating_sub(content.entries.len());
     Ok(Advisory {
         publisher: id.split('-').next().unwrap_or_default().to_owned(),
+        namespace: "osv".to_owned(),
+        is_partial: unnamed > 0,
+        notes: Vec::from_iter((unnamed > 0).then(|| format!("packages without a name: {unnamed}"))),
         id,
         title,
         url: url.unwrap_or_default(),

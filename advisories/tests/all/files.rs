@@ -163,3 +163,61 @@ fn texts_are_bounded_and_have_no_control_characters() {
         assert!(text.chars().count() <= 4_000);
     }
 }
+
+const KEV_CSV: &str = "cveID,dateAdded,notes\r\nCVE-2024-0003,2024-02-01,\"two\r\nlines\"\r\n\r\n\
+                       cve-2024-0003,2024-01-05,x\r\nCVE-2024-0004,2024-01-05,\r\n";
+
+#[test]
+fn a_kev_catalog_in_csv_only_adds_to_one_in_json() {
+    for separator in [",", ";", "\t"] {
+        let csv = parse(KEV_CSV.replace(',', separator).as_bytes()).unwrap();
+        assert_eq!(csv.notes(), ["skipped line 5: the CVE number is repeated"]);
+        for (released, applies) in [("2024-01-01", true), ("2024-03-01", false)] {
+            let json = parse(kev(released, "CVE-2024-0001").as_bytes()).unwrap();
+            let catalog = Catalog::new([json, csv.clone()]);
+            assert!(catalog.is_known_exploited("CVE-2024-0001"));
+            assert_eq!(catalog.is_known_exploited("CVE-2024-0004"), applies);
+        }
+    }
+    assert!(refusal(KEV_CSV.replace(",x", ",\"x")).starts_with("line 5 of"));
+    assert!(refusal(KEV_CSV.replace("-0003", "")).starts_with("line 2, 5 of"));
+    assert!(refusal(&KEV_CSV[..KEV_CSV.len() - 6]).starts_with("line 6 of"));
+    assert!(refusal("cveID,dateAdded\n").contains("no rows"));
+}
+
+#[test]
+fn a_page_of_epss_scores_has_a_note() {
+    let notes = |total: u64| {
+        let page = json!({"total": total, "data": [{"cve": "CVE-2024-0002", "epss": "0.5"}]});
+        parse(page.to_string().as_bytes()).unwrap().notes().concat()
+    };
+    assert!(notes(900).contains("only 1 of 900 scores"));
+    assert_eq!(notes(1), "");
+}
+
+#[test]
+fn csaf_2_1_is_read_and_later_versions_are_refused() {
+    let entries = [("Firmware", "<2.0"), ("Lumera", "*"), ("Orbis", "*")];
+    let mut file = advisory(VENDOR, &entries, "");
+    file["document"]["csaf_version"] = json!("2.1");
+    file["product_tree"]["product_paths"] = json!([{
+        "beginning_product_reference": "P0",
+        "subpaths": [{"category": "installed_on", "next_product_reference": "P1"}],
+        "full_product_name": {"product_id": "R", "name": "Firmware <2.0 on Lumera"},
+    }]);
+    file["vulnerabilities"] = json!([{
+        "cwes": [{"id": "CWE-319"}],
+        "metrics": [{"content": {"cvss_v4": {"baseScore": 9.3}}}],
+        "product_status": {"known_affected": ["R"], "unknown": ["P2"]},
+    }]);
+    let catalog = catalog(&[&file]);
+    let found = answer(&catalog, "Lumera", "1.0");
+    let read = &found.advisory.vulnerabilities[0];
+    assert_eq!(
+        (found.verdict, read.cvss, &*read.cwe),
+        (Verdict::Affected, Some(9.3), "CWE-319")
+    );
+    assert_eq!(answer(&catalog, "Orbis", "1.0").verdict, Verdict::Ask);
+    file["document"]["csaf_version"] = json!("2.2");
+    assert!(refusal(file.to_string()).contains("neither 2.0 nor 2.1"));
+}

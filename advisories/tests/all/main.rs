@@ -7,6 +7,7 @@ mod files;
 mod mutations;
 mod names;
 mod osv;
+mod remedies;
 mod revisions;
 mod scale;
 mod support;

@@ -71,9 +71,12 @@ fn base_scores_are_computed_from_vectors() {
         ("CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:N/I:N/A:N", Some(0.0)),
         ("CVSS:3.1/AV:N/AC:L", None),
         (
-            "CVSS:4.0/AV:N/AC:L/AT:N/PR:N/UI:N/VC:H/VI:H/VA:H/SC:N/SI:N/SA:N",
-            None,
+            "CVSS:4.0/AV:N/AC:L/AT:N/PR:N/UI:N/VC:H/VI:H/VA:H/SC:N/SI:N/SA:N/E:U",
+            Some(9.3),
         ),
+        ("CVSS:4.0/AV:N/AC:L/AT:N/PR:N/UI:N/VC:H", None),
+        ("CVSS:5.0/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H", None),
+        ("AV:N/AC:L/Au:N/C:P/I:P/A:P", Some(7.5)),
     ] {
         let mut file = example();
         file["severity"] = json!([{"type": "CVSS_V3", "score": vector}]);

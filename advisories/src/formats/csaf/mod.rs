@@ -1,14 +1,19 @@
-//! The Common Security Advisory Framework 2.0, in all its profiles.
+//! The Common Security Advisory Framework 2.0 and 2.1, in all its profiles.
 
+mod convert;
 mod remediations;
 mod statuses;
 mod tree;
 
+use std::collections::{BTreeSet, HashSet};
+
 use serde_json::Value;
 
+pub(super) use self::convert::convert_to_2_0;
 use self::tree::Tree;
 use super::cvss::base_score;
 use super::json::{self, invalid, items, raw, text, time_ms, too_many};
+use super::rows::enumerated;
 use crate::entry::{Mentions, link_siblings};
 use crate::limits::{
     ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, TERMS_MAX, TEXT_CHARS_MAX, VULNERABILITIES_MAX,
@@ -19,9 +24,6 @@ use crate::text::{is_among, tokens};
 
 pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
     let (document, tracking) = (&root["document"], &root["document"]["tracking"]);
-    if !raw(&document["csaf_version"]).starts_with("2.") {
-        return Err(invalid("document.csaf_version is not 2.0"));
-    }
     let id = json::id(&tracking["id"], "document.tracking.id")?;
     let released = raw(&tracking["current_release_date"]);
     let updated_ms = time_ms(released, "document.tracking.current_release_date")?;
@@ -38,7 +40,17 @@ pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
         ));
     }
     let numbered = (1..).zip(listed);
+    let undefined = undefined_products(root);
+    let note = || {
+        format!(
+            "it refers to products that it does not define: {}",
+            enumerated(&undefined)
+        )
+    };
     Ok(Advisory {
+        namespace: namespace(&document["publisher"]),
+        is_partial: !undefined.is_empty(),
+        notes: Vec::from_iter((!undefined.is_empty()).then(note)),
         vulnerabilities: numbered
             .map(|(number, it)| vulnerability(it, &id, number))
             .collect(),
@@ -91,13 +103,16 @@ fn vulnerability(listed: &Value, advisory: &str, number: usize) -> Vulnerability
     let id = first([cve, text(&listed["ids"][0]["text"], ID_CHARS_MAX)]);
     let titles = [&listed["title"], &listed["cwe"]["name"]].map(|it| text(it, NAME_CHARS_MAX));
     let scores = items(&listed["scores"]).iter();
-    let scores = scores.flat_map(|score| [&score["cvss_v2"], &score["cvss_v3"]]);
+    let scores = scores.flat_map(|score| [&score["cvss_v2"], &score["cvss_v3"], &score["cvss_v4"]]);
     let scored = scores.filter_map(|score| {
         let vector = text(&score["vectorString"], NAME_CHARS_MAX);
         let stated = score["baseScore"]
             .as_f64()
+            .or_else(|| raw(&score["baseScore"]).parse().ok())
             .filter(|it| (0.0..=10.0).contains(it));
-        Some((stated.or_else(|| base_score(&vector))?, vector))
+        // A 0 next to a vector with an impact is a template's placeholder.
+        let positive = stated.filter(|score| *score > 0.0);
+        Some((positive.or_else(|| base_score(&vector)).or(stated)?, vector))
     });
     let (cvss, vector) = scored
         .max_by(|one, other| one.0.total_cmp(&other.0))
@@ -109,6 +124,38 @@ fn vulnerability(listed: &Value, advisory: &str, number: usize) -> Vulnerability
         cvss,
         cvss_vector: vector.unwrap_or_default(),
     }
+}
+
+/// Without the parts of an address that one publisher writes in several forms; or else its name.
+fn namespace(publisher: &Value) -> String {
+    let address = text(&publisher["namespace"], ID_CHARS_MAX).to_lowercase();
+    let rest = address
+        .split_once("://")
+        .map_or(&*address, |(_, rest)| rest);
+    match rest.trim_start_matches("www.").trim_end_matches('/') {
+        "" => text(&publisher["name"], ID_CHARS_MAX).to_lowercase(),
+        namespace => namespace.to_owned(),
+    }
+}
+
+/// The ids that have a status, but are not in the product tree.
+fn undefined_products(root: &Value) -> Vec<String> {
+    let (mut defined, mut nodes) = (HashSet::new(), vec![&root["product_tree"]]);
+    while let Some(node) = nodes.pop() {
+        defined.extend(node["product_id"].as_str());
+        nodes.extend(items(node));
+        nodes.extend(
+            node.as_object()
+                .into_iter()
+                .flat_map(|fields| fields.values()),
+        );
+    }
+    let listed = items(&root["vulnerabilities"]).iter();
+    let statuses = listed.filter_map(|listed| listed["product_status"].as_object());
+    let ids = statuses.flat_map(|lists| lists.values()).flat_map(items);
+    let undefined = ids.filter(|id| !defined.contains(raw(id)));
+    let undefined: BTreeSet<_> = undefined.map(|id| text(id, ID_CHARS_MAX)).collect();
+    undefined.into_iter().collect()
 }
 
 /// The advisory's own address, one for people if there is one.

@@ -9,7 +9,7 @@ use crate::entry::{Entry, Statement, Status, statements};
 use crate::formats::json::{items, raw, text, too_many};
 use crate::limits::{COMPARED_MAX, LINKS_MAX, STATEMENT_LINKS_MAX, TEXT_CHARS_MAX};
 use crate::model::{Content, ParseError, Remediation, RemediationKind};
-use crate::text::{is_among, tokens};
+use crate::remedy::corrected_kind;
 use crate::version::{Version, Versions};
 
 /// One text, with all that the file lists it for.
@@ -52,7 +52,7 @@ pub(super) fn attach(
         } else if statement_links > STATEMENT_LINKS_MAX {
             return Err(too_many("pairs of fix and product", STATEMENT_LINKS_MAX));
         }
-        remediation.kind = corrected_kind(&remediation, &statements);
+        remediation.kind = corrected_kind(&remediation);
         for at in &entries {
             content.entries[*at]
                 .remediations
@@ -116,44 +116,9 @@ fn kind(category: &str) -> RemediationKind {
     match category {
         "vendor_fix" => RemediationKind::VendorFix,
         "workaround" => RemediationKind::Workaround,
-        "none_available" => RemediationKind::NoneAvailable,
+        "none_available" | "fix_planned" => RemediationKind::NoneAvailable,
         "no_fix_planned" => RemediationKind::NoFixPlanned,
         _ => RemediationKind::Mitigation,
-    }
-}
-
-/// CISA files updates as mitigations, and all advice of a vendor as its fix.
-fn corrected_kind(remediation: &Remediation, statements: &[Statement]) -> RemediationKind {
-    const REFUSALS: [&str; 4] = [
-        "not be issuing",
-        "no plans to",
-        "not be patched",
-        "no fix is planned",
-    ];
-    const FIX_STEMS: &str = "updat upgrad fix hotfix remediate patch releas download";
-    let lower = remediation.details.to_ascii_lowercase();
-    let is_cue =
-        |token: &str| token == "install" || FIX_STEMS.split(' ').any(|it| token.starts_with(it));
-    let is_english = tokens(&lower)
-        .filter(|it| is_among(it, "the to and of"))
-        .count()
-        >= 2;
-    let has_version = statements.iter().any(Statement::has_fix);
-    match remediation.kind {
-        RemediationKind::VendorFix | RemediationKind::Mitigation
-            if !has_version && REFUSALS.iter().any(|refusal| lower.contains(refusal)) =>
-        {
-            RemediationKind::NoFixPlanned
-        }
-        RemediationKind::Mitigation if has_version => RemediationKind::VendorFix,
-        RemediationKind::VendorFix if is_english && !has_version && !tokens(&lower).any(is_cue) => {
-            RemediationKind::Mitigation
-        }
-        kind @ (RemediationKind::VendorFix
-        | RemediationKind::Workaround
-        | RemediationKind::Mitigation
-        | RemediationKind::NoneAvailable
-        | RemediationKind::NoFixPlanned) => kind,
     }
 }
 

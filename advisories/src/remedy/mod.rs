@@ -1,0 +1,168 @@
+//! What to do about an assessment, and whether the advisory names a fix for that product.
+//!
+//! `claim` reads the clauses of remediations, `scope` finds their products, and `advice` joins them.
+
+mod advice;
+mod claim;
+mod scope;
+
+use std::collections::{BTreeSet, HashSet};
+
+use self::advice::Part;
+pub(crate) use self::claim::corrected_kind;
+use self::claim::{Claim, Clause, clauses, has, terms, versions};
+use self::scope::{Names, Scope};
+use crate::entry::{Entry, Status};
+use crate::limits::COMPARED_MAX;
+use crate::model::{Advisory, Assessment, RemediationKind, Verdict};
+
+/// What an advisory offers for one product.
+#[derive(Debug, Clone, Default)]
+pub struct Remedy {
+    /// Whole sentences; empty if it advises nothing.
+    pub advice: String,
+    /// The ids of the product's vulnerabilities for which it names a fix that exists.
+    pub fixable: BTreeSet<String>,
+}
+
+/// A clause of the remediation at this position.
+struct Evidence {
+    remediation: usize,
+    scope: Scope,
+    clause: Clause,
+}
+
+impl Assessment {
+    /// Reads the remediations of the product whose entry decided.
+    #[must_use]
+    pub fn remedy(&self) -> Remedy {
+        let (advisory, content) = (&*self.advisory, &self.advisory.content);
+        let deciding = content
+            .entries
+            .iter()
+            .find(|entry| entry.subject.text == self.entry);
+        let Some(deciding) = deciding.filter(|_| self.verdict != Verdict::NotAffected) else {
+            return Remedy::default();
+        };
+        let name = &deciding.subject.name;
+        let positions = self.remediation_positions(name);
+        let evidence = evidence(advisory, &positions, &Names::new(name, &content.entries));
+        let is_fixed_version =
+            |entry: &&Entry| entry.status == Status::Fixed && entry.subject.name == *name;
+        let fixed = content.entries.iter().filter(is_fixed_version);
+        let fixed: HashSet<_> = fixed.flat_map(|entry| &entry.vulnerabilities).collect();
+        let fixable = self.vulnerabilities.iter().filter(|at| {
+            strongest(advisory, &evidence, **at).map_or(fixed.contains(at), Claim::is_fix)
+        });
+        let parts = positions.iter().map(|&position| {
+            let own = evidence
+                .iter()
+                .filter(|found| found.remediation == position);
+            let fixes = own.clone().filter(|found| found.clause.claim.is_fix());
+            let is_foreign = own.map(|found| found.scope).max() == Some(Scope::OtherProduct);
+            let text = &*content.remediations[position].0.details;
+            let is_fix = !is_foreign && fixes.count() > 0;
+            Part {
+                position,
+                text,
+                is_fix,
+            }
+        });
+        Remedy {
+            advice: advice::join(&parts.collect::<Vec<_>>()),
+            fixable: fixable
+                .map(|at| advisory.vulnerabilities[*at].id.clone())
+                .collect(),
+        }
+    }
+
+    /// Those of the deciding entry, and of the product's entries that decided other vulnerabilities.
+    fn remediation_positions(&self, name: &str) -> Vec<usize> {
+        let content = &self.advisory.content;
+        let concerned: HashSet<_> = self.vulnerabilities.iter().collect();
+        let mut positions = BTreeSet::new();
+        for entry in content
+            .entries
+            .iter()
+            .filter(|entry| entry.subject.name == name)
+        {
+            positions.extend(entry.remediations.iter().copied().filter(|at| {
+                let (remediation, vulnerabilities) = &content.remediations[*at];
+                (entry.subject.text == self.entry || self.remediations.contains(remediation))
+                    && vulnerabilities.iter().any(|at| concerned.contains(at))
+            }));
+        }
+        positions.into_iter().take(COMPARED_MAX).collect()
+    }
+}
+
+fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evidence> {
+    let (mut all, mut is_list_of_plans) = (Vec::new(), false);
+    for &at in positions {
+        let remediation = &advisory.content.remediations[at].0;
+        let mut found = match remediation.kind {
+            RemediationKind::VendorFix | RemediationKind::Mitigation => clauses(remediation),
+            RemediationKind::Workaround => Vec::new(),
+            RemediationKind::NoneAvailable | RemediationKind::NoFixPlanned => {
+                vec![Clause {
+                    claim: Claim::Denied,
+                    terms: terms(&remediation.details),
+                }]
+            }
+        };
+        if remediation.details.ends_with(':') {
+            is_list_of_plans = found
+                .last()
+                .is_some_and(|last| last.claim == Claim::Planned && !has(&last.terms, "until"));
+        } else if is_list_of_plans {
+            found.retain(|clause| !clause.claim.is_fix());
+        }
+        all.extend(found.into_iter().map(|clause| Evidence {
+            remediation: at,
+            scope: names.scope(at, &clause.terms),
+            clause,
+        }));
+    }
+    // "Update to 2.0" is no evidence next to "2.0 will be released in May".
+    let announced = all.iter().filter(|found| {
+        found.scope != Scope::OtherProduct
+            && (found.clause.claim == Claim::Planned
+                || has(&found.clause.terms, "yet withdrawn recalled"))
+    });
+    let unreleased: HashSet<_> = announced
+        .flat_map(|found| versions(&found.clause.terms))
+        .map(str::to_owned)
+        .collect();
+    all.retain(|found| {
+        found.clause.claim != Claim::Versioned
+            || versions(&found.clause.terms).any(|version| !unreleased.contains(version))
+    });
+    all
+}
+
+/// The claim that counts for a vulnerability: one that names it or the product precedes others.
+fn strongest(advisory: &Advisory, all: &[Evidence], vulnerability: usize) -> Option<Claim> {
+    let id = &advisory.vulnerabilities[vulnerability].id;
+    let names_it = |found: &Evidence| has(&found.clause.terms, id);
+    let relevant = all.iter().filter(|found| {
+        let listed = &advisory.content.remediations[found.remediation].1;
+        listed.binary_search(&vulnerability).is_ok()
+            && (names_it(found)
+                || !found
+                    .clause
+                    .terms
+                    .iter()
+                    .any(|term| term.starts_with("cve-")))
+    });
+    // Where fixes are named product by product, "updates are available" is about those.
+    let is_by_product = relevant
+        .clone()
+        .any(|found| found.scope == Scope::OtherProduct && found.clause.claim.is_fix());
+    let applying = relevant.filter(|found| match found.scope {
+        Scope::OtherProduct => false,
+        Scope::NoProduct => !is_by_product || found.clause.claim != Claim::Offered,
+        Scope::ThisProduct => true,
+    });
+    let best = applying.max_by_key(|found| (found.scope, names_it(found), found.clause.claim));
+    best.map(|found| found.clause.claim)
+}
