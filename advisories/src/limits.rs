@@ -35,8 +35,8 @@ pub(crate) const STATEMENT_LINKS_MAX: usize = 200_000;
 pub(crate) const COMPARED_MAX: usize = 256;
 /// Most entries of one name that are compared with each other.
 pub(crate) const SIBLINGS_MAX: usize = 64;
-/// Most bytes of an advisory's prose that are searched for a model.
-pub(crate) const MENTIONS_BYTES_MAX: usize = 64 << 10;
+/// Most names in an advisory's prose. With more, it clears no unnamed model of its vendors.
+pub(crate) const MENTIONS_MAX: usize = 50_000;
 
 /// Most names that one entry is expanded to.
 pub(crate) const NAMES_MAX: usize = 48;

@@ -237,7 +237,7 @@ pub struct Product {
 pub enum Verdict {
     /// An entry covers it.
     Affected,
-    /// No entry names it, or its version is outside the range.
+    /// Its version is outside every range or has the fix, or nothing in the advisory resembles it.
     NotAffected,
     /// The advisory or the inventory does not settle it.
     Ask,
@@ -257,6 +257,7 @@ impl Verdict {
 
 /// What one advisory says about one product.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Assessment {
     /// The advisory.
     pub advisory: Arc<Advisory>,

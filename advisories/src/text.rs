@@ -29,6 +29,10 @@ pub(crate) fn plain(text: &str) -> String {
     if text.is_ascii() {
         return text.to_owned();
     }
+    // Publishers save UTF-8 that was read as Latin-1: `Ã¼` for `ü`.
+    let bytes: Option<Vec<u8>> = text.chars().map(|letter| letter.try_into().ok()).collect();
+    let repaired = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
+    let text = repaired.as_deref().unwrap_or(text);
     let spaced = text.replace(['™', '®', '©'], " ");
     let spelt = spaced
         .replace('ß', "ss")

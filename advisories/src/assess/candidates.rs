@@ -3,140 +3,326 @@
 //! The entries whose names fit best decide. One that fits less well can raise a question, but
 //! never clear a device.
 
+use std::collections::HashSet;
+
 use super::outcome::{Outcome, Strength, of_entry};
+use super::proof::Proof;
 use crate::device::Device;
-use crate::entry::{Entry, Subject};
-use crate::model::Verdict;
-use crate::name::{Fit, Level, Term, compare};
+use crate::entry::Entry;
+use crate::model::Content;
+use crate::name::{Fit, Level, Name, Term, compare, split};
 use crate::version::Versions;
 
-/// An entry whose name fits the device.
-pub(crate) struct Candidate<'a> {
-    entry: &'a Entry,
-    level: Level,
+/// What the vendor of a device has to do with an advisory or an entry.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Relation {
+    /// The same company, or one of its brands.
+    Same,
+    /// The advisory's text names it.
+    Mentioned,
+    /// One of them names no vendor.
+    Unknown,
+    /// Nothing.
+    #[default]
+    Other,
 }
 
+/// An entry whose name resembles the model of the device.
+pub(super) struct Compared<'a> {
+    pub(super) entry: &'a Entry,
+    pub(super) fit: Fit,
+    relation: Relation,
+    /// How well the model fits those that the entry leaves out.
+    exception: Option<Level>,
+}
+
+/// An entry that may be about the device.
+#[derive(Clone, Copy)]
+pub(super) struct Candidate<'a> {
+    entry: &'a Entry,
+    pub(super) level: Level,
+    fit: Option<Fit>,
+    is_excepted: bool,
+}
+
+/// More entries than these are a list of a class, and not examples beside it.
+const LISTED_MIN: usize = 8;
 /// The shared characters with which a model counts although its vendor is missing.
 const NO_VENDOR_WEIGHT_MIN: usize = 4;
 /// Those with which it raises a question although its vendor is another.
-const OTHER_VENDOR_WEIGHT_MIN: usize = 7;
+const OTHER_VENDOR_WEIGHT_MIN: usize = 6;
 
-impl<'a> Candidate<'a> {
-    /// `None` if the entry is about another product. `is_related` is about their vendors.
-    pub(crate) fn new(
+impl<'a> Compared<'a> {
+    /// `None` if they do not resemble each other.
+    pub(super) fn new(
         entry: &'a Entry,
         title: &[Term],
         device: &Device,
-        is_related: bool,
+        relation: Relation,
     ) -> Option<Self> {
-        let fit = best_fit(&entry.subject, title, device)?;
-        let lacks_vendor = device.vendor.is_empty() || entry.subject.vendor.is_empty();
-        let is_distinctive = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
-        let level = match fit.level {
-            Level::Sibling => return None,
-            level if is_related || fit.has_brand => level,
-            level if lacks_vendor && is_distinctive => level,
-            Level::Exact if lacks_vendor && fit.weight >= NO_VENDOR_WEIGHT_MIN => Level::Exact,
-            Level::Covered | Level::Shortened
-                if lacks_vendor && fit.weight >= NO_VENDOR_WEIGHT_MIN =>
-            {
-                fit.level.max(Level::Possible)
-            }
-            Level::Exact | Level::Shortened if is_distinctive => Level::Possible,
-            Level::Covered if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
-                Level::Possible
-            }
-            Level::Exact | Level::Covered | Level::Shortened | Level::Possible | Level::Suffix => {
-                return None;
-            }
+        let subject = &entry.subject;
+        let best = |names: &[Name]| {
+            names
+                .iter()
+                .filter_map(|name| compare(name, &device.model, title))
+                .min_by_key(Fit::rank)
         };
-        Some(Self { entry, level })
+        let exception = best(&subject.exceptions).filter(Fit::is_possible);
+        let mut fit = best(&subject.names).or(exception)?;
+        fit.keys |= exception.map_or(0, |exception| exception.keys);
+        if !fit.is_possible() && fit.is_specific && subject.is_open_list() {
+            fit.level = Level::Possible;
+        }
+        let is_brand = || {
+            device.vendor.is_named_in(title)
+                || subject
+                    .names
+                    .iter()
+                    .any(|name| device.vendor.is_named_in(&name.terms))
+                || subject.vendor.is_named_in(device.model.own_terms())
+        };
+        let relation = if relation == Relation::Same || is_brand() {
+            Relation::Same
+        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
+            Relation::Unknown
+        } else {
+            relation
+        };
+        Some(Self {
+            entry,
+            fit,
+            relation,
+            exception: exception.map(|fit| fit.level),
+        })
     }
 
-    /// A small vendor's only product is often known by the vendor's name.
-    pub(crate) fn by_vendor(entries: &'a [Entry], device: &Device) -> Vec<Self> {
-        let is_single = || {
-            entries
-                .windows(2)
-                .all(|it| it[0].subject.name == it[1].subject.name)
+    /// `None` if the entry is about another product.
+    fn candidate(&self) -> Option<Candidate<'a>> {
+        let fit = Some(self.fit).filter(Fit::is_possible)?;
+        let is_rare = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
+        let is_named = fit.level <= Level::Shortened && fit.weight >= NO_VENDOR_WEIGHT_MIN;
+        let level = match self.relation {
+            Relation::Same => fit.level,
+            Relation::Unknown
+                if (is_rare && fit.is_specific) || (is_named && fit.level == Level::Exact) =>
+            {
+                fit.level
+            }
+            Relation::Unknown | Relation::Mentioned if is_named => Level::Possible,
+            Relation::Mentioned if is_rare && fit.is_specific => Level::Possible,
+            Relation::Other
+                if is_rare && is_named && (fit.is_specific || fit.level == Level::Exact) =>
+            {
+                Level::Possible
+            }
+            Relation::Other if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
+                Level::Possible
+            }
+            Relation::Unknown | Relation::Mentioned | Relation::Other => return None,
         };
-        if !device.model.is_vendor() || device.vendor.is_in_table() || !is_single() {
-            return Vec::new();
-        }
-        let level = Level::Possible;
-        entries.iter().map(|entry| Self { entry, level }).collect()
+        Some(Candidate {
+            entry: self.entry,
+            // An exception says nothing about the other entries, so it must not outrank them.
+            level: if self.exception.is_some() {
+                level.max(Level::Possible)
+            } else {
+                level
+            },
+            fit: Some(fit),
+            is_excepted: self.exception == Some(Level::Exact),
+        })
     }
 }
 
-/// The fit of the name that fits best.
-pub(crate) fn best_fit(subject: &Subject, title: &[Term], device: &Device) -> Option<Fit> {
-    let fits = subject
-        .names
-        .iter()
-        .filter_map(|name| compare(name, &device.model, title));
-    fits.min_by_key(Fit::rank)
+impl<'a> Candidate<'a> {
+    /// Those of the entries that are not about another product.
+    pub(super) fn among(compared: &[Compared<'a>]) -> Vec<Self> {
+        let siblings = compared.iter().filter(|other| !other.fit.is_possible());
+        let lines: HashSet<u64> = siblings.map(|sibling| sibling.fit.keys).collect();
+        // Beside other members of its line, "Orbis Drive Controller" is one member, and not the line.
+        let is_member = |one: &Compared<'_>| {
+            one.fit.shares_only_line
+                && one.fit.level == Level::Possible
+                && !one.entry.subject.name.ends_with('s')
+                && lines.iter().any(|line| one.fit.keys & !line == 0)
+        };
+        compared
+            .iter()
+            .filter(|one| !is_member(one))
+            .filter_map(Compared::candidate)
+            .collect()
+    }
+
+    /// The entries that may mean a device of their vendor without naming it: a class of products,
+    /// and the only product of a small vendor, which is often known by the vendor's name.
+    pub(super) fn by_vendor(content: &'a Content, device: &Device) -> Vec<Self> {
+        let entries = &content.entries;
+        // A class that repeats the title is the heading of the other entries.
+        let is_in_title = |term: &Term| content.title.iter().any(|own| own.text == term.text);
+        let is_heading = |entry: &Entry| {
+            split(&entry.subject.name).iter().all(is_in_title)
+                && entries
+                    .iter()
+                    .filter(|other| !other.subject.is_class)
+                    .nth(LISTED_MIN)
+                    .is_some()
+        };
+        let is_only =
+            device.model.is_vendor() && !device.vendor.is_in_table() && has_one_product(entries);
+        let has_model = device.model.keys(|_| true) != 0;
+        let meant = entries
+            .iter()
+            .filter(|entry| is_only || (has_model && entry.subject.is_class && !is_heading(entry)));
+        meant
+            .map(|entry| Self {
+                entry,
+                level: Level::Possible,
+                fit: None,
+                is_excepted: false,
+            })
+            .collect()
+    }
+
+    fn outcome(&self, device: &'a Device) -> Outcome<'a> {
+        if self.is_excepted {
+            Outcome::cleared(Proof::Excepted(self.entry))
+        } else {
+            of_entry(self.entry, device)
+        }
+    }
+
+    /// Whether both are variants of one product: "PXC (BACnet)" and "PXC (P2)".
+    fn is_variant_of(&self, other: &Self) -> bool {
+        let (own, other) = (&self.entry.subject, &other.entry.subject);
+        own.name == other.name
+            && own.remarks != other.remarks
+            && !own.remarks.is_empty()
+            && !other.remarks.is_empty()
+    }
+
+    /// Whether the advisory lists both, and the device is clearly the other one.
+    fn is_ruled_out_by(&self, best: &Self) -> bool {
+        let is_partial =
+            self.fit.is_some_and(|fit| !fit.is_complete) && best.level <= Level::Shortened;
+        if self.is_outdone_by(best) {
+            return is_partial || self.is_variant_of(best);
+        }
+        let (own, shorter) = (&self.entry.subject.name, &best.entry.subject.name);
+        is_partial && best.level == Level::Exact && own != shorter && own.starts_with(shorter)
+    }
+
+    fn terms(&self) -> u64 {
+        self.fit.map_or(0, |fit| fit.terms)
+    }
+
+    /// Whether the device has a term of the other's name, and none that only this one has.
+    fn is_outdone_by(&self, other: &Self) -> bool {
+        self.terms() != other.terms() && self.terms() & !other.terms() == 0
+    }
+}
+
+/// Whether all entries have one name.
+pub(super) fn has_one_product(entries: &[Entry]) -> bool {
+    entries
+        .windows(2)
+        .all(|pair| pair[0].subject.name == pair[1].subject.name)
 }
 
 /// The outcomes of the candidates that count.
 pub(super) fn outcomes<'a>(
     candidates: &[Candidate<'a>],
-    device: &Device,
+    device: &'a Device,
 ) -> Vec<(&'a Entry, Outcome<'a>)> {
-    let Some(best) = candidates.iter().min_by_key(|it| it.level) else {
+    let Some(best) = candidates
+        .iter()
+        .min_by_key(|candidate| (candidate.level, candidate.terms().count_zeros()))
+    else {
         return Vec::new();
     };
-    // A short model that fits several products names none of them.
-    let is_rival = |it: &Candidate<'_>| {
-        it.level <= Level::Possible && it.entry.subject.name != best.entry.subject.name
-    };
-    let is_ambiguous = best.level == Level::Shortened && candidates.iter().any(is_rival);
-    let all = candidates.iter().map(|it| (it, of_entry(it.entry, device)));
-    if best.level > Level::Shortened || is_ambiguous {
+    let all = candidates
+        .iter()
+        .filter(|other| !other.is_ruled_out_by(best));
+    let all: Vec<_> = all
+        .map(|candidate| (*candidate, candidate.outcome(device)))
+        .collect();
+    if best.level > Level::Shortened || is_ambiguous(best, &all, device) {
         return all
-            .map(|(it, outcome)| (it.entry, uncertain(it.entry, outcome)))
+            .into_iter()
+            .map(|(candidate, outcome)| (candidate.entry, uncertain(candidate.entry, outcome)))
             .collect();
     }
-    let (named, others): (Vec<_>, Vec<_>) = all.partition(|(it, _)| it.level == best.level);
-    let is_outside = named
-        .iter()
-        .any(|(_, it)| it.strength.verdict() == Verdict::NotAffected);
-    let lacks_version = device.version.versions.is_empty();
-    let others = others
+    let (named, others): (Vec<_>, Vec<_>) = all
         .into_iter()
-        .filter_map(|(&Candidate { entry, level }, outcome)| {
-            let is_inside = outcome.strength.is_inside();
-            let may_be_inside = is_inside || (lacks_version && outcome.strength == Strength::Open);
-            let has_range = !matches!(*entry.versions, Versions::All);
-            let is_question = match level {
-                Level::Covered if is_inside && !is_outside => return Some((entry, outcome)),
-                Level::Covered => may_be_inside,
-                Level::Shortened | Level::Possible => is_inside && has_range,
-                Level::Exact | Level::Suffix | Level::Sibling => false,
-            };
-            is_question.then(|| (entry, uncertain(entry, outcome)))
-        });
+        .partition(|(candidate, _)| candidate.level == best.level);
+    let is_outside = named.iter().any(|(_, outcome)| outcome.is_cleared());
+    let others = others.into_iter().filter_map(|(other, outcome)| {
+        let is_inside = outcome.strength.is_inside();
+        let may_be_inside = is_inside || outcome.strength == Strength::Open;
+        let has_range = !matches!(*other.entry.versions, Versions::All);
+        let is_question = match other.level {
+            Level::Covered if is_inside && !is_outside => return Some((other.entry, outcome)),
+            Level::Covered => may_be_inside,
+            Level::Shortened => is_inside && (has_range || best.level != Level::Exact),
+            Level::Possible if best.level == Level::Exact => {
+                is_inside && has_range && !other.is_outdone_by(best)
+            }
+            Level::Possible | Level::Suffix => {
+                is_inside && best.level != Level::Exact && !other.is_outdone_by(best)
+            }
+            Level::Exact | Level::Sibling(_) => false,
+        };
+        is_question.then(|| (other.entry, uncertain(other.entry, outcome)))
+    });
     named
         .into_iter()
-        .map(|(it, outcome)| (it.entry, outcome))
+        .map(|(candidate, outcome)| (candidate.entry, outcome))
         .chain(others)
         .collect()
 }
 
-/// The outcome of an entry that may be about another product: it neither affects nor clears.
+/// Whether the model fits several products equally, and it matters which one it is.
+fn is_ambiguous<'a>(
+    best: &Candidate<'a>,
+    all: &[(Candidate<'a>, Outcome<'a>)],
+    device: &Device,
+) -> bool {
+    let equals = || {
+        all.iter()
+            .filter(|(other, _)| other.level <= Level::Possible && !other.is_outdone_by(best))
+    };
+    let is_unanimous = equals().all(|(_, outcome)| outcome.strength.is_inside());
+    if best.level == Level::Shortened
+        && equals().any(|(other, _)| other.entry.subject.name != best.entry.subject.name)
+    {
+        // The name of a line alone may also be a member that the advisory does not list.
+        return !is_unanimous || device.model.keys(|_| true).count_ones() < 2;
+    }
+    let variants =
+        || equals().filter(|(other, _)| other.entry.subject.name == best.entry.subject.name);
+    let inside = variants().filter(|(_, outcome)| outcome.strength.is_inside());
+    let inside: HashSet<_> = inside
+        .map(|(other, _)| &other.entry.subject.remarks)
+        .collect();
+    variants().any(|(other, _)| other.is_variant_of(best))
+        && variants().any(|(other, _)| !inside.contains(&other.entry.subject.remarks))
+}
+
+/// The outcome of an entry that may be about another product. It affects nothing, and its proof
+/// counts only if no other entry leaves a doubt.
 fn uncertain<'a>(entry: &Entry, outcome: Outcome<'a>) -> Outcome<'a> {
     let name = &entry.subject.name;
     match outcome.strength {
-        Strength::Open | Strength::Implied | Strength::Possible | Strength::Covered => Outcome {
-            strength: Strength::Open,
-            reason: format!("the advisory names {name}, which may be this model"),
-            ..outcome
-        },
-        Strength::Cleared => Outcome {
+        Strength::Open | Strength::Implied | Strength::Possible | Strength::Covered => {
+            let reason = format!("the advisory names {name}, which may be this model");
+            Outcome {
+                only: outcome.only,
+                ..Outcome::new(Strength::Open, reason)
+            }
+        }
+        Strength::Cleared | Strength::Outside => Outcome {
             strength: Strength::Excluded,
             ..outcome
         },
-        Strength::Excluded | Strength::Unstated | Strength::Incomparable | Strength::Outside => {
-            outcome
-        }
+        Strength::Excluded | Strength::Unstated | Strength::Incomparable => outcome,
     }
 }

@@ -1,23 +1,89 @@
-//! The verdict of one advisory on one device, from the entries that may mean it.
+//! The verdict of one advisory on one device, from its entries and its prose.
 //!
 //! Each vulnerability is decided by itself, and the worst verdict counts.
 
 mod candidates;
 mod outcome;
+mod proof;
+mod resemblance;
 
 use std::sync::Arc;
 
-use self::candidates::outcomes;
-pub(crate) use self::candidates::{Candidate, best_fit};
+pub(crate) use self::candidates::Relation;
+use self::candidates::{Candidate, Compared, outcomes};
 use self::outcome::{Outcome, Strength};
+use self::proof::{Answer, Proof};
 use crate::device::Device;
 use crate::entry::Entry;
-use crate::limits::{LINE_CHARS_MAX, REMEDIATIONS_MAX};
+use crate::limits::REMEDIATIONS_MAX;
 use crate::model::{Advisory, Assessment, Remediation, Verdict};
-use crate::text::clean;
+use crate::name::Level;
+
+/// What one advisory shares with a device.
+#[derive(Default)]
+pub(crate) struct Hit {
+    pub(crate) relation: Relation,
+    /// The entries that share a stem, and whether their vendor is related.
+    pub(crate) entries: Vec<(usize, bool)>,
+}
+
+/// `None` if the advisory is not about the device, unless `explains_absence`.
+pub(crate) fn assess(
+    advisory: &Arc<Advisory>,
+    hit: &Hit,
+    device: &Device,
+    explains_absence: bool,
+) -> Option<Assessment> {
+    let content = &advisory.content;
+    let relation = if device.vendor.is_empty() {
+        Relation::Unknown
+    } else {
+        hit.relation
+    };
+    let compare = |&(at, is_related): &(usize, bool)| {
+        let relation = if relation == Relation::Same && !is_related {
+            Relation::Mentioned
+        } else {
+            relation
+        };
+        Compared::new(&content.entries[at], &content.title, device, relation)
+    };
+    let compared: Vec<Compared<'_>> = hit.entries.iter().filter_map(compare).collect();
+    let absent = |proof| {
+        let nearest = compared
+            .iter()
+            .min_by_key(|entry| entry.fit.rank())
+            .map(|nearest| nearest.entry);
+        explains_absence.then(|| Answer::NotAffected(proof).assessment(advisory, nearest))
+    };
+    if advisory.withdrawn {
+        return absent(Proof::Withdrawn);
+    }
+    let mut candidates = Candidate::among(&compared);
+    if candidates.is_empty() && relation == Relation::Same {
+        candidates = Candidate::by_vendor(content, device);
+    }
+    let is_identified = candidates
+        .iter()
+        .any(|candidate| candidate.level <= Level::Shortened);
+    let found = by_entries(advisory, &candidates, device);
+    if found
+        .as_ref()
+        .is_some_and(|found| is_identified || found.verdict != Verdict::NotAffected)
+    {
+        return found;
+    }
+    match resemblance::search(content, device, relation, &compared) {
+        Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
+        Err(reason) => Some(Assessment {
+            vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
+            ..Answer::Ask(reason).assessment(advisory, None)
+        }),
+    }
+}
 
 /// `None` without candidates.
-pub(crate) fn assess(
+fn by_entries(
     advisory: &Arc<Advisory>,
     candidates: &[Candidate<'_>],
     device: &Device,
@@ -39,7 +105,7 @@ pub(crate) fn assess(
             .enumerate()
             .max_by_key(|(_, it)| it.1.strength)?;
         Some(Decision {
-            verdict: outcome.strength.verdict(),
+            verdict: outcome.answer.verdict(),
             by,
             is_contradicted: false,
         })
@@ -49,24 +115,22 @@ pub(crate) fn assess(
     let is_worst = |at: &usize| by_vulnerability[*at].is_some_and(is_counted);
     let vulnerabilities: Vec<usize> = (0..by_vulnerability.len()).filter(is_worst).collect();
     let (entry, outcome) = &outcomes[worst.by];
-    let reason = match worst.is_contradicted {
-        true => "the advisory names it as affected and as not affected",
-        false => &outcome.reason,
+    let answer = if worst.is_contradicted {
+        &Answer::Ask("the advisory names it as affected and as not affected".to_owned())
+    } else {
+        &outcome.answer
     };
     let deciding = vulnerabilities
         .iter()
         .filter_map(|at| by_vulnerability[*at]);
     let entries = deciding.map(|it| outcomes[it.by].0);
     Some(Assessment {
-        advisory: Arc::clone(advisory),
-        verdict: worst.verdict,
-        entry: entry.subject.text.clone(),
-        reason: clean(reason, LINE_CHARS_MAX),
         remediations: match worst.verdict {
             Verdict::NotAffected => Vec::new(),
             Verdict::Affected | Verdict::Ask => remediations(advisory, entries, &vulnerabilities),
         },
         vulnerabilities,
+        ..answer.assessment(advisory, Some(entry))
     })
 }
 
@@ -111,7 +175,7 @@ fn decide_each(advisory: &Advisory, outcomes: &[(&Entry, Outcome<'_>)]) -> Vec<O
         let verdict = if is_contradicted {
             Verdict::Ask
         } else {
-            strength.verdict()
+            outcomes[by?].1.answer.verdict()
         };
         Some(Decision {
             verdict,

@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
+use super::proof::{Answer, Proof, stated};
 use crate::device::Device;
 use crate::entry::{Entry, Status};
-use crate::model::Verdict;
 use crate::version::{Position, Range, Version, Versions};
 
 /// Of the outcomes of several entries the greatest counts.
@@ -31,14 +31,6 @@ pub(super) enum Strength {
 }
 
 impl Strength {
-    pub(super) fn verdict(self) -> Verdict {
-        match self {
-            Self::Excluded | Self::Outside | Self::Cleared => Verdict::NotAffected,
-            Self::Unstated | Self::Incomparable | Self::Open | Self::Possible => Verdict::Ask,
-            Self::Implied | Self::Covered => Verdict::Affected,
-        }
-    }
-
     /// Whether the version is among those of the entry.
     pub(super) fn is_inside(self) -> bool {
         matches!(self, Self::Implied | Self::Possible | Self::Covered)
@@ -49,28 +41,52 @@ impl Strength {
 #[derive(Debug)]
 pub(super) struct Outcome<'a> {
     pub(super) strength: Strength,
-    pub(super) reason: String,
+    pub(super) answer: Answer<'a>,
     /// The CVE numbers that it is about, if not all of the entry's.
     pub(super) only: &'a [String],
 }
 
-impl Outcome<'_> {
+impl<'a> Outcome<'a> {
+    /// Affected, or a question.
     pub(super) fn new(strength: Strength, reason: String) -> Self {
+        let answer = if matches!(strength, Strength::Implied | Strength::Covered) {
+            Answer::Affected(reason)
+        } else {
+            Answer::Ask(reason)
+        };
         Self {
             strength,
-            reason,
+            answer,
             only: &[],
         }
+    }
+
+    /// Not affected.
+    pub(super) fn cleared(proof: Proof<'a>) -> Self {
+        let strength = match proof {
+            Proof::Stated(_) | Proof::Withdrawn => Strength::Cleared,
+            Proof::Outside { .. } | Proof::Fixed { .. } => Strength::Outside,
+            Proof::Unmet(..) | Proof::Excepted(_) | Proof::Unrelated(_) => Strength::Excluded,
+        };
+        Self {
+            strength,
+            answer: Answer::NotAffected(proof),
+            only: &[],
+        }
+    }
+
+    pub(super) fn is_cleared(&self) -> bool {
+        matches!(self.answer, Answer::NotAffected(_))
     }
 }
 
 /// The outcome by version, status and conditions.
-pub(super) fn of_entry<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
+pub(super) fn of_entry<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
     let name = &entry.subject.name;
     let conditions = entry.subject.conditions.iter();
     let mut checked = conditions.map(|it| (it, it.holds(&device.circumstances)));
     if let Some((failed, _)) = checked.clone().find(|(_, holds)| *holds == Some(false)) {
-        return Outcome::new(Strength::Excluded, format!("{name} is named only {failed}"));
+        return Outcome::cleared(Proof::Unmet(entry, failed));
     }
     let unknown = checked.find(|(_, holds)| holds.is_none()).map(|(it, _)| it);
     let outcome = match entry.status {
@@ -88,43 +104,50 @@ pub(super) fn of_entry<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
         None => return outcome,
     };
     Outcome {
-        strength: Strength::Possible,
-        reason,
-        ..outcome
+        only: outcome.only,
+        ..Outcome::new(Strength::Possible, reason)
     }
 }
 
 /// An entry with the status "not affected" or "fixed".
-fn clearing<'a>(entry: &Entry, device: &Device, holds: bool) -> Outcome<'a> {
-    let (name, versions) = (&entry.subject.name, &*entry.versions);
-    let is_fixed = entry.status == Status::Fixed;
-    let status = if is_fixed { "fixed" } else { "not affected" };
+fn clearing<'a>(entry: &'a Entry, device: &Device, holds: bool) -> Outcome<'a> {
+    let versions = &*entry.versions;
     let least = match versions {
         Versions::All => Some(Position::Inside),
-        Versions::Some(range) if !device.version.is_qualified && !range.is_approximate => {
+        Versions::Some(range)
+            if entry.subject.is_meant_by(&device.version) && !range.is_approximate =>
+        {
             let positions = device.version.versions.iter().map(|it| range.position(it));
             positions.map(|found| Some(found?.0)).min().flatten()
         }
         Versions::Some(_) | Versions::Unreadable => None,
     };
-    let strength = match least.filter(|_| holds) {
-        Some(Position::Inside | Position::Listed) => Strength::Cleared,
-        Some(Position::AfterList | Position::Extends) if is_fixed => Strength::Outside,
+    let has_fix = |version: &Version| match versions {
+        Versions::Some(range) => version
+            .fix_among(range.listed.iter().chain(&entry.fixes.fixed))
+            .is_some(),
+        Versions::All | Versions::Unreadable => false,
+    };
+    let is_later = entry.status == Status::Fixed && device.version.versions.iter().all(has_fix);
+    let cleared = Outcome::cleared(Proof::Stated(entry));
+    match least.filter(|_| holds) {
+        Some(Position::Inside | Position::Listed) => cleared,
+        Some(Position::AfterList | Position::Extends) if is_later => Outcome {
+            strength: Strength::Outside,
+            ..cleared
+        },
         Some(_) | None => {
             let reason = format!(
-                "the advisory names {versions} as {status}, {}",
+                "the advisory names {versions} as {}, {}",
+                stated(entry),
                 yours(device)
             );
-            return Outcome::new(Strength::Unstated, reason);
+            Outcome::new(Strength::Unstated, reason)
         }
-    };
-    Outcome::new(
-        strength,
-        format!("{name} is named as {status} in {versions}"),
-    )
+    }
 }
 
-fn of_versions<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
+fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
     let name = &entry.subject.name;
     let typed = &device.version.versions;
     let open = || {
@@ -160,10 +183,21 @@ fn of_versions<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
     let outcomes: Vec<Outcome<'_>> = outcomes.collect();
     let is_unanimous = outcomes
         .windows(2)
-        .all(|it| it[0].strength.verdict() == it[1].strength.verdict());
-    let is_certain = !range.is_approximate && !device.version.is_qualified;
+        .all(|pair| pair[0].answer.verdict() == pair[1].answer.verdict());
+    let is_own = entry.subject.is_meant_by(&device.version);
+    let is_certain = !range.is_approximate && is_own;
+    // A fix that is later than all that the entry names needs no exact range.
+    let has_last_fix = |outcome: &Outcome<'_>| {
+        let Answer::NotAffected(Proof::Fixed { fix, .. }) = outcome.answer else {
+            return false;
+        };
+        let is_cut = entry.subject.field.ends_with('…');
+        is_own && !is_cut && range.versions().all(|named| fix.reaches(named))
+    };
     match outcomes.into_iter().next() {
-        Some(outcome) if is_unanimous && (is_certain || outcome.strength > Strength::Outside) => {
+        Some(outcome)
+            if is_unanimous && (is_certain || !outcome.is_cleared() || has_last_fix(&outcome)) =>
+        {
             outcome
         }
         None if is_certain && !typed.is_empty() => Outcome {
@@ -175,14 +209,23 @@ fn of_versions<'a>(entry: &'a Entry, device: &Device) -> Outcome<'a> {
 }
 
 /// `None` if the version cannot be compared with the range.
-fn of_version<'a>(entry: &'a Entry, range: &Range, version: &Version) -> Option<Outcome<'a>> {
+fn of_version<'a>(entry: &'a Entry, range: &'a Range, version: &'a Version) -> Option<Outcome<'a>> {
     let (position, anchor) = range.position(version)?;
     if let Some(outcome) = still_vulnerable(entry, position, version) {
         return Some(outcome);
     }
+    if position == Position::Inside
+        && let Some(outcome) = of_earlier_train(entry, range, version, anchor)
+    {
+        return Some(outcome);
+    }
     let name = &entry.subject.name;
     let mut reached = entry.fixes.fixed.iter().filter(|fix| version.reaches(fix));
-    let is_at_end = |fix: &&Version| !fix.is(anchor) && (fix.extends(anchor) || version.is(fix));
+    let is_at_end = |fix: &&Version| {
+        !fix.is(anchor)
+            && !range.versions().any(|bound| bound.is(fix))
+            && (fix.extends(anchor) || version.is(fix))
+    };
     let affected =
         |strength, how: String| Outcome::new(strength, format!("{name} {version} {how}"));
     Some(match position {
@@ -198,6 +241,9 @@ fn of_version<'a>(entry: &'a Entry, range: &Range, version: &Version) -> Option<
                 format!("is part of {anchor}, which is named"),
             ),
         },
+        Position::Below if range.is_train => {
+            Outcome::new(Strength::Unstated, unsettled(range, version))
+        }
         Position::Below => outside(range, version),
         Position::Unlisted if reached.any(|fix| version.is(fix)) => fixed(version, version),
         Position::Unlisted => Outcome::new(Strength::Open, unsettled(range, version)),
@@ -207,12 +253,32 @@ fn of_version<'a>(entry: &'a Entry, range: &Range, version: &Version) -> Option<
     })
 }
 
+/// "Before 11.0.6 and before 12.0.4": 11.0.7 lies in the second range, but has its train's fix.
+fn of_earlier_train<'a>(
+    entry: &'a Entry,
+    range: &Range,
+    version: &'a Version,
+    end: &Version,
+) -> Option<Outcome<'a>> {
+    let fix = version.fix_among(entry.fixes.fixed.iter())?;
+    let train_depth = version.shared_depth(end) + 1;
+    if version.shared_depth(fix) < train_depth || fix.depth() <= train_depth {
+        return None;
+    }
+    let ends = range.ends().chain(&entry.fixes.train_ends);
+    let mut own = ends
+        .filter(|end| version.shared_depth(end) >= train_depth)
+        .peekable();
+    own.peek()?;
+    own.all(|end| fix.reaches(end)).then(|| fixed(version, fix))
+}
+
 /// A version at or after the end of the range is clear once it has the fix. Without a fix, only
 /// an interval or a series states where the vulnerability ends.
 fn after_range<'a>(
-    entry: &Entry,
-    range: &Range,
-    version: &Version,
+    entry: &'a Entry,
+    range: &'a Range,
+    version: &'a Version,
     (position, anchor): (Position, &Version),
 ) -> Outcome<'a> {
     let is_after_range = |fix: &&Version| match range.position(fix) {
@@ -224,12 +290,7 @@ fn after_range<'a>(
     let pending = fixes
         .clone()
         .find(|fix| version.compare(fix).is_some_and(Ordering::is_lt));
-    // With the fixes 2.4.3 and 2.6, the first is a backport, and 2.5 may lack it.
-    let is_backport =
-        |fix: &Version| pending.is_some() && fix.extends(anchor) && !version.extends(anchor);
-    let reached = fixes
-        .clone()
-        .find(|fix| version.reaches(fix) && !is_backport(fix));
+    let reached = version.fix_among(fixes);
     let is_above = position == Position::Above;
     match (reached, pending) {
         (Some(fix), _) if is_above || !version.is_series() => fixed(version, fix),
@@ -242,19 +303,12 @@ fn after_range<'a>(
     }
 }
 
-fn fixed<'a>(version: &Version, fix: &Version) -> Outcome<'a> {
-    let reason = match version.is(fix) {
-        true => format!("{fix} is named as the fix"),
-        false => format!("{version} is later than the fix, {fix}"),
-    };
-    Outcome::new(Strength::Outside, reason)
+fn fixed<'a>(version: &'a Version, fix: &'a Version) -> Outcome<'a> {
+    Outcome::cleared(Proof::Fixed { fix, version })
 }
 
-fn outside<'a>(range: &Range, version: &Version) -> Outcome<'a> {
-    Outcome::new(
-        Strength::Outside,
-        format!("the advisory names {range}, not {version}"),
-    )
+fn outside<'a>(range: &'a Range, version: &'a Version) -> Outcome<'a> {
+    Outcome::cleared(Proof::Outside { range, version })
 }
 
 /// A remediation may state that a version after the range has some vulnerabilities still.
@@ -278,9 +332,8 @@ fn still_vulnerable<'a>(
     };
     let reason = format!("the remediation says that {last} does not fix everything{rest}");
     Some(Outcome {
-        strength,
-        reason,
         only,
+        ..Outcome::new(strength, reason)
     })
 }
 

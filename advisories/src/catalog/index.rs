@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use crate::assess::{Hit, Relation};
 use crate::device::Device;
 use crate::model::Advisory;
-use crate::name::{Term, Vendor, stems};
+use crate::name::{Name, Vendor};
 
 /// Advisories are numbered by their position in the list that the index is made of.
 #[derive(Debug, Default)]
@@ -14,6 +15,8 @@ pub(super) struct Index {
     vendors: Vec<(Vendor, Vec<usize>)>,
     /// The entries that have a key with this stem.
     stems: HashMap<u64, Vec<Posting>>,
+    /// The advisories whose proper names have this word, ascending.
+    words: HashMap<String, Vec<usize>>,
 }
 
 /// Positions of an entry.
@@ -27,20 +30,12 @@ struct Posting {
 /// For each advisory with the device's vendor or one of its stems: what they share.
 pub(super) type Hits = BTreeMap<usize, Hit>;
 
-/// What one advisory shares with a device.
-#[derive(Default)]
-pub(super) struct Hit {
-    /// One of its vendors is related to the device's.
-    pub(super) has_vendor: bool,
-    /// The entries that share a stem, and whether their vendor is related.
-    pub(super) entries: Vec<(usize, bool)>,
-}
-
 impl Index {
     pub(super) fn new(advisories: &[Arc<Advisory>]) -> Self {
         let mut index = Self::default();
         let mut known: HashMap<&Vendor, usize> = HashMap::new();
         for (advisory, listed) in advisories.iter().enumerate() {
+            index.add_words(advisory, listed);
             for (entry, subject) in listed
                 .content
                 .entries
@@ -62,7 +57,8 @@ impl Index {
                 for stem in subject
                     .names
                     .iter()
-                    .flat_map(|it| stems(&it.terms, Term::is_key))
+                    .chain(&subject.exceptions)
+                    .flat_map(Name::stems)
                 {
                     let postings = index.stems.entry(stem).or_default();
                     postings.extend((postings.last() != Some(&posting)).then_some(posting));
@@ -72,18 +68,53 @@ impl Index {
         index
     }
 
+    fn add_words(&mut self, position: usize, advisory: &Advisory) {
+        let mentions = advisory.content.mentions.all.iter();
+        for term in mentions
+            .flat_map(|mention| &mention.name.terms)
+            .filter(|term| term.has_letters(2))
+        {
+            let known = self.words.entry(term.text.clone()).or_default();
+            known.extend((known.last() != Some(&position)).then_some(position));
+        }
+    }
+
+    /// The advisories whose text has the device's brand, or a word of its model if it has no vendor.
+    fn mentioning(&self, device: &Device) -> Vec<usize> {
+        let with = |word: &str| self.words.get(word).map_or(&[][..], Vec::as_slice);
+        let Some(first) = device.vendor.brand().next() else {
+            let words = device
+                .model
+                .own_terms()
+                .iter()
+                .filter(|term| term.is_proper(3));
+            return words.flat_map(|term| with(&term.text)).copied().collect();
+        };
+        let has_all = |at: &usize| {
+            device
+                .vendor
+                .brand()
+                .all(|word| with(word).binary_search(at).is_ok())
+        };
+        with(first).iter().copied().filter(has_all).collect()
+    }
+
     pub(super) fn search(&self, device: &Device) -> Hits {
         let vendors = self.vendors.iter();
         let is_related: Vec<bool> = vendors
             .map(|(it, _)| it.is_related(&device.vendor))
             .collect();
         let mut hits = Hits::new();
+        for advisory in self.mentioning(device) {
+            hits.entry(advisory).or_default().relation = Relation::Mentioned;
+        }
         let related = self.vendors.iter().zip(&is_related).filter(|(_, it)| **it);
         for advisory in related.flat_map(|((_, advisories), _)| advisories) {
-            hits.entry(*advisory).or_default().has_vendor = true;
+            hits.entry(*advisory).or_default().relation = Relation::Same;
         }
-        let stems = stems(device.model.own_terms(), |_| true);
-        let postings = stems
+        let postings = device
+            .model
+            .stems
             .iter()
             .filter_map(|stem| self.stems.get(stem))
             .flatten();

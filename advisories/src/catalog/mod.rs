@@ -5,8 +5,8 @@ mod index;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use self::index::{Hit, Index};
-use crate::assess::{Candidate, assess, best_fit, severity};
+use self::index::Index;
+use crate::assess::{Hit, Relation, assess, severity};
 use crate::device::Device;
 use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
 
@@ -75,16 +75,15 @@ impl Catalog {
     #[must_use]
     pub fn check(&self, product: &Product, scope: Scope) -> Vec<Assessment> {
         let device = Device::read(&product.vendor, &product.model, &product.version);
-        let phrase = device.model.phrase();
         let mut hits = self.index.search(&device);
         if scope == Scope::All {
             (0..self.revisions.len()).for_each(|at| _ = hits.entry(at).or_default());
         }
         let answer = |(at, hit): (usize, Hit)| {
             let advisory = &self.revisions[at];
-            let is_in_scope = scope == Scope::All || (scope == Scope::Vendor && hit.has_vendor);
-            let named = named(advisory, &hit, &device, phrase.as_deref());
-            named.or_else(|| is_in_scope.then(|| unnamed(advisory, &hit, &device)))
+            let is_in_scope =
+                scope == Scope::All || (scope == Scope::Vendor && hit.relation == Relation::Same);
+            assess(advisory, &hit, &device, is_in_scope)
         };
         let answers: Vec<Assessment> = hits.into_iter().filter_map(answer).collect();
         match self.revisions.len() == self.advisories.len() {
@@ -178,65 +177,4 @@ fn newest(mut all: Vec<Arc<Advisory>>) -> Vec<Arc<Advisory>> {
         has_same_id(later, first) && (is_copy || age(later) != age(first))
     });
     all
-}
-
-/// The assessment by an entry, or else by a mention in the prose.
-fn named(
-    advisory: &Arc<Advisory>,
-    hit: &Hit,
-    device: &Device,
-    phrase: Option<&str>,
-) -> Option<Assessment> {
-    if advisory.withdrawn {
-        return None;
-    }
-    let content = &advisory.content;
-    let candidate = |&(at, is_related): &(usize, bool)| {
-        Candidate::new(&content.entries[at], &content.title, device, is_related)
-    };
-    let mut candidates: Vec<Candidate<'_>> = hit.entries.iter().filter_map(candidate).collect();
-    if candidates.is_empty() && hit.has_vendor {
-        candidates = Candidate::by_vendor(&content.entries, device);
-    }
-    if !candidates.is_empty() {
-        return assess(advisory, &candidates, device);
-    }
-    let is_mentioned = hit.has_vendor && content.mentions.contains(phrase?);
-    is_mentioned.then(|| Assessment {
-        advisory: Arc::clone(advisory),
-        verdict: Verdict::Ask,
-        entry: "-".to_owned(),
-        reason: "no entry names this model, but the advisory's text mentions it".to_owned(),
-        vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
-        remediations: Vec::new(),
-    })
-}
-
-/// Why an advisory does not affect a product, with its nearest entry.
-fn unnamed(advisory: &Arc<Advisory>, hit: &Hit, device: &Device) -> Assessment {
-    let content = &advisory.content;
-    let subjects = hit
-        .entries
-        .iter()
-        .map(|(at, _)| &content.entries[*at].subject);
-    let fits = subjects.filter_map(|it| Some((best_fit(it, &content.title, device)?, it)));
-    let nearest = fits
-        .min_by_key(|(fit, _)| fit.rank())
-        .map(|(_, it)| it.text.as_str());
-    let reason = match (
-        advisory.withdrawn,
-        hit.has_vendor || device.vendor.is_empty(),
-    ) {
-        (true, _) => "the advisory is withdrawn",
-        (false, true) => "no entry names this model",
-        (false, false) => "no entry names this vendor",
-    };
-    Assessment {
-        advisory: Arc::clone(advisory),
-        verdict: Verdict::NotAffected,
-        entry: nearest.unwrap_or("-").to_owned(),
-        reason: reason.to_owned(),
-        vulnerabilities: Vec::new(),
-        remediations: Vec::new(),
-    }
 }

@@ -11,7 +11,11 @@ pub(crate) struct Period {
     last: u32,
 }
 
-const VERBS: &str = "released shipped manufactured produced built sold delivered";
+const VERBS: &str = "released shipped manufactured produced built sold delivered made dated \
+                     manufacture manufacturing production mfg mfd mfr dom yom baujahr date";
+/// A device was made at any time before such a date.
+const LATER_EVENTS: &str = "installed install installation purchased purchase bought acquired \
+                            service serviced updated calibrated warranty";
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -30,15 +34,34 @@ const MONTHS: [&str; 12] = [
 impl Period {
     /// Reads "released prior to July 1 2017" or "shipped between 2016-August 2018".
     pub(super) fn of_entry(folded: &str) -> Option<Self> {
-        let rest: Vec<&str> = tokens(folded)
-            .skip_while(|it| !is_among(it, VERBS))
+        let is_stated = |clause: &&str| !tokens(clause).any(|word| word == "not");
+        let all: Vec<&str> = folded
+            .split('(')
+            .filter(is_stated)
+            .flat_map(tokens)
             .collect();
+        let verb = all.iter().position(|word| is_among(word, VERBS));
+        // Without a verb, a date can stand in place of the version.
+        let is_version = !folded.contains('.')
+            && all
+                .iter()
+                .any(|word| MONTHS.contains(word) && *word != "may");
+        let rest = &all[verb.or(is_version.then_some(0))?..];
+        let is_included = rest
+            .windows(2)
+            .any(|pair| is_among(pair[0], "and or") && is_among(pair[1], "prior before including"));
         let has = |list| rest.iter().any(|token| is_among(token, list));
-        let (first, last) = match dates(&rest).as_slice() {
+        let (first, last) = match dates(rest).as_slice() {
             [] => return None,
-            [start, .., end] => (start.first, end.last),
+            [start, end]
+                if has("between through from to") && !has("prior") && start.first <= end.last =>
+            {
+                (start.first, end.last)
+            }
+            [_, _, ..] => return None,
+            [end] if is_included => (0, end.last),
             [end] if has("prior before") => (0, end.first - 1),
-            [end] if has("until through earlier") => (0, end.last),
+            [end] if has("until through earlier older up") => (0, end.last),
             [start] if has("after since from later") => (start.first, u32::MAX),
             // "Released November 2022" is a remark on a version.
             [_] => return None,
@@ -46,13 +69,23 @@ impl Period {
         Some(Self { first, last })
     }
 
-    /// The date in the fields of a device. A year alone counts only after a verb: it may be a
-    /// model number.
+    /// The date in the fields of a device. A year alone counts only after a verb or as the version:
+    /// it may be a model number.
     pub(super) fn of_device(folded: &str) -> Option<Self> {
         let pieces: Vec<&str> = tokens(folded).collect();
         let has_verb = pieces.iter().any(|token| is_among(token, VERBS));
-        let is_date = |it: &Self| has_verb || it.last - it.first < 1000;
-        dates(&pieces).into_iter().rfind(is_date)
+        let is_later = pieces.iter().any(|word| is_among(word, LATER_EVENTS));
+        let is_alone = folded
+            .rsplit_once(", ")
+            .is_some_and(|(_, version)| version.len() == 4 && !dates(&[version]).is_empty());
+        let is_date =
+            |date: &Self| has_verb || is_later || is_alone || date.last - date.first < 1000;
+        let date = dates(&pieces).into_iter().rfind(is_date)?;
+        Some(if is_later {
+            Self { first: 0, ..date }
+        } else {
+            date
+        })
     }
 
     /// `None` if `other` is partly inside.

@@ -14,7 +14,7 @@ use crate::text::{fold, is_among, split_once, split_parentheses, tokens};
 /// One demand of an entry.
 #[derive(Debug, Clone)]
 pub(crate) enum Condition {
-    /// An edition of Windows. `is_example` after "such as".
+    /// An edition of Windows. `is_example` after "such as", or as one of several.
     System { edition: String, is_example: bool },
     /// An option or a module, with the terms that name it.
     Option { text: String, terms: Vec<String> },
@@ -42,7 +42,12 @@ impl Condition {
         let folded = fold(text);
         let mut found = Vec::new();
         if let Some(edition) = system::edition(&folded).filter(|_| !is_windows(&folded)) {
-            let is_example = folded.contains("such as");
+            let rest = without_system(&folded, false);
+            let after = folded.rsplit_once(&edition).map_or("", |(_, after)| after);
+            let is_example = folded.contains("such as")
+                || system::edition(&rest).is_some_and(|other| other != edition)
+                || after.starts_with([',', '/'])
+                || tokens(after).take(3).any(|word| is_among(word, "and or"));
             found.push(Self::System {
                 edition,
                 is_example,
@@ -51,9 +56,15 @@ impl Condition {
         found.extend(Period::of_entry(&folded).map(Self::Shipped));
         if let Some(serial) = serial_number(&folded) {
             let has = |list| tokens(&folded).any(|token| is_among(token, list));
-            found.push(match has("lower below earlier") {
-                true => Self::Serial(0, serial),
-                false => Self::Serial(serial, u64::MAX),
+            found.push(if has("higher above later after") || folded.contains('>') {
+                Self::Serial(serial, u64::MAX)
+            } else if has("lower below earlier prior before") || folded.contains('<') {
+                Self::Serial(0, serial)
+            } else {
+                Self::Option {
+                    text: "certain serial numbers".to_owned(),
+                    terms: vec![serial.to_string()],
+                }
             });
         }
         found.extend(option_text(text).and_then(Self::option));
@@ -92,7 +103,12 @@ impl Condition {
                 Some(!before.is_some_and(|it| is_among(&it.text, "no non without")))
             }
             Self::Shipped(period) => period.contains(device.shipped?),
-            Self::Serial(low, high) => Some((*low..=*high).contains(&device.serial?)),
+            Self::Serial(low, high) => {
+                // Numbers of different lengths may be of different schemes.
+                let (serial, bound) = (device.serial?, if *low == 0 { high } else { low });
+                (serial.checked_ilog10() == bound.checked_ilog10())
+                    .then(|| (*low..=*high).contains(&serial))
+            }
         }
     }
 }
@@ -155,5 +171,9 @@ fn option_text(text: &str) -> Option<&str> {
 fn serial_number(folded: &str) -> Option<u64> {
     let folded = folded.replace("s/n", "sn");
     let mut after = tokens(&folded).skip_while(|token| !is_among(token, "sn serial"));
-    after.by_ref().take(3).find_map(|token| token.parse().ok())
+    after
+        .by_ref()
+        .take(3)
+        .filter(|token| token.len() >= 3)
+        .find_map(|token| token.parse().ok())
 }

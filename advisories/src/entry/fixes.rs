@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::offered::offered;
 use crate::limits::FIXES_MAX;
 use crate::name::split;
 use crate::text::{has_digit, is_among, sentences, tokens};
@@ -12,6 +13,8 @@ use crate::version::{Token, Version, lex};
 pub(crate) struct Fixes {
     /// Versions that are named as the fix.
     pub(crate) fixed: Vec<Version>,
+    /// Where the other entries of the product end, if they are its other release trains.
+    pub(crate) train_ends: Vec<Version>,
     /// The latest version that is named as still vulnerable, with the CVE numbers if any.
     pub(crate) remaining: Option<(Version, Vec<String>)>,
 }
@@ -55,7 +58,7 @@ const NO_VERSION_AFTER: &str = "section chapter score from than before ios andro
 pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -> Vec<Statement> {
     let statement = |sentence: &str| {
         let lower = sentence.to_ascii_lowercase();
-        let versions = versions_in(sentence);
+        let versions = versions_in(sentence, REMAINING.iter().any(|cue| lower.contains(cue)));
         let is_stem = |stem: &str| tokens(&lower).any(|token| token.starts_with(stem));
         let named = cve_numbers(&lower).len() + lower.matches("cwe-").count();
         let effect = if let Some(at) = REMAINING.iter().find_map(|cue| lower.find(cue)) {
@@ -65,7 +68,9 @@ pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -
         } else {
             Effect::Fixed
         };
-        let has_verb = FIX_STEMS.split(' ').any(is_stem) || matches!(effect, Effect::Remaining(_));
+        let has_verb = FIX_STEMS.split(' ').any(is_stem)
+            || (lower.contains(": ") && lower.trim_end_matches('.').ends_with(" or later"))
+            || matches!(effect, Effect::Remaining(_));
         (!versions.is_empty() && (is_fix || has_verb)).then(|| Statement {
             versions,
             terms: split(sentence).into_iter().map(|term| term.text).collect(),
@@ -124,22 +129,26 @@ impl Fixes {
     }
 }
 
-fn versions_in(sentence: &str) -> Vec<Version> {
+/// The versions that it offers, or all if it is about what remains vulnerable.
+fn versions_in(sentence: &str, is_remaining: bool) -> Vec<Version> {
     let is_prose = |piece: &&str| !piece.contains("://") && !piece.contains('@');
     let prose: Vec<&str> = sentence.split(' ').filter(is_prose).collect();
     let lexed = lex(&prose.join(" "));
+    let offered = offered(&lexed);
     let other = |at: usize| lexed.get(at).map_or("", Token::other);
     let versions = lexed.iter().enumerate().filter_map(|(at, token)| {
         let Token::Version(version) = token else {
             return None;
         };
         let is_named = is_among(other(at.wrapping_sub(1)), "version versions");
+        let is_prefixed = version.to_string().starts_with(['V', 'v']);
         let introduction = other(at.wrapping_sub(if is_named { 2 } else { 1 }));
         let is_affected = is_among(other(at + 1), "and or")
             && is_among(other(at + 2), "prior earlier below lower older");
-        let is_fix = (version.is_unmistakable() || is_named)
+        let is_fix = (version.is_unmistakable() || is_named || is_prefixed)
             && !version.is_series()
             && !is_affected
+            && (is_remaining || offered.contains(&at))
             && !is_among(introduction, NO_VERSION_AFTER);
         is_fix.then(|| version.clone())
     });

@@ -3,7 +3,7 @@
 use crate::condition::{Condition, without_system};
 use crate::name::{Term, split};
 use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
-use crate::version::{Token, Version, Versions, head, is_grammar, lex};
+use crate::version::{Bound, Inclusion, Token, Version, Versions, head, is_grammar, lex};
 
 /// The texts of a product, cleaned.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +26,18 @@ pub(crate) struct Listing {
 
 /// An entry with more tokens is a narrative, of which the version field has only a part.
 const NARRATIVE_TOKENS_MIN: usize = 16;
+const EXCEPTIONS: [&str; 10] = [
+    "not including ",
+    "not incl. ",
+    "excluding ",
+    "excludes ",
+    "excl. ",
+    "except ",
+    "other than ",
+    "apart from ",
+    "but not ",
+    "with the exception of ",
+];
 const VERSION_KEYWORDS: &str = "version versions release releases revision revisions";
 const NO_MODELS: &str = "unknown unspecified latest various multiple some certain older legacy \
                          current none tbd see contact please refer unpatched supported";
@@ -37,11 +49,14 @@ impl Listing {
         if self.field.is_empty() {
             return split_at_versions(&name);
         }
+        if self.names_units() {
+            return with_versions_of_name(name, Versions::All);
+        }
         let of_field = Versions::parse(&self.field);
         let is_for_programs = matches!(&of_field, Versions::Some(range) if range.is_complete);
         let Some(prose) = self
             .prose()
-            .filter(|_| !is_for_programs && !self.is_related)
+            .filter(|_| !is_for_programs && !self.is_related && !self.text.ends_with('…'))
         else {
             let rest = self
                 .text
@@ -63,6 +78,12 @@ impl Listing {
             }
             Versions::Unreadable if self.field.ends_with('*') => (name, Versions::Unreadable),
             Versions::Unreadable => (name, of_field.with(|range| range.is_approximate = true)),
+            // The grammar stopped before the versions that the field has.
+            Versions::Some(range)
+                if range.is_approximate && !range.has_interval() && self.field.starts_with('<') =>
+            {
+                (name, of_field.with(|range| range.is_approximate = true))
+            }
             // "All versions" with a range in the field: a limit in the text was not understood.
             Versions::All if matches!(&of_field, Versions::Some(_)) && !has_date() => {
                 (name, of_field.with(|range| range.is_approximate = true))
@@ -71,6 +92,44 @@ impl Listing {
                 with_versions_of_name(format!("{name} {rest_of_name}"), versions)
             }
         }
+    }
+
+    /// Whether it has dates or serial numbers in place of versions.
+    fn names_units(&self) -> bool {
+        let is_unit = |condition: &Condition| {
+            matches!(condition, Condition::Shipped(_) | Condition::Serial(..))
+        };
+        let has_long_number =
+            tokens(&self.field).any(|word| word.len() >= 4 && word.parse::<u64>().is_ok());
+        let is_version = |token: &Token| token.other().is_empty() && is_version_token(token);
+        has_long_number
+            && !lex(&self.field).iter().any(is_version)
+            && Condition::find(&self.text).iter().any(is_unit)
+    }
+
+    /// Without "not including Y", and the Y. Versions that are excepted stay.
+    pub(super) fn without_exception(&self) -> (Self, String) {
+        let (mut rest, mut excepted) = (self.clone(), String::new());
+        for text in [&mut rest.text, &mut rest.field, &mut rest.name] {
+            let Some((before, after)) = EXCEPTIONS.iter().find_map(|cue| split_once(text, cue))
+            else {
+                continue;
+            };
+            let (models, after) =
+                after.split_at(after.find([':', ')', ';', '<']).unwrap_or(after.len()));
+            let is_version = |word: &str| is_dotted(word) || is_among(word, VERSION_KEYWORDS);
+            if models.contains(char::is_uppercase)
+                && !models.split(' ').any(is_version)
+                && !models
+                    .split(' ')
+                    .all(|word| word.len() <= 3 && Version::parse(word).is_some())
+            {
+                models.clone_into(&mut excepted);
+                *text =
+                    format!("{}{after}", before.trim_end_matches([' ', ','])).replace(" ()", "");
+            }
+        }
+        (rest, excepted)
     }
 
     /// The models in the version field, if it has no versions.
@@ -82,6 +141,11 @@ impl Listing {
             .is_some_and(|it| is_among(it, "model models"));
         let is_versions = field.contains(['<', '>', '*'])
             || field.starts_with("vers:")
+            || self.names_units()
+            || tokens(field)
+                .next()
+                .is_some_and(|word| is_among(word, VERSION_KEYWORDS))
+            || (field.starts_with(['V', 'v']) && field[1..].starts_with(char::is_numeric))
             || leading.iter().any(is_version_token);
         if (is_versions || !leading.iter().any(is_model_token)) && !is_labelled {
             return None;
@@ -104,7 +168,22 @@ impl Listing {
             Some(("", rest)) if !rest.contains(':') => rest,
             Some(_) | None => self.text.split_once(':')?.1,
         };
-        let rest = rest.trim();
+        // The name may be repeated before the versions.
+        let mut rest = rest.trim().trim_start_matches("- ");
+        let is_repeated = |word: &str| {
+            !is_grammar(word)
+                && tokens(word).next().is_some()
+                && tokens(word).all(|part| {
+                    tokens(&self.name)
+                        .chain(tokens(&self.vendor))
+                        .any(|own| own == part)
+                })
+        };
+        while let Some((_, after)) = rest.split_once(' ').filter(|(word, _)| {
+            is_repeated(word) && word.starts_with(char::is_alphabetic) && !is_dotted(word)
+        }) {
+            rest = after;
+        }
         let is_symbolic = rest.starts_with(['<', '>', '=', '*']) || rest.starts_with("all/");
         (!is_symbolic && !rest.is_empty() && !rest.contains("vers:")).then_some(rest)
     }
@@ -130,7 +209,7 @@ fn is_model_token(token: &Token) -> bool {
             let first = numbers
                 .find(|number| !number.is_empty())
                 .unwrap_or_default();
-            first.len() >= 3 && !first.starts_with('0') && !is_year(first)
+            (3..8).contains(&first.len()) && !first.starts_with('0') && !is_year(first)
         }
         Token::Other(text) => text.len() >= 3 && !is_grammar(text),
     }
@@ -174,6 +253,9 @@ fn split_at_versions(text: &str) -> (String, Versions) {
 
 /// "Portal 8.0.x" in all versions is "Portal" in the versions 8.0.x.
 fn with_versions_of_name(name: String, versions: Versions) -> (String, Versions) {
+    if let Some(found) = with_train_of_name(&name, &versions) {
+        return found;
+    }
     let (outside, _) = split_parentheses(&name);
     let is_versions = |piece: &&str| piece.split('/').all(is_dotted);
     let found: Vec<&str> = outside.split(' ').filter(is_versions).collect();
@@ -182,6 +264,36 @@ fn with_versions_of_name(name: String, versions: Versions) -> (String, Versions)
     }
     let rest: Vec<&str> = name.split(' ').filter(|it| !is_versions(it)).collect();
     (rest.join(" "), Versions::parse(&found.join(" ")))
+}
+
+/// "Portal V8" before V8.2 is "Portal" from V8 to before V8.2.
+fn with_train_of_name(name: &str, versions: &Versions) -> Option<(String, Versions)> {
+    let (rest, last) = name.trim_end().rsplit_once(' ')?;
+    // V60 is a model.
+    let major = last
+        .strip_prefix(['V', 'v'])
+        .and_then(|number| number.parse::<u8>().ok());
+    let train = Version::parse(last)
+        .filter(|_| is_dotted(last) || major.is_some_and(|major| major <= 20))?;
+    let mut range = match versions {
+        Versions::All => return Some((rest.to_owned(), Versions::parse(last))),
+        Versions::Some(range) if range.versions().all(|named| named.extends(&train)) => {
+            range.clone()
+        }
+        Versions::Some(_) | Versions::Unreadable => return None,
+    };
+    for interval in range
+        .intervals
+        .iter_mut()
+        .filter(|interval| interval.low.is_none())
+    {
+        interval.low = Some(Bound {
+            version: train.clone(),
+            inclusion: Inclusion::Included,
+        });
+        range.is_train = true;
+    }
+    Some((rest.to_owned(), Versions::Some(range)))
 }
 
 /// `3.1` and `v8.x`, but not `1.5T`.

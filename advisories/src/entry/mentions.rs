@@ -1,17 +1,39 @@
-//! Products that an advisory's prose mentions although no entry names them.
+//! The proper names in an advisory's title, entries, notes and remediations.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
-use crate::limits::MENTIONS_BYTES_MAX;
-use crate::name::{Role, Term, split};
-use crate::text::{has_digit, is_among, sentences};
+use super::Entry;
+use crate::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
+use crate::name::{Form, Model, Name, Vendor, expand};
+use crate::text::{clean, has_digit, is_among, sentences, tokens};
 
-/// The keys of the proper names in the prose, separated by spaces; `|` separates names.
+/// Each name once, with an index.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Mentions {
-    stated: String,
-    /// Those in sentences such as "X is not affected".
-    denied: String,
+    pub(crate) all: Vec<Mention>,
+    /// Stems with positions in `all`, ascending.
+    index: Vec<(u64, usize)>,
+    /// The words in lower case, some of which are names too. Each is between spaces.
+    lower_case: String,
+    /// The advisory has more names than these.
+    pub(crate) is_cut: bool,
+}
+
+/// Words in a row that have capitals or digits.
+#[derive(Debug, Clone)]
+pub(crate) struct Mention {
+    pub(crate) text: String,
+    pub(crate) name: Name,
+    pub(crate) source: Source,
+}
+
+/// Where a name stands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Source {
+    Title,
+    Prose,
+    /// A sentence such as "X is not affected", without any reservation.
+    Denial,
 }
 
 const DENIALS: [&str; 6] = [
@@ -22,57 +44,142 @@ const DENIALS: [&str; 6] = [
     "none of the vulnerabilities",
     "no impact",
 ];
+const RESERVATIONS: &str = "if when unless but while whereas unlike only except other with without \
+                            after before since later version versions cve although however";
+/// A longer row of words is a list, and is read in parts.
+const WORDS_MAX: usize = 8;
 
 impl Mentions {
-    /// `texts` count in full, `remarks` only with what they deny.
-    pub(crate) fn new<'a>(
-        texts: impl Iterator<Item = &'a str>,
-        remarks: impl Iterator<Item = &'a str>,
-    ) -> Self {
+    pub(crate) fn new(title: &str, texts: &[&str], entries: &[Entry]) -> Self {
+        let vendor = entries
+            .first()
+            .map(|entry| entry.subject.vendor.clone())
+            .unwrap_or_default();
         let mut mentions = Self::default();
-        let mut seen = HashSet::new();
-        let all = texts
-            .map(|it| (it, true))
-            .chain(remarks.map(|it| (it, false)));
-        for (text, is_stated) in all.filter(|(text, _)| seen.insert(*text)) {
-            for sentence in sentences(text) {
-                let lower = sentence.to_ascii_lowercase();
-                if DENIALS.iter().any(|denial| lower.contains(denial)) {
-                    push_names(&mut mentions.denied, sentence);
-                } else if is_stated {
-                    push_names(&mut mentions.stated, sentence);
+        let (mut seen_texts, mut seen_names) = (HashSet::new(), HashSet::new());
+        let mut lower_case = BTreeSet::new();
+        // Plain names of entries are compared as entries.
+        let subjects = entries
+            .iter()
+            .map(|entry| &entry.subject)
+            .filter(|subject| subject.models.is_none());
+        let listed: HashSet<&str> = subjects.map(|subject| subject.name.as_str()).collect();
+        let texts = texts.iter().filter(|text| seen_texts.insert(**text));
+        let prose = texts
+            .flat_map(|text| text.lines())
+            .flat_map(sentences)
+            .map(|sentence| (sentence, source_of(sentence)));
+        for (sentence, source) in [(title, Source::Title)].into_iter().chain(prose) {
+            let words = sentence
+                .split(' ')
+                .map(|word| word.trim_end_matches([',', '.']));
+            let is_lower = |word: &&str| {
+                source != Source::Denial && word.len() >= 5 && word.chars().all(char::is_lowercase)
+            };
+            lower_case.extend(words.filter(is_lower));
+            for name in names_in(sentence, source) {
+                mentions.is_cut = mentions.all.len().max(seen_names.len()) >= MENTIONS_MAX;
+                let is_listed = source == Source::Prose && listed.contains(name.as_str());
+                if !mentions.is_cut && !is_listed && seen_names.insert((name.clone(), source)) {
+                    mentions.push(&name, source, &vendor);
                 }
             }
         }
+        mentions.lower_case = lower_case
+            .into_iter()
+            .flat_map(|word| [" ", word])
+            .chain([" "])
+            .collect();
+        mentions.index.sort_unstable();
         mentions
     }
 
-    /// Whether the prose has the [`phrase`](crate::name::Model::phrase) and does not deny it.
-    pub(crate) fn contains(&self, phrase: &str) -> bool {
-        self.stated.contains(phrase) && !self.denied.contains(phrase)
+    /// Those that share a stem with the model, the title's first.
+    pub(crate) fn near(&self, model: &Model) -> impl Iterator<Item = &Mention> {
+        let mut positions = Vec::new();
+        for stem in &model.stems {
+            let start = self.index.partition_point(|(own, _)| own < stem);
+            let found = self.index[start..]
+                .iter()
+                .take_while(|(own, _)| own == stem);
+            positions.extend(found.map(|(_, at)| *at));
+        }
+        positions.sort_unstable();
+        positions.dedup();
+        positions.into_iter().map(|at| &self.all[at])
+    }
+
+    /// Whether the prose has this word in lower case.
+    pub(crate) fn has_word(&self, word: &str) -> bool {
+        self.lower_case.contains(&format!(" {word} "))
+    }
+
+    fn push(&mut self, text: &str, source: Source, vendor: &Vendor) {
+        let names = if text.contains('/') {
+            expand(text, "", vendor)
+        } else {
+            vec![Name::new(text, "", vendor, Form::Full)]
+        };
+        for mut name in names
+            .into_iter()
+            .filter(|name| name.form == Form::Full && !vendor.has_all(&name.terms))
+        {
+            name.terms.shrink_to_fit();
+            let stems = name.stems().into_iter();
+            self.index.extend(stems.map(|stem| (stem, self.all.len())));
+            self.all.push(Mention {
+                text: text.to_owned(),
+                name,
+                source,
+            });
+        }
     }
 }
 
-fn push_names(names: &mut String, sentence: &str) {
-    if names.len() >= MENTIONS_BYTES_MAX {
-        return;
+fn source_of(sentence: &str) -> Source {
+    let lower = sentence.to_ascii_lowercase();
+    let is_plain = || {
+        !tokens(&lower).any(|word| is_among(word, RESERVATIONS))
+            && !lower.split(' ').any(is_version)
+            && ["affect", "impact", "vulnerable"]
+                .iter()
+                .map(|verb| lower.matches(verb).count())
+                .sum::<usize>()
+                <= 1
+    };
+    if DENIALS.iter().any(|denial| lower.contains(denial)) && is_plain() {
+        Source::Denial
+    } else {
+        Source::Prose
     }
-    let mut pieces = sentence
-        .split(' ')
-        .filter(|it| !it.contains("://"))
-        .peekable();
-    let is_proper = |piece: &str| piece.contains(char::is_uppercase) || has_digit(piece);
-    // A capital at the start of a sentence marks no name, unless another follows.
-    let first = pieces
-        .next()
-        .filter(|_| pieces.peek().is_none_or(|next| is_proper(next)));
-    for piece in first.into_iter().chain(pieces).chain(["and"]) {
-        let is_key = || split(piece).iter().any(|term| term.role == Role::Key);
-        if is_proper(piece) {
-            let keys = split(piece).into_iter().filter(Term::is_named);
-            keys.for_each(|key| names.extend([" ", &key.text]));
-        } else if !names.ends_with('|') && (is_among(piece, "and or") || is_key()) {
-            names.push_str(" |");
-        }
+}
+
+fn is_version(word: &str) -> bool {
+    let number = word.trim_start_matches(['v', 'V', '<', '>', '=']);
+    number.starts_with(char::is_numeric) && number.trim_end_matches('.').contains('.')
+}
+
+fn names_in(sentence: &str, source: Source) -> Vec<String> {
+    const IDS: [&str; 4] = ["CVE-", "CWE-", "ICSA-", "ICSMA-"];
+    let is_proper = |word: &str| {
+        let is_marked = word.contains(char::is_uppercase)
+            || has_digit(word)
+            || matches!(word, "series" | "family");
+        (is_marked || source == Source::Title)
+            && !matches!(word, "and" | "Vulnerability" | "Vulnerabilities")
+            && !is_version(word)
+            && !IDS.iter().any(|id| word.starts_with(id))
+    };
+    let mut names = Vec::new();
+    for clause in sentence.split([',', ';', ':', '(', ')', '|', '"']) {
+        let words = clause
+            .split_whitespace()
+            .filter(|word| !word.starts_with("//") && !word.contains('@'));
+        let words: Vec<&str> = words.flat_map(|word| word.split('_')).collect();
+        let rows = words
+            .split(|word| !is_proper(word))
+            .flat_map(|row| row.chunks(WORDS_MAX));
+        names.extend(rows.map(|row| clean(row.join(" ").trim_end_matches('.'), NAME_CHARS_MAX)));
     }
+    names
 }

@@ -3,6 +3,7 @@
 mod fixes;
 mod listing;
 mod mentions;
+mod offered;
 mod siblings;
 mod subject;
 
@@ -12,7 +13,7 @@ use serde::Serialize;
 
 pub(crate) use self::fixes::{Fixes, Statement, statements};
 pub(crate) use self::listing::Listing;
-pub(crate) use self::mentions::Mentions;
+pub(crate) use self::mentions::{Mention, Mentions, Source};
 pub(crate) use self::siblings::link_siblings;
 pub(crate) use self::subject::Subject;
 use crate::version::Versions;

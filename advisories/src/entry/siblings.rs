@@ -23,7 +23,8 @@ pub(crate) fn link_siblings(entries: &mut [Entry]) {
             .flat_map(|one| group.iter().map(move |other| (*one, *other)));
         for (one, other) in pairs {
             if let Ok([entry, sibling]) = entries.get_disjoint_mut([one, other])
-                && entry.status == Status::Affected
+                && matches!(entry.status, Status::Affected | Status::Fixed)
+                && entry.subject.remarks == sibling.subject.remarks
             {
                 link(entry, sibling);
             }
@@ -39,12 +40,28 @@ fn link(entry: &mut Entry, sibling: &Entry) {
     if !entry.vulnerabilities.iter().all(is_shared) {
         return;
     }
+    // With several vulnerabilities, each entry may be about another one, whatever the file lists.
+    if sibling.status == Status::Affected && entry.vulnerabilities.len() == 1 {
+        entry
+            .fixes
+            .train_ends
+            .extend(theirs.ends().take(1).cloned());
+    }
+    if theirs.is_train {
+        sibling
+            .fixes
+            .fixed
+            .iter()
+            .for_each(|fix| entry.fixes.add_fixed(fix));
+    }
     match (sibling.status, &*entry.versions) {
         (Status::Fixed, _) => theirs
             .listed
             .iter()
             .for_each(|it| entry.fixes.add_fixed(it)),
-        (Status::Affected, Versions::Some(own)) if is_within(own, theirs) => {
+        (Status::Affected, Versions::Some(own))
+            if entry.status == Status::Affected && is_within(own, theirs) =>
+        {
             let complete = Versions::Some(own.clone()).with(|range| range.is_complete = true);
             entry.versions = Arc::new(complete);
         }

@@ -7,17 +7,25 @@ use crate::condition::Condition;
 use crate::limits::NAMES_MAX;
 use crate::name::{Form, Name, Role, Term, Vendor, expand, split};
 use crate::text::{is_among, split_once, split_parentheses, tokens};
-use crate::version::Versions;
+use crate::version::{Typed, Versions};
 
 /// A product of an advisory, whatever its status.
 #[derive(Debug)]
 pub(crate) struct Subject {
     /// The entry as people read it.
     pub(crate) text: String,
+    /// Its version field.
+    pub(crate) field: String,
     /// Its name, for reasons.
     pub(crate) name: String,
     pub(crate) vendor: Vendor,
+    /// What its name has in parentheses, which tells it from other variants.
+    pub(crate) remarks: String,
     pub(crate) names: Vec<Name>,
+    /// The models that it leaves out.
+    pub(crate) exceptions: Vec<Name>,
+    /// It names a class of its vendor's products, such as "network cameras", or their firmware.
+    pub(crate) is_class: bool,
     pub(crate) versions: Arc<Versions>,
     /// The version field, if it lists models.
     pub(crate) models: Option<String>,
@@ -27,6 +35,8 @@ pub(crate) struct Subject {
 impl Subject {
     /// `title` has the terms of the advisory's title.
     pub(crate) fn read(listing: &Listing, title: &[Term]) -> Self {
+        let text = listing.text.clone();
+        let (listing, excepted) = listing.without_exception();
         let vendor = Vendor::parse(&listing.vendor);
         let models = listing.models();
         let (name, versions) = match &models {
@@ -46,10 +56,20 @@ impl Subject {
             true => Condition::find(&listing.text),
             false => Condition::find(&format!("{}: {}", listing.name, listing.text)),
         };
+        if conditions.is_empty() && listing.text == listing.name {
+            conditions = Condition::find(&listing.field);
+        }
         conditions.extend(listing.requires.as_deref().and_then(Condition::option));
-        let (short, _) = split_parentheses(&name);
+        let is_class = models.is_none()
+            && !matches!(&versions, Versions::Some(range) if range.is_approximate)
+            && is_class(&name, &names);
+        let (short, remarks) = split_parentheses(&name);
         Self {
-            text: listing.text.clone(),
+            text,
+            field: listing.field.clone(),
+            remarks: remarks.join(" "),
+            exceptions: expand(&excepted, &name, &vendor),
+            is_class,
             name: short.split_whitespace().collect::<Vec<_>>().join(" "),
             vendor,
             names,
@@ -57,6 +77,17 @@ impl Subject {
             models: models.map(|models| models.join(", ")),
             conditions,
         }
+    }
+
+    /// Whether it means more models than it names: "all other types", or a list that is cut off.
+    pub(crate) fn is_open_list(&self) -> bool {
+        let is_cut = self.name.ends_with([',', '…']) && self.name.matches(',').count() > 1;
+        is_cut || tokens(&self.name).any(|word| is_among(word, "other others etc"))
+    }
+
+    /// Whether the version of a device is certainly that of this product.
+    pub(crate) fn is_meant_by(&self, typed: &Typed) -> bool {
+        typed.is_about(&self.text) || typed.is_about(&self.field)
     }
 
     /// A package of OSV. It has no vendor, and a model must be its name or the last part of that.
@@ -70,7 +101,11 @@ impl Subject {
             text,
             name: name.to_owned(),
             vendor,
+            field: String::new(),
+            remarks: String::new(),
             names: vec![package],
+            exceptions: Vec::new(),
+            is_class: false,
             versions: Arc::new(versions),
             models: None,
             conditions: Vec::new(),
@@ -78,8 +113,26 @@ impl Subject {
     }
 }
 
+fn is_class(name: &str, names: &[Name]) -> bool {
+    let last = tokens(name).last().unwrap_or_default();
+    let is_plural = last.ends_with('s') && !last.ends_with("ss");
+    let is_generic = names
+        .iter()
+        .all(|name| matches!(name.form, Form::Generic | Form::Family));
+    let is_system = last
+        .strip_suffix("OS")
+        .is_some_and(|brand| brand != "i" && !brand.ends_with(char::is_uppercase))
+        && names
+            .iter()
+            .all(|name| name.terms.iter().filter(|term| term.is_key()).count() == 1);
+    is_system || (is_generic && (is_plural || is_among(last, "firmware")))
+}
+
 /// "Station with Module" is the station, under a condition, and the module.
 fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
+    // The last word of a name that was cut is incomplete.
+    let cut = name.rsplit_once(' ').filter(|_| name.ends_with('…'));
+    let name = cut.map_or(name, |(whole_words, _)| whole_words);
     let is_outside =
         |(before, _): &(&str, &str)| before.matches('(').count() <= before.matches(')').count();
     let Some((host, module)) = split_once(name, " with ").filter(is_outside) else {
@@ -92,7 +145,11 @@ fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     if !is_integration && !module.starts_with("Windows") {
         let module = module.strip_prefix("installed ").unwrap_or(module);
         let modules = expand(module, host, vendor).into_iter();
-        names.extend(modules.filter(|it| it.form != Form::Generic));
+        let of_host = split(host);
+        let is_new =
+            |term: &Term| term.is_distinctive() && of_host.iter().all(|own| own.text != term.text);
+        let is_own = |name: &Name| name.form != Form::Generic && name.terms.iter().any(is_new);
+        names.extend(modules.filter(is_own));
     }
     names
 }

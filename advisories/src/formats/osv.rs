@@ -174,8 +174,6 @@ fn intervals(events: &[Value]) -> Option<Vec<Interval>> {
         .filter(|it| !it.is_empty())
 }
 
-/// Without the epoch of Debian and RPM, which inventories do not have.
 fn version(text: &str) -> Option<Version> {
-    let text = text.split_once(':').map_or(text, |(_, rest)| rest);
     Version::parse(&clean(text, ID_CHARS_MAX))
 }

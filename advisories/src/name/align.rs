@@ -1,61 +1,200 @@
 //! Finds the terms that a name and a model share, however they are spaced, abbreviated or spelt.
 
-use super::terms::Term;
+use std::ops::Range;
 
-/// A bit for each term of the name, and of the model, that the other has too.
-#[derive(Debug, Default, Clone, Copy)]
+use super::pattern::{continues, rounds_to};
+use super::terms::Term;
+use crate::limits::TERMS_MAX;
+
+/// Which terms of a name and a model correspond.
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Alignment {
+    /// A bit for each term of the name that the model has.
     pub(super) name: u64,
-    pub(super) model: u64,
+    /// For each term of the model, a bit for each term of the name that it corresponds to.
+    pub(super) partners: [u64; TERMS_MAX],
+    /// Where the last term of the model with a partner ends.
+    model_end: usize,
+}
+
+/// How alike two terms must be to correspond.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Tolerance {
+    /// The name is that of a family, so its numbers stand for those of the members.
+    pub(super) is_family: bool,
+    /// Terms that may mean the same count too.
+    pub(super) is_loose: bool,
 }
 
 /// Most terms that are written as one.
 const RUN_MAX: usize = 4;
 
-pub(super) fn align(name: &[Term], model: &[Term]) -> Alignment {
-    let mut shared = Alignment::default();
+impl Alignment {
+    /// A bit for each term of the model that corresponds to one of these of the name.
+    pub(super) fn model(&self, of_name: u64) -> u64 {
+        mask(&self.partners[..self.model_end], |partners| {
+            partners & of_name != 0
+        })
+    }
+
+    fn pair(&mut self, name: Range<usize>, model: Range<usize>) {
+        let bits = ((1 << name.len()) - 1) << name.start;
+        self.name |= bits;
+        self.model_end = self.model_end.max(model.end);
+        self.partners[model]
+            .iter_mut()
+            .for_each(|partners| *partners |= bits);
+    }
+}
+
+/// A bit for each item that passes the test.
+pub(super) fn mask<T>(items: &[T], test: impl Fn(&T) -> bool) -> u64 {
+    items
+        .iter()
+        .rev()
+        .fold(0, |bits, item| bits << 1 | u64::from(test(item)))
+}
+
+pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alignment {
+    let mut shared = Alignment {
+        name: 0,
+        partners: [0; TERMS_MAX],
+        model_end: 0,
+    };
     for (in_name, named) in name.iter().enumerate() {
         for (in_model, typed) in model.iter().enumerate() {
+            // Only a span stands for terms that begin otherwise.
+            if named.first != typed.first && named.pattern.is_none() {
+                continue;
+            }
             let counts = if named.is_number() {
-                is_same_number(&name[..=in_name], &model[..=in_model]).then_some((1, 1))
-            } else if named.text.bytes().next() != typed.text.bytes().next() {
+                let (name, model) = (&name[..=in_name], &model[..=in_model]);
+                if !typed.is_number() || !covers_number(name, model, tolerance) {
+                    continue;
+                }
+                if tolerance.is_loose && has_longer_letters(name, model, tolerance) {
+                    shared.pair(in_name - 1..in_name + 1, in_model - 1..in_model + 1);
+                }
+                has_same_letters(name, model).then_some((1, 1))
+            } else if typed.is_number() {
                 None
-            } else if named.text == typed.text || is_misspelt(&named.text, &typed.text) {
+            } else if covers(named, typed) || is_misspelt(&named.text, &typed.text) {
                 Some((1, 1))
             } else {
                 let in_pieces = run(named, &model[in_model..]).map(|count| (1, count));
-                in_pieces.or_else(|| run(typed, &name[in_name..]).map(|count| (count, 1)))
+                let as_one =
+                    in_pieces.or_else(|| run(typed, &name[in_name..]).map(|count| (count, 1)));
+                as_one.or_else(|| {
+                    (tolerance.is_loose && may_be_same_word(named, typed)).then_some((1, 1))
+                })
             };
             if let Some((name_count, model_count)) = counts {
-                shared.name |= ((1 << name_count) - 1) << in_name;
-                shared.model |= ((1 << model_count) - 1) << in_model;
+                shared.pair(
+                    in_name..in_name + name_count,
+                    in_model..in_model + model_count,
+                );
             }
         }
     }
     shared
 }
 
-/// Compares the last terms. `MP40` is not `MX40`, and `E9` is not `9`.
-fn is_same_number(name: &[Term], model: &[Term]) -> bool {
+fn covers(named: &Term, typed: &Term) -> bool {
+    named.text == typed.text
+        || named
+            .pattern
+            .as_ref()
+            .is_some_and(|pattern| pattern.covers(&typed.text))
+}
+
+/// Compares the last terms, which are numbers.
+fn covers_number(name: &[Term], model: &[Term], tolerance: Tolerance) -> bool {
     let ([.., named], [.., typed]) = (name, model) else {
         return false;
     };
-    let is_in_span = |(low, high)| {
-        typed
-            .text
-            .parse()
-            .is_ok_and(|it: u64| low <= it && it <= high)
-    };
-    if named.text != typed.text && !named.span.is_some_and(is_in_span) {
+    let (own, other) = (named.text.as_str(), typed.text.as_str());
+    if covers(named, typed) {
+        return true;
+    }
+    if !typed.is_key() || !named.is_key() {
         return false;
     }
-    let (own, other) = (text_before_last(name), text_before_last(model));
-    match (named.is_joined, typed.is_joined) {
-        (true, true) => own == other || own.len() > 3 || other.len() > 3,
-        (true, false) => own == other || named.span.is_none(),
-        (false, true) => own == other || other.len() > 1 || named.is_long_number(),
-        (false, false) => true,
+    let is_same_code = text_before_last(name) == text_before_last(model);
+    if is_same_code && named.is_attached && continues(other, own) {
+        return tolerance.is_family || tolerance.is_loose || text_before_last(name).len() >= 3;
     }
+    let is_member = rounds_to(other, own)
+        && !other.ends_with("00")
+        && (is_same_code || tolerance.is_family || typed.is_attached);
+    match (tolerance.is_family, tolerance.is_loose) {
+        // No single model is written `XC-200` by those who write `XC208`.
+        (false, false) => {
+            is_member && is_same_code && named.is_attached && !named.is_joined && typed.is_joined
+        }
+        (true, false) => is_member && is_same_code,
+        (false, true) => {
+            is_member
+                || covers(typed, named)
+                || own.trim_start_matches('0') == other.trim_start_matches('0')
+        }
+        (true, true) => {
+            rounds_to(other, own)
+                || covers(typed, named)
+                || (is_same_code && other.starts_with(own.strip_suffix('0').unwrap_or(own)))
+        }
+    }
+}
+
+/// Compares the letters before the last terms. `MP40` is not `MX40`, and `E9` is not `9`.
+fn has_same_letters(name: &[Term], model: &[Term]) -> bool {
+    let ([.., named], [.., typed]) = (name, model) else {
+        return false;
+    };
+    let (own, other) = (text_before_last(name), text_before_last(model));
+    own == other
+        || match (named.is_joined, typed.is_joined) {
+            _ if named.text != typed.text && named.is_attached && typed.is_attached => false,
+            (true, true) => own.len() > 3 || other.len() > 3,
+            (true, false) => named.pattern.is_none(),
+            (false, true) => other.len() > 1 || named.is_long_number(),
+            (false, false) => true,
+        }
+}
+
+/// An order code or a member of a family may have more letters: `TM221` for `M221`, and `XR324`
+/// for `X-300`.
+fn has_longer_letters(name: &[Term], model: &[Term], tolerance: Tolerance) -> bool {
+    let ([.., own, named], [.., other, typed]) = (name, model) else {
+        return false;
+    };
+    let is_member = (tolerance.is_family || !named.is_joined)
+        && named.text != typed.text
+        && other.text.starts_with(&own.text);
+    named.is_long_number()
+        && typed.is_attached
+        && !own.is_number()
+        && (is_member || other.text.ends_with(&own.text))
+}
+
+/// One begins with the other, or is the other without vowels: `Cardio`, `Mgr`, `FX5U` and `FX5UC`.
+fn may_be_same_word(named: &Term, typed: &Term) -> bool {
+    let mut words = [named.text.as_str(), typed.text.as_str()];
+    words.sort_by_key(|word| word.len());
+    let [short, long] = words;
+    if !named.is_distinctive() || !typed.is_distinctive() {
+        return false;
+    }
+    if long.starts_with(short) {
+        return (named.is_joined && typed.is_joined)
+            || short.len() >= 5
+            || (typed.text.len() >= 4 && named.text.len() >= typed.text.len() + 3);
+    }
+    let mut letters = long.chars();
+    short.len() >= 2
+        && long.len() >= 7
+        && short
+            .chars()
+            .all(|letter| !"aeiou".contains(letter) && letters.any(|own| own == letter))
 }
 
 fn text_before_last(terms: &[Term]) -> &str {

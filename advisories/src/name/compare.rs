@@ -1,12 +1,17 @@
-//! Decides from the terms that they share whether a model is the product that a name means.
+//! Decides whether a model is the product that a name means.
+//!
+//! Both certain answers need evidence: the same keys, or a [`Difference`]. A model that resembles
+//! the name without either may be the product.
 
 use std::cmp::Reverse;
 
-use super::align::align;
+use super::align::{Tolerance, align};
+use super::difference::Difference;
 use super::expand::{Form, Name};
 use super::model::Model;
+use super::overlap::Overlap;
 use super::terms::Term;
-use super::vocabulary::{Role, are_exclusive, is_modality};
+use super::vocabulary::{Role, is_modality};
 
 /// How well a name fits a model, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,10 +24,10 @@ pub(crate) enum Level {
     Shortened,
     /// It may be the product, or a related one.
     Possible,
-    /// The same but for the letters after a number: `754` and `754CM`.
+    /// The same but for a suffix: `754` and `754CM`, `SC` and `SC Plus`.
     Suffix,
     /// Another product that has a key in common.
-    Sibling,
+    Sibling(Difference),
 }
 
 /// The result of a comparison.
@@ -33,8 +38,18 @@ pub(crate) struct Fit {
     pub(crate) weight: usize,
     /// They share letters and a long number, as `VC150`.
     pub(crate) has_model_number: bool,
-    /// The device's vendor field has the brand with which the name begins.
-    pub(crate) has_brand: bool,
+    /// They share a proper word or a code, and not only words that many names have.
+    pub(crate) is_specific: bool,
+    /// After the keys that they share, the name has only its kind, and the model another name.
+    pub(crate) shares_only_line: bool,
+    /// The model has all keys of the name.
+    pub(crate) is_complete: bool,
+    /// A number of the model is only among those that the name stands for.
+    pub(crate) is_by_family: bool,
+    /// A bit for each distinctive key of the model that is a key of the name.
+    pub(crate) keys: u64,
+    /// A bit for each term of the model that the name or its remarks have.
+    pub(crate) terms: u64,
 }
 
 impl Fit {
@@ -42,250 +57,334 @@ impl Fit {
     pub(crate) fn rank(&self) -> (Level, Reverse<usize>) {
         (self.level, Reverse(self.weight))
     }
+
+    /// Whether the model is, or may be, the product.
+    pub(crate) fn is_possible(&self) -> bool {
+        self.level <= Level::Suffix
+    }
 }
 
-/// `None` if they have no key in common. A model may have the terms of the advisory's `title`.
+/// `None` if they do not resemble each other. A model may have the terms of the advisory's `title`.
 pub(crate) fn compare(name: &Name, model: &Model, title: &[Term]) -> Option<Fit> {
-    let shared = align(&name.terms, &model.terms);
-    let comparison = Comparison {
-        name: Side::new(&name.terms, shared.name),
-        model: Side::new(&model.terms, shared.model),
-        title,
-        is_implied: (model.implied_start..model.implied_end).any(|at| shared.model >> at & 1 == 1),
+    let aligned = |is_loose| {
+        align(
+            &name.terms,
+            &model.terms,
+            Tolerance {
+                is_family: name.is_family,
+                is_loose,
+            },
+        )
     };
-    let keys = || comparison.name.shared().filter(|term| term.is_key());
-    // What the version and vendor fields add cannot make a match by itself.
-    let from_model = Side::new(model.own_terms(), shared.model);
-    let is_own = |it: &Term| match name.form {
-        Form::Generic | Form::Alias | Form::Package => true,
-        Form::Full | Form::Family => it.role != Role::Filler,
+    let fit = |alignment| {
+        Comparison {
+            overlap: Overlap::new(&name.terms, &model.terms, alignment),
+            name,
+            model,
+            title,
+        }
+        .fit()
     };
-    let lead = keys().next().filter(|_| from_model.shared().any(is_own))?;
-    let brand = model.terms.get(model.vendor_start);
-    Some(Fit {
-        level: comparison.level(name.form),
-        weight: match name.form {
-            Form::Generic => 0,
-            Form::Package => usize::MAX,
-            Form::Full | Form::Alias | Form::Family => keys().map(|it| it.text.len()).sum(),
-        },
-        has_model_number: keys().any(Term::is_long_number) && keys().any(|it| it.has_letters(2)),
-        has_brand: brand.is_some_and(|it| it.has_letters(4) && it.text == lead.text),
-    })
-}
-
-/// The terms of the name or the model, and which of them the other has.
-#[derive(Clone, Copy)]
-struct Side<'a> {
-    terms: &'a [Term],
-    mask: u64,
-}
-
-impl<'a> Side<'a> {
-    fn new(terms: &'a [Term], mask: u64) -> Self {
-        Self { terms, mask }
+    let strict = aligned(false);
+    let found = (strict.name != 0).then(|| fit(strict)).flatten();
+    if found.is_some_and(|found| found.is_possible()) || name.form == Form::Package {
+        return found;
     }
-
-    fn has(self, at: usize) -> bool {
-        at < self.terms.len() && self.mask >> at & 1 == 1
-    }
-
-    fn select(self, is_shared: bool) -> impl Iterator<Item = (usize, &'a Term)> + Clone {
-        let all = self.terms.iter().enumerate();
-        all.filter(move |(at, _)| self.has(*at) == is_shared)
-    }
-
-    fn shared(self) -> impl Iterator<Item = &'a Term> + Clone {
-        self.select(true).map(|(_, term)| term)
-    }
-
-    /// Its terms of a role that the other side lacks.
-    fn own(self, role: Role) -> impl Iterator<Item = &'a Term> + Clone {
-        let own = self.select(false).map(|(_, term)| term);
-        own.filter(move |term| term.role == role)
-    }
-
-    /// Whether letters that the other side lacks precede a shared number.
-    fn has_own_prefix(self) -> bool {
-        self.select(true).any(|(at, term)| {
-            term.is_key() && term.is_number() && term.is_joined && !self.has(at - 1)
+    let loose = aligned(true);
+    let similar = (loose.name != strict.name).then(|| fit(loose)).flatten();
+    similar
+        .map(|similar| Fit {
+            level: similar.level.max(Level::Possible),
+            ..similar
         })
-    }
-
-    /// Whether letters that the other side lacks follow a shared number.
-    fn has_own_suffix(self) -> bool {
-        self.select(false).any(|(at, term)| {
-            term.role == Role::Key && term.is_joined && !term.is_number() && self.has(at - 1)
-        })
-    }
+        .or(found)
 }
 
 struct Comparison<'a> {
-    name: Side<'a>,
-    model: Side<'a>,
+    overlap: Overlap<'a>,
+    name: &'a Name,
+    model: &'a Model,
     title: &'a [Term],
-    /// The name has a term that the model's product line implies.
-    is_implied: bool,
 }
 
 impl Comparison<'_> {
-    fn level(&self, form: Form) -> Level {
-        if self.has_exclusive_kinds() {
-            return Level::Sibling;
+    fn fit(&self) -> Option<Fit> {
+        let overlap = &self.overlap;
+        let is_specific =
+            overlap.has_model_number() || overlap.keys().any(|term| term.is_proper(3));
+        if !self.resembles(is_specific) {
+            return None;
         }
-        let is_complete = self.missing().next().is_none();
-        let has_foreign = self.foreign().next().is_some();
-        let level = match form {
-            Form::Full if is_complete => self.of_longer_model(),
-            Form::Full => self.of_other_model(),
-            Form::Generic | Form::Alias if is_complete && !has_foreign => Level::Exact,
-            Form::Generic if is_complete => Level::Possible,
-            Form::Alias if is_complete && self.has_model_number() => Level::Covered,
-            Form::Alias if is_complete && self.shares(|it| it.has_letters(3)) => Level::Possible,
-            Form::Family if self.extra().next().is_none() => Level::Possible,
-            Form::Family if is_complete && !self.extra().any(Term::is_long_number) => {
-                Level::Possible
+        let difference = Difference::find(overlap)
+            .filter(|found| *found == Difference::Number || !self.is_implied());
+        let keys = overlap.name.shared().filter(|term| term.is_key());
+        Some(Fit {
+            level: difference.map_or_else(|| self.level(), Level::Sibling),
+            weight: match self.name.form {
+                Form::Generic => 0,
+                Form::Package => usize::MAX,
+                Form::Full | Form::Alias | Form::Family => keys.map(|term| term.text.len()).sum(),
+            },
+            has_model_number: overlap.keys().any(Term::is_long_number)
+                && overlap.keys().any(|term| term.has_letters(2)),
+            is_specific,
+            shares_only_line: overlap.missing().next().is_none()
+                && overlap.name.has_own_kind()
+                && !overlap.has_model_number()
+                && overlap
+                    .name
+                    .shared()
+                    .all(|term| !term.is_common && term.role != Role::Kind)
+                && overlap
+                    .model
+                    .continuations()
+                    .any(|term| !term.is_attached && !term.is_number()),
+            is_by_family: overlap.keys().any(|named| {
+                named.is_number()
+                    && self
+                        .model
+                        .terms
+                        .iter()
+                        .all(|typed| typed.text != named.text)
+            }),
+            is_complete: overlap.name.own(Role::Key).next().is_none(),
+            keys: overlap.model_keys(),
+            terms: overlap.model.mask,
+        })
+    }
+
+    /// Whether they share more than unrelated products do.
+    fn resembles(&self, is_specific: bool) -> bool {
+        let overlap = &self.overlap;
+        // What the version and vendor fields add cannot make a match by itself.
+        let mut typed = overlap
+            .model
+            .select(true)
+            .take_while(|(at, _)| *at < self.model.implied_end);
+        let is_complete = overlap.name.own(Role::Key).next().is_none();
+        let has_extra = overlap.extra().next().is_some();
+        let shares_key = overlap
+            .name
+            .shared()
+            .any(|term| term.is_key() && term.text.len() >= 2);
+        match self.name.form {
+            Form::Generic => {
+                typed.next().is_some()
+                    && (is_complete
+                        || (!has_extra
+                            && overlap
+                                .model
+                                .shared()
+                                .any(|term| term.is_key() || term.role == Role::Kind)))
             }
-            Form::Package
-                if is_complete
-                    && self.extra().next().is_none()
-                    && self.model.own(Role::Kind).next().is_none() =>
+            Form::Alias => {
+                typed.next().is_some()
+                    && is_complete
+                    && (is_specific || self.foreign().next().is_none())
+            }
+            Form::Package => {
+                typed.next().is_some() && is_complete && !has_extra && !overlap.model.has_own_kind()
+            }
+            // The names of the listed models decide on one that has a number.
+            Form::Family
+                if overlap.extra().any(Term::is_long_number) && !self.only_adds_number() =>
             {
-                Level::Exact
+                false
             }
-            Form::Generic | Form::Alias | Form::Package | Form::Family => Level::Sibling,
-        };
-        let has_span = self.shares(|term| term.span.is_some());
-        match (
-            self.name.has_own_suffix(),
-            self.model.has_own_suffix() && !has_span,
-        ) {
-            (true, true) => Level::Sibling,
-            (true, false) | (false, true) => level.max(Level::Suffix),
-            (false, false) => level,
+            Form::Full | Form::Family => {
+                let is_all_of_name =
+                    overlap.missing().next().is_none() && overlap.keys().next().is_some();
+                let is_all_of_model = !has_extra
+                    && shares_key
+                    && (overlap.model_keys() != 0 || !overlap.model.has_own_kind());
+                let continues_name = overlap.lacks_only_start()
+                    && overlap.model.own_key_from(0).is_none()
+                    && overlap
+                        .keys()
+                        .any(|term| !term.is_number() && !term.is_attached);
+                typed.any(|(_, term)| term.role != Role::Filler)
+                    && (is_specific
+                        || is_all_of_name
+                        || is_all_of_model
+                        || continues_name
+                        || self.is_implied())
+            }
         }
     }
 
-    /// The model has all keys of the name.
-    fn of_longer_model(&self) -> Level {
-        let has_foreign = self.foreign().next().is_some();
-        let has_own_kind = self.model.own(Role::Kind).next().is_some();
-        if self.name.own(Role::Catalog).next().is_some() && !self.has_model_number() {
-            if self.extra().any(Term::is_long_number) {
-                return Level::Sibling;
+    fn level(&self) -> Level {
+        let overlap = &self.overlap;
+        let is_same =
+            overlap.name.own(Role::Key).next().is_none() && self.foreign().next().is_none();
+        let level = match self.name.form {
+            Form::Full if overlap.missing().next().is_none() => self.of_longer_model(),
+            Form::Full if overlap.has_model_number() => self.of_same_number(),
+            Form::Full => self.of_shorter_model(),
+            Form::Generic | Form::Alias | Form::Package if is_same => Level::Exact,
+            Form::Alias
+                if (overlap.has_model_number()
+                    && overlap.keys().any(|term| term.text.len() > 1))
+                    || self.only_adds_number() =>
+            {
+                Level::Covered
             }
-            if self.foreign().any(|term| term.has_letters(4)) {
-                return Level::Possible;
-            }
+            Form::Generic | Form::Alias | Form::Package | Form::Family => Level::Possible,
+        };
+        let has_pattern = overlap.keys().any(|term| {
+            term.pattern.is_some() || (self.name.is_family && term.text.ends_with("00"))
+        });
+        let lacks_variant =
+            overlap.name.continuations().any(|term| term.is_variant) && level == Level::Possible;
+        if overlap.name.has_own_suffix()
+            || lacks_variant
+            || (overlap.model.has_own_suffix() && !has_pattern)
+        {
+            Level::Suffix
+        } else {
+            level
         }
-        if self.foreign().any(|term| term.is_variant) {
+    }
+
+    /// The model has all distinctive keys of the name.
+    fn of_longer_model(&self) -> Level {
+        let overlap = &self.overlap;
+        let has_foreign = self.foreign().next().is_some();
+        let has_number = overlap.has_model_number();
+        // The catalog number or the title may narrow the name to another model.
+        let is_narrowed = (overlap.name.own(Role::Catalog).next().is_some()
+            && self.foreign().any(|term| term.text.len() >= 4))
+            || (self.foreign().any(Term::is_long_number) && self.title_has_other_number());
+        if (is_narrowed && !has_number)
+            || overlap
+                .model
+                .continuations()
+                .any(|term| term.is_variant && !self.is_in_title(term))
+        {
             return Level::Possible;
         }
-        if self.name.own(Role::Kind).next().is_none() {
-            return if has_foreign || has_own_kind {
+        let shared = overlap
+            .name
+            .shared()
+            .filter(|term| term.is_key() || term.role == Role::Kind);
+        match (
+            overlap.name.has_own_kind(),
+            has_foreign,
+            overlap.model.has_own_kind(),
+        ) {
+            (false, false, _) if overlap.model.own(Role::Kind).next().is_none() => Level::Exact,
+            (false, _, _) => Level::Covered,
+            (true, false, false) => Level::Shortened,
+            _ if has_number || self.only_adds_number() => Level::Covered,
+            (true, true, false)
+                if shared.count() >= 2 && overlap.name.own(Role::Key).count() <= 1 =>
+            {
                 Level::Covered
-            } else {
-                Level::Exact
-            };
-        }
-        let shared = self
-            .name
-            .shared()
-            .filter(|it| it.is_key() || it.role == Role::Kind);
-        match (has_foreign, has_own_kind) {
-            (false, false) => Level::Shortened,
-            _ if self.has_model_number() => Level::Covered,
-            (true, false) if shared.clone().count() >= 2 => Level::Covered,
-            _ if shared.count() >= 2 => Level::Possible,
-            // Only the name of the line is shared.
-            (true, true) => Level::Sibling,
-            _ if self.extra().any(Term::is_number) => Level::Sibling,
-            _ => Level::Possible,
+            }
+            (true, false, true)
+                if overlap.keys().count() >= 2
+                    && overlap.model.own(Role::Kind).next().is_none() =>
+            {
+                Level::Shortened
+            }
+            (true, _, _) => Level::Possible,
         }
     }
 
-    /// The model lacks a key of the name.
-    fn of_other_model(&self) -> Level {
-        let long_keys = self
-            .name
-            .shared()
-            .filter(|it| it.is_key() && it.has_letters(4))
-            .count();
-        let is_rebranded = self.lacks_only_start() && long_keys >= 2;
-        if self.missing().any(Term::is_number) && self.extra().any(Term::is_number) {
-            return if is_rebranded {
-                Level::Possible
-            } else {
-                Level::Sibling
-            };
-        }
-        if self.has_model_number() {
-            return self.of_same_number();
-        }
-        if self.extra().next().is_none() {
-            return self.of_shorter_model();
-        }
-        // The advisory may know by a name what the inventory knows by a number.
-        let lacks_name = long_keys == 1 || self.missing().any(|term| term.has_letters(3));
-        let is_numbered = self.extra().all(Term::is_long_number) && long_keys > 0 && lacks_name;
-        // The line is left out, and a size or a variant added.
-        let is_sized = self.lacks_only_start()
-            && self.shares(|term| term.has_letters(3))
-            && !self.extra().any(|term| term.has_letters(1));
-        match self.is_implied || is_numbered || is_rebranded || is_sized {
-            true => Level::Possible,
-            false => Level::Sibling,
-        }
-    }
-
+    /// The model lacks a key of the name, but has its number.
     fn of_same_number(&self) -> Level {
-        let shares_letters = self.shares(|term| term.has_letters(1));
-        let has_own_name = self.extra().any(|term| term.has_letters(4));
-        // Product lines of one vendor share numbers such as 2000, but hardly 723.
-        let is_round = !self.shares(|it| it.is_number() && !it.text.ends_with("00"));
-        let differs_in_prefix =
-            self.name.has_own_prefix() || (has_own_name && self.model.has_own_prefix());
-        if self.extra().next().is_none() || (shares_letters && !has_own_name) {
-            let mut own = self.missing().chain(self.extra());
-            return if own.any(|it| it.is_variant) {
-                Level::Possible
+        let overlap = &self.overlap;
+        let has_variant = overlap
+            .name
+            .continuations()
+            .chain(overlap.model.continuations())
+            .any(|term| term.is_variant);
+        let has_letters = overlap.keys().any(|term| term.has_letters(1));
+        let has_extra = overlap
+            .extra()
+            .any(|term| self.title.iter().all(|own| own.text != term.text))
+            || overlap.model.continuations().next().is_some();
+        let has_word = overlap.keys().any(|term| term.has_letters(4));
+        let has_other_line = overlap.model.own_key_from(0).is_some_and(|line| {
+            if has_word {
+                !overlap.keys().any(Term::is_long_number)
             } else {
-                Level::Covered
-            };
-        }
-        if shares_letters && self.lacks_only_start() && self.shares(|it| it.has_letters(4)) {
-            Level::Covered
-        } else if is_round || (differs_in_prefix && !shares_letters) {
-            Level::Sibling
-        } else {
+                line.has_letters(4)
+            }
+        });
+        let last_number = overlap
+            .name
+            .select(true)
+            .filter(|(_, term)| term.is_key() && term.is_number())
+            .last();
+        let lacks_end = last_number.is_some_and(|(last, _)| {
+            overlap
+                .name
+                .select(false)
+                .any(|(at, term)| at > last && term.role == Role::Key && !term.is_common)
+        });
+        let is_whole_number = overlap.keys().any(Term::is_long_number)
+            || !overlap
+                .name
+                .continuations()
+                .any(|term| term.is_attached || term.is_number());
+        if has_variant
+            || !is_whole_number
+            || (has_extra
+                && (lacks_end
+                    || overlap.name.is_shared_within_code()
+                    || has_other_line
+                    || !has_letters
+                    || overlap.forks().next().is_some()))
+        {
             Level::Possible
+        } else if lacks_end {
+            Level::Shortened
+        } else {
+            Level::Covered
         }
     }
 
-    /// The model has no key of its own.
+    /// The model lacks a key of the name, and they share no model number.
     fn of_shorter_model(&self) -> Level {
-        let keys = self
+        let overlap = &self.overlap;
+        let keys = overlap
             .name
             .terms
             .iter()
             .enumerate()
-            .filter(|(_, it)| it.role == Role::Key);
-        let mut shared = keys.map(|(at, _)| self.name.has(at));
+            .filter(|(_, term)| term.role == Role::Key && !term.is_common);
+        let mut shared = keys.map(|(at, _)| overlap.name.has(at));
         let has_ends = shared.next() == Some(true) && shared.next_back() == Some(true);
-        let count = self.name.shared().filter(|it| it.is_key()).count();
-        if count == 1 && !self.shares(|term| term.has_letters(3)) {
-            return Level::Sibling;
+        let count = overlap.keys().count();
+        // The line is left out, and a size or an order code added.
+        let starts_with_rest = overlap.lacks_only_start()
+            && overlap.model.own_key_from(0).is_none()
+            && overlap.keys().any(|term| term.is_proper(5))
+            && !overlap.missing().any(Term::is_number);
+        if starts_with_rest && overlap.extra().next().is_some() {
+            return self.of_longer_model().max(Level::Covered);
         }
-        let lacks_one = self.missing().filter(|term| !term.is_joined).count() == 1;
-        let is_clear = if self.lacks_only_start() {
-            self.name.shared().count() >= 2 || self.shares(|term| term.has_letters(5))
-        } else if self.name.has_own_prefix() || self.missing().any(|term| term.is_variant) {
+        let lacks_one = overlap.missing().filter(|term| !term.is_joined).count() == 1;
+        let is_clear = if overlap.extra().next().is_some() {
+            overlap.lacks_only_start()
+                && self.only_adds_number()
+                && overlap.missing().all(|term| self.is_in_title(term))
+        } else if overlap.lacks_only_start() {
+            let lacks_generation = overlap
+                .missing()
+                .any(|term| term.is_number() && term.is_joined);
+            !lacks_generation
+                && (overlap.name.shared().count() >= 2
+                    || overlap.keys().any(|term| term.has_letters(5)))
+        } else if overlap
+            .missing()
+            .any(|term| term.is_variant || (term.is_number() && (count < 4 || !term.is_joined)))
+        {
             false
         } else {
-            let lacks_number = self.missing().any(|it| it.is_number() && !it.is_joined);
             has_ends
-                || (count >= 2 && self.missing().all(|term| is_modality(&term.text)))
-                || (count >= 4 && lacks_one && !lacks_number)
+                || (count >= 2 && overlap.missing().all(|term| is_modality(&term.text)))
+                || (count >= 4 && lacks_one)
         };
         if is_clear {
             Level::Shortened
@@ -294,59 +393,46 @@ impl Comparison<'_> {
         }
     }
 
-    /// The keys of the name that the model lacks.
-    fn missing(&self) -> impl Iterator<Item = &Term> {
-        self.name.own(Role::Key)
+    /// Whether the model is an order code of the name: `RUT240` of `RUT`.
+    fn only_adds_number(&self) -> bool {
+        self.overlap.model.continuations().any(Term::is_number)
+            && self.foreign().all(|term| term.is_attached)
     }
 
-    /// The keys of the model that the name lacks, without a version that was typed into it.
-    fn extra(&self) -> impl Iterator<Item = &Term> {
-        let terms = self.model.terms;
-        let own = self.model.select(false).filter(move |(at, term)| {
-            let has_unit = terms.get(at + 1).is_some_and(|next| next.is_joined);
-            term.role == Role::Key && (has_unit || !term.text.contains('.'))
-        });
-        own.map(|(_, term)| term)
-    }
-
-    /// Those of them that the title lacks too.
+    /// The keys of the model that neither the name nor the title has.
     fn foreign(&self) -> impl Iterator<Item = &Term> {
-        let is_in_title = |term: &Term| self.title.iter().any(|it| it.text == term.text);
-        self.extra()
-            .filter(move |it| !(it.has_letters(3) && is_in_title(it)))
+        self.overlap.extra().filter(|term| !self.is_in_title(term))
     }
 
-    fn shares(&self, test: impl Fn(&Term) -> bool) -> bool {
-        self.name.shared().any(|term| term.is_key() && test(term))
+    fn is_in_title(&self, term: &Term) -> bool {
+        term.has_letters(3) && self.title.iter().any(|own| own.text == term.text)
     }
 
-    /// Whether they share a long number, or a short one with its letters: `8015`, `MX40`.
-    fn has_model_number(&self) -> bool {
-        self.name.select(true).any(|(at, term)| {
-            let before = at.checked_sub(1).filter(|before| self.name.has(*before));
-            let has_prefix = before.is_some_and(|it| !self.name.terms[it].has_letters(4));
-            term.is_key() && (term.is_long_number() || (term.is_number() && has_prefix))
-        })
+    /// Whether the title goes on after the name with a model number that does not cover the model.
+    fn title_has_other_number(&self) -> bool {
+        let Some(last) = self.overlap.keys().last() else {
+            return false;
+        };
+        let shared = align(
+            self.title,
+            self.model.own_terms(),
+            Tolerance {
+                is_family: true,
+                is_loose: false,
+            },
+        );
+        let after = self
+            .title
+            .iter()
+            .enumerate()
+            .skip_while(|(_, term)| term.text != last.text);
+        after
+            .take(3)
+            .any(|(at, term)| term.is_long_number() && shared.name >> at & 1 == 0)
     }
 
-    /// Whether the missing keys all come before the shared ones, as the name of a line does.
-    fn lacks_only_start(&self) -> bool {
-        let mut shared = self.name.select(true);
-        let first = shared
-            .find(|(_, it)| it.role == Role::Key)
-            .map_or(0, |(at, _)| at);
-        let mut missing = self.name.select(false);
-        missing.all(|(at, term)| term.role != Role::Key || at < first)
-    }
-
-    fn has_exclusive_kinds(&self) -> bool {
-        let is_kind = |(_, it): &(usize, &Term)| matches!(it.role, Role::Kind | Role::Filler);
-        let typed = self.model.select(false).filter(is_kind);
-        let mut named = self.name.select(false).filter(is_kind);
-        named.any(|(_, one)| {
-            typed
-                .clone()
-                .any(|(_, it)| are_exclusive(&one.text, &it.text))
-        })
+    /// Whether the name has a term that the model's product line implies.
+    fn is_implied(&self) -> bool {
+        (self.model.implied_start..self.model.implied_end).any(|at| self.overlap.model.has(at))
     }
 }

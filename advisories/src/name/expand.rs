@@ -1,7 +1,7 @@
 //! Expands the name in an entry to the names that it stands for: `EPIQ/Affiniti`,
 //! `MX800/700/600`, `Enterprise (IBE)`.
 
-use super::terms::{Term, append_optional, split};
+use super::terms::{Term, append_optional, split, split_name, stems};
 use super::vendor::Vendor;
 use super::vocabulary::Role;
 use crate::limits::{NAMES_MAX, TERMS_MAX};
@@ -12,6 +12,8 @@ use crate::text::{has_digit, is_among, split_parentheses};
 pub(crate) struct Name {
     pub(crate) terms: Vec<Term>,
     pub(crate) form: Form,
+    /// It is called a series or a family.
+    pub(super) is_family: bool,
 }
 
 /// How far a model may differ from a name.
@@ -29,13 +31,20 @@ pub(crate) enum Form {
     Family,
 }
 
+const FAMILIES: &str = "series family families range line";
+
 impl Name {
     /// `context` has the terms that a model may have besides.
     pub(crate) fn new(text: &str, context: &str, vendor: &Vendor, mut form: Form) -> Self {
-        let mut terms = split(text);
-        terms.truncate(TERMS_MAX / 2);
+        let mut terms = split_name(text);
         if form != Form::Alias {
             vendor.mark_in(&mut terms);
+        }
+        if form == Form::Full
+            && terms.iter().any(Term::is_key)
+            && !terms.iter().any(Term::is_distinctive)
+        {
+            form = Form::Generic;
         }
         if !terms.iter().any(Term::is_key) {
             let is_vendor = terms.iter().all(|term| term.role == Role::Optional);
@@ -50,7 +59,32 @@ impl Name {
             }
         }
         append_optional(&mut terms, context);
-        Self { terms, form }
+        let is_family = terms.iter().any(|term| is_among(&term.text, FAMILIES));
+        Self {
+            terms,
+            form,
+            is_family,
+        }
+    }
+
+    /// The keys under which it is indexed. A model may join a key to the word before it.
+    pub(crate) fn stems(&self) -> Vec<u64> {
+        let end = self
+            .terms
+            .iter()
+            .rposition(Term::is_key)
+            .map_or(0, |last| last + 1);
+        let mut found = stems(&self.terms, Term::is_key);
+        found.extend(stems(&self.terms[..end], |term| !term.is_key()));
+        // Stems of one character would find nearly every name.
+        if self
+            .terms
+            .iter()
+            .any(|term| term.is_distinctive() && term.text.len() > 1)
+        {
+            found.retain(|stem| *stem > u8::MAX.into());
+        }
+        found
     }
 
     /// Adds the terms of a model number, all of which a model must have.
@@ -87,9 +121,15 @@ impl Name {
 pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     let (outside, remarks) = split_parentheses(text);
     let (outside, addition) = outside.split_once(" w/ ").unwrap_or((&outside, ""));
-    let optional = format!("{} {addition} {context}", remarks.join(" "));
+    // The last word of "5100 and 5200 series" is about both.
+    let family = outside
+        .split(' ')
+        .find(|word| is_among(word, FAMILIES))
+        .unwrap_or_default();
+    let optional = format!("{} {addition} {context} {family}", remarks.join(" "));
     let mut names: Vec<Name> = alternatives(outside)
         .iter()
+        .chain(&with_optional_letters(text))
         .map(|it| Name::new(it, &optional, vendor, Form::Full).with_catalog_numbers())
         .collect();
     let whole = format!("{text} {context}");
@@ -99,6 +139,34 @@ pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     names.retain(|name| name.terms.iter().any(Term::is_key));
     names.truncate(NAMES_MAX);
     names
+}
+
+/// `FX5U(C)` is also `FX5UC`.
+fn with_optional_letters(text: &str) -> Option<String> {
+    let (before, rest) = text.split_once('(')?;
+    let (letters, after) = rest.split_once(')')?;
+    (letters.len() <= 2 && before.ends_with(char::is_alphanumeric))
+        .then(|| format!("{before}{letters}{}", split_parentheses(after).0))
+}
+
+/// Publishers drop the commas of lists: `5210 5230`, `iQ-R iQ-F`.
+fn with_commas(text: &str) -> String {
+    let is_code = |word: &str| has_digit(word) && word.len() >= 3;
+    let are_items = |one: &str, other: &str| {
+        let is_number = |word: &str| word.starts_with(char::is_numeric);
+        let is_alike = if is_number(one) {
+            is_number(other) && one.len().abs_diff(other.len()) <= 1
+        } else {
+            one.chars().next() == other.chars().next()
+        };
+        is_alike && ((is_code(one) && is_code(other)) || (one.contains('-') && other.contains('-')))
+    };
+    let (mut listed, mut previous) = (String::new(), "");
+    for word in text.split_whitespace() {
+        listed.extend([if are_items(previous, word) { ", " } else { " " }, word]);
+        previous = word;
+    }
+    listed
 }
 
 /// The capitals of a name without numbers, by which people may abbreviate it.
@@ -112,10 +180,20 @@ fn initials(name: &str) -> Option<String> {
 /// The abbreviation or the part numbers in a remark.
 fn aliases(remark: &str) -> Vec<&str> {
     let capitals = remark.chars().filter(char::is_ascii_uppercase).count();
-    let is_short = remark.split([' ', '/', ',']).count() <= 2;
+    let is_short = remark.replace(" - ", "-").split([' ', '/', ',']).count() <= 2;
+    if !split(remark).iter().any(Term::is_distinctive) {
+        return Vec::new();
+    }
     let has_filler = || split(remark).iter().any(|term| term.role == Role::Filler);
     if is_short && (capitals >= 2 || has_digit(remark)) && !has_filler() {
-        return vec![remark];
+        let is_list = remark
+            .split('/')
+            .all(|code| has_digit(code) && code.len() >= 4);
+        return if is_list {
+            remark.split('/').collect()
+        } else {
+            vec![remark]
+        };
     }
     let is_part_number = |it: &&str| it.bytes().filter(u8::is_ascii_digit).count() >= 4;
     let pieces = remark.split([' ', '/', ',']).filter(is_part_number);
@@ -154,7 +232,9 @@ fn alternatives(text: &str) -> Vec<String> {
 /// Splits at slashes, commas and "and", except within `PET/CT` and between descriptive terms.
 fn segments(text: &str) -> Vec<String> {
     let mut segments: Vec<String> = Vec::new();
-    let slashed = text.replace(" and ", " / ").replace(" or ", " / ");
+    let slashed = with_commas(text)
+        .replace(" and ", " / ")
+        .replace(" or ", " / ");
     for piece in slashed
         .split(['/', ','])
         .map(str::trim)
@@ -175,8 +255,10 @@ fn belong_together(left: &str, right: &str) -> bool {
     };
     let ends_in_number = before.is_number() || before.is_joined;
     let is_short = |term: &Term| !term.is_number() && term.text.len() <= 2;
-    !right.iter().any(Term::is_key)
+    !right.iter().any(Term::is_distinctive)
         || (before.role != Role::Key && after.role != Role::Key && right.len() == 1)
-        || (!ends_in_number && is_short(after))
+        || (!ends_in_number
+            && is_short(after)
+            && !right.get(1).is_some_and(|next| next.is_attached))
         || (before.role == Role::Filler && after.role == Role::Filler)
 }

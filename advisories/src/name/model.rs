@@ -1,9 +1,9 @@
 //! The model of a device as terms, with what its other fields and its product line add.
 
-use super::terms::{Term, append_optional, split};
+use super::align::mask;
+use super::terms::{Term, append_optional, family_stem, split_name, stems};
 use super::vendor::Vendor;
 use super::vocabulary::{Role, implied_by};
-use crate::limits::TERMS_MAX;
 use crate::text::has_digit;
 
 /// The terms of the model field, then those that it implies, those of the version field, and
@@ -15,15 +15,14 @@ pub(crate) struct Model {
     pub(super) implied_start: usize,
     /// Where they end.
     pub(super) implied_end: usize,
-    /// Where the vendor's terms begin.
-    pub(super) vendor_start: usize,
+    /// The keys under which the names that may resemble it are indexed.
+    pub(crate) stems: Vec<u64>,
 }
 
 impl Model {
     /// `vendor` is what `vendor_field` was read as.
     pub(crate) fn new(model: &str, version: &str, vendor_field: &str, vendor: &Vendor) -> Self {
-        let mut terms = split(model);
-        terms.truncate(TERMS_MAX / 2);
+        let mut terms = split_name(model);
         vendor.mark_in(&mut terms);
         let implied_start = terms.len();
         let implied: Vec<_> = terms.iter().filter_map(|it| implied_by(&it.text)).collect();
@@ -34,13 +33,19 @@ impl Model {
         for piece in version.split(' ').filter(|piece| !is_version(piece)) {
             append_optional(&mut terms, piece);
         }
-        let vendor_start = terms.len();
+        let own = &terms[..implied_end];
+        let mut stems = stems(own, |_| true);
+        stems.extend(
+            own.iter()
+                .filter(|term| term.is_long_number())
+                .map(family_stem),
+        );
         append_optional(&mut terms, vendor_field);
         Self {
             terms,
             implied_start,
             implied_end,
-            vendor_start,
+            stems,
         }
     }
 
@@ -55,13 +60,18 @@ impl Model {
         !typed.is_empty() && typed.iter().all(|term| term.role == Role::Optional)
     }
 
-    /// The keys and kinds of the model field between spaces, if prose can be searched for them.
-    pub(crate) fn phrase(&self) -> Option<String> {
-        let keys = || self.terms.iter().filter(|term| term.role == Role::Key);
-        let named = self.terms.iter().filter(|term| term.is_named());
-        let is_distinctive = keys().any(|it| it.has_letters(5) || it.is_long_number())
-            || (keys().count() >= 2 && keys().any(|it| it.has_letters(2)));
-        let texts: Vec<&str> = named.map(|term| term.text.as_str()).collect();
-        is_distinctive.then(|| format!(" {} ", texts.join(" ")))
+    /// A bit for each of its distinctive keys that passes the test.
+    pub(crate) fn keys(&self, test: impl Fn(&Term) -> bool) -> u64 {
+        mask(&self.terms, |term| term.is_distinctive() && test(term))
+    }
+
+    /// Whether it only describes the device, as "Patient monitor" does, with words of `name`.
+    pub(crate) fn describes(&self, name: &[Term]) -> bool {
+        let words = self.terms.iter().filter(|term| term.role != Role::Optional);
+        let is_in_name = |word: &Term| name.iter().any(|term| term.text.starts_with(&word.text));
+        words
+            .clone()
+            .all(|word| !word.is_distinctive() && is_in_name(word))
+            && words.count() >= 2
     }
 }

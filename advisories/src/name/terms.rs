@@ -1,26 +1,32 @@
 //! Splits a name into terms, so that `NM750b`, `NM 750 B` and `nm-750b` are the same three.
 
-use super::vocabulary::{Role, canonical, is_variant, role};
+use super::pattern::{self, Pattern};
+use super::vocabulary::{Role, canonical, is_common, is_ordinary, is_variant, role};
 use crate::limits::TERMS_MAX;
-use crate::text::fold;
+use crate::text::{fold, is_among};
 
 /// A run of letters, or a number.
 #[derive(Debug, Clone)]
 pub(crate) struct Term {
     /// In lower case, without accents.
     pub(crate) text: String,
+    /// Its first byte that is no leading zero, in which most pairs of terms differ.
+    pub(super) first: u8,
     pub(crate) role: Role,
     /// Nothing stood between it and the term before it.
     pub(super) is_joined: bool,
     /// `Plus`, `II` and the like.
     pub(super) is_variant: bool,
-    /// The numbers that it stands for, in `MX400-MX850` or `5x0`.
-    pub(super) span: Option<(u64, u64)>,
+    /// At most a hyphen or a dot stood there.
+    pub(super) is_attached: bool,
+    /// It says what kind of thing the product is: `Camera`, `Blood`.
+    pub(super) is_common: bool,
+    pub(super) pattern: Option<Pattern>,
 }
 
 impl Term {
     pub(crate) fn is_number(&self) -> bool {
-        self.text.starts_with(|first: char| first.is_ascii_digit())
+        matches!(self.text.as_bytes(), [b'0'..=b'9', ..])
     }
 
     /// Whether it is a number long enough to identify a model.
@@ -37,9 +43,14 @@ impl Term {
         matches!(self.role, Role::Key | Role::Catalog)
     }
 
-    /// Whether it is searched for in prose.
-    pub(crate) fn is_named(&self) -> bool {
-        matches!(self.role, Role::Key | Role::Kind)
+    /// Whether it can tell one product from another.
+    pub(crate) fn is_distinctive(&self) -> bool {
+        self.is_key() && !self.is_common
+    }
+
+    /// Whether it is a word of so many letters that unrelated products hardly share.
+    pub(crate) fn is_proper(&self, letters: usize) -> bool {
+        self.is_distinctive() && self.has_letters(letters) && !is_ordinary(&self.text)
     }
 
     fn new(written: &str, is_joined: bool) -> Self {
@@ -47,10 +58,13 @@ impl Term {
         let text = text.strip_suffix(".0").unwrap_or(text);
         Self {
             text: text.to_owned(),
+            first: text.bytes().find(|byte| *byte != b'0').unwrap_or(b'0'),
             role: role(text),
             is_joined,
             is_variant: is_variant(written),
-            span: None,
+            is_attached: is_joined,
+            is_common: !is_joined && is_common(text),
+            pattern: None,
         }
     }
 }
@@ -60,15 +74,56 @@ pub(crate) fn split(text: &str) -> Vec<Term> {
     let folded = fold(text)
         .replace('\'', "")
         .replace(" + ", " ")
-        .replace('+', " plus ");
+        .replace('+', " plus ")
+        .replace(['•', '●'], "-")
+        .replace("**", "xx")
+        .replace("##", "xx")
+        .replace("??", "xx");
     let mut terms = Vec::new();
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '.';
     for compound in folded.split(|letter| !is_part(letter)) {
+        let start = terms.len();
         match span(compound) {
             Some(spanned) => terms.extend(spanned),
             None => push_compound(&mut terms, compound),
         }
+        for at in start + 1..terms.len() {
+            terms[at].is_attached = true;
+            // The `UPS` of `UPS1600` is part of a code.
+            terms[at - 1].is_common &= !terms[at].is_number();
+        }
     }
+    terms
+}
+
+/// As [`split`], for one name. Words in lower case that end a name in capitals describe it.
+pub(super) fn split_name(text: &str) -> Vec<Term> {
+    let mut terms = split(text);
+    let words = text.split_whitespace().rev();
+    let lower = words
+        .take_while(|word| !word.contains(char::is_uppercase) && !word.contains(char::is_numeric));
+    let count: usize = lower.map(|word| split(word).len()).sum();
+    let start = terms.len().saturating_sub(count);
+    let (name, description) = terms.split_at_mut(start);
+    if text.contains(char::is_uppercase) && name.iter().any(Term::is_distinctive) {
+        for term in description {
+            term.is_common |= term.has_letters(5);
+        }
+    }
+    // "16-port" and "Room 214" are no model numbers.
+    for at in 1..terms.len() {
+        let is_count = terms[at - 1].is_number()
+            && terms[at - 1].text.len() <= 2
+            && !terms[at - 1].is_attached;
+        let is_unit = terms[at].is_attached
+            && is_among(&terms[at].text, "port channel ch lead inch mp kva door");
+        let is_place = terms[at].is_number()
+            && is_among(&terms[at - 1].text, "room ward floor building asset");
+        if (is_count && is_unit) || is_place {
+            (terms[at - 1].is_common, terms[at].is_common) = (true, true);
+        }
+    }
+    terms.truncate(TERMS_MAX / 2);
     terms
 }
 
@@ -83,23 +138,41 @@ pub(super) fn append_optional(terms: &mut Vec<Term>, text: &str) {
 }
 
 /// The keys under which terms are indexed: terms that can match share one.
-pub(crate) fn stems(terms: &[Term], filter: impl Fn(&Term) -> bool) -> Vec<u64> {
+pub(super) fn stems(terms: &[Term], filter: impl Fn(&Term) -> bool) -> Vec<u64> {
     let pack = |bytes: &mut dyn Iterator<Item = u8>| {
         bytes.fold(0_u64, |stem, byte| stem.rotate_left(8) ^ u64::from(byte))
     };
     let mut stems = Vec::new();
     for (at, term) in terms.iter().enumerate().filter(|(_, it)| filter(it)) {
+        // One character alone says nothing, but the start of `X2` does.
+        if let Some(next) = terms.get(at + 1).filter(|_| term.text.len() == 1) {
+            stems.push(pack(&mut [term.first, next.first].into_iter()));
+        }
         if term.is_number() || term.text.len() < 3 {
             stems.push(pack(&mut term.text.bytes()));
         }
-        let run = terms[at..].iter().take_while(|it| !it.is_number());
+        let run = terms[at..].iter().take_while(|next| !next.is_number());
         if !term.is_number() {
-            stems.push(pack(&mut run.flat_map(|it| it.text.bytes()).take(3)));
+            stems.push(pack(
+                &mut run.clone().flat_map(|next| next.text.bytes()).take(3),
+            ));
+            if run.clone().nth(2).is_some() {
+                stems.push(pack(
+                    &mut run.filter_map(|next| next.text.bytes().next()).take(3),
+                ));
+            }
+        } else if term.is_long_number() && (term.pattern.is_some() || term.text.ends_with("00")) {
+            stems.push(family_stem(term));
         }
     }
     stems.sort_unstable();
     stems.dedup();
     stems
+}
+
+/// The stem of the patterns and round numbers that may stand for this number.
+pub(super) fn family_stem(number: &Term) -> u64 {
+    u64::MAX - u64::from(number.first) - ((number.text.len() as u64) << 8)
 }
 
 /// Hyphens separate terms, except in `H-Scribe`, `Wi-Fi` and `CRT-D`.
@@ -119,12 +192,34 @@ fn push_compound(terms: &mut Vec<Term>, compound: &str) {
 }
 
 fn push_runs(terms: &mut Vec<Term>, piece: &str) {
+    if piece.len() >= 2 && piece.bytes().all(|byte| byte == b'x') {
+        return;
+    }
     if role(piece) != Role::Key {
         terms.push(Term::new(piece, false));
         return;
     }
+    // `4nn` is `4xx`.
+    let fixed = piece.trim_end_matches('n');
+    let count = piece.len() - fixed.len();
+    let respelt = (count >= 2 && fixed.ends_with(char::is_numeric))
+        .then(|| format!("{fixed}{}", "x".repeat(count)));
+    let piece = respelt.as_deref().unwrap_or(piece);
     let (mut rest, mut is_joined) = (piece, false);
     while let Some(first) = rest.chars().next() {
+        if let Some(run) = pattern::leading(rest) {
+            let placeholders = if first.is_ascii_digit() {
+                run.replace(['y', 'z'], "x")
+            } else {
+                run.to_owned()
+            };
+            terms.push(Term {
+                pattern: Some(Pattern::Placeholders(placeholders.into())),
+                ..Term::new(run, is_joined)
+            });
+            (rest, is_joined) = (&rest[run.len()..], true);
+            continue;
+        }
         let end = match first.is_ascii_digit() {
             true => rest.find(|it: char| !it.is_ascii_digit() && it != '.'),
             false => rest.find(|it: char| it.is_ascii_digit() || it == '.'),
@@ -138,26 +233,23 @@ fn push_runs(terms: &mut Vec<Term>, piece: &str) {
     }
 }
 
-/// The terms of `mx400-mx850`, `mx400-550` and `5x0`.
+/// The terms of `mx400-mx850` and `mx400-550`.
 fn span(compound: &str) -> Option<Vec<Term>> {
     let digits = compound.trim_start_matches(|it: char| it.is_ascii_alphabetic());
     let letters = &compound[..compound.len() - digits.len()];
     let (low, high) = match digits.split_once('-') {
         Some((low, high)) if !letters.is_empty() => {
-            let same_width = (high.len() == low.len()).then_some(high);
+            let same_width = (high.len() == low.len() && low.len() >= 2).then_some(high);
             (
                 low.to_owned(),
                 high.strip_prefix(letters).or(same_width)?.to_owned(),
             )
         }
-        None if digits.len() >= 3 && digits.contains('x') && !digits.ends_with('x') => {
-            (digits.replace('x', "0"), digits.replace('x', "9"))
-        }
         Some(_) | None => return None,
     };
-    let span = (low.parse().ok()?, high.parse().ok()?);
+    let span: (u64, u64) = (low.parse().ok()?, high.parse().ok()?);
     let number = Term {
-        span: Some(span),
+        pattern: Some(Pattern::Span(span.0, span.1)),
         ..Term::new(&low, !letters.is_empty())
     };
     let prefix = (!letters.is_empty()).then(|| Term::new(letters, false));

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
 use super::terms::Term;
-use super::vocabulary::Role;
+use super::vocabulary::{Role, is_common};
 use crate::text::{fold, is_among, tokens};
 
 /// The name of a vendor, or of several.
@@ -84,6 +84,27 @@ impl Vendor {
         self.lines != 0
     }
 
+    /// The words by which a text names this vendor, if it is a brand of another.
+    pub(crate) fn brand(&self) -> impl Iterator<Item = &str> {
+        let words = self.tokens.iter().map(String::as_str);
+        words
+            .filter(|word| word.len() >= 2 && !NOISE_SET.contains(word) && !is_common(word))
+            .take(2)
+    }
+
+    /// Whether the terms have its [brand](Self::brand).
+    pub(crate) fn is_named_in(&self, terms: &[Term]) -> bool {
+        self.brand().next().is_some()
+            && self
+                .brand()
+                .all(|word| terms.iter().any(|term| term.text == word))
+    }
+
+    /// Whether the terms are all part of its name.
+    pub(crate) fn has_all(&self, terms: &[Term]) -> bool {
+        terms.iter().all(|term| self.tokens.contains(&term.text))
+    }
+
     /// Whether products of one may be listed under the other.
     pub(crate) fn is_related(&self, other: &Self) -> bool {
         self.lines & other.lines != 0 || other.keys.iter().any(|key| self.resembles(key))
@@ -91,10 +112,13 @@ impl Vendor {
 
     /// Makes optional the terms at the start of a name that are this vendor, or a related one.
     pub(super) fn mark_in(&self, mut terms: &mut [Term]) {
+        let all = terms.len();
         loop {
-            let is_own = terms
-                .first()
-                .is_some_and(|it| self.tokens.contains(&it.text));
+            let is_after_name = terms.len() < all;
+            let is_own = terms.first().is_some_and(|term| {
+                self.tokens.contains(&term.text)
+                    || (is_after_name && term.is_key() && NOISE_SET.contains(term.text.as_str()))
+            });
             let Some(count) = known_run(terms, self.lines).or(is_own.then_some(1)) else {
                 return;
             };

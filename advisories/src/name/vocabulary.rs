@@ -1,7 +1,9 @@
 //! Which terms of a product's name tell it from other products, and which only describe it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
+
+use crate::text::is_among;
 
 /// What a term contributes to a name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,7 +29,8 @@ const FILLERS: &str = "\
     beds icu medsurg ultrasound imaging scanner slice icd crtd cpap emr wifi worn home bedside \
     portable handheld removable resting electrocardiograph ecg ekg holter cardiac stress testing \
     analysis hemodialysis dialysis delivery management energy generator ventilator analyzer meter \
-    processing review compounder poc new version rtos stack";
+    processing review compounder poc new version versions rtos stack all fw sw incl variants \
+    families multiple various certain";
 const KINDS: &str = "\
     app cloud server viewer web android ios client builds html5 telemetry receiver station \
     workstation control panel remote controller card suite crtp pacemaker";
@@ -44,6 +47,23 @@ const EXCLUSIVE: [(&str, &str); 5] = [
 /// Kinds of imaging, which people leave out of a longer name.
 const MODALITIES: &str = "ct mr mri nm pet spect";
 
+/// These tell the products of one line apart, but many lines have them.
+const ORDINARY: &str = "\
+    manager portal studio enterprise compact modular central center smart pro plus lite mini micro \
+    basic advanced professional standard premium expert express classic open data service services \
+    tool tools utility designer explorer connect link edge safety secure easy one max ultra gen rev \
+    net information configuration runtime update windows master point view online universal mri";
+/// Endings of words such as "cytometer" and "hematology".
+const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge";
+
+static COMMON: LazyLock<HashSet<&str>> = LazyLock::new(|| {
+    let lines = include_str!("common_words.txt").lines();
+    lines
+        .filter(|line| !line.starts_with('#'))
+        .flat_map(str::split_whitespace)
+        .collect()
+});
+static ORDINARY_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| ORDINARY.split(' ').collect());
 static LINES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
     let lines = include_str!("product_lines.txt")
         .lines()
@@ -69,12 +89,42 @@ pub(super) fn canonical(term: &str) -> &str {
     match term {
         "wlan" | "wireless" => "wifi",
         "application" | "apps" => "app",
+        "controllers" => "controller",
+        "panels" => "panel",
+        "servers" => "server",
+        "stations" => "station",
+        "cards" => "card",
+        "generation" => "gen",
         "centre" => "center",
         "tesla" => "t",
         "ii" => "2",
         "iii" => "3",
         other => other,
     }
+}
+
+/// Whether it says what kind of thing a product is.
+pub(super) fn is_common(term: &str) -> bool {
+    let singulars = ["s", "es"]
+        .into_iter()
+        .filter_map(|ending| term.strip_suffix(ending));
+    COMMON.contains(term)
+        || singulars
+            .filter(|word| word.len() >= 3)
+            .any(|word| COMMON.contains(word))
+        || (term.len() >= 8
+            && COMMON_ENDINGS
+                .split(' ')
+                .any(|ending| term.ends_with(ending)))
+}
+
+pub(super) fn is_ordinary(term: &str) -> bool {
+    ORDINARY_SET.contains(term)
+}
+
+/// Whether it is a kind of program, which a numbered device of the same line is not.
+pub(super) fn is_program(term: &str) -> bool {
+    is_among(term, "app cloud viewer client suite telemetry")
 }
 
 pub(super) fn is_variant(term: &str) -> bool {

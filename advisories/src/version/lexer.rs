@@ -1,5 +1,6 @@
 //! Splits text into versions and other tokens, and joins what belongs to one version.
 
+use super::tail::is_numbered;
 use super::value::Version;
 use crate::text::{has_digit, is_among, plain};
 
@@ -22,11 +23,9 @@ impl Token {
     }
 }
 
-/// What is numbered within one version.
-const ADDITIONS: &str = "sp sr build patch hotfix hf update upd cu rc beta alpha";
 /// Short tokens before a number that are not part of the version.
 const NO_LABELS: &str = "v ver rev rel sw fw to or and all of on in for sn no is at by up the ios \
-                         not but was are has its use see";
+                         not but was are has its use see os as be it if an";
 
 /// The tokens of a text.
 pub(crate) fn lex(text: &str) -> Vec<Token> {
@@ -52,14 +51,16 @@ pub(crate) fn lex(text: &str) -> Vec<Token> {
 }
 
 fn pieces(text: &str) -> Vec<String> {
-    let mut spaced = plain(text).replace(". x", ".x").replace("N/A", "unknown");
+    let mut spaced = without_inner_parentheses(&plain(text))
+        .replace(". x", ".x")
+        .replace("N/A", "unknown");
     for sign in ["<", ">", "!", "|"] {
         spaced = spaced.replace(sign, &format!(" {sign}"));
     }
     let spaced = with_dots(&spaced.replace("n/a", "unknown").replace('|', "| "));
-    let is_gap = |letter: char| letter.is_whitespace() || ",;:_/()[]\"".contains(letter);
+    let is_gap = |letter: char| letter.is_whitespace() || ",;_/()[]\"".contains(letter);
     let mut pieces = Vec::new();
-    for piece in spaced.split(is_gap) {
+    for piece in spaced.split(is_gap).flat_map(split_at_colons) {
         let operand = piece.trim_start_matches(['<', '>', '=', '!']);
         pieces.push(&piece[..piece.len() - operand.len()]);
         let operand = operand.trim_end_matches('.');
@@ -67,9 +68,9 @@ fn pieces(text: &str) -> Vec<String> {
         let starred = operand.strip_suffix('*');
         let noted = starred.filter(|it| it.ends_with(|last: char| last.is_ascii_digit()));
         let operand = noted.unwrap_or(operand);
-        let is_end = |end: &str| end.contains('.') && Version::parse(end).is_some();
+        let is_compared = piece.starts_with(['<', '>']);
         match operand.split_once('-') {
-            Some((low, high)) if is_end(low) && is_end(high) && !is_addition(high) => {
+            Some((low, high)) if !is_compared && is_interval(low, high) => {
                 pieces.extend([low, "to", high]);
             }
             _ => pieces.push(operand),
@@ -77,6 +78,45 @@ fn pieces(text: &str) -> Vec<String> {
     }
     pieces.retain(|piece| !piece.is_empty());
     pieces.into_iter().map(str::to_owned).collect()
+}
+
+/// `1.1-1.3.2` is an interval, but `2.4.6-97.1` is one version of a package.
+fn is_interval(low: &str, high: &str) -> bool {
+    let end = |text: &str| {
+        Version::parse(text).filter(|_| text.contains('.') || text.starts_with(['v', 'V']))
+    };
+    let ends = end(low).zip(end(high)).filter(|_| !is_addition(high));
+    ends.is_some_and(|(low, high)| {
+        high.reaches(&low)
+            && (high.depth() >= low.depth() || high.is_series() || high.shared_depth(&low) > 0)
+    })
+}
+
+/// The colon of an epoch stays.
+fn split_at_colons(piece: &str) -> impl Iterator<Item = &str> {
+    let operand = piece.trim_start_matches(['<', '>', '=', '!']);
+    let has_epoch = operand.contains(':') && Version::parse(operand).is_some();
+    piece.split(move |letter| letter == ':' && !has_epoch)
+}
+
+/// `15.2(5)E` is `15.2.5E`.
+pub(super) fn without_inner_parentheses(text: &str) -> String {
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let mut pieces = text.split('(');
+    let mut joined = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        match piece.split_once(')') {
+            Some((number, rest))
+                if joined.ends_with(is_digit)
+                    && number.starts_with(is_digit)
+                    && number.len() <= 3 =>
+            {
+                joined.extend([".", number, rest])
+            }
+            Some(_) | None => joined.extend(["(", piece]),
+        }
+    }
+    joined
 }
 
 /// An underscore between digits is a dot; elsewhere it stands for a space.
@@ -91,23 +131,55 @@ fn with_dots(text: &str) -> String {
 
 fn is_addition(piece: &str) -> bool {
     let name = piece.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
-    is_among(name, ADDITIONS)
+    is_numbered(name)
+}
+
+/// The `R2` of `2016 R2`, but not the second version of `R1 R2`.
+fn is_short_addition(piece: &str, version: &Version) -> bool {
+    let name = piece.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    let written = version.to_string();
+    (2..=3).contains(&piece.len())
+        && is_among(name, "r p u")
+        && !written.starts_with(|first: char| first.is_alphabetic() && !matches!(first, 'v' | 'V'))
 }
 
 /// The service pack, build or letter with which `pieces` begin, and how many pieces it has.
 fn addition(pieces: &[String], version: &Version) -> Option<(String, usize)> {
-    let is_number = |piece: &str| piece.bytes().all(|byte| byte.is_ascii_digit());
+    let is_number = |piece: &str| {
+        piece.starts_with(|first: char| first.is_ascii_digit()) && !piece.contains('.')
+    };
     let is_letter = |piece: &str| piece.len() == 1 && !is_among(piece, "v x | - * & < > = +");
     match pieces {
         [service, pack, number, ..] if is_among(service, "service") && is_number(number) => {
             let name = if is_among(pack, "pack") { "SP" } else { "SR" };
             Some((format!("{name}{number}"), 3))
         }
-        [name, number, ..] if is_among(name, ADDITIONS) && is_number(number) => {
+        [name, number, ..] if is_numbered(name) && is_number(number) => {
             Some((format!("{name} {number}"), 2))
         }
+        [kind, name, number, ..]
+            if is_among(kind, "security cumulative") && is_numbered(name) && is_number(number) =>
+        {
+            Some((format!("{name} {number}"), 3))
+        }
+        [name, letter, ..]
+            if is_among(name, "rev revision")
+                && is_letter(letter)
+                && !has_digit(letter)
+                && version.depth() > 1 =>
+        {
+            Some((letter.clone(), 2))
+        }
+        [joined, ..] if is_short_addition(joined, version) => Some((joined.clone(), 1)),
         [joined, ..] if is_addition(joined) && has_digit(joined) => Some((joined.clone(), 1)),
-        [last] if is_among(last, "alpha beta rc") => Some((last.clone(), 1)),
+        [last, ..]
+            if is_among(
+                last,
+                "alpha beta rc preview snapshot dev pre-release prerelease",
+            ) =>
+        {
+            Some((last.clone(), 1))
+        }
         [last] if is_letter(last) && !has_digit(last) && version.depth() > 1 => {
             Some((last.clone(), 1))
         }

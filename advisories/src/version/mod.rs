@@ -3,6 +3,7 @@
 mod lexer;
 mod position;
 mod range;
+mod tail;
 mod typed;
 mod value;
 

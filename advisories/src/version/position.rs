@@ -45,8 +45,35 @@ impl Range {
             has_unknown |= found.is_none();
             best = best.into_iter().chain(found).max_by_key(|it| it.0);
         }
+        // The same numbers with a tail of unknown order are no other scheme.
+        let is_unordered =
+            |named: &&Version| version.has_numbers_of(named) && version.compare(named).is_none();
+        if best.is_none_or(|(position, _)| position < Position::Unclear)
+            && let Some(named) = self.versions().find(is_unordered)
+        {
+            return Some((Position::Unclear, named));
+        }
         // A range for programs has one scheme, so a part that cannot be compared may contain it.
         best.filter(|(it, _)| !(has_unknown && self.is_complete && *it < Position::Inside))
+    }
+
+    /// All versions that it names, as a bound or by themselves.
+    pub(crate) fn versions(&self) -> impl Iterator<Item = &Version> {
+        let bounds = self
+            .intervals
+            .iter()
+            .flat_map(|interval| [&interval.low, &interval.high]);
+        bounds
+            .flatten()
+            .map(|bound| &bound.version)
+            .chain(&self.listed)
+    }
+
+    /// The upper ends of its intervals.
+    pub(crate) fn ends(&self) -> impl Iterator<Item = &Version> {
+        self.intervals
+            .iter()
+            .filter_map(|interval| Some(&interval.high.as_ref()?.version))
     }
 
     fn at_listed(&self, listed: &Version, version: &Version) -> Option<Position> {
@@ -61,6 +88,8 @@ impl Range {
             {
                 Position::Unclear
             }
+            Ordering::Less if version.has_numbers_of(listed) => Position::Unclear,
+            Ordering::Greater if version.is_build_of(listed) => Position::Extends,
             Ordering::Less if self.is_complete => Position::Below,
             Ordering::Less => Position::Unlisted,
             Ordering::Greater if self.is_complete || listed.is_series() => Position::Above,
@@ -94,21 +123,25 @@ impl Range {
         let bound = &high.version;
         let is_coarse = version.is_series() && version.depth() < bound.depth();
         Some(match (version.compare(bound)?, high.inclusion) {
+            (Ordering::Less, Inclusion::Excluded) if version.lacks_build_of(bound) => {
+                Position::Unclear
+            }
             (Ordering::Less, _) => Position::Inside,
             (Ordering::Equal, _) if is_coarse => Position::Unclear,
             (Ordering::Equal, Inclusion::Included) => Position::Inside,
             (Ordering::Equal, Inclusion::Unclear) => Position::Unclear,
+            _ if version.is_smaller_fraction(bound) => Position::Unclear,
             (_, Inclusion::Excluded) => Position::Above,
+            (Ordering::Greater, Inclusion::Included) if version.is_build_of(bound) => {
+                Position::Extends
+            }
             (Ordering::Greater, _) if !self.is_complete && version.may_pad(bound) => {
                 Position::Unclear
             }
             (Ordering::Greater, _) if self.is_complete || !version.extends(bound) => {
                 Position::Above
             }
-            // A service pack of 4.1 is still 4.1; whether "4.1 and prior" means 4.1.3 is open.
-            (Ordering::Greater, Inclusion::Included) if version.depth() <= bound.depth() => {
-                Position::Extends
-            }
+            // Whether "4.1 and prior" means 4.1.3 is open.
             (Ordering::Greater, _) => Position::Unclear,
         })
     }
@@ -119,7 +152,9 @@ impl Range {
         let may_be_bound =
             (is_shorter || !self.is_complete) && version.may_abbreviate(&low.version);
         Some(match version.compare(&low.version)? {
-            Ordering::Less if may_be_bound => Position::Unclear,
+            Ordering::Less if may_be_bound || version.has_numbers_of(&low.version) => {
+                Position::Unclear
+            }
             Ordering::Less => Position::Below,
             Ordering::Equal if is_coarse => Position::Unclear,
             Ordering::Equal if low.inclusion == Inclusion::Excluded => Position::Below,

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use super::lexer::{Token, lex};
+use super::lexer::{Token, lex, without_inner_parentheses};
 use super::value::Version;
 use crate::text::{is_among, split_once, split_parentheses};
 
@@ -27,6 +27,8 @@ pub(crate) struct Range {
     pub(crate) excluded: Vec<Version>,
     /// It was written for programs: what it does not contain is outside.
     pub(crate) is_complete: bool,
+    /// It is about one release train, and states nothing on earlier ones.
+    pub(crate) is_train: bool,
     /// Part of its text was not understood: nothing is outside for certain.
     pub(crate) is_approximate: bool,
 }
@@ -70,8 +72,10 @@ const LATER: &str = "later newer higher above greater after subsequent";
 /// Tokens that change nothing.
 const NEUTRAL: &str = "version versions ver v release releases rel revision revisions rev software \
                        sw firmware fw all any every * and or & | = == the using are is affected \
-                       current devices units models service pack than including inclusive based";
-const CONNECTIVES: &str = "to through thru - up until from since between < <= > >= != =<";
+                       current devices units models service pack than including inclusive based \
+                       of only those equal variants products frn";
+const CONNECTIVES: &str = "to through thru - up until from since starting between \
+                           < <= > >= != =<";
 /// Tokens with which the versions end, and conditions or remarks begin.
 const CLAUSES: &str = "with that which running on model part sn previously shipped released \
                        manufactured produced built sold delivered integrated installed when if";
@@ -83,7 +87,31 @@ const NEGATIONS: &str = "except excluding not but without unless";
 impl Versions {
     /// Reads the version field of an entry, or the end of its text.
     pub(crate) fn parse(text: &str) -> Self {
+        if text.ends_with('…') {
+            // The text was cut, perhaps within a version.
+            let read = text
+                .rsplit_once(['|', ' ', ','])
+                .map_or("", |(read, _)| read);
+            let read = Self::parse_whole(read);
+            return read.with(|range| range.is_approximate = true);
+        }
+        Self::parse_whole(text)
+    }
+
+    fn parse_whole(text: &str) -> Self {
+        let text = without_inner_parentheses(text);
+        // "Between 3.0 (including) and 3.2 (excluding)"
+        let open = text
+            .strip_suffix(" (excluding)")
+            .and_then(|rest| rest.rsplit_once(" and "));
+        let text = &open.map_or_else(
+            || text.clone(),
+            |(low, high)| format!("{low} before {high}"),
+        );
         if let Some(("", rest)) = split_once(text.trim(), "vers:") {
+            if rest.starts_with("none/") {
+                return Self::Unreadable;
+            }
             let constraints = rest.split_once('/').map_or("", |(_, it)| it);
             let versions = Self::of_tokens(&lex(constraints));
             return versions.with(|range| range.is_complete = true);
@@ -102,7 +130,13 @@ impl Versions {
             Some(inside) if tokens.is_empty() && has_version(&inside) => Self::of_tokens(&inside),
             Some(inside) if tokens.is_empty() && !is_clause => Self::of_tokens(&inside),
             _ if is_clause && text.trim_start().starts_with("with") => Self::All,
-            _ => Self::of_tokens(&tokens),
+            _ => Self::of_tokens(&tokens).with(|range| {
+                // "2.1 (and prior)"
+                let is_relation = |word: &str| is_among(word, EARLIER) || is_among(word, LATER);
+                range.is_approximate |= inside
+                    .iter()
+                    .any(|remark| remark.split(' ').any(is_relation));
+            }),
         }
     }
 
@@ -120,9 +154,17 @@ impl Versions {
             return Self::Unreadable;
         }
         let is_version = |token: &Token| token.other().is_empty();
-        let is_known = |token: &Token| is_version(token) || is_grammar(token.other());
+        // The name of the software may stand before its version: "prior to ROS V5.0".
+        let is_label = |at: usize| {
+            at > 0
+                && is_among(tokens[at - 1].other(), "< <= to before version")
+                && tokens.get(at + 1).is_some_and(is_version)
+        };
+        let is_known = |(at, token): (usize, &Token)| {
+            is_version(token) || is_grammar(token.other()) || is_label(at)
+        };
         let mut range = Range {
-            is_approximate: !tokens.iter().all(is_known),
+            is_approximate: !tokens.iter().enumerate().all(is_known),
             ..Range::default()
         };
         // In "Version B, Firmware A.01" the first is that of the hardware.
@@ -160,6 +202,7 @@ impl Range {
     fn read(&mut self, tokens: &[Token]) {
         let mut before: Vec<&str> = Vec::new();
         let (mut rest, mut is_after_listed) = (tokens, false);
+        let mut continued = None;
         while let [token, after @ ..] = rest {
             rest = after;
             let Token::Version(version) = token else {
@@ -167,6 +210,15 @@ impl Range {
                 continue;
             };
             let mut relation = leading_relation(&before);
+            let is_enumerated = before.iter().all(|word| is_among(word, "and or"));
+            let starts_interval = version.is_series()
+                || after.first().is_some_and(|next| {
+                    is_among(next.other(), "to through thru - up prior before <")
+                });
+            if is_enumerated && !starts_interval {
+                relation = continued.unwrap_or(relation);
+            }
+            continued = continuation(relation, &before);
             if let Some((trailing, count)) = trailing_relation(after) {
                 relation = trailing;
                 rest = &after[count..];
@@ -175,9 +227,10 @@ impl Range {
             let has_start = matches!(relation, Relation::High(_))
                 && is_after_listed
                 && before.first().is_some_and(|it| !is_among(it, "and or | &"))
-                && self.listed.last().is_some_and(|start| {
-                    (start.is_series() && version.extends(start)) || before.contains(&"up")
-                });
+                && self
+                    .listed
+                    .last()
+                    .is_some_and(|start| version.extends(start) || before.contains(&"up"));
             if has_start && let Some(start) = self.listed.pop() {
                 self.add(Relation::Low(Inclusion::Included), start);
             }
@@ -249,9 +302,20 @@ impl Interval {
     }
 }
 
+/// What a relation makes of the next version of a list: "before 3.14.25 and 3.15.18".
+fn continuation(relation: Relation, before: &[&str]) -> Option<Relation> {
+    match relation {
+        Relation::High(Inclusion::Included) => Some(relation),
+        // It may also be one more version that is affected.
+        Relation::High(_) => Some(Relation::High(Inclusion::Unclear)),
+        Relation::Low(_) if before.contains(&"between") => Some(Relation::Through),
+        Relation::Equal | Relation::Unequal | Relation::Low(_) | Relation::Through => None,
+    }
+}
+
 fn leading_relation(before: &[&str]) -> Relation {
     let has = |list| before.iter().any(|token| is_among(token, list));
-    let inclusion = match has("including inclusive") {
+    let inclusion = match has("including inclusive equal =") {
         true => Inclusion::Included,
         false => Inclusion::Excluded,
     };
@@ -261,7 +325,7 @@ fn leading_relation(before: &[&str]) -> Relation {
         Relation::High(inclusion)
     } else if has("up until") {
         Relation::High(Inclusion::Unclear)
-    } else if has(">= from since between") {
+    } else if has(">= from since starting between") {
         Relation::Low(Inclusion::Included)
     } else if has(">") || has(LATER) {
         Relation::Low(inclusion)

@@ -1,20 +1,22 @@
 //! The version of a device, as somebody typed it into an inventory.
 
-use super::lexer::{Token, lex};
+use super::lexer::{Token, lex, without_inner_parentheses};
 use super::range::{head, is_grammar};
+use super::tail::is_numbered;
 use super::value::Version;
-use crate::text::{is_among, split_parentheses};
+use crate::text::{is_among, split_parentheses, tokens};
 
 /// What could be read from a version field.
 #[derive(Debug, Default)]
 pub(crate) struct Typed {
     /// Usually one; none if the field is empty or no version.
     pub(crate) versions: Vec<Version>,
-    /// The field may be about something else, as `module 2.1` or `before 3`: it clears nothing.
-    pub(crate) is_qualified: bool,
+    /// The words by which the field may be about something else, as in `module 2.1` or `before 3`.
+    qualifiers: Vec<String>,
 }
 
-const INTRODUCTIONS: &str = "v ver version rev revision rel release sw software fw firmware";
+const INTRODUCTIONS: &str = "v ver vers version rev revision rel release sw software fw firmware \
+                             frn ros level";
 const VERSIONS_MAX: usize = 8;
 
 impl Typed {
@@ -25,6 +27,7 @@ impl Typed {
             true => text.replace(',', "."),
             false => text.to_owned(),
         };
+        let text = without_inner_parentheses(&text);
         let (outside, _) = split_parentheses(&text);
         let (whole, short) = (head(&text), head(&outside));
         // Parentheses hold a build, which `whole` has joined to its version, or a remark.
@@ -40,11 +43,24 @@ impl Typed {
             .map(Token::other)
             .take_while(|it| !it.is_empty());
         let is_relation = |it: &str| is_grammar(it) && !is_among(it, INTRODUCTIONS);
+        let all = lex(&outside);
+        let relations = all
+            .iter()
+            .map(Token::other)
+            .filter(|word| is_relation(word));
+        let labels = leading.filter(|word| !is_among(word, INTRODUCTIONS));
         Self {
             versions: versions(tokens).take(count).cloned().collect(),
-            is_qualified: leading.clone().any(|it| !is_among(it, INTRODUCTIONS))
-                || lex(&outside).iter().any(|it| is_relation(it.other())),
+            qualifiers: labels.chain(relations).map(str::to_owned).collect(),
         }
+    }
+
+    /// Whether it is certainly the version of what the text of an entry names.
+    pub(crate) fn is_about(&self, entry: &str) -> bool {
+        let is_in_entry = |word: &str| tokens(entry).any(|own| own.eq_ignore_ascii_case(word));
+        self.qualifiers
+            .iter()
+            .all(|word| !is_grammar(word) && !is_numbered(word) && is_in_entry(word))
     }
 }
 

@@ -3,15 +3,20 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use crate::text::is_among;
+use super::tail::{self, Part, parts};
+use crate::text::{has_digit, is_among};
 
 /// A version: an optional prefix, numbers, and a tail.
 #[derive(Debug, Clone)]
 pub(crate) struct Version {
     /// As it was written.
     text: String,
+    /// The `2` of `2:4.1`, with which a distribution starts its numbering anew.
+    epoch: Option<u8>,
     prefix: Prefix,
     numbers: Vec<u64>,
+    /// The second number can be any: `3.X.17`.
+    has_any_minor: bool,
     /// Stands for all versions that begin so: `12.x`, or the revision `N`.
     is_series: bool,
     /// What follows the numbers: `b`, `L1`, `SP1`, `rc2`.
@@ -29,14 +34,8 @@ enum Prefix {
     Label(String),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Part {
-    Number(u64),
-    Letters(String),
-}
-
-/// Tails of versions that come before their release.
-const PRERELEASES: &str = "dev snapshot alpha beta pre preview rc";
+/// A last number from this one on counts builds.
+const BUILD_MIN: u64 = 100;
 /// A spreadsheet turns `2.1` into `2-Jan`.
 const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 
@@ -44,7 +43,15 @@ impl Version {
     /// Reads one token; `None` if it is no version.
     pub(crate) fn parse(written: &str) -> Option<Self> {
         let lower = written.to_ascii_lowercase();
-        let (prefix, rest) = split_prefix(without_product_code(without_build_hash(&lower)))?;
+        let (epoch, rest) = match lower.split_once(':') {
+            Some((epoch, rest)) => (Some(epoch.parse().ok()?), rest),
+            None => (None, lower.as_str()),
+        };
+        let has_any_minor = rest
+            .split_once(".x.")
+            .is_some_and(|(major, patch)| !major.contains('.') && has_digit(patch));
+        let rest = without_product_name(rest).replacen(".x.", ".0.", has_any_minor.into());
+        let (prefix, rest) = split_prefix(without_product_code(without_build_hash(&rest)))?;
         let (numbers, is_series, rest) = split_numbers(rest)?;
         let is_letter = matches!(prefix, Prefix::Revision(_));
         if numbers.is_empty() && !(is_letter && rest.is_empty()) {
@@ -56,6 +63,8 @@ impl Version {
         }
         Some(Self {
             text: written.to_owned(),
+            epoch,
+            has_any_minor,
             prefix,
             is_series: is_series || numbers.is_empty(),
             numbers,
@@ -73,6 +82,12 @@ impl Version {
     /// Where this version of a device lies relative to one of an advisory. `None` if they are
     /// numbered in different schemes. A series is equal to its members.
     pub(crate) fn compare(&self, other: &Self) -> Option<Ordering> {
+        match (self.epoch, other.epoch) {
+            (Some(own), Some(named)) if own != named => return Some(own.cmp(&named)),
+            // Inventories leave the epoch out, and a higher number may be of an earlier one.
+            (None, Some(1..)) if self.number(0) > other.number(0) => return None,
+            _ => {}
+        }
         let by_prefix = self.compare_prefix(other)?;
         if by_prefix.is_ne() {
             return Some(by_prefix);
@@ -80,14 +95,21 @@ impl Version {
         if self.is_other_scheme(other) {
             return None;
         }
+        if let Some(build) = tail::build(&other.tail)
+            && let Some([own @ (BUILD_MIN..)] | [0, own @ (BUILD_MIN..)]) =
+                self.numbers.strip_prefix(other.numbers.as_slice())
+        {
+            return Some(own.cmp(&build));
+        }
         let series = [self, other].into_iter().filter(|it| it.is_series);
         let shortest = series.map(|it| it.numbers.len()).min();
         let count = shortest.unwrap_or(self.numbers.len().max(other.numbers.len()));
-        let mut orders = (0..count).map(|at| self.number(at).cmp(&other.number(at)));
+        let compared = (0..count).filter(|at| *at != 1 || !other.has_any_minor);
+        let mut orders = compared.map(|at| self.number(at).cmp(&other.number(at)));
         match orders.find(|order| order.is_ne()) {
             Some(order) => Some(order),
             None if shortest.is_some() => Some(Ordering::Equal),
-            None => compare_tails(&self.tail, &other.tail),
+            None => tail::compare(&self.tail, &other.tail),
         }
     }
 
@@ -113,6 +135,68 @@ impl Version {
             && self.reaches(other)
             && self.compare_prefix(other) == Some(Ordering::Equal)
             && (0..count).all(|at| self.number(at) == other.number(at))
+    }
+
+    /// Whether it is a build or a service pack of `other`, and no later release: `2.1 SP1` and
+    /// `2.1.0.345`, but not `2.1.3`.
+    pub(super) fn is_build_of(&self, other: &Self) -> bool {
+        let further = self.numbers.get(other.depth()..).unwrap_or_default();
+        let is_build = match further {
+            [] | [0, ..] => other.depth() >= 2 || further.iter().all(|number| *number == 0),
+            [number, ..] => other.depth() >= 3 && *number >= BUILD_MIN,
+        };
+        is_build && self.extends(other)
+    }
+
+    /// Whether `other` is one build of it.
+    pub(super) fn lacks_build_of(&self, other: &Self) -> bool {
+        self.tail.is_empty() && self.has_numbers_of(other) && tail::build(&other.tail).is_some()
+    }
+
+    /// Whether they differ in their tails at most.
+    pub(super) fn has_numbers_of(&self, other: &Self) -> bool {
+        self.shared_depth(other) == self.depth().max(other.depth())
+    }
+
+    /// How many numbers at the start are the same. The more, the closer their release trains are.
+    pub(crate) fn shared_depth(&self, other: &Self) -> usize {
+        if self.compare_prefix(other) != Some(Ordering::Equal) {
+            return 0;
+        }
+        let all = 0..self.depth().max(other.depth());
+        all.take_while(|at| self.number(*at) == other.number(*at))
+            .count()
+    }
+
+    /// The one of `fixes` that it has. Each release train has its own: with 1.5 and 2.3, 1.6 has the
+    /// first and 2.1 has none.
+    pub(crate) fn fix_among<'a>(
+        &self,
+        fixes: impl Iterator<Item = &'a Self> + Clone,
+    ) -> Option<&'a Self> {
+        let pending = fixes
+            .clone()
+            .filter(|fix| self.compare(fix).is_some_and(Ordering::is_lt));
+        let nearest_pending = pending.map(|fix| self.shared_depth(fix)).max();
+        let reached = fixes.filter(|fix| self.reaches(fix));
+        let nearest = reached.max_by_key(|fix| self.shared_depth(fix));
+        nearest.filter(|fix| Some(self.shared_depth(fix)) > nearest_pending)
+    }
+
+    /// Whether it is earlier than `other` if both are decimal fractions: `4.02` and `4.1`.
+    pub(super) fn is_smaller_fraction(&self, other: &Self) -> bool {
+        let is_padded = |version: &Self| {
+            version
+                .text
+                .split('.')
+                .nth(1)
+                .is_some_and(|minor| minor.starts_with('0'))
+        };
+        self.number(0) == other.number(0)
+            && self.depth() == 2
+            && (1..10).contains(&other.number(1))
+            && is_padded(self)
+            && !is_padded(other)
     }
 
     /// Whether it could be `other` with a zero that a spreadsheet added: `2.70` for `2.7`.
@@ -151,6 +235,13 @@ impl Version {
         self.text.contains('.') || has_code
     }
 
+    fn is_lettered(&self) -> bool {
+        let Prefix::Label(label) = &self.prefix else {
+            return false;
+        };
+        matches!(label.as_bytes(), [b'v', b'a'..=b'k']) && self.depth() == 1
+    }
+
     fn number(&self, at: usize) -> u64 {
         self.numbers.get(at).copied().unwrap_or(0)
     }
@@ -160,6 +251,10 @@ impl Version {
         let is_equal = match (&self.prefix, &other.prefix) {
             (Track(own), Track(named)) => own == named,
             (Revision(own) | Track(own), Revision(named) | Track(named)) => {
+                return Some(own.cmp(named));
+            }
+            // `VB20` follows `VA30`.
+            (Label(own), Label(named)) if self.is_lettered() && other.is_lettered() => {
                 return Some(own.cmp(named));
             }
             (Label(own), Label(named)) => own == named,
@@ -188,15 +283,35 @@ impl fmt::Display for Version {
     }
 }
 
-/// `1.4.2-9d9eff4` and `1.4.2+linux` are `1.4.2`.
+/// `nvr-b38.20` is `b38.20`, and `rev.b` is `b`.
+fn without_product_name(text: &str) -> &str {
+    let Some((name, rest)) = text.split_once(['-', '.']) else {
+        return text
+            .strip_prefix("rev")
+            .filter(|letter| letter.len() == 1)
+            .unwrap_or(text);
+    };
+    let is_name = name.len() >= 3 && name.chars().all(char::is_alphabetic);
+    let is_version = rest.starts_with(char::is_alphabetic) && rest.contains('.');
+    if name == "rev" || (is_name && is_version) {
+        rest
+    } else {
+        text
+    }
+}
+
+/// `1.4.2-9d9eff4` and `1.4.2+linux` are `1.4.2`, but `1.4.2+deb11u1` is an update of it.
 fn without_build_hash(text: &str) -> &str {
-    let text = text.split('+').next().unwrap_or(text);
+    let remark = text
+        .split_once('+')
+        .filter(|(_, remark)| !has_digit(remark));
+    let text = remark.map_or(text, |(version, _)| version);
     let is_hash = |hash: &str| {
         hash.len() >= 7
             && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
             && hash.bytes().any(|byte| byte.is_ascii_alphabetic())
     };
-    match text.rsplit_once('-') {
+    match text.rsplit_once(['-', '+']) {
         Some((version, hash)) if is_hash(hash) => version,
         _ => text,
     }
@@ -222,7 +337,7 @@ fn split_prefix(text: &str) -> Option<(Prefix, &str)> {
     let is_joined = numbers.len() == rest.len() && !rest.is_empty();
     let prefix = match letters.as_bytes() {
         [] => return Some((Prefix::None, rest)),
-        _ if is_among(letters, "v ver version rev rel release sw fw") => Prefix::None,
+        _ if is_among(letters, "v ver version rev rel release sw fw frn") => Prefix::None,
         b"x" => return None,
         b"r" if is_joined => Prefix::Label(letters.to_owned()),
         [letter] if is_joined && !rest.contains('.') => Prefix::Track(char::from(*letter)),
@@ -255,49 +370,5 @@ fn split_numbers(mut rest: &str) -> Option<(Vec<u64>, bool, &str)> {
             Some(next) => rest = next,
             None => return Some((numbers, false, after)),
         }
-    }
-}
-
-fn parts(mut rest: &str) -> Option<Vec<Part>> {
-    let mut parts = Vec::new();
-    loop {
-        rest = rest.trim_start_matches(['.', '-', '~', ' ']);
-        let Some(first) = rest.chars().next() else {
-            return Some(parts);
-        };
-        let is_digit = first.is_ascii_digit();
-        let is_alike = |it: char| it.is_ascii_alphanumeric() && it.is_ascii_digit() == is_digit;
-        let (run, after) = rest.split_at(rest.find(|it| !is_alike(it)).unwrap_or(rest.len()));
-        parts.push(match is_digit {
-            true => Part::Number(run.parse().ok()?),
-            false if run.is_empty() => return None,
-            false => Part::Letters(run.to_owned()),
-        });
-        rest = after;
-    }
-}
-
-fn compare_tails(own: &[Part], named: &[Part]) -> Option<Ordering> {
-    let prerelease = |name: &str| PRERELEASES.split(' ').position(|it| it == name);
-    // How a version compares with the same version without this part.
-    let effect = |part: &Part| match part {
-        Part::Letters(name) if prerelease(name).is_some() => Ordering::Less,
-        Part::Letters(_) | Part::Number(_) => Ordering::Greater,
-    };
-    let at = own.iter().zip(named).take_while(|(a, b)| a == b).count();
-    match (own.get(at), named.get(at)) {
-        (None, None) => Some(Ordering::Equal),
-        (Some(part), None) => Some(effect(part)),
-        (None, Some(part)) => Some(effect(part).reverse()),
-        (Some(Part::Number(own)), Some(Part::Number(named))) => Some(own.cmp(named)),
-        (Some(Part::Letters(own)), Some(Part::Letters(named))) => {
-            match (prerelease(own), prerelease(named)) {
-                (Some(own), Some(named)) => Some(own.cmp(&named)),
-                (Some(_), None) => Some(Ordering::Less),
-                (None, Some(_)) => Some(Ordering::Greater),
-                (None, None) => (own.len() == 1 && named.len() == 1).then(|| own.cmp(named)),
-            }
-        }
-        (Some(_), Some(_)) => None,
     }
 }

@@ -1,6 +1,7 @@
 //! Which models and vendors an entry means.
 
 use advisories::{Scope, Verdict};
+use serde_json::json;
 
 use crate::support::{VENDOR, advisory, answer, catalog, check_table, device};
 
@@ -137,7 +138,7 @@ fn a_device_without_a_model_raises_no_question() {
         ("Norvane Orbis System", "<2"),
     ];
     let catalog = catalog(&[&advisory(VENDOR, &entries, "Norvane will fix the Monitor.")]);
-    for model in ["", "Norvane", "Patient monitor", "System", "unknown", "-"] {
+    for model in ["", "Norvane", "System", "unknown", "-"] {
         for vendor in ["Norvane", ""] {
             assert!(
                 catalog.assess(&device(vendor, model, "1.0")).is_empty(),
@@ -184,4 +185,112 @@ fn the_nearest_entry_is_shown_for_a_sibling() {
             .assess(&device("Norvane", "Orbis EC10", ""))
             .is_empty()
     );
+}
+
+#[test]
+fn patterns_and_families_cover_their_members() {
+    check(
+        "
+        QB-4XX series         | QB-430; QB 415W     | QB               | QB-530; QC-430
+        QB-K31XXX             | QB-K31MF; QB-K3150  |                  | QB-K32MF
+        QB-K804AXX            | QB-K804AMF          |                  | QB-K805AMF
+        QB-4**                | QB-430              |                  | QB-530
+        QB-4nn                | QB-430              |                  | QB-530
+        Orbis 3xxx 4xxx and 58xx | Orbis 4008; Orbis 5824E-4 |         | Orbis 2208
+        Orbis K-300 family    | Orbis K308-2; K310  | Orbis KR324      | Orbis K208
+        Orbis 5100A Series    | Orbis 5150A         | Orbis 5150       | Orbis 5250A
+        Orbis 5200            |                     | Orbis 5230       | Orbis 5300
+        Orbis 5210 5230 and 5232 | Orbis 5230 2-port server |          | Orbis 5250
+        Orbis M221            | M221                | TM221CE16        | Orbis M241
+        QRT routers           | QRT240              |                  | QSB140
+        Orbis K10, K20 and others | Orbis K20       | Orbis K30        | Tessel 4
+        Network cameras       |                     | QB-430           |
+        NorOS: <4.0           |                     | QB-430 @ 3.1     | QB-430 @ 4.0
+    ",
+    );
+}
+
+#[test]
+fn words_that_only_one_side_has_show_no_other_product() {
+    check(
+        "
+        Lumera RUO      | Lumera RUO Flow Cytometer | Lumera Urine Analyser | Lumera Archive
+        Lumera RUO      | | Lumera bilirubin tester; Lumera Bilirubin Analyzer; Lumera 4711 |
+        Lumera Gateway  | Lumera                    | Lumera K200           |
+        Lumera Quantor  | Quantor 140CPU; LumeraQuantor | TSX Quantor       | Lumera Premio
+        Norvane Lumera  | NorvaneLumera; Lumera Room 214 |                  |
+        Lumera Manager  |                           | Lumera Mgr            | Orbis Manager
+        Lumera 8015     |                           | Lumera PCU; Lumera 10014879 | Lumera 8120
+        Lumera Patient Monitor |                    | Patient monitor       | Infusion pump
+    ",
+    );
+}
+
+#[test]
+fn a_model_that_an_entry_leaves_out_is_not_affected_by_it() {
+    check(
+        "
+        Sonar products, not including DeskView | Sonar E9 | DeskView 2 | DeskView; Sonar DeskView
+        Sonar (except Sonar E9 and E10)  | Sonar E8 | Sonar     | Sonar E9; Sonar E10
+        Sonar family excluding Sonar Go  | Sonar E8 |           | Sonar Go
+        Sonar: all models except Compact | Sonar E8 |           | Sonar Compact
+        Sonar except Sonar Go & Sonar Go: <2.0 | Sonar Go @ 1.0 | | Sonar Go @ 2.0
+    ",
+    );
+}
+
+#[test]
+fn variants_and_release_trains_in_names() {
+    check(
+        "
+        QX (LON): <3.5 & QX (P2): <2.8 | QX @ 2.0; QX LON @ 3.0 | QX @ 3.0 | QX P2 @ 3.0
+        Orbis V3.1: <3.1.5 & Orbis V4: <4.2 | Orbis @ 3.1.2; Orbis @ 4.1 | Orbis @ 2 | Orbis @ 3.1.5
+    ",
+    );
+}
+
+#[test]
+fn a_brand_in_the_advisory_is_a_vendor() {
+    let entry = ("Software Mill Orbis Door Controller", "*");
+    let catalog = catalog(&[&advisory(VENDOR, &[entry], "It is also sold by Quintara.")]);
+    check_table(
+        "Orbis | Software Mill | Quintara | Tessaly",
+        |model, vendor| {
+            catalog
+                .check(&device(vendor, model, ""), Scope::All)
+                .remove(0)
+        },
+    );
+}
+
+#[test]
+fn every_part_of_an_advisory_is_searched_for_the_model() {
+    let table = "
+        Norvane Dormia 4                        | | Dormia 4 HD; Dormia  | Dormia 5; Tessel
+        It is included in the BTS and QB-4XX    | | BTS; BTS 200; QB-410 | QB-510
+        It is included in the dormia analyzer   | | Dormia               |
+        Dormia is not affected if it has SP1    | | Dormia               |
+        Dormia 2.1 is not affected              | | Dormia               |
+    ";
+    let entry = "/product_tree/branches/0/branches/0/branches/0/product/name";
+    for place in [
+        "/document/title",
+        "/document/notes/0/text",
+        "/vulnerabilities/0/remediations/0/details",
+        entry,
+    ] {
+        check_table(table, |text, model| {
+            let mut file = advisory(VENDOR, &[("Microserve", "<2.0")], "");
+            file["document"]["notes"] = json!([{"text": ""}]);
+            *file.pointer_mut(place).unwrap() = json!(text);
+            answer(&catalog(&[&file]), model, "3.0")
+        });
+    }
+}
+
+#[test]
+fn a_model_at_the_end_of_a_long_list_is_not_cleared() {
+    let models: Vec<String> = (101..300).map(|number| format!("QB-{number}1")).collect();
+    let catalog = catalog(&[&advisory(VENDOR, &[(&models.join(", "), "*")], "")]);
+    assert_eq!(answer(&catalog, "QB-2991", "").verdict, Verdict::Ask);
 }

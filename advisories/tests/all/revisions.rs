@@ -64,6 +64,13 @@ fn only_a_statement_about_the_whole_advisory_withdraws_it() {
             true,
         ),
         ("Lumera", "Withdrawn the patch for Lumera", false),
+        (
+            "Lumera",
+            "Withdrawn: version 2.4, which fails to start",
+            false,
+        ),
+        ("Withdrawn: the patch for Lumera", "Update", false),
+        ("Lumera", "Withdrawn: duplicate of EX-2", true),
         ("Lumera", "The fix was withdrawn", false),
         ("Lumera blood withdrawal pump", "Update", false),
     ] {

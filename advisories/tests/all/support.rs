@@ -1,6 +1,6 @@
 //! Writes small advisories, and compares verdicts with tables.
 
-use advisories::{Assessment, Catalog, Document, Product, Scope, parse};
+use advisories::{Assessment, Catalog, Document, Product, Scope, Verdict, parse};
 use serde_json::{Value, json};
 
 pub(crate) const VENDOR: &str = "Norvane Medical, Inc.";
@@ -63,6 +63,14 @@ pub(crate) fn device(vendor: &str, model: &str, version: &str) -> Product {
 pub(crate) fn answer(catalog: &Catalog, model: &str, version: &str) -> Assessment {
     let mut answers = catalog.check(&device("Norvane", model, version), Scope::All);
     assert_eq!(answers.len(), 1);
+    // The collector, which does not ask every advisory, must get the same answer.
+    let found = catalog.assess(&device("Norvane", model, version));
+    assert_eq!(
+        found
+            .first()
+            .map_or(Verdict::NotAffected, |found| found.verdict),
+        answers[0].verdict
+    );
     answers.remove(0)
 }
 

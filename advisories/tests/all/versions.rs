@@ -154,3 +154,80 @@ fn conditions() {
     ",
     );
 }
+
+#[test]
+fn builds_prereleases_and_epochs() {
+    check(
+        "
+        vers:generic/<=3.2          | 3.2.0.118; 3.2 SP1; 3.2 build 7 |       | 3.2.1
+        vers:maven/>=5.0-M2|<5.1    | 5.0-M3; 5.0.1; 5.1-rc1 | 5.0; 5.1-M1; 5.1-nightly | 4.9; 5.1
+        vers:rpm/<2:4.1.0           | 3.9; 1:7.0         | 7.0       | 4.1.0; 3:1.0
+        vers:rpm/<2.4.6-97.1        | 2.4.6-90           |           | 2.4.7
+        vers:deb/<1.2-1+deb12u2     | 1.2-1; 1.2-1+deb12u1 |         | 1.2-1+deb12u2; 1.3
+        vers:deb/<1.2               | 1.2~git5           |           | 1.2
+        prior to 5.6 Build 595      | 5.6.400; 5.5       | 5.6       | 5.6.595; 5.7
+        2016 R2 and earlier         | 2015; 2016 R1      |           | 2016 R3; 2017
+        < V16 Update 3a             | V16 Upd 2; 16 U3   |           | V16 Update 4
+        < V3.X.17                   | 3.2.12             |           | 3.2.17
+        15.2(5)E and earlier        | 15.2(4)E           |           | 15.2(6)E
+        prior to QOS V5.0           | QOS 4.1; 4.1       | BIOS 6.0  | QOS 5.0; 5.1
+        prior to VB20               | VA30A              |           | VC10
+        Revision D and earlier      | Rev.C; RevB; D2    |           | Rev E
+        4.1 and prior               |                    | 4.02      | 4.2
+        between 3.0 and 3.4         | 3.2                |           | 3.5
+    ",
+    );
+}
+
+#[test]
+fn a_range_that_is_cut_clears_nothing() {
+    let listed: Vec<String> = (0..900).map(|minor| format!("1.{minor}.0")).collect();
+    check(&format!(
+        "vers:generic/{} | 1.90.0 | 1.899.0 |",
+        listed.join("|")
+    ));
+}
+
+#[test]
+fn each_release_train_needs_its_own_fix() {
+    check(
+        "
+        1.4 ~ Update to 1.5 or 2.3.                         | 1.4 | 2.1 | 1.5; 1.6; 2.3; 3.0
+        before 3.1.5 and 3.2.8 ~ Update to 3.1.5 or 3.2.8.  | 3.1.4; 3.2.0 | | 3.1.6; 3.2.8
+        before 2.0 and 3.1                                  | 1.0 | 3.1 | 3.2
+    ",
+    );
+}
+
+#[test]
+fn versions_that_need_the_update_are_not_the_fix() {
+    for remediation in [
+        "Sites that run 4.2 or 4.3 can order the update to 4.7.",
+        "Upgrade from 4.2 or 4.3 to 4.7.",
+        "Update Lumera 4.2 and 4.3 to 4.7.",
+        "Users of 4.2 and 4.3 should install 4.7.",
+        "Version 4.7 fixes the flaw in 4.2 and 4.3.",
+        "Norvane has released 4.7 for 4.2 and 4.3.",
+        "Versions 4.2 and 4.3 must be updated. It is fixed in 4.7.",
+        "Update to 4.7 if you have 4.2 or 4.3.",
+        "The update to 4.7 is free, and is offered to 4.2 and 4.3 customers.",
+        "Lumera 4.2, 4.3: install 4.7.",
+        "Apply the patch to 4.2 and 4.3. Or install 4.7.",
+    ] {
+        check(&format!(
+            "4.0 ~ {remediation} | 4.0 | 4.2; 4.3; 4.3.1 | 4.7"
+        ));
+    }
+}
+
+#[test]
+fn dates_and_serial_numbers_in_place_of_versions() {
+    check(
+        "
+        units manufactured before March 2019 | mfg 2018; 2017 | _; installed 2020 | DOM 2019-04
+        November 11 2017 and prior           | 2017-11-11     | 2.0     | 2018-01-05
+        serial number 24031 and prior        | SN 22000       | 3.0     | SN 25000
+        all versions on Windows XP or Vista  | Windows XP     | Windows Vista |
+    ",
+    );
+}

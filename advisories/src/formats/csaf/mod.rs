@@ -15,9 +15,7 @@ use super::cvss::base_score;
 use super::json::{self, invalid, items, raw, text, time_ms, too_many};
 use super::rows::enumerated;
 use crate::entry::{Mentions, link_siblings};
-use crate::limits::{
-    ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, TERMS_MAX, TEXT_CHARS_MAX, VULNERABILITIES_MAX,
-};
+use crate::limits::{ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, TERMS_MAX, VULNERABILITIES_MAX};
 use crate::model::{Advisory, Content, ParseError, Vulnerability};
 use crate::name::split;
 use crate::text::{is_among, tokens};
@@ -78,23 +76,34 @@ fn content(root: &Value, title: &str) -> Result<Content, ParseError> {
     remediations::attach(&mut content, root, &tree, &products)?;
     link_siblings(&mut content.entries);
 
-    let notes = |of: &Value| -> Vec<String> {
-        let notes = items(&of["notes"]).iter();
-        notes
-            .map(|note| text(&note["text"], TEXT_CHARS_MAX))
-            .collect()
-    };
-    let summaries: Vec<String> = items(&root["vulnerabilities"])
-        .iter()
-        .flat_map(notes)
-        .collect();
-    let texts = [title]
-        .into_iter()
-        .chain(content.entries.iter().map(|it| &*it.subject.text));
-    let texts = texts.chain(content.remediations.iter().map(|(it, _)| &*it.details));
-    let texts = texts.chain(summaries.iter().map(String::as_str));
-    content.mentions = Mentions::new(texts, notes(document).iter().map(String::as_str));
+    let mut texts = Vec::new();
+    for part in [
+        &root["product_tree"],
+        &document["notes"],
+        &root["vulnerabilities"],
+    ] {
+        collect_prose(&mut texts, part, "");
+    }
+    content.mentions = Mentions::new(title, &texts, &content.entries);
     Ok(content)
+}
+
+/// All texts that can name a product, uncut. The parser of JSON bounds the depth.
+fn collect_prose<'a>(texts: &mut Vec<&'a str>, value: &'a Value, key: &str) {
+    match value {
+        Value::String(text) if is_among(key, "name text details model_numbers skus") => {
+            texts.push(text)
+        }
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_prose(texts, item, key)),
+        Value::Object(fields) if key != "cwe" && value["category"] != "legal_disclaimer" => {
+            fields
+                .iter()
+                .for_each(|(key, field)| collect_prose(texts, field, key));
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Object(_) => {}
+    }
 }
 
 fn vulnerability(listed: &Value, advisory: &str, number: usize) -> Vulnerability {
@@ -174,13 +183,26 @@ fn url(document: &Value) -> String {
 fn is_withdrawn(document: &Value) -> bool {
     const MARKS: &str = "withdrawn withdrawal retracted";
     const SUBJECTS: &str = "this the advisory document is was has been";
+    const PARTS: &str = "update updates patch patches fix fixes hotfix workaround mitigation";
+    const GROUNDS: &str = "advisory document duplicate superseded";
+    // A revision can withdraw anything, so it must name the advisory or nothing.
+    let is_about_whole = |text: &str| {
+        let rest = tokens(text).filter(|word| {
+            !is_among(word, MARKS) && !is_among(word, "this the a is it as was because")
+        });
+        rest.take(1).all(|word| is_among(word, GROUNDS))
+    };
     let is_marked = |text: &str| {
         let label = text
             .split([':', ']', ')', '.', '-', ','])
             .next()
             .unwrap_or_default();
+        // "Withdrawn: the update to 2.4" is about that update.
+        let is_about_part = !tokens(label).any(|word| is_among(word, "advisory document"))
+            && tokens(text).any(|word| is_among(word, PARTS));
         let mut rest = tokens(label).filter(|it| !is_among(it, SUBJECTS));
-        rest.next().is_some_and(|it| is_among(it, MARKS))
+        !is_about_part
+            && rest.next().is_some_and(|it| is_among(it, MARKS))
             && rest
                 .next()
                 .is_none_or(|it| is_among(it, "because as since due"))
@@ -197,6 +219,8 @@ fn is_withdrawn(document: &Value) -> bool {
         || title
             .rsplit_once(['(', '['])
             .is_some_and(|(_, end)| is_marked(end))
-        || latest.is_some_and(|revision| is_marked(raw(&revision["summary"])))
+        || latest
+            .map(|revision| raw(&revision["summary"]))
+            .is_some_and(|summary| is_marked(summary) && is_about_whole(summary))
         || notes.any(|note| note["title"] == "Reasoning for Withdrawal")
 }

@@ -9,6 +9,7 @@ use crate::entry::{Listing, Subject};
 use crate::formats::json::{items, raw, strings, text, too_many};
 use crate::limits::{
     ENTRIES_MAX, LINE_CHARS_MAX, LINKS_MAX, NAME_CHARS_MAX, NAMES_MAX, TERMS_PER_FILE_MAX,
+    TEXT_CHARS_MAX,
 };
 use crate::model::ParseError;
 use crate::name::Term;
@@ -118,7 +119,9 @@ fn walk<'a>(
             "product_family" => listing.family = joined(&above.family),
             "product_name" if name.starts_with(&above.name) => listing.name = name,
             "product_name" => listing.name = joined(&above.name),
-            "product_version" | "product_version_range" => listing.field = name,
+            "product_version" | "product_version_range" => {
+                listing.field = text(&branch["name"], TEXT_CHARS_MAX)
+            }
             "service_pack" | "patch_level" => listing.field = joined(&above.field),
             _ => {}
         }

@@ -1,0 +1,174 @@
+//! The evidence that a model is another product than the one that a similar name means.
+//!
+//! Terms that only one of them has are no evidence: people add and omit words. Both must state
+//! something, in the same place, that cannot be true of one product.
+
+use super::overlap::Overlap;
+use super::terms::Term;
+use super::vocabulary::{Role, are_exclusive, is_program};
+use crate::text::is_among;
+
+/// In what they contradict each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Difference {
+    /// `MX400` and `MX700`.
+    Number,
+    /// `Lumera Portal` and `Lumera Archive`.
+    Member,
+    /// `Orbis 2000` and `Tessel 2000`.
+    Line,
+    /// `Android` and `iOS`.
+    Kind,
+}
+
+/// A name with so many words of its own may be a list or a sentence.
+const LIST_WORDS_MIN: usize = 5;
+
+const GROUPS: &str = "series family devices products models firmware cameras switches routers";
+
+impl Difference {
+    pub(super) fn find(overlap: &Overlap<'_>) -> Option<Self> {
+        if differs_in_kind(overlap) {
+            Some(Self::Kind)
+        } else if differs_in_number(overlap) {
+            Some(Self::Number)
+        } else if overlap
+            .forks()
+            .any(|(named, typed)| are_other_members(overlap, named, typed))
+        {
+            Some(Self::Member)
+        } else {
+            differs_in_line(overlap).then_some(Self::Line)
+        }
+    }
+}
+
+fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
+    let is_excluded = |named: &Term| {
+        overlap.model.select(false).any(|(_, typed)| {
+            typed.role != Role::Optional && are_exclusive(&named.text, &typed.text)
+        })
+    };
+    let mut kinds = overlap
+        .name
+        .own(Role::Kind)
+        .chain(overlap.name.own(Role::Filler));
+    let is_device_of_line = overlap.keys().count() == 1
+        && overlap.model.continuations().any(|term| !term.is_attached)
+        && overlap.extra().any(Term::is_long_number);
+    kinds.any(|named| is_excluded(named) || (is_device_of_line && is_program(&named.text)))
+}
+
+fn differs_in_number(overlap: &Overlap<'_>) -> bool {
+    let named = overlap.missing().chain(overlap.name.own(Role::Catalog));
+    let is_contradicted = |named: &Term| {
+        overlap
+            .extra()
+            .any(|typed| typed.is_long_number() && are_alike(named, typed))
+    };
+    // With a whole code in common, further numbers may be options.
+    let shares_code = overlap.keys().any(Term::is_long_number)
+        || (overlap.has_model_number() && overlap.lacks_only_start());
+    !shares_code
+        && named
+            .filter(|term| term.is_long_number())
+            .any(is_contradicted)
+}
+
+/// Whether two numbers count the same thing. A much longer one is a catalog number.
+fn are_alike(one: &Term, other: &Term) -> bool {
+    let (one, other) = (one.text.len(), other.text.len());
+    one.abs_diff(other) <= 1 || one.max(other) <= 4
+}
+
+fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
+    if overlap.keys().any(Term::is_long_number) {
+        // After a model number, only a suffix contradicts a suffix, and a number a number.
+        return match (named.is_number(), typed.is_number()) {
+            (true, true) => {
+                named.text.len() == typed.text.len() && named.is_attached == typed.is_attached
+            }
+            (false, false) => named.is_joined && typed.is_joined,
+            (true, false) | (false, true) => false,
+        };
+    }
+    // The members of a group that is known by a word have codes: "Comfort series", "ROS devices".
+    let is_group = overlap
+        .name
+        .terms
+        .iter()
+        .any(|term| is_among(&term.text, GROUPS));
+    let is_word = named.has_letters(4)
+        || (named.has_letters(3)
+            && overlap
+                .name
+                .terms
+                .iter()
+                .any(|term| is_among(&term.text, "devices firmware")));
+    if is_group
+        && is_word
+        && !overlap.missing().any(Term::is_number)
+        && overlap.extra().any(Term::is_number)
+    {
+        return false;
+    }
+    let is_list = overlap.missing().filter(|term| !term.is_attached).count() >= LIST_WORDS_MIN
+        && overlap.keys().count() > 1;
+    let are_attached = named.is_attached && typed.is_attached;
+    let is_code = || overlap.missing().any(Term::is_number) && overlap.extra().any(Term::is_number);
+    // One may know by a name what the other knows by a number.
+    match (named.is_number(), typed.is_number()) {
+        (true, true) => are_alike(named, typed),
+        (false, false) => {
+            !is_list
+                && !may_describe(overlap, named, typed)
+                && (are_attached || !overlap.has_model_number() || is_code())
+        }
+        (false, true) => {
+            are_attached
+                || (typed.is_long_number() && named.text.len() <= 3 && is_code())
+                || (!typed.is_attached
+                    && typed.text.len() <= 4
+                    && (is_code() || !typed.is_long_number()))
+        }
+        (true, false) => {
+            are_attached || is_code() || !(named.is_long_number() || named.is_attached)
+        }
+    }
+}
+
+/// In "Lumera Bilirubin Analyzer" the long word may describe a "Lumera RUO".
+fn may_describe(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
+    let mut after = overlap
+        .model
+        .terms
+        .iter()
+        .skip_while(|term| !std::ptr::eq(*term, typed));
+    let is_before_kind = after.any(|term| term.role != Role::Optional && !term.is_distinctive());
+    let has_number = overlap
+        .missing()
+        .chain(overlap.extra())
+        .any(Term::is_number);
+    is_before_kind && typed.is_proper(5) && !named.is_proper(5) && !has_number
+}
+
+fn differs_in_line(overlap: &Overlap<'_>) -> bool {
+    let starts = overlap
+        .name
+        .own_key_from(0)
+        .zip(overlap.model.own_key_from(0));
+    // Product lines of one vendor share numbers such as 2000, but hardly 723.
+    let is_rare = |term: &Term| {
+        term.is_proper(4)
+            || (term.is_long_number()
+                && !term.text.ends_with("00")
+                && term.pattern.is_none()
+                && !overlap.name.has_own_prefix())
+    };
+    let shares_code = overlap.has_model_number() && overlap.keys().any(|term| term.is_proper(1));
+    let shares_rest = overlap.lacks_only_start() && overlap.keys().any(|term| term.is_proper(3));
+    let are_other_codes =
+        overlap.name.is_shared_within_code() && overlap.model.is_shared_within_code();
+    starts.is_some()
+        && (are_other_codes || !(shares_code || shares_rest || overlap.keys().any(is_rare)))
+}

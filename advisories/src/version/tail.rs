@@ -1,0 +1,95 @@
+//! What follows the numbers of a version, such as `b`, `SP1` or `rc2`, and its order.
+
+use std::cmp::Ordering;
+
+use crate::text::is_among;
+
+/// A run of digits or letters.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Part {
+    Number(u64),
+    Letters(String),
+}
+
+/// Tails of versions that come before their release, in their order.
+const PRERELEASES: &str = "~ dev snapshot alpha beta milestone pre preview rc";
+/// Tails of versions that come after it.
+const UPDATES: &str = "sp sr build patch hotfix hf update upd cu tcu fp mr mp su kit post deb \
+                       ubuntu el";
+
+/// Whether a number after this word counts something within one version.
+pub(super) fn is_numbered(word: &str) -> bool {
+    is_among(word, UPDATES) || is_among(word, "alpha beta rc")
+}
+
+/// `None` if the text, which is in lower case, has other signs than versions have.
+pub(super) fn parts(mut rest: &str) -> Option<Vec<Part>> {
+    let mut parts = Vec::new();
+    loop {
+        rest = rest.trim_start_matches(['.', '-', '+', ' ']);
+        let end = match rest.chars().next() {
+            None => return Some(parts),
+            Some('~') => Some(1),
+            Some('0'..='9') => rest.find(|letter: char| !letter.is_ascii_digit()),
+            Some('a'..='z') => rest.find(|letter: char| !letter.is_ascii_lowercase()),
+            Some(_) => return None,
+        };
+        let (run, after) = rest.split_at(end.unwrap_or(rest.len()));
+        rest = after;
+        parts.push(match run {
+            "final" | "release" | "lts" | "ga" if rest.is_empty() => continue,
+            "upd" | "u" if !rest.is_empty() => Part::Letters("update".to_owned()),
+            "hf" => Part::Letters("hotfix".to_owned()),
+            _ if run.as_bytes()[0].is_ascii_digit() => Part::Number(run.parse().ok()?),
+            _ => Part::Letters(run.to_owned()),
+        });
+    }
+}
+
+/// The number of the build with which a tail begins.
+pub(super) fn build(tail: &[Part]) -> Option<u64> {
+    match tail {
+        [Part::Letters(name), Part::Number(number), ..] if name == "build" => Some(*number),
+        _ => None,
+    }
+}
+
+/// `None` if the order is not known.
+pub(super) fn compare(own: &[Part], named: &[Part]) -> Option<Ordering> {
+    let pairs = own.iter().zip(named);
+    let at = pairs.take_while(|(one, other)| one == other).count();
+    match (own.get(at), named.get(at)) {
+        (_, None) => effect(&own[at..]),
+        (None, Some(_)) => effect(&named[at..]).map(Ordering::reverse),
+        (Some(Part::Number(own)), Some(Part::Number(named))) => Some(own.cmp(named)),
+        (Some(Part::Letters(one)), Some(Part::Letters(other))) => {
+            match (prerelease(one), prerelease(other)) {
+                _ if one == "~" || other == "~" => None,
+                (Some(one), Some(other)) => Some(one.cmp(&other)),
+                (Some(_), None) => effect(&named[at..]).map(Ordering::reverse),
+                (None, Some(_)) => effect(&own[at..]),
+                (None, None) if other == "sp" && is_among(one, "update hotfix patch") => {
+                    Some(Ordering::Less)
+                }
+                (None, None) => (one.len() == 1 && other.len() == 1).then(|| one.cmp(other)),
+            }
+        }
+        (Some(_), Some(_)) => None,
+    }
+}
+
+/// How a version compares with the same version without this tail.
+fn effect(tail: &[Part]) -> Option<Ordering> {
+    match tail {
+        [] => Some(Ordering::Equal),
+        [Part::Letters(name), ..] if prerelease(name).is_some() => Some(Ordering::Less),
+        // `b1` is a beta or a build, and `M1` a milestone or a maintenance release.
+        [Part::Letters(name), Part::Number(..100), ..] if is_among(name, "a b c m") => None,
+        [Part::Letters(name), ..] if name.len() > 1 && !is_among(name, UPDATES) => None,
+        [_, ..] => Some(Ordering::Greater),
+    }
+}
+
+fn prerelease(name: &str) -> Option<usize> {
+    PRERELEASES.split(' ').position(|known| known == name)
+}
