@@ -139,7 +139,7 @@ impl<'a> Candidate<'a> {
     pub(super) fn among(compared: &[Compared<'a>]) -> Vec<Self> {
         let siblings = compared.iter().filter(|other| !other.fit.is_possible());
         let lines: HashSet<u64> = siblings.map(|sibling| sibling.fit.keys).collect();
-        // Beside other members of its line, "Orbis Drive Controller" is one member, and not the line.
+        // Beside other members of its line, "Orbis Drive Controller" is one member too.
         let is_member = |one: &Compared<'_>| {
             one.fit.shares_only_line
                 && one.fit.level == Level::Possible

@@ -53,7 +53,7 @@ impl Answer<'_> {
         }
     }
 
-    /// The only function that makes an assessment. The caller adds vulnerabilities and remediations.
+    /// The only function that makes an assessment. The caller adds what it is about.
     pub(super) fn assessment(&self, advisory: &Arc<Advisory>, entry: Option<&Entry>) -> Assessment {
         let reason = match self {
             Self::Affected(reason) | Self::Ask(reason) => reason,

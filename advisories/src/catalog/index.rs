@@ -79,7 +79,7 @@ impl Index {
         }
     }
 
-    /// The advisories whose text has the device's brand, or a word of its model if it has no vendor.
+    /// The advisories whose text has the device's brand, or without a vendor, a word of its model.
     fn mentioning(&self, device: &Device) -> Vec<usize> {
         let with = |word: &str| self.words.get(word).map_or(&[][..], Vec::as_slice);
         let Some(first) = device.vendor.brand().next() else {

@@ -49,10 +49,10 @@ const MODALITIES: &str = "ct mr mri nm pet spect";
 
 /// These tell the products of one line apart, but many lines have them.
 const ORDINARY: &str = "\
-    manager portal studio enterprise compact modular central center smart pro plus lite mini micro \
+    manager portal studio enterprise compact modular central center smart pro plus lite mini \
     basic advanced professional standard premium expert express classic open data service services \
     tool tools utility designer explorer connect link edge safety secure easy one max ultra gen rev \
-    net information configuration runtime update windows master point view online universal mri";
+    net information configuration runtime update windows master point view online universal mri micro";
 /// Endings of words such as "cytometer" and "hematology".
 const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge";
 

@@ -168,8 +168,8 @@ impl Version {
             .count()
     }
 
-    /// The one of `fixes` that it has. Each release train has its own: with 1.5 and 2.3, 1.6 has the
-    /// first and 2.1 has none.
+    /// The one of `fixes` that it has. Each release train has its own: with 1.5 and 2.3, 1.6 has
+    /// the first and 2.1 has none.
     pub(crate) fn fix_among<'a>(
         &self,
         fixes: impl Iterator<Item = &'a Self> + Clone,
