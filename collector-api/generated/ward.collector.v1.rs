@@ -1683,7 +1683,7 @@ pub mod query_service_server {
 #[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImportSightingsRequest {
-    /// At most 60 MiB: the JSON of `nft -j list set`, nmap's XML, Zeek's conn.log or notice.log as
+    /// Up to 60 MiB of UTF-8: the JSON of `nft -j list`, nmap's XML, Zeek's conn.log or notice.log as
     /// JSON or with tabs, or Suricata's eve.json. The format is recognised. A longer log is sent in
     /// parts, each with the header.
     #[prost(bytes = "vec", tag = "1")]
@@ -1692,12 +1692,15 @@ pub struct ImportSightingsRequest {
     /// addresses and those of devices.
     #[prost(string, repeated, tag = "2")]
     pub networks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// For a later part of a log: what is added to a line's number to get its number in the file.
+    #[prost(uint64, tag = "3")]
+    pub line_offset: u64,
 }
 /// What was read.
 #[derive(serde::Serialize)]
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ImportSightingsResponse {
-    /// `nftables`, `nmap`, `zeek` or `suricata`.
+    /// `nftables`, `nmap`, `zeek` or `suricata`; of joined files, the first.
     #[prost(string, tag = "1")]
     pub format: ::prost::alloc::string::String,
     /// The hosts that the file names in the networks.
@@ -1716,6 +1719,65 @@ pub struct ImportSightingsResponse {
     /// if the cluster could not be read.
     #[prost(message, optional, tag = "6")]
     pub imported: ::core::option::Option<ImportedFindings>,
+    /// What became of each row.
+    #[prost(message, optional, tag = "7")]
+    pub account: ::core::option::Option<ImportAccount>,
+}
+/// The rows of a file: elements of sets, scanned hosts, entries of logs, and any other text. Headers
+/// and empty lines are no rows.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ImportAccount {
+    /// The sum of the next three.
+    #[prost(uint64, tag = "1")]
+    pub read: u64,
+    /// Rows that were stored.
+    #[prost(uint64, tag = "2")]
+    pub taken: u64,
+    /// Rows that were understood, and have nothing to store.
+    #[prost(uint64, tag = "3")]
+    pub skipped: u64,
+    /// Rows that could not be read or stored.
+    #[prost(uint64, tag = "4")]
+    pub refused: u64,
+    /// The skipped and refused rows, by line. Of one reason the first 100 are listed singly, then
+    /// adjacent ones together; its entry number 1 000 has all that remain.
+    #[prost(message, repeated, tag = "5")]
+    pub rows: ::prost::alloc::vec::Vec<ImportRows>,
+    /// How the file was read.
+    #[prost(message, optional, tag = "6")]
+    pub assumed: ::core::option::Option<ImportAssumptions>,
+}
+/// What a file does not state itself.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImportAssumptions {
+    /// `UTF-8`, or what the tool has converted the file from.
+    #[prost(string, tag = "1")]
+    pub charset: ::prost::alloc::string::String,
+    /// Phrases for people.
+    #[prost(string, repeated, tag = "2")]
+    pub notes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// Rows that were not taken, for one reason.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImportRows {
+    /// The line in which the first begins, counted from 1.
+    #[prost(uint64, tag = "1")]
+    pub line: u64,
+    /// `skipped` or `refused`.
+    #[prost(string, tag = "2")]
+    pub outcome: ::prost::alloc::string::String,
+    /// A phrase for people. It never repeats the file's content.
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
+    /// The line in which the last begins.
+    #[prost(uint64, tag = "4")]
+    pub last_line: u64,
+    /// How many they are.
+    #[prost(uint64, tag = "5")]
+    pub count: u64,
 }
 /// The findings of a file.
 #[derive(serde::Serialize)]
@@ -2426,6 +2488,9 @@ pub struct Occurrence {
     /// Its declared location, or empty.
     #[prost(string, tag = "20")]
     pub location: ::prost::alloc::string::String,
+    /// Not empty if it is no longer detected but not resolved: the evidence that is missing for that.
+    #[prost(string, tag = "22")]
+    pub missing_evidence: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]
@@ -2564,6 +2629,12 @@ pub struct FindingTotals {
     /// Advisories that were matched.
     #[prost(uint64, tag = "12")]
     pub advisories: u64,
+    /// What the rules have no data about; sentences for people.
+    #[prost(string, repeated, tag = "14")]
+    pub missing_sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The gateways and tools that have stopped reporting; sentences for people.
+    #[prost(string, repeated, tag = "15")]
+    pub stale_sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// One step in the history of a finding on one device.
 #[derive(serde::Serialize)]
@@ -2576,7 +2647,7 @@ pub struct FindingChange {
     #[prost(uint64, tag = "2")]
     pub time_ms: u64,
     /// `opened`, `reopened`, `accepted`, `ending` (a reminder), `expired`, `not_affected`, `updated`
-    /// (another rating or patch status) or `resolved`.
+    /// (another rating or patch status, or missing evidence) or `resolved`.
     #[prost(string, tag = "3")]
     pub kind: ::prost::alloc::string::String,
     /// One sentence for people.

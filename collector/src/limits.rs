@@ -97,13 +97,20 @@ pub(crate) const ALERT_TEXT_BYTES_MAX: usize = 128;
 pub(crate) const ALERT_CURRENT_MS: u64 = 30 * DAY_MS;
 /// The ports and alerts of all hosts in one list.
 pub(crate) const LISTED_ALERTS_BYTES_MAX: usize = 24 << 20;
-/// A longer time in which no log of Zeek has a host ends the period in which it is logged.
+/// A longer time in which a tool does not see a host ends the period in which it watches it.
 pub(crate) const LOG_PAUSE_MAX_MS: u64 = 7 * DAY_MS;
 /// Ranges of ports in one scan, and results of scripts for one host.
 pub(crate) const SCAN_RANGES_MAX: usize = 4_096;
 pub(crate) const SCAN_SCRIPTS_MAX: usize = 256;
 pub(crate) const HOST_RETENTION_MS: u64 = 90 * DAY_MS;
 pub(crate) const IMPORT_WARNINGS_MAX: usize = 10;
+/// Scanned hosts in one file, counted once for each run.
+pub(crate) const IMPORT_SCANS_MAX: usize = 5 * HOSTS_MAX;
+/// Of the rows with one reason, an account lists so many singly, and has so many entries.
+pub(crate) const ACCOUNT_SINGLE_ROWS_MAX: usize = 100;
+pub(crate) const ACCOUNT_RANGES_MAX: usize = 1_000;
+/// A wrong time zone explains a row that is dated so far ahead.
+pub(crate) const IMPORT_AHEAD_MAX_MS: u64 = DAY_MS;
 /// An address is taken to have the same holder for this long.
 pub(crate) const ADDRESS_MATCH_MS: u64 = DAY_MS;
 /// A MAC address that this many IPv4 addresses have is a router's.

@@ -81,6 +81,34 @@ fn the_kernel_notes_the_connections_that_tshark_captures() {
 }
 
 #[test]
+fn a_mirror_port_notes_frames_with_and_without_a_vlan_tag() {
+    let has = |tool, option| Command::new(tool).arg(option).output().is_ok();
+    if !(Network::is_possible() && has("nft", "-v") && has("python3", "-V")) {
+        return skip("network namespaces, nftables and python3");
+    }
+    let network = Network::new(&[("tap", "10.9.0.2")]);
+    let rules = format!(
+        "ip link add trunk type veth peer name mirror; ip link set trunk up
+         '{WARD}' discovery rules --network 10.7.0.0/24 --mirror mirror | sh"
+    );
+    shell(&network, "tap", &rules);
+    for (host, tag) in [(1, ""), (2, "81000007")] {
+        // Ethernet, IPv4 from 10.7.0.HOST, and UDP to port 69.
+        let send = format!(
+            "python3 -c 'from socket import *; socket(AF_PACKET, SOCK_RAW).sendto(bytes.fromhex(\"\
+             020000000009 02000000000{host} {tag} 0800 \
+             4500001c 00010000 40110000 0a07000{host} 0a080001 9c400045 00080000\"), (\"trunk\", 0))'
+             nft list set inet ward_discovery mirror4"
+        );
+        let element = format!("10.7.0.{host} . 10.8.0.1 . udp . 69 . 02:00:00:00:00:0{host}");
+        wait::until("the frame is noted", || {
+            let set = String::from_utf8(shell(&network, "tap", &send)).unwrap();
+            set.contains(&element).then_some(())
+        });
+    }
+}
+
+#[test]
 fn a_stranger_at_a_route_is_listed_and_traffic_through_ward_is_not() {
     let dir = tempfile::tempdir().unwrap();
     let stack = Plan::new(WARD, dir.path().join("data")).nodes(1).start();

@@ -29,6 +29,14 @@ impl Refusals {
         has_new
     }
 
+    /// Whether the nodes have answered one of the last polls.
+    pub(crate) fn is_current(&self) -> bool {
+        let answer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        answer
+            .as_ref()
+            .is_some_and(|(arrived, _)| arrived.elapsed() < 6 * REFUSALS_POLL)
+    }
+
     /// The last answer, with the ages that its calls have now.
     pub(crate) fn latest(&self) -> Vec<RefusedIdentity> {
         let answer = self

@@ -11,19 +11,20 @@ use common::reason::Reason;
 use inventory::phrases::first_of;
 use ipnet::IpNet;
 
-use super::formats::Format;
+use super::account::Omission;
+use super::formats::{self, Format, Sink, Summary};
 use super::matching;
 use super::routed::Routed;
 use super::scope::ForeignHosts;
 use crate::cluster::view::ClusterView;
-use crate::limits::{HOSTS_MAX, NETWORKS_MAX};
-use crate::model::{Changes, Host, Observations, Scan, Sighting, Source};
+use crate::limits::{HOSTS_MAX, IMPORT_SCANS_MAX, NETWORKS_MAX};
+use crate::model::{Changes, Host, Observations, Retests, Scan, Sighting, Source, is_private};
 
 /// What decides which parts of a file are stored.
 #[derive(Default)]
 pub(crate) struct Known {
     /// Those that devices in service have, or may have by their routes.
-    addresses: HashSet<IpAddr>,
+    pub(crate) addresses: HashSet<IpAddr>,
     routed: Routed,
 }
 
@@ -31,11 +32,11 @@ pub(crate) struct Known {
 #[derive(Default)]
 pub(crate) struct Import {
     hosts: HashMap<IpAddr, Host>,
-    /// The last scan of each host, with its time.
-    scans: HashMap<IpAddr, (u64, Scan)>,
-    entries: Entries,
-    has_more_hosts: bool,
-    response: ImportSightingsResponse,
+    /// Each scan of a host, with its time.
+    scans: Vec<(IpAddr, u64, Scan)>,
+    /// The line and the stored hosts of each row that was understood.
+    rows: Vec<(u64, Vec<IpAddr>)>,
+    summary: Summary,
 }
 
 /// How many entries of a file name each combination of stored hosts.
@@ -53,8 +54,7 @@ impl Known {
         }
     }
 
-    fn is_requested(&self, sighting: &Sighting, networks: &[IpNet]) -> bool {
-        let address = sighting.address;
+    fn is_requested(&self, source: Source, address: IpAddr, networks: &[IpNet]) -> bool {
         if address.is_unspecified() || address.is_multicast() {
             return false;
         }
@@ -62,20 +62,16 @@ impl Known {
             return networks.iter().any(|network| network.contains(&address));
         }
         // Logs have both ends of every connection, also those in the internet.
-        ![Source::Zeek, Source::Suricata].contains(&sighting.source)
+        ![Source::Zeek, Source::Suricata].contains(&source)
             || self.addresses.contains(&address)
-            || match address {
-                IpAddr::V4(address) => address.is_private(),
-                IpAddr::V6(address) => address.is_unique_local(),
-            }
+            || is_private(address)
     }
 }
 
 impl Import {
-    /// Reads a file whose format was recognised.
+    /// Reads a file.
     pub(crate) fn read(
         request: &ImportSightingsRequest,
-        format: Format,
         known: &Known,
         now_ms: u64,
     ) -> Result<Self, Error> {
@@ -87,31 +83,23 @@ impl Import {
         let networks = networks.map(|it| parse_network(it).map_err(invalid));
         let networks: Vec<_> = networks.collect::<Result<_, _>>()?;
         let mut import = Self::default();
-        let mut problems = format.read(&request.content, now_ms, &mut |mut entry| {
-            entry.retain(|it| known.is_requested(it, &networks));
-            let stored = entry
-                .into_iter()
-                .filter_map(|it| import.add(it, known, now_ms));
-            let stored = stored.collect();
-            *import.entries.entry(stored).or_default() += 1;
-        })?;
-        if import.has_more_hosts {
-            let warning =
-                format!("only the first {HOSTS_MAX} hosts are stored: name fewer networks");
-            problems.warnings.push(warning);
-        }
-        import.response = ImportSightingsResponse {
-            format: format.as_str().to_owned(),
-            hosts: import.hosts.len() as u64,
-            unreadable: problems.unreadable,
-            warnings: problems.warnings,
-            ..ImportSightingsResponse::default()
-        };
+        let mut store = |line, hosts| import.add_row(line, hosts, (known, &networks), now_ms);
+        let is_stored = |address| known.is_requested(Source::Suricata, address, &networks);
+        let sink = Sink::new(now_ms, &mut store, &is_stored);
+        import.summary = formats::read(&request.content, request.line_offset, sink)?;
         Ok(import)
+    }
+
+    /// The tools that have written the file.
+    pub(crate) fn formats(&self) -> &[Format] {
+        &self.summary.formats
     }
 
     /// Leaves out the hosts that the caller may not describe, and names them.
     pub(crate) fn exclude(&mut self, foreign: &ForeignHosts) {
+        self.summary
+            .watched
+            .retain(|address, _| !foreign.contains(*address, None));
         let skipped = self
             .hosts
             .extract_if(|address, host| foreign.contains(*address, host.mac.as_deref()));
@@ -119,13 +107,17 @@ impl Import {
         if skipped.is_empty() {
             return;
         }
-        for (mut addresses, count) in std::mem::take(&mut self.entries) {
-            addresses.retain(|it| !skipped.contains(it));
-            *self.entries.entry(addresses).or_default() += count;
+        self.scans
+            .retain(|(address, ..)| !skipped.contains(address));
+        for (line, addresses) in self.rows.iter_mut().filter(|(_, hosts)| !hosts.is_empty()) {
+            addresses.retain(|address| !skipped.contains(address));
+            if addresses.is_empty() {
+                let reason = "this gateway is not the edge of its device";
+                self.summary.account.omit(*line, Omission::Skipped(reason));
+            }
         }
         let skipped: Vec<_> = skipped.iter().map(ToString::to_string).collect();
-        self.response.hosts = self.hosts.len() as u64;
-        self.response.warnings.push(format!(
+        self.summary.account.warn(format!(
             "not stored, since this gateway is not the edge of their devices: {}; import those as \
              an operator or an application",
             first_of(&skipped, SKIPPED_SHOWN)
@@ -134,27 +126,82 @@ impl Import {
 
     /// Adds its hosts to those that are stored. The answer lacks the findings.
     pub(crate) fn apply(
-        mut self,
+        self,
         observations: &Observations,
+        retests: &Retests,
         changes: &mut Changes,
     ) -> (ImportSightingsResponse, Entries) {
+        let taken = self.rows.iter().filter(|(_, hosts)| !hosts.is_empty());
+        let mut response = self.summary.account.into_response(taken.count() as u64);
+        response
+            .format
+            .extend(self.summary.formats.first().map(|format| format.as_str()));
+        response.hosts = self.hosts.len() as u64;
         for (address, host) in self.hosts {
-            self.response.new_hosts += u64::from(!observations.hosts.contains_key(&address));
+            response.new_hosts += u64::from(!observations.hosts.contains_key(&address));
             changes.add_host(observations, address, host);
         }
-        for (address, (time_ms, scan)) in self.scans {
+        for (address, time_ms, scan) in self.scans {
             if let Some(host) = changes.hosts.get_mut(&address) {
                 host.close_missing(&scan, time_ms);
+                host.add_retests(retests, &scan, time_ms);
             }
         }
-        (self.response, self.entries)
+        for (address, watched) in self.summary.watched {
+            let changed = changes.hosts.remove(&address);
+            if let Some(mut host) = changed.or_else(|| observations.hosts.get(&address).cloned()) {
+                host.watched.merge(watched);
+                changes.hosts.insert(address, host);
+            }
+        }
+        let mut entries = Entries::new();
+        for (_, addresses) in self.rows {
+            *entries.entry(addresses).or_default() += 1;
+        }
+        (response, entries)
     }
 
-    /// Returns its address, unless there are too many hosts.
+    fn add_row(
+        &mut self,
+        line: u64,
+        mut hosts: Vec<Sighting>,
+        (known, networks): (&Known, &[IpNet]),
+        now_ms: u64,
+    ) -> Result<(), Omission> {
+        let why_skipped = if hosts.is_empty() {
+            "it names no host"
+        } else if networks.is_empty() {
+            "its host is no device and has no private address: name its network with --network"
+        } else {
+            "its host is outside of --network"
+        };
+        hosts.retain(|host| known.is_requested(host.source, host.address, networks));
+        if hosts.is_empty() {
+            self.rows.push((line, Vec::new()));
+            return Err(Omission::Skipped(why_skipped));
+        }
+        let requested = hosts.len();
+        let stored = hosts
+            .into_iter()
+            .filter_map(|host| self.add(host, known, now_ms));
+        let stored: Vec<_> = stored.collect();
+        if stored.len() < requested {
+            self.rows.push((line, Vec::new()));
+            return Err(Omission::Refused(
+                "the file has too many hosts: name fewer networks",
+            ));
+        }
+        self.rows.push((line, stored));
+        Ok(())
+    }
+
+    /// Returns its address, unless there are too many hosts. A device is never one too many.
     fn add(&mut self, mut sighting: Sighting, known: &Known, now_ms: u64) -> Option<IpAddr> {
         let (address, scan) = (sighting.address, sighting.scan.take());
-        if self.hosts.len() >= HOSTS_MAX && !self.hosts.contains_key(&address) {
-            self.has_more_hosts = true;
+        let fits = self.hosts.len() < HOSTS_MAX
+            || self.hosts.contains_key(&address)
+            || known.addresses.contains(&address);
+        if !fits || self.scans.len() == IMPORT_SCANS_MAX {
             return None;
         }
         let mut host = Host::sighted(sighting, now_ms);
@@ -167,7 +214,7 @@ impl Import {
             host.alerts.retain(|it| it.kind != alert::CLEAR_TEXT);
         }
         if let Some(scan) = scan {
-            self.scans.insert(address, (host.last_seen_ms, scan));
+            self.scans.push((address, host.last_seen_ms, scan));
         }
         self.hosts.entry(address).or_default().merge(host);
         Some(address)

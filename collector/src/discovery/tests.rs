@@ -2,7 +2,6 @@
 
 use collector_api::v1::{self, ImportSightingsRequest};
 
-use super::formats::Format;
 use super::import::{Import, Known};
 use crate::cluster::view::ClusterView;
 use crate::limits::{DAY_MS, HOST_ALERTS_MAX};
@@ -26,12 +25,12 @@ impl Site {
     fn import(&mut self, content: &str) -> v1::Host {
         let request = ImportSightingsRequest {
             content: content.into(),
-            networks: Vec::new(),
+            ..Default::default()
         };
-        let (format, now_ms) = (Format::of(&request.content).unwrap(), self.today * DAY_MS);
-        let import = Import::read(&request, format, &Known::default(), now_ms).unwrap();
+        let now_ms = self.today * DAY_MS;
+        let import = Import::read(&request, &Known::default(), now_ms).unwrap();
         let mut changes = Changes::to(&self.observations);
-        let (response, _) = import.apply(&self.observations, &mut changes);
+        let (response, _) = import.apply(&self.observations, &Default::default(), &mut changes);
         assert_eq!(response.warnings, [""; 0]);
         self.observations.apply(changes);
         let (view, vendors) = (ClusterView::default(), Vendors::default());
@@ -152,4 +151,51 @@ fn a_host_that_was_stored_with_ports_as_pairs_is_read() {
         "mac":null,"hostname":null,"peers":[],"open_ports":[["tcp",104]]}"#;
     let host: Host = serde_json::from_str(stored).unwrap();
     assert!(host.open_ports[0].is_open() && host.open_ports[0].number == 104);
+}
+
+#[test]
+fn every_run_in_a_file_counts_in_the_order_of_their_times() {
+    let runs = [
+        scan(2, "", "23", &[], None),
+        scan(1, "", "1-200", &[23, 104], None),
+        scan(3, "", "80", &[80], None),
+    ];
+    assert_eq!(Site::new().results(&runs.concat()), ["tcp/80", "tcp/104"]);
+}
+
+#[test]
+fn a_port_of_udp_that_gives_no_answer_is_not_closed() {
+    let udp = |day, state| {
+        scan(day, "", "69", &[69], None)
+            .replace("tcp", "udp")
+            .replace("open", state)
+    };
+    let mut site = Site::new();
+    site.import(&udp(1, "open"));
+    assert_eq!(site.results(&udp(2, "open|filtered")), ["udp/69"]);
+    assert_eq!(site.results(&udp(3, "closed")), [""; 0]);
+}
+
+#[test]
+fn many_similar_destinations_displace_no_other_one() {
+    let line = |day: u64, to: &str, port: u16| {
+        serde_json::json!({"ts": day * DAY_MS / 1000, "id.orig_h": "10.7.0.9", "id.resp_h": to,
+            "id.resp_p": port, "proto": "tcp"})
+        .to_string()
+    };
+    for (network, port) in [
+        ("198.51.100", 123),
+        ("198.51.100", 80),
+        ("10.8.0", 443),
+        ("10.8.0", 104),
+    ] {
+        let mut site = Site::new();
+        site.import(&line(98, "203.0.113.9", 443));
+        let others = (1..=40).map(|host| line(99, &format!("{network}.{host}"), port));
+        let peers = site.import(&others.collect::<String>()).peers;
+        assert!(
+            peers.iter().any(|peer| peer.address == "203.0.113.9:443"),
+            "{port}"
+        );
+    }
 }

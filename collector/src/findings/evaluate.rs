@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use collector_api::finding::{QUESTION, change, state};
-use collector_api::v1::{Finding, Occurrence, PatchStatus};
+use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
 use common::confirmed_time::ClockReading;
+use common::status::Status;
 use findings::patch::Patches;
 use findings::{Outcome, same_version};
 use inventory::Row;
@@ -14,7 +15,7 @@ use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, date, resolve};
-use super::{product, rating, refused};
+use super::{product, rating, refused, resolution};
 use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 
 /// The detections of one finding, by device id.
@@ -173,7 +174,7 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Resolves the devices that are no longer detected, and expires those resolved long ago.
+    /// Resolves the undetected devices on which it has ended, and expires those resolved long ago.
     fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
         let (number, now_ms) = (entry.finding.number, self.input.now_ms);
         for (id, former) in &entry.devices {
@@ -181,25 +182,82 @@ impl Evaluation<'_> {
                 continue;
             }
             if former.state != state::RESOLVED {
-                let step = (change::RESOLVED, self.why_resolved(&entry.finding, former));
-                self.push(number, resolve(former, now_ms), vec![step]);
+                match self.has_ended(&entry.finding, former) {
+                    Status::Good(evidence) => {
+                        let step = (change::RESOLVED, evidence.seen().to_owned());
+                        self.push(number, resolve(former, now_ms), vec![step]);
+                    }
+                    Status::Unknown { missing } | Status::Bad { cause: missing, .. } => {
+                        self.leave_unresolved(&entry.finding, former, missing);
+                    }
+                }
             } else if self.clock.has_passed(former.changed_ms, self.retention_ms) {
                 self.update.expired.push((number, id.clone()));
             }
         }
     }
 
-    fn why_resolved(&self, finding: &Finding, former: &Occurrence) -> String {
+    /// Decisions apply to it, and end, as if it were detected.
+    fn leave_unresolved(&mut self, finding: &Finding, former: &Occurrence, missing: String) {
+        let row = self.rows.get(&*former.device_id);
+        let device = Occurrence {
+            why: former.why.clone(),
+            remedy: former.remedy.clone(),
+            missing_evidence: missing,
+            ..row.map_or_else(|| former.clone(), |row| product::occurrence(row))
+        };
+        let subject = finding.decision_subject();
+        let decision = self.input.decisions.latest(&finding.rule, subject, &device);
+        let detected = Detected {
+            device,
+            decision,
+            answer: None,
+        };
+        let (device, steps) = advance(Some(former), detected, self.input.now_ms);
+        if device != *former || !steps.is_empty() {
+            self.push(finding.number, device, steps);
+        }
+    }
+
+    /// Good with the sentence for the history, if something shows that it has ended.
+    fn has_ended(&self, finding: &Finding, former: &Occurrence) -> Status {
         if finding.rule == refused::RULE_NAME {
-            return "No node has reported a call for a week.".to_owned();
+            if !self.input.is_refused_current {
+                return Status::unknown("the nodes do not answer");
+            }
+            return Status::observed_now("No node has reported a call for a week.");
+        }
+        let case = resolution::Case {
+            input: self.input,
+            rows: &self.rows,
+            subject: &finding.subject,
+            former,
+        };
+        if former.device_id.starts_with('?') {
+            return resolution::of_unknown_host(&case);
         }
         let row = self.rows.get(&*former.device_id);
-        let Some(row) = row.filter(|row| row.is_in_service() || !row.is_enrolled()) else {
-            return "It is no longer in service.".to_owned();
+        let Some(row) = row.filter(|row| row.is_in_service()) else {
+            return Status::observed_now("It is no longer in service.");
         };
-        let Some(advisory) = &finding.advisory else {
-            return "It is no longer detected.".to_owned();
-        };
+        match &finding.advisory {
+            Some(advisory) => {
+                Status::observed_now(self.why_resolved(finding, advisory, former, row))
+            }
+            None if row.enrolled_ms != former.enrolled_ms => {
+                Status::observed_now("Its id is now that of another device.")
+            }
+            None => resolution::of_device(&finding.rule, &case, row),
+        }
+    }
+
+    fn why_resolved(
+        &self,
+        finding: &Finding,
+        advisory: &FindingAdvisory,
+        former: &Occurrence,
+        row: &Row,
+    ) -> String {
         let device = product::occurrence(row);
         let answer = self
             .input

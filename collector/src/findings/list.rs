@@ -46,6 +46,9 @@ fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
         accepted_until_ms: ends.min().unwrap_or(0),
         ..entry.finding.clone()
     };
+    if in_state(&first.state).all(|device| !device.missing_evidence.is_empty()) {
+        finding.why += " (no recent evidence)";
+    }
     if request.with_occurrences {
         finding.occurrences = devices.iter().copied().cloned().collect();
     }

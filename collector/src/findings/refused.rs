@@ -82,7 +82,7 @@ fn evidence(call: &RefusedIdentity, time_ms: u64) -> String {
 }
 
 /// The day since 1970 that [`evidence`] ends with.
-fn day_in(evidence: &str) -> Option<u64> {
+pub(super) fn day_in(evidence: &str) -> Option<u64> {
     let (_, date) = evidence.rsplit_once(' ')?;
     let midnight: Timestamp = format!("{date}T00:00:00Z").parse().ok()?;
     Some(u64::try_from(midnight.as_millisecond()).ok()? / DAY_MS)

@@ -9,6 +9,7 @@ use findings::patch::PatchState;
 use inventory::{Row, Snapshot};
 
 use super::refused::Refused;
+use crate::discovery::stored::StoredHosts;
 
 /// A rule: a pure function, and its name in findings and decisions.
 pub(crate) struct Rule {
@@ -22,6 +23,9 @@ pub(crate) struct Input<'a> {
     pub(crate) catalog: &'a Catalog,
     pub(crate) decisions: &'a Decisions,
     pub(crate) refused: &'a [Refused],
+    /// Whether `refused` has a recent answer of the nodes.
+    pub(crate) is_refused_current: bool,
+    pub(crate) hosts: &'a StoredHosts,
     pub(crate) now_ms: u64,
 }
 

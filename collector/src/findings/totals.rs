@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use collector_api::finding::{ADVISORY, QUESTION, state};
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
-use super::product;
 use super::rating::{self, KEV, UNDECIDED};
 use super::register::Register;
 use super::rule::{Input, Severity};
+use super::{product, sources};
 
 /// Every value of `Finding::worst`, the most urgent first.
 pub(crate) const WORST: [&str; 6] = [KEV, "critical", "high", "medium", "low", UNDECIDED];
@@ -51,6 +51,8 @@ pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
             .iter()
             .filter(|it| !it.withdrawn)
             .count() as u64,
+        missing_sources: sources::missing(input),
+        stale_sources: sources::stale(input),
         ..FindingTotals::default()
     };
     for entry in register.entries.values() {

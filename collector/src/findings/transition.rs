@@ -64,17 +64,19 @@ pub(super) fn advance(
     let steps = step
         .into_iter()
         .chain(patch_changed(continued, &device))
+        .chain(evidence_changed(continued, &device))
         .collect();
     (device, steps)
 }
 
-/// The occurrence after it is no longer detected.
+/// The occurrence after evidence has shown that it has ended.
 pub(super) fn resolve(former: &Occurrence, now_ms: u64) -> Occurrence {
     Occurrence {
         state: state::RESOLVED.to_owned(),
         changed_ms: now_ms,
         decision: None,
         reminded_days: 0,
+        missing_evidence: String::new(),
         ..former.clone()
     }
 }
@@ -156,6 +158,17 @@ fn reminder(former: &Occurrence, device: &Occurrence) -> Option<Step> {
             format!("The acceptance of {owner} ends on {until}."),
         )
     })
+}
+
+fn evidence_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {
+    if former.missing_evidence == device.missing_evidence {
+        return None;
+    }
+    let text = match &*device.missing_evidence {
+        "" => format!("Detected again: {}.", device.why),
+        missing => format!("No recent evidence, and not known to have ended: {missing}."),
+    };
+    Some((change::UPDATED, text))
 }
 
 fn patch_changed(former: &Occurrence, device: &Occurrence) -> Option<Step> {

@@ -1,17 +1,17 @@
 //! All that was seen of one IP address outside of Ward's routes.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 
+use collector_api::alert::VULNERABILITY;
 use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
-use super::port::{Port, Transport};
-use super::scan::Scan;
+use super::peer::{self, Peer, is_network_service};
+use super::port::Port;
+use super::scan::{Retests, Scan};
 use super::sighting::{Sighting, Source};
-use crate::limits::{
-    DAY_MS, HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX, LOG_PAUSE_MAX_MS, MEDICAL_PORTS,
-};
+use super::watched::{Watched, joined};
+use crate::limits::{HOST_ALERTS_MAX, HOST_PEERS_MAX, HOST_PORTS_MAX};
 
 /// A host. It is stored as JSON under these names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,17 +31,14 @@ pub(crate) struct Host {
     /// The latest period in which a log has had all its connections.
     #[serde(default)]
     pub(crate) logged_ms: Option<(u64, u64)>,
-}
-
-/// Where a host connected to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Peer {
-    pub(crate) transport: Transport,
-    pub(crate) address: SocketAddr,
-    pub(crate) first_seen_ms: u64,
-    pub(crate) last_seen_ms: u64,
-    /// Whether a gateway listens there, and refused the connection.
-    pub(crate) refused: bool,
+    #[serde(default)]
+    pub(crate) watched: Watched,
+    /// The latest time of a destination that did not fit, other than a service of the network.
+    #[serde(default)]
+    pub(crate) displaced_peer_ms: u64,
+    /// The latest time of an alert that did not fit.
+    #[serde(default)]
+    pub(crate) displaced_alert_ms: u64,
 }
 
 impl Host {
@@ -54,6 +51,7 @@ impl Host {
             first_seen_ms: time_ms,
             last_seen_ms: time_ms,
             refused: sighting.source == Source::Route,
+            source: Some(sighting.source),
         });
         let ports = sighting.open_ports.into_iter().map(|port| Port {
             open_ms: time_ms,
@@ -77,6 +75,9 @@ impl Host {
             open_ports: ports.collect(),
             alerts: alerts.collect(),
             logged_ms: sighting.is_logged.then_some((time_ms, time_ms)),
+            watched: Watched([(sighting.source, (time_ms, time_ms))].into()),
+            displaced_peer_ms: 0,
+            displaced_alert_ms: 0,
         }
     }
 
@@ -90,6 +91,9 @@ impl Host {
         self.last_seen_ms = self.last_seen_ms.max(other.last_seen_ms);
         self.stored_ms = self.stored_ms.max(other.stored_ms);
         self.sources.extend(other.sources);
+        self.watched.merge(other.watched);
+        self.displaced_peer_ms = self.displaced_peer_ms.max(other.displaced_peer_ms);
+        self.displaced_alert_ms = self.displaced_alert_ms.max(other.displaced_alert_ms);
         for (known, seen) in [
             (&mut self.mac, other.mac),
             (&mut self.hostname, other.hostname),
@@ -116,7 +120,7 @@ impl Host {
     pub(crate) fn close_missing(&mut self, scan: &Scan, time_ms: u64) {
         let mut closed = Vec::new();
         for port in &mut self.open_ports {
-            if port.open_ms < time_ms && scan.has_tested(port.key()) {
+            if port.open_ms < time_ms && scan.can_close(port.key()) {
                 port.closed_ms = port.closed_ms.max(time_ms);
                 closed.push(port.key());
             }
@@ -125,6 +129,30 @@ impl Host {
             let is_closed = alert.port.is_some_and(|port| closed.contains(&port));
             if alert.last_seen_ms < time_ms && (is_closed || scan.has_repeated(alert)) {
                 alert.closed_ms = alert.closed_ms.max(time_ms);
+            }
+        }
+    }
+
+    /// Notes what a scan has not found of that which findings wait for.
+    pub(crate) fn add_retests(&mut self, retests: &Retests, scan: &Scan, closed_ms: u64) {
+        for &(transport, number) in retests.ports.iter().filter(|port| scan.can_close(**port)) {
+            self.add_port(Port {
+                closed_ms,
+                ..Port::new(transport, number)
+            });
+        }
+        for (id, port) in &retests.scripts {
+            let alert = Alert {
+                port: *port,
+                closed_ms,
+                ..Alert::new(VULNERABILITY, id, "")
+            };
+            let is_known = self.alerts.iter().any(|known| known.is_same(&alert));
+            if !is_known && scan.has_repeated(&alert) {
+                self.add_alert(Alert {
+                    first_seen_ms: closed_ms,
+                    ..alert
+                });
             }
         }
     }
@@ -144,44 +172,36 @@ impl Host {
             None => self.alerts.push(alert),
         }
         let now_ms = self.stored_ms;
-        limit(&mut self.alerts, HOST_ALERTS_MAX, |it| it.rank(now_ms));
+        if let Some(alert) = limit(&mut self.alerts, HOST_ALERTS_MAX, |alert| {
+            alert.rank(now_ms)
+        }) {
+            self.displaced_alert_ms = self.displaced_alert_ms.max(alert.last_seen_ms);
+        }
     }
 
     fn add_peer(&mut self, peer: Peer) {
-        // Lookups and updates must not displace a connection to a PACS.
-        let rank = |it: &Peer| match MEDICAL_PORTS.contains(&it.address.port()) {
-            true => it.last_seen_ms.saturating_add(30 * DAY_MS),
-            false => it.last_seen_ms,
-        };
-        let is_same = |it: &&mut Peer| (it.transport, it.address) == (peer.transport, peer.address);
-        if let Some(known) = self.peers.iter_mut().find(is_same) {
-            known.first_seen_ms = known.first_seen_ms.min(peer.first_seen_ms);
-            known.last_seen_ms = known.last_seen_ms.max(peer.last_seen_ms);
-            known.refused |= peer.refused;
-        } else if self.peers.len() < HOST_PEERS_MAX {
-            self.peers.push(peer);
-        } else if let Some(oldest) = self.peers.iter_mut().min_by_key(|it| rank(it))
-            && rank(oldest) < rank(&peer)
+        let key = |peer: &Peer| (peer.transport, peer.address);
+        match self.peers.iter_mut().find(|known| key(known) == key(&peer)) {
+            Some(known) => known.merge(&peer),
+            None => self.peers.push(peer),
+        }
+        if self.peers.len() <= HOST_PEERS_MAX {
+            return;
+        }
+        let rank = peer::ranking(&self.peers, self.last_seen_ms);
+        if let Some(peer) = limit(&mut self.peers, HOST_PEERS_MAX, rank)
+            && !is_network_service(peer.address)
         {
-            *oldest = peer;
+            self.displaced_peer_ms = self.displaced_peer_ms.max(peer.last_seen_ms);
         }
     }
 }
 
-/// Deletes the item of the lowest rank if there is one too many; of equal ones, the last.
-fn limit<T, R: Ord>(items: &mut Vec<T>, max: usize, rank: impl Fn(&T) -> R) {
-    if items.len() > max
-        && let Some(lowest) = (0..items.len()).rev().min_by_key(|at| rank(&items[*at]))
-    {
-        items.remove(lowest);
+/// Removes the item of the lowest rank if there is one too many; of equal ones, the last.
+fn limit<T, R: Ord>(items: &mut Vec<T>, max: usize, rank: impl Fn(&T) -> R) -> Option<T> {
+    if items.len() <= max {
+        return None;
     }
-}
-
-/// Both periods as one, or the later one if there is a long pause between them.
-fn joined(one: (u64, u64), other: (u64, u64)) -> (u64, u64) {
-    let (earlier, later) = (one.min(other), one.max(other));
-    match later.0.saturating_sub(earlier.1) > LOG_PAUSE_MAX_MS {
-        true => later,
-        false => (earlier.0, earlier.1.max(later.1)),
-    }
+    let lowest = (0..items.len()).rev().min_by_key(|at| rank(&items[*at]))?;
+    Some(items.remove(lowest))
 }

@@ -9,10 +9,12 @@ mod device;
 mod feed;
 mod host;
 mod passwords;
+mod peer;
 mod port;
 mod reporter;
 mod scan;
 mod sighting;
+mod watched;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
@@ -24,11 +26,13 @@ pub(crate) use device::{Conversation, Device, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, Validators,
 };
-pub(crate) use host::{Host, Peer};
+pub(crate) use host::Host;
+pub(crate) use peer::{Peer, is_network_service, is_private, port_class};
 pub(crate) use port::{Port, Transport};
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
-pub(crate) use scan::{Scan, ScanOptions};
+pub(crate) use scan::{Retests, Scan, ScanOptions};
 pub(crate) use sighting::{Sighting, Source};
+pub(crate) use watched::Watched;
 
 use crate::limits::{HOSTS_MAX, HOUR_MS};
 

@@ -1,5 +1,6 @@
 //! What a scan has tested of one host: it contradicts an older result only if it has looked for it.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -12,6 +13,9 @@ pub(crate) struct Scan {
     pub(crate) options: Arc<ScanOptions>,
     /// The scripts that have printed something, and whether they have worked.
     pub(crate) scripts: Vec<(String, bool)>,
+    /// Whether a port of UDP gave no answer, as an open one may. Then only `closed_udp` are closed.
+    pub(crate) has_unanswered_udp: bool,
+    pub(crate) closed_udp: Vec<u16>,
 }
 
 /// What is the same for all hosts of a scan.
@@ -22,8 +26,25 @@ pub(crate) struct ScanOptions {
     pub(crate) scripts: String,
 }
 
+/// What open findings wait for a scan of, because the host that had it is no longer stored or no
+/// longer their device.
+#[derive(Debug, Default)]
+pub(crate) struct Retests {
+    pub(crate) ports: BTreeSet<(Transport, u16)>,
+    /// Each script with the port that it has tested.
+    pub(crate) scripts: BTreeSet<(String, Option<(Transport, u16)>)>,
+}
+
 impl Scan {
-    pub(super) fn has_tested(&self, (transport, number): (Transport, u16)) -> bool {
+    /// Whether a port that it has not found open is closed or blocked.
+    pub(super) fn can_close(&self, (transport, number): (Transport, u16)) -> bool {
+        if transport == Transport::Udp && self.has_unanswered_udp {
+            return self.closed_udp.contains(&number);
+        }
+        self.has_tested((transport, number))
+    }
+
+    fn has_tested(&self, (transport, number): (Transport, u16)) -> bool {
         let mut ranges = self.options.ports.iter();
         ranges.any(|(by, range)| *by == transport && range.contains(&number))
     }
@@ -34,7 +55,9 @@ impl Scan {
         let is_selected = (!selected.is_empty() && *selected == alert.scripts)
             || selected.split(',').any(|it| it == alert.id);
         let printed = self.scripts.iter().find(|(id, _)| *id == alert.id);
-        alert.port.is_none_or(|port| self.has_tested(port))
+        let has_reached =
+            |port| self.has_tested(port) && (printed.is_some() || self.can_close(port));
+        alert.port.is_none_or(has_reached)
             && printed.map_or(is_selected, |(_, has_worked)| *has_worked)
     }
 }

@@ -24,6 +24,9 @@ pub(crate) enum Source {
 }
 
 impl Source {
+    /// Those that see all connections of a host.
+    pub(crate) const OF_CONNECTIONS: [Self; 3] = [Self::Routed, Self::Mirror, Self::Zeek];
+
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Route => "route",

@@ -15,6 +15,7 @@ use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
 use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
 use crate::discovery;
+use crate::discovery::stored::StoredHosts;
 use crate::findings::evaluate::evaluate;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
@@ -67,7 +68,7 @@ impl Evaluator {
         })
     }
 
-    fn register(&self) -> RwLockReadGuard<'_, Register> {
+    pub(super) fn register(&self) -> RwLockReadGuard<'_, Register> {
         self.register.read().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -154,6 +155,9 @@ impl Collector {
             ));
         }
         let register = self.evaluator.register();
+        if register.totals.time_ms == 0 {
+            warnings.push("The rules have not been evaluated yet.".to_owned());
+        }
         if let count @ 1.. = register.dropped {
             warnings.push(format!(
                 "{count} findings on devices are not listed: the collector stores {OCCURRENCES_MAX}."
@@ -246,12 +250,15 @@ impl Collector {
             status,
             notices: Vec::new(),
         };
+        let hosts = StoredHosts::of(&observations, &view, &declarations.declared.devices);
         drop(observations);
         let reported = self.evaluator.refusals.latest();
         let (patches, clock) = (&declarations.patches, self.clock.read());
         let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
         let input = Input {
             refused: &refused,
+            is_refused_current: self.evaluator.refusals.is_current(),
+            hosts: &hosts,
             snapshot: &Snapshot::join(&declarations.declared, &observed),
             catalog: &self.feeds.catalog(),
             decisions: &declarations.decisions,

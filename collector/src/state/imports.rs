@@ -12,11 +12,11 @@ use common::error::Error;
 use common::reason::Reason;
 
 use super::Collector;
-use crate::discovery::formats::Format;
+use crate::discovery::formats::{Format, is_kernel_sets};
 use crate::discovery::import::{Entries, Import, Known};
 use crate::discovery::list::identify;
 use crate::discovery::scope::ForeignHosts;
-use crate::findings::rules;
+use crate::findings::{resolution, rules};
 use crate::model::Changes;
 
 impl Collector {
@@ -27,31 +27,28 @@ impl Collector {
         gateway: Option<String>,
         request: ImportSightingsRequest,
     ) -> Result<ImportSightingsResponse, Error> {
-        let format = Format::of(&request.content)?;
-        let rules = match format {
-            // They come every two minutes, and each reading of the cluster is audited.
-            Format::Nftables => &[],
-            Format::Nmap => rules::OF_NMAP,
-            Format::Zeek => rules::OF_ZEEK,
-            Format::Suricata => rules::OF_SURICATA,
-        };
-        let is_counted = !rules.is_empty()
+        // They come every two minutes, and each reading of the cluster is audited.
+        let is_frequent = is_kernel_sets(&request.content);
+        let is_counted = !is_frequent
             && self
                 .directory
                 .view_since(sys::clock::monotonic())
                 .await
                 .is_ok();
         if let Some(gateway) = &gateway {
-            self.read_scope(gateway, format).await?;
+            self.read_scope(gateway, is_frequent).await?;
         }
-        let stored = self.blocking(move |it| it.store_import(gateway.as_deref(), &request, format));
-        let (mut response, entries) = stored.await?;
+        let stored = self.blocking(move |it| it.store_import(gateway.as_deref(), &request));
+        let (mut response, entries, rules) = stored.await?;
+        if rules.is_empty() || is_frequent {
+            return Ok(response);
+        }
         if is_counted {
             self.refresh_findings().await;
-            let counted = self.blocking(move |it| Ok(it.count_findings(rules, &entries)));
+            let counted = self.blocking(move |it| Ok(it.count_findings(&rules, &entries)));
             response.imported = counted.await?;
         }
-        if !rules.is_empty() && response.imported.is_none() {
+        if response.imported.is_none() {
             let warning = "it is stored, but findings are out of date: see `ward collector status`";
             response.warnings.push(warning.to_owned());
         }
@@ -60,29 +57,36 @@ impl Collector {
 
     /// Reads what decides which hosts a gateway may describe. The frequent imports of kernel sets
     /// use what was last read.
-    async fn read_scope(self: &Arc<Self>, gateway: &str, format: Format) -> Result<(), Error> {
+    async fn read_scope(self: &Arc<Self>, gateway: &str, is_frequent: bool) -> Result<(), Error> {
         let view = self.directory.view();
         if view.is_none_or(|it| !it.routes.roles.contains_key(gateway)) {
             self.directory.view_since(sys::clock::monotonic()).await?;
         }
-        if format != Format::Nftables || self.evaluator.declarations().is_none() {
+        if !is_frequent || self.evaluator.declarations().is_none() {
             self.refresh_findings().await;
         }
         Ok(())
     }
 
-    /// The file is read before reports have to wait.
+    /// The file is read before reports have to wait. Also returns the rules that read it.
     fn store_import(
         &self,
         gateway: Option<&str>,
         request: &ImportSightingsRequest,
-        format: Format,
-    ) -> Result<(ImportSightingsResponse, Entries), Error> {
+    ) -> Result<(ImportSightingsResponse, Entries, Vec<&'static str>), Error> {
         let now_ms = sys::clock::wall_ms();
         self.check_clock(now_ms)?;
         let view = self.directory.view().unwrap_or_default();
         let known = Known::new(&self.observations(), &view);
-        let mut import = Import::read(request, format, &known, now_ms)?;
+        let mut import = Import::read(request, &known, now_ms)?;
+        let rules = import.formats().iter().flat_map(|format| match format {
+            Format::Nftables => &[],
+            Format::Nmap => rules::OF_NMAP,
+            Format::Zeek => rules::OF_ZEEK,
+            Format::Suricata => rules::OF_SURICATA,
+        });
+        let rules = rules.copied().collect();
+        let retests = resolution::retests(&self.evaluator.register());
         let mut writer = self.writer();
         let observations = self.observations();
         let mut changes = Changes::to(&observations);
@@ -96,10 +100,11 @@ impl Collector {
             import.exclude(&foreign);
             changes.protected_hosts = foreign.addresses;
         }
-        let applied = import.apply(&observations, &mut changes);
+        changes.protected_hosts.extend(known.addresses);
+        let (response, entries) = import.apply(&observations, &retests, &mut changes);
         drop(observations);
         self.commit(&mut writer, changes, now_ms)?;
-        Ok(applied)
+        Ok((response, entries, rules))
     }
 
     /// `None` while findings are out of date.

@@ -53,10 +53,11 @@ fn sets(source: &str, networks: &[IpNet]) -> String {
             continue;
         }
         let (name, address) = (format!("{source}{version}"), format!("ipv{version}_addr"));
-        let key = format!("ether saddr . {ip} saddr . {ip} daddr . meta l4proto . th dport");
+        // With the MAC address first, nft adds a test of the frame's type that a VLAN tag fails.
+        let key = format!("{ip} saddr . {ip} daddr . meta l4proto . th dport . ether saddr");
         sets += &format!(
             "    set {name} {{
-        type ether_addr . {address} . {address} . inet_proto . inet_service
+        type {address} . {address} . inet_proto . inet_service . ether_addr
         flags dynamic, timeout; timeout {TIMEOUT}; size {ELEMENTS_MAX}
     }}
     chain {name}_note {{

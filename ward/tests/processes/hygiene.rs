@@ -389,7 +389,8 @@ fn import_logs(stack: &Stack) {
     );
     assert_eq!(
         import(stack, notice.as_bytes()),
-        "zeek: 1 host, 0 new; 1 finding on 1 device\n"
+        "zeek: 1 host, 0 new; 1 finding on 1 device\n\
+         Assumed: character set UTF-8.\n1 row read: 1 taken, 0 skipped, 0 refused\n"
     );
     let expected = [
         "1 FTP::Bruteforcing: Zeek saw it",
@@ -401,6 +402,24 @@ fn import_logs(stack: &Stack) {
     );
     let foreign = stack.ward_with(&["discovery", "import", "-"], b"%PDF-1.7");
     assert_refused(&foreign, "INVALID_ARGUMENT", "eve.json");
+    import_several(stack, &notice);
+}
+
+/// A file of which nothing is taken fails, and does not stop the next. An empty set does not fail.
+fn import_several(stack: &Stack, notice: &str) {
+    let dns = stack.dir().with_file_name("dns.log");
+    std::fs::write(&dns, "#fields\tts\tquery\n1\ta\n2\tb\n").unwrap();
+    let both = ["discovery", "import", dns.to_str().unwrap(), "-"];
+    let output = stack.ward_with(&both, notice.as_bytes());
+    assert_refused(&output, "INVALID_ARGUMENT", "Zeek's dns.log");
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(text.contains("Refused lines 2-3 (2 rows): "), "{text}");
+    assert!(
+        text.ends_with("In all, 3 rows read: 1 taken, 0 skipped, 2 refused\n"),
+        "{text}"
+    );
+    let empty = import(stack, br#"{"nftables": [{"set": {"name": "routed4"}}]}"#);
+    assert!(empty.contains("0 rows read"), "{empty}");
 }
 
 /// Scans one port of this test, while it listens there and afterwards.
@@ -444,7 +463,8 @@ fn import_scans(stack: &Stack) {
     assert!(has_planted(&open), "the file has what is not to be stored");
     assert_eq!(
         import(stack, &open),
-        "nmap: 1 host, 1 new; 2 findings on 1 device\n"
+        "nmap: 1 host, 1 new; 2 findings on 1 device\n\
+         Assumed: character set UTF-8.\n1 row read: 1 taken, 0 skipped, 0 refused\n"
     );
     let (port, rules) = (address.port(), ["risky-port", "scan-vulnerability"]);
     let expected = [

@@ -224,7 +224,8 @@ function facts({ facts: all }) {
 
 /** @param {DeviceData} data */
 function findings({ findings: all }) {
-  if (!all?.length) return card("Findings", "brief", none(all ? "None." : "Not known."));
+  const empty = all ? "None in what Ward has seen of it." : "Not known.";
+  if (!all?.length) return card("Findings", "brief", none(empty));
   const rows = all.map((it) => [rating(it), findingLink(it), it.why, stateOf(it)]);
   const table = simpleTable("Findings", ["Worst", "Finding", "Why", "State"], rows);
   return card("Findings", "listed", table);

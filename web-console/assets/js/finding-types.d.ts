@@ -38,6 +38,8 @@ interface Vulnerability {
 interface FindingTotals {
   devices: number;
   unmatched_devices: number;
+  missing_sources: string[];
+  stale_sources: string[];
   open_findings: Record<string, number>;
   ending_findings: number;
   advisories: number;

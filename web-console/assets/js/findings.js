@@ -49,7 +49,7 @@ export function findingsPage(parameters, refresh) {
         filter(parameters, "rule", "Rule", [["", "All"], ...rules]),
         data.totals && openCounts(data.totals),
       );
-      update(notes, warnings(data), reminders(data.ending), coverage(data.totals));
+      update(notes, warnings(data), reminders(data.ending), coverage(data.totals), sources(data));
       update(results, table(data), pager(data));
     },
   };
@@ -96,10 +96,17 @@ function coverage(totals) {
 }
 
 /** @param {FindingsData} data */
+function sources({ totals }) {
+  const stale = (totals?.stale_sources ?? []).map((text) => note("warn", withCode(text)));
+  const missing = totals?.missing_sources ?? [];
+  return [...stale, ...missing.map((text) => h("p", { class: "aside" }, withCode(text)))];
+}
+
+/** @param {FindingsData} data */
 function table({ rows, totals, rules }) {
   if (!totals) return h("p", { class: "empty" }, "Not known without the collector.");
   if (rows.length === 0) {
-    return h("p", { class: "empty" }, rules.length ? "No finding matches." : "No findings.");
+    return h("p", { class: "empty" }, rules.length ? "No finding matches." : "None was found.");
   }
   const cells = rows.map((it) => [
     rating(it),

@@ -244,6 +244,6 @@ fn scan(host: u8, mac: &str, state: &str, time_s: u64) -> v1::ImportSightingsReq
     );
     v1::ImportSightingsRequest {
         content: xml.into(),
-        networks: Vec::new(),
+        ..Default::default()
     }
 }

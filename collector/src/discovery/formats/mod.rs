@@ -1,104 +1,79 @@
 //! Recognises and reads the files of nftables, nmap, Zeek and Suricata.
+//!
+//! `reader` divides a file into records and recognises each by itself, so files may be joined, cut
+//! off or wrapped. The reader of each format passes its rows to the `sink`.
 
 mod nftables;
 mod nmap;
 mod nmap_scripts;
+mod reader;
+mod sink;
 mod suricata;
 #[cfg(test)]
 mod tests;
 mod values;
 mod zeek;
 mod zeek_alerts;
+mod zeek_table;
 
 use common::error::Error;
 use common::reason::Reason;
 
-use self::values::{Found, Problems};
+pub(crate) use self::sink::Format;
+pub(super) use self::sink::{Sink, Summary};
 
-/// The tool that has written a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Format {
-    Nftables,
-    Nmap,
-    Zeek,
-    Suricata,
+/// Passes each row to the sink. `line_offset` is added to the numbers of lines.
+///
+/// # Errors
+/// `INVALID_ARGUMENT` when no part of it has a known format.
+pub(super) fn read(content: &[u8], line_offset: u64, mut sink: Sink<'_>) -> Result<Summary, Error> {
+    let first_line = line_offset.saturating_add(1);
+    if let Ok(text) = str::from_utf8(content) {
+        reader::read(text, first_line, &mut sink);
+    } else {
+        sink.assume("bytes that are no UTF-8 are read as `?`");
+        let chunks = content.utf8_chunks();
+        let text = chunks.flat_map(|chunk| {
+            [
+                chunk.valid(),
+                if chunk.invalid().is_empty() { "" } else { "?" },
+            ]
+        });
+        reader::read(&text.collect::<String>(), first_line, &mut sink);
+    }
+    if sink.summary.formats.is_empty() {
+        let message = format!(
+            "{}: import the output of `nft -j list table inet ward_discovery` or of `nmap -oX`, \
+             Zeek's conn.log or notice.log, or Suricata's eve.json",
+            why_unknown(content)
+        );
+        return Err(Error::new(Reason::InvalidArgument, message));
+    }
+    Ok(sink.summary)
 }
 
-impl Format {
-    /// Recognises a file by its beginning.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT` when the format is unknown.
-    pub(crate) fn of(content: &[u8]) -> Result<Self, Error> {
-        if content.starts_with(GZIP) {
-            return Err(invalid(
-                "the file is compressed: zcat FILE | ward discovery import -",
-            ));
-        }
-        let content = trimmed(content);
-        let head = String::from_utf8_lossy(&content[..content.len().min(HEAD_BYTES)]);
-        let has_key = |key: &str| head.starts_with('{') && head.contains(&format!("\"{key}\""));
-        if has_key("event_type") && has_key("timestamp") {
-            Ok(Self::Suricata)
-        } else if head.starts_with(['{', '#']) && head.contains("id.orig_h") {
-            Ok(Self::Zeek)
-        } else if has_key("nftables") {
-            Ok(Self::Nftables)
-        } else if has_key("ts") && has_key("note") {
-            Ok(Self::Zeek)
-        } else if head.starts_with('<') && head.contains("<nmaprun") {
-            Ok(Self::Nmap)
-        } else {
-            Err(invalid(
-                "the format is unknown: import the output of `nft -j list table inet \
-                 ward_discovery` or of `nmap -oX`, Zeek's conn.log or notice.log, or Suricata's \
-                 eve.json",
-            ))
-        }
-    }
+/// Whether it is a listing of nft with no scan joined to it.
+pub(crate) fn is_kernel_sets(content: &[u8]) -> bool {
+    str::from_utf8(content).is_ok_and(|text| nftables::is_listing(text) && !text.contains('<'))
+}
 
-    /// Passes the sightings of each entry to `found`; returns what was unreadable.
-    ///
-    /// # Errors
-    /// `INVALID_ARGUMENT` when none of it can be read.
-    pub(crate) fn read(
-        self,
-        content: &[u8],
-        now_ms: u64,
-        found: Found<'_>,
-    ) -> Result<Problems, Error> {
-        let (content, mut problems) = (trimmed(content), Problems::default());
-        match self {
-            Self::Nftables => {
-                nftables::read(content, now_ms, found, &mut problems).map_err(invalid)?;
-            }
-            Self::Nmap => nmap::read(content, now_ms, found, &mut problems),
-            Self::Zeek => zeek::read(content, found, &mut problems),
-            Self::Suricata => suricata::read(content, found, &mut problems),
+fn why_unknown(content: &[u8]) -> &'static str {
+    let head = String::from_utf8_lossy(&content[..content.len().min(HEAD_BYTES)]);
+    match content.trim_ascii() {
+        [] => "the file is empty",
+        [0x1f, 0x8b, ..] => "the file is compressed with gzip, so unpack it with zcat",
+        [b'P', b'K', 3, 4, ..] => "the file is a ZIP archive, so unpack it first",
+        [b'B', b'Z', b'h', ..] | [0xfd, b'7', b'z', ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] => {
+            "the file is compressed with bzip2, xz or zstd, so unpack it first"
         }
-        Ok(problems)
-    }
-
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Nftables => "nftables",
-            Self::Nmap => "nmap",
-            Self::Zeek => "zeek",
-            Self::Suricata => "suricata",
-        }
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => "the file is in UTF-16, so convert it to UTF-8",
+        [0xd4, 0xc3, 0xb2, 0xa1, ..] => "the file is a packet capture, so run `zeek -r` on it",
+        _ if head.contains("Nmap ") => "the file is nmap's text output",
+        _ if head.contains("[**]") => "the file is Suricata's fast.log",
+        _ if head.contains("table inet ") => "the file is nft's output without -j",
+        _ if head.contains("#fields") => "the file is another log of Zeek",
+        _ => "the format is unknown",
     }
 }
 
-fn trimmed(content: &[u8]) -> &[u8] {
-    let content = content.strip_prefix(BOM).unwrap_or(content);
-    content.trim_ascii_start()
-}
-
-fn invalid(message: &str) -> Error {
-    Error::new(Reason::InvalidArgument, message)
-}
-
-const GZIP: &[u8] = &[0x1f, 0x8b];
-const BOM: &[u8] = &[0xef, 0xbb, 0xbf];
-/// nmap's comment with its command line comes before its root element.
-const HEAD_BYTES: usize = 64 << 10;
+const HEAD_BYTES: usize = 4 << 10;

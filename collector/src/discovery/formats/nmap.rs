@@ -7,14 +7,17 @@ use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
 use super::nmap_scripts;
-use super::values::{Found, Problems, is_identifier, unicast_mac};
+use super::sink::{Format, Row, Sink};
+use super::values::{is_identifier, unicast_mac};
+use crate::discovery::account::Omission;
 use crate::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX, SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
 use crate::model::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
 
 /// The `<host>` that is being read.
 #[derive(Default)]
 struct Host {
-    time_ms: u64,
+    /// As it is written, or empty.
+    time: String,
     /// With `-Pn` every address is "up", whether or not anything is there.
     has_answered: bool,
     address: Option<IpAddr>,
@@ -22,6 +25,7 @@ struct Host {
     hostname: Option<String>,
     /// The `<port>` that is being read.
     port: Option<(Transport, u16)>,
+    has_port_state: bool,
     open_ports: Vec<Port>,
     alerts: Vec<Alert>,
     scan: Scan,
@@ -29,50 +33,99 @@ struct Host {
     is_incomplete: bool,
 }
 
-pub(super) fn read(content: &[u8], now_ms: u64, found: Found<'_>, problems: &mut Problems) {
-    let mut reader = Reader::from_reader(content);
-    let (mut start_ms, mut hosts) = (now_ms, 0_u64);
-    let mut options = Arc::new(ScanOptions::default());
-    let mut host: Option<Host> = None;
-    loop {
-        match reader.read_event() {
-            Ok(Event::Start(tag) | Event::Empty(tag)) => match (tag.name().as_ref(), &mut host) {
-                (b"nmaprun", None) if hosts == 0 => {
-                    start_ms = time_ms(&tag, "start").unwrap_or(now_ms);
-                    Arc::make_mut(&mut options).scripts =
-                        nmap_scripts::selection(&text(&tag, "args"));
-                }
-                (b"scaninfo", None) if hosts == 0 => add_ports(Arc::make_mut(&mut options), &tag),
-                (b"host", _) => {
-                    hosts += 1;
-                    let host = host.insert(Host::default());
-                    host.time_ms = time_ms(&tag, "endtime").unwrap_or(start_ms);
-                    host.is_incomplete = text(&tag, "timedout") == "true";
-                    host.scan.options = Arc::clone(&options);
-                }
-                (_, Some(host)) => host.read(&tag),
-                (_, None) => {}
-            },
-            Ok(Event::End(tag)) if tag.name().as_ref() == b"nmaprun" => return,
-            Ok(Event::End(tag)) if tag.name().as_ref() == b"host" => {
-                match host
-                    .take()
-                    .filter(|host| host.has_answered)
-                    .map(Host::into_sighting)
-                {
-                    Some(Some(sighting)) => found(vec![sighting]),
-                    Some(None) => problems.unreadable(format!("host {hosts} has no IP address")),
-                    None => {}
-                }
+/// What precedes the hosts of one run of nmap.
+#[derive(Default)]
+struct Run {
+    start: String,
+    options: Arc<ScanOptions>,
+}
+
+/// Whether the text begins with a run, or with what precedes one.
+pub(super) fn is_start(text: &str) -> bool {
+    is_prolog(text) || text.starts_with(RUN_START)
+}
+
+/// Reads what [`is_start`] or [`is_host`] has found, and returns its length. Each host is parsed by
+/// itself, so a damaged one costs no other.
+pub(super) fn read(text: &str, sink: &mut Sink<'_>) -> usize {
+    if is_prolog(text) {
+        return length_until(text, |rest| {
+            rest.starts_with('\n') || rest.starts_with(RUN_START)
+        });
+    }
+    let length = length_until(text, |rest| {
+        RUN_LIMITS.iter().any(|limit| rest.starts_with(limit))
+    });
+    let (mut rest, mut run, mut is_cut_in_host) = (&text[..length], Run::default(), false);
+    while !rest.is_empty() {
+        let (element, after) = rest.split_at(length_until(rest, is_host));
+        if is_host(element) {
+            let host = Host::parse(element, &run);
+            is_cut_in_host = host.is_none();
+            let host = host.ok_or(Omission::Refused("the host's XML is cut off or damaged"));
+            let row = host.and_then(|host| host.into_row(&run, sink));
+            sink.push(row);
+        } else {
+            run = Run::parse(element);
+        }
+        // Such an end belongs to a host whose start tag is damaged.
+        for _ in element
+            .matches("</host>")
+            .skip(usize::from(is_host(element)))
+        {
+            sink.refuse("the XML of the next host is damaged");
+        }
+        sink.advance(if after.is_empty() {
+            element.trim_end()
+        } else {
+            element
+        });
+        rest = after;
+    }
+    sink.recognise(Format::Nmap);
+    if text[length..].starts_with(RUN_END) {
+        return length + RUN_END.len();
+    }
+    if !is_cut_in_host {
+        sink.refuse("the run has no end, as after an interrupted scan: hosts may be missing");
+    }
+    length
+}
+
+fn is_prolog(text: &str) -> bool {
+    ["<?xml", "<!DOCTYPE", "<!--"]
+        .iter()
+        .any(|start| text.starts_with(start))
+}
+
+pub(super) fn is_host(text: &str) -> bool {
+    text.strip_prefix("<host")
+        .is_some_and(|rest| rest.starts_with([' ', '>', '\r', '\n', '\t']))
+}
+
+/// The length up to the next tag or line feed at which `is_end` holds. The text begins with a tag.
+fn length_until(text: &str, is_end: impl Fn(&str) -> bool) -> usize {
+    let mut starts = text.match_indices(['<', '\n']).skip(1).map(|(at, _)| at);
+    starts.find(|at| is_end(&text[*at..])).unwrap_or(text.len())
+}
+
+impl Run {
+    fn parse(xml: &str) -> Self {
+        let (mut reader, mut run) = (Reader::from_str(xml), Self::default());
+        let options = Arc::make_mut(&mut run.options);
+        loop {
+            match reader.read_event() {
+                Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.name().as_ref() {
+                    b"nmaprun" => {
+                        run.start = text(&tag, "start");
+                        options.scripts = nmap_scripts::selection(&text(&tag, "args"));
+                    }
+                    b"scaninfo" => add_ports(options, &tag),
+                    _ => {}
+                },
+                Ok(Event::Eof) | Err(_) => return run,
+                Ok(_) => {}
             }
-            Ok(Event::Eof) | Err(_) => {
-                let at = reader.buffer_position();
-                return problems.unreadable(format!(
-                    "the file ends or is damaged at byte {at}, as after an interrupted scan; the \
-                     hosts before it were read"
-                ));
-            }
-            Ok(_) => {}
         }
     }
 }
@@ -96,18 +149,45 @@ fn add_ports(options: &mut ScanOptions, tag: &BytesStart<'_>) {
 }
 
 impl Host {
+    fn parse(xml: &str, run: &Run) -> Option<Self> {
+        let (mut reader, mut host) = (Reader::from_str(xml), Self::default());
+        host.scan.options = Arc::clone(&run.options);
+        // Syslog's priority, such as `<13>`, looks like a tag that is never closed.
+        reader.config_mut().check_end_names = !xml.lines().any(has_priority);
+        loop {
+            match reader.read_event() {
+                Ok(Event::Start(tag) | Event::Empty(tag)) => host.read(&tag),
+                Ok(Event::End(tag)) if tag.name().as_ref() == b"host" => return Some(host),
+                // A port that has no readable state was not found to be closed.
+                Ok(Event::End(tag)) if tag.name().as_ref() == b"port" => {
+                    std::mem::take(&mut host.has_port_state).then_some(())?;
+                }
+                Ok(Event::Eof) | Err(_) => return None,
+                Ok(_) => {}
+            }
+        }
+    }
+
     fn read(&mut self, tag: &BytesStart<'_>) {
         let text = |name| text(tag, name);
         match tag.name().as_ref() {
+            b"host" => {
+                self.time = text("endtime");
+                self.is_incomplete = text("timedout") == "true";
+            }
             b"status" => self.has_answered = text("state") == "up" && text("reason") != "user-set",
             b"address" if text("addrtype") == "mac" => self.mac = unicast_mac(&text("addr")),
             b"address" => self.address = text("addr").parse().ok(),
             b"hostname" => self.hostname = Some(text("name")).filter(|name| is_hostname(name)),
             b"port" => {
                 self.port = Transport::parse(&text("protocol")).zip(text("portid").parse().ok());
+                self.is_incomplete |= self.port.is_none() && text("protocol") != "sctp";
             }
-            b"state" if text("state") == "open" => self.add_open_port(),
-            b"state" | b"extraports" => self.has_answered |= text("state") == "closed",
+            b"state" => self.read_port_state(&text("state")),
+            b"extraports" => {
+                self.has_answered |= text("state") == "closed";
+                self.scan.has_unanswered_udp |= text("state") == "open|filtered";
+            }
             b"service" if text("method") == "probed" => {
                 self.name_port(&text("name"), &text("tunnel"))
             }
@@ -115,6 +195,24 @@ impl Host {
             b"script" => self.add_script(text("id"), &text("output")),
             _ => {}
         }
+    }
+
+    fn read_port_state(&mut self, state: &str) {
+        match state {
+            "open" => self.add_open_port(),
+            "open|filtered" => self.scan.has_unanswered_udp = true,
+            "closed" | "filtered" | "closed|filtered" => {
+                self.has_answered |= state == "closed";
+                if let Some((Transport::Udp, number)) = self.port
+                    && self.scan.closed_udp.len() < SCAN_RANGES_MAX
+                {
+                    self.scan.closed_udp.push(number);
+                }
+            }
+            "unfiltered" | "unknown" => self.is_incomplete = true,
+            _ => return,
+        }
+        self.has_port_state = true;
     }
 
     fn add_open_port(&mut self) {
@@ -142,6 +240,8 @@ impl Host {
         if !is_identifier(&id) {
             return;
         }
+        // A result that does not fit was not found to be gone.
+        self.is_incomplete |= self.alerts.len() == HOST_ALERTS_MAX;
         if let Some(alert) = nmap_scripts::vulnerability(&id, output)
             && self.alerts.len() < HOST_ALERTS_MAX
         {
@@ -163,18 +263,37 @@ impl Host {
             self.scan
                 .scripts
                 .push((id, nmap_scripts::has_worked(output)));
+        } else {
+            self.is_incomplete = true;
         }
     }
 
-    fn into_sighting(self) -> Option<Sighting> {
-        Some(Sighting {
+    fn into_row(self, run: &Run, sink: &mut Sink<'_>) -> Row {
+        if !self.has_answered {
+            return Err(Omission::Skipped("the host did not answer"));
+        }
+        let address = self
+            .address
+            .ok_or(Omission::Refused("the host has no IP address"))?;
+        let mut times = [&*self.time, &*run.start].into_iter();
+        let time = times.find(|time| !["", "0"].contains(time));
+        let time_ms = time.map_or(Ok(sink.now_ms), |time| sink.time_ms(time))?;
+        if time.is_none() {
+            sink.assume("hosts without a time were scanned just now");
+        }
+        if self.open_ports.len() == HOST_PORTS_MAX && self.is_incomplete {
+            let warning =
+                format!("only the first {HOST_PORTS_MAX} open ports of a host are stored");
+            sink.summary.account.warn(warning);
+        }
+        Ok(vec![Sighting {
             mac: self.mac,
             hostname: self.hostname,
             open_ports: self.open_ports,
             alerts: self.alerts,
             scan: (!self.is_incomplete).then_some(self.scan),
-            ..Sighting::new(Source::Nmap, self.address?, self.time_ms)
-        })
+            ..Sighting::new(Source::Nmap, address, time_ms)
+        }])
     }
 }
 
@@ -187,15 +306,16 @@ fn text(tag: &BytesStart<'_>, name: &str) -> String {
     value.map(|it| it.into_owned()).unwrap_or_default()
 }
 
-fn time_ms(tag: &BytesStart<'_>, name: &str) -> Option<u64> {
-    text(tag, name)
-        .parse::<u64>()
-        .ok()?
-        .checked_mul(1000)
-        .filter(|ms| *ms > 0)
+fn has_priority(line: &str) -> bool {
+    matches!(line.as_bytes(), [b'<', b'0'..=b'9', ..])
 }
 
 fn is_hostname(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
     (1..=253).contains(&name.len()) && name.bytes().all(is_allowed)
 }
+
+const RUN_START: &str = "<nmaprun";
+const RUN_END: &str = "</nmaprun>";
+/// The end of a run, or the beginning of a file that was joined to an interrupted one.
+const RUN_LIMITS: [&str; 5] = [RUN_END, RUN_START, "\n{\"", "\n#separator", "\n#fields"];

@@ -1,97 +1,57 @@
-//! The alerts in Suricata's eve.json. Only the fields that are declared here are read: the others
+//! The alerts in Suricata's eve.json. Only the fields that are named here are read: the others
 //! have payloads, URLs and user names.
 
-use std::net::IpAddr;
-
 use collector_api::alert;
-use serde::Deserialize;
 
-use super::values::{Found, Problems, both_ends, cves, iso_time_ms, printable};
-use crate::model::{Alert, Sighting, Source};
+use super::sink::{Format, Row, Sink};
+use super::values::{Fields, both_ends, cves, optional_address, printable};
+use crate::discovery::account::Omission;
+use crate::model::{Alert, Source};
 
-#[derive(Deserialize)]
-struct Kind {
-    event_type: String,
+pub(super) fn is_event(field: Fields<'_>) -> bool {
+    field("event_type").is_some() && (time(field).is_some() || field("alert").is_some())
 }
 
-#[derive(Deserialize)]
-struct Event {
-    timestamp: String,
-    /// Absent if the packet could not be decoded.
-    src_ip: Option<IpAddr>,
-    dest_ip: Option<IpAddr>,
-    alert: Signature,
+pub(super) fn read(field: Fields<'_>, sink: &mut Sink<'_>) {
+    sink.recognise(Format::Suricata);
+    let row = read_event(field, sink);
+    sink.push(row);
 }
 
-/// What the author of a rule has written.
-#[derive(Deserialize)]
-struct Signature {
-    gid: Option<u32>,
-    signature_id: u64,
-    #[serde(default)]
-    signature: String,
-    /// 1 is the highest.
-    severity: Option<u8>,
-    #[serde(default)]
-    metadata: Metadata,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Metadata {
-    cve: Vec<String>,
-    signature_severity: Vec<String>,
-}
-
-pub(super) fn read(content: &[u8], found: Found<'_>, problems: &mut Problems) {
-    for (line, number) in content.split(|byte| *byte == b'\n').zip(1_u64..) {
-        if line.len() > LINE_BYTES_MAX {
-            problems.unreadable(format!("line {number} has more than 1 MiB"));
-            continue;
+fn read_event(field: Fields<'_>, sink: &mut Sink<'_>) -> Row {
+    let time_ms = sink.time_ms(&time(field).unwrap_or_default())?;
+    // They are absent if the packet could not be decoded.
+    let ends = [
+        optional_address(field("src_ip"))?,
+        optional_address(field("dest_ip"))?,
+    ];
+    if field("event_type").as_deref() != Some("alert") {
+        for address in ends.into_iter().flatten() {
+            sink.mark_watched(Source::Suricata, address, time_ms);
         }
-        match serde_json::from_slice::<Kind>(line) {
-            Ok(kind) if kind.event_type != "alert" => {}
-            Ok(_) => match sightings(line) {
-                Some(sightings) => found(sightings),
-                None => problems.unreadable(format!(
-                    "the alert in line {number} has no valid time, addresses and signature"
-                )),
-            },
-            Err(_) if line.trim_ascii().is_empty() => {}
-            Err(_) => problems.unreadable(format!("line {number} is incomplete or no event")),
-        }
+        return Err(Omission::Skipped("the event is no alert"));
     }
-}
-
-fn sightings(line: &[u8]) -> Option<Vec<Sighting>> {
-    let event: Event = serde_json::from_slice(line).ok()?;
-    let rule = &event.alert;
-    let id = format!("{}:{}", rule.gid.unwrap_or(1), rule.signature_id);
-    let alert = Alert {
-        title: printable(&rule.signature),
-        cves: cves(&format!(
-            "{} {}",
-            rule.metadata.cve.join(" "),
-            rule.signature
-        )),
-        ..Alert::new(alert::SIGNATURE, &id, severity(rule))
-    };
-    let (ends, time_ms) = (
-        [event.src_ip, event.dest_ip],
-        iso_time_ms(&event.timestamp)?,
-    );
-    Some(both_ends(Source::Suricata, &alert, ends, time_ms))
-}
-
-fn severity(rule: &Signature) -> &'static str {
-    let mut ratings = rule.metadata.signature_severity.iter();
-    match rule.severity {
-        Some(1) if ratings.any(|it| it.eq_ignore_ascii_case("critical")) => "critical",
+    let number = |name| field(name)?.parse::<u64>().ok();
+    let text = |name| field(name).unwrap_or_default();
+    let id =
+        number("alert.signature_id").ok_or(Omission::Refused("the alert has no signature_id"))?;
+    let id = format!("{}:{id}", number("alert.gid").unwrap_or(1));
+    let rating = text("alert.metadata.signature_severity").to_ascii_lowercase();
+    let severity = match number("alert.severity") {
+        Some(1) if rating.contains("critical") => "critical",
         Some(1) => "high",
         Some(2) | None => "medium",
         Some(_) => "low",
-    }
+    };
+    let signature = text("alert.signature");
+    let alert = Alert {
+        title: printable(&signature),
+        cves: cves(&format!("{} {signature}", text("alert.metadata.cve"))),
+        ..Alert::new(alert::SIGNATURE, &id, severity)
+    };
+    Ok(both_ends(Source::Suricata, &alert, ends, time_ms))
 }
 
-/// An alert with its packet, payload and HTTP bodies.
-const LINE_BYTES_MAX: usize = 1 << 20;
+fn time(field: Fields<'_>) -> Option<String> {
+    field("timestamp").or_else(|| field("@timestamp"))
+}

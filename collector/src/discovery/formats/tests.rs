@@ -1,19 +1,31 @@
 //! Each format, whole and damaged.
 
+use collector_api::v1::ImportSightingsResponse;
+use serde_json::{Value, json};
+
 use super::*;
 use crate::model::{Alert, Sighting};
 
 const NOW_MS: u64 = 2_000_000_000_000;
 
-/// A line for each sighting, with its age in seconds, then the warnings.
-fn lines(content: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    let (content, format) = (content.as_bytes(), Format::of(content.as_bytes()).unwrap());
-    let problems = format.read(content, NOW_MS, &mut |entry| {
+/// A line for each sighting, with its age in seconds, and the account.
+fn imported(content: &[u8]) -> Result<(Vec<String>, ImportSightingsResponse), Error> {
+    let (mut lines, mut taken) = (Vec::new(), 0);
+    let mut store = |_, entry: Vec<Sighting>| {
         assert!(!format!("{entry:?}").contains("CANARY"), "{entry:?}");
         lines.extend(entry.into_iter().map(line));
-    });
-    [lines, problems.unwrap().warnings].concat()
+        taken += 1;
+        Ok(())
+    };
+    let summary = read(content, 0, Sink::new(NOW_MS, &mut store, &|_| true))?;
+    assert!(!format!("{summary:?}").contains("CANARY"), "{summary:?}");
+    Ok((lines, summary.account.into_response(taken)))
+}
+
+/// The sightings, then the warnings.
+fn lines(content: &str) -> Vec<String> {
+    let (lines, answer) = imported(content.as_bytes()).unwrap();
+    [lines, answer.warnings].concat()
 }
 
 fn line(it: Sighting) -> String {
@@ -49,7 +61,10 @@ fn a_set_of_nftables_gives_the_age_of_each_connection_and_says_when_it_is_full()
     let lines = lines(set);
     assert_eq!(lines[0], "10.7.0.9 10 02:00:00:00:00:09 tcp>10.8.0.1:104");
     assert!(lines[1].starts_with("the set mirror4 is full"), "{lines:?}");
-    assert_eq!(lines[2], "element 2 of mirror4 is unreadable");
+    assert_eq!(
+        lines[2],
+        "line 1: the element lacks a valid address, protocol or port"
+    );
 }
 
 #[test]
@@ -69,7 +84,7 @@ fn an_interrupted_scan_gives_the_hosts_that_answered() {
     let lines = lines(scan);
     assert_eq!(lines[0], "10.7.0.9 5 00:a0:37:00:00:09 tcp/104");
     assert!(
-        lines[1].starts_with("the file ends or is damaged"),
+        lines[1].starts_with("line 12: the host's XML is cut off"),
         "{lines:?}"
     );
     assert_eq!(lines.len(), 2);
@@ -93,10 +108,14 @@ fn both_forms_of_zeeks_log_give_the_same() {
         "10.7.0.9 7 tcp>10.8.0.1:104",
         "10.8.0.1 7 tcp/104",
         "10.7.0.9 10 tcp>10.8.0.2:104",
-        "line 5 has no time, addresses and port",
     ];
-    assert_eq!(lines(tabs), expected);
-    assert_eq!(lines(&json.replace("@\n", "")), expected);
+    for read in [lines(tabs), lines(&json.replace("@\n", ""))] {
+        assert_eq!(read[..3], expected);
+        assert!(
+            read.len() == 4 && read[3].starts_with("line 5: "),
+            "{read:?}"
+        );
+    }
 }
 
 #[test]
@@ -126,7 +145,7 @@ fn zeek_gives_the_type_of_a_notice_and_services_without_encryption() {
         1999999990\t-\t-\tCaptureLoss::Too_Much_Loss\tCANARY\t-\t-\n\
         1999999990\t-\t-\tCANARY is no type\t-\t10.7.0.9\t-\n";
     let guessing = "10.7.0.9 10 SSH::Password_Guessing medium";
-    let unreadable = "line 4 has no time, addresses and port";
+    let unreadable = "line 4: `note` is no type of notice";
     assert_eq!(lines(tabs), [guessing, unreadable]);
     let json = r#"{"ts":1999999990,"note":"X::CVE_2022_26937","sub":"CANARY","dst":"10.7.0.9"}"#;
     let exploit = "10.7.0.9 10 X::CVE_2022_26937 high CVE-2022-26937";
@@ -157,8 +176,8 @@ fn suricata_gives_the_signature_of_each_alert_to_both_ends_and_nothing_of_the_tr
     let expected = [
         "192.0.2.7 10 1:7 high RDP?[2J 10.7.0.9 CVE-2019-0708",
         "10.7.0.9 10 1:7 high RDP?[2J 192.0.2.7 CVE-2019-0708",
-        "the alert in line 3 has no valid time, addresses and signature",
-        "line 5 is incomplete or no event",
+        "line 3: it has no time in ISO 8601 or since 1970",
+        "line 5: its JSON is cut off or damaged; the rest of the line is not read",
     ];
     assert_eq!(lines(&events.replace("@\n", "")), expected);
 }
@@ -173,8 +192,180 @@ fn other_files_are_refused_with_what_to_do() {
         (br#"{"nftables": [{"set"#, "list the table again"),
     ];
     for (content, advice) in cases {
-        let read = Format::of(content).and_then(|it| it.read(content, NOW_MS, &mut drop));
-        let error = read.unwrap_err();
-        assert!(error.message().contains(advice), "{error}");
+        let reported = match imported(content) {
+            Ok((_, answer)) => answer.warnings.concat(),
+            Err(error) => error.to_string(),
+        };
+        assert!(reported.contains(advice), "{reported}");
     }
+}
+
+fn connection(ts: Value) -> Value {
+    json!({"ts": ts, "id.orig_h": "10.7.0.1", "id.resp_h": "10.8.0.1", "id.resp_p": 104,
+        "proto": "tcp", "conn_state": "S0"})
+}
+
+/// A file with one row in each format.
+fn samples() -> [String; 5] {
+    let alert = json!({"timestamp": "2033-05-18T03:33:10+0000", "event_type": "alert",
+        "src_ip": "10.7.0.2", "alert": {"signature_id": 7}});
+    let set = r#"{"nftables": [{"set": {"name": "mirror4", "elem": [{"elem": {"val": {"concat": @
+        ["10.7.0.3", "10.8.0.1", "tcp", 104, "02:00:00:00:00:09"]}, "expires": 9}}]}}]}"#;
+    let scan = r#"<?xml version="1.0"?>
+        <nmaprun start="1999999990">
+        <host><status state="up"/>
+        <address addr="10.7.0.4"/></host>
+        </nmaprun>"#;
+    let table = "#separator \\x09\n#fields\tts\tid.orig_h\tid.resp_h\tid.resp_p\tproto\n\
+        1999999990\t10.7.0.5\t10.8.0.1\t104\ttcp";
+    [
+        connection(json!(1_999_999_990)).to_string(),
+        alert.to_string(),
+        set.replace("@\n", ""),
+        scan.to_owned(),
+        table.to_owned(),
+    ]
+}
+
+#[test]
+fn every_format_is_read_in_every_form() {
+    for sample in samples() {
+        let once = lines(&sample);
+        assert!(
+            once.len() == 1 && once[0].starts_with("10.7.0."),
+            "{once:?}"
+        );
+        let twice = format!("{sample}\n{sample}\n");
+        let prefixed = |prefix| {
+            twice
+                .lines()
+                .flat_map(|line| [prefix, line, "\n"])
+                .collect()
+        };
+        let mut forms = vec![
+            twice.replace('\n', "\r\n"),
+            format!("\u{feff}{sample}\n").repeat(2),
+            format!("\0\0\0{twice}"),
+            prefixed("May 18 03:33:10 sensor tool[7]: "),
+            prefixed("<174>1 2033-05-18T03:33:10Z sensor tool 7 - - "),
+            json!({"log": {"offset": 0}, "message": sample})
+                .to_string()
+                .repeat(2),
+            json!({"result": {"_raw": twice}}).to_string(),
+        ];
+        if let Ok(value) = serde_json::from_str::<Value>(&sample) {
+            let hit = json!({"_source": value});
+            forms.extend([
+                json!([value, value]).to_string(),
+                format!("{:#}", json!([value, value])),
+                json!({"hits": {"hits": [hit, hit]}}).to_string(),
+                prefixed("2033-05-18T03:33:10Z\ttag\t"),
+            ]);
+        }
+        for form in forms {
+            assert_eq!(lines(&form), [&*once[0]; 2], "{form}");
+        }
+    }
+}
+
+#[test]
+fn a_file_that_is_cut_anywhere_is_named_and_costs_no_row_of_the_file_joined_to_it() {
+    for (first, second) in samples()
+        .iter()
+        .flat_map(|first| samples().map(|second| (first, second)))
+    {
+        let (own, expected) = (lines(first).remove(0), lines(&second).remove(0));
+        for (start, end) in (1..first.len()).map(|at| first.split_at(at)) {
+            for part in [start, end] {
+                let mut read = lines(&format!("{part}\n{second}"));
+                let at = read.iter().position(|line| *line == expected);
+                read.remove(at.unwrap_or_else(|| panic!("{part}\n{second}: {read:?}")));
+                let is_named = read
+                    .iter()
+                    .any(|line| line.starts_with("line ") || line[..8] == own[..8]);
+                assert!(is_named || !part.contains("10.7.0."), "{part}: {read:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn random_damage_does_not_stop_the_reader() {
+    let seed = fastrand::u64(..);
+    println!("seed {seed}");
+    let mut random = fastrand::Rng::with_seed(seed);
+    let letters: Vec<_> = "{}[]<>\"\\#\t\n ,:ä\u{feff}\0".chars().collect();
+    for _ in 0..1_000 {
+        let mut text: Vec<_> = samples().join("\n").chars().collect();
+        for _ in 0..3 {
+            let at = random.usize(..text.len());
+            text[at] = *random.choice(&letters).unwrap();
+        }
+        assert!(!lines(&String::from_iter(text)).is_empty());
+    }
+}
+
+#[test]
+fn a_listing_that_is_cut_off_gives_its_whole_elements() {
+    let read = lines(&samples()[2].replace("]}}]}", r#", {"elem": {"val": {"conc"#));
+    assert!(
+        read[0].starts_with("10.7.0.3 ") && read[1].contains("cut off"),
+        "{read:?}"
+    );
+}
+
+#[test]
+fn times_and_fields_are_read_in_each_spelling() {
+    let expected = ["10.7.0.1 10 tcp>10.8.0.1:104"];
+    let numbers = [1, 1_000, 1_000_000, 1_000_000_000].map(|unit: u64| json!(1_999_999_990 * unit));
+    let texts = [
+        "1.99999999e9",
+        "2033-05-18 03:33:10",
+        "2033-05-18T05:33:10+02:00",
+    ];
+    for ts in numbers.into_iter().chain(texts.map(Value::from)) {
+        let line = connection(ts).to_string();
+        assert_eq!(lines(&line), expected, "{line}");
+        assert_eq!(lines(&line.replace("id.", "id_")), expected);
+    }
+    let nested = json!({"ts": 1_999_999_990, "proto": "TCP",
+        "id": {"orig_h": "10.7.0.1", "resp_h": "10.8.0.1", "resp_p": "104"}});
+    assert_eq!(lines(&nested.to_string()), expected);
+    let no_header = "1999999990 C1 10.7.0.1 5 10.8.0.1 104 tcp - - - - S0 - - 0 S 1 60 0 0 -";
+    assert_eq!(lines(&no_header.replace(' ', "\t")), expected);
+    assert!(lines(&connection(json!(2_000_100_000)).to_string())[0].contains("future"));
+}
+
+#[test]
+fn other_logs_are_named_and_the_traffic_that_they_quote_is_not_read() {
+    let named = |log| format!("line 2: it is from Zeek's {log}.log: import conn.log or notice.log");
+    let mut dns = connection(json!(1_999_999_990));
+    (dns["conn_state"], dns["query"]) = (Value::Null, json!("CANARY"));
+    dns["message"] = json!(samples()[1]);
+    assert_eq!(lines(&format!("\n{dns}")), [named("dns")]);
+    let http = format!("#fields\tts\turi\n1999999990\t{}", samples()[1]);
+    assert_eq!(lines(&http), [named("http")]);
+}
+
+#[test]
+fn the_account_of_a_long_log_counts_every_row_in_few_entries() {
+    let flow = r#"{"timestamp":1999999990,"event_type":"flow"}"#;
+    let log = format!("{flow}\n{flow}\n{}\n{{\"cut\":\n", samples()[1]).repeat(1_500);
+    let account = imported(log.as_bytes()).unwrap().1.account.unwrap();
+    let counts = [
+        account.read,
+        account.taken,
+        account.skipped,
+        account.refused,
+    ];
+    assert_eq!(counts, [6_000, 1_500, 3_000, 1_500]);
+    assert_eq!(account.rows.len(), 2_000);
+    assert_eq!(
+        (account.rows[2].line, &*account.rows[2].outcome),
+        (4, "refused")
+    );
+    assert_eq!(
+        account.rows.iter().map(|row| row.last_line).max(),
+        Some(6_000)
+    );
 }

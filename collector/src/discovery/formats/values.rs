@@ -2,30 +2,47 @@
 
 use std::net::IpAddr;
 
-use crate::limits::{ALERT_CVES_MAX, ALERT_TEXT_BYTES_MAX, IMPORT_WARNINGS_MAX};
+use serde_json::Value;
+
+use crate::discovery::account::Omission;
+use crate::limits::{ALERT_CVES_MAX, ALERT_TEXT_BYTES_MAX};
 use crate::model::{Alert, Sighting, Source};
 
-/// Takes the hosts of one entry of a file: none, one, or both ends of a connection.
-pub(crate) type Found<'a> = &'a mut dyn FnMut(Vec<Sighting>);
+/// The value of a field of one entry of a log.
+pub(super) type Fields<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// What could not be read of a file. The warnings never repeat its content.
-#[derive(Debug, Default)]
-pub(crate) struct Problems {
-    pub(crate) unreadable: u64,
-    pub(crate) warnings: Vec<String>,
+/// A field such as `id.orig_h`, which may also be nested or be named `id_orig_h`.
+pub(super) fn json_field(object: &Value, name: &str) -> Option<String> {
+    let mut value = object.get(name);
+    if value.is_none() && name.contains('.') {
+        let nested = name
+            .split('.')
+            .try_fold(object, |outer, key| outer.get(key));
+        value = nested.or_else(|| object.get(name.replace('.', "_")));
+    }
+    value.filter(|value| !value.is_null()).map(json_text)
 }
 
-impl Problems {
-    pub(crate) fn unreadable(&mut self, warning: String) {
-        self.unreadable += 1;
-        self.warn(warning);
+/// A list has commas between its items, as in Zeek's tables.
+fn json_text(value: &Value) -> String {
+    if let Some(items) = value.as_array() {
+        return items.iter().map(json_text).collect::<Vec<_>>().join(",");
     }
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
 
-    pub(crate) fn warn(&mut self, warning: String) {
-        if self.warnings.len() < IMPORT_WARNINGS_MAX {
-            self.warnings.push(warning);
-        }
-    }
+/// Without its line feed.
+pub(super) fn first_line(text: &str) -> &str {
+    text.split_once('\n').map_or(text, |(line, _)| line)
+}
+
+/// An address that a log may lack.
+pub(super) fn optional_address(text: Option<String>) -> Result<Option<IpAddr>, Omission> {
+    let text = text.filter(|text| !["", "-"].contains(&text.as_str()));
+    let address = text.map(|text| text.parse()).transpose();
+    address.map_err(|_| Omission::Refused("an address is no IP address"))
 }
 
 /// The MAC address of one interface: neither a group's nor zeros.
@@ -92,10 +109,4 @@ fn cve(text: &str) -> Option<String> {
     let number = &rest[..digits(rest)];
     let is_number = (4..=7).contains(&number.len());
     is_number.then(|| format!("CVE-{year}-{number}"))
-}
-
-/// A time in ISO 8601 with its offset.
-pub(super) fn iso_time_ms(text: &str) -> Option<u64> {
-    let time = text.parse::<jiff::Timestamp>().ok()?;
-    time.as_millisecond().try_into().ok()
 }

@@ -1,76 +1,86 @@
-//! Zeek's conn.log and notice.log, as JSON lines or with tabs and a `#fields` line.
+//! The entries of Zeek's conn.log and notice.log. Those of its other logs are named and refused.
 
 use std::net::{IpAddr, SocketAddr};
 
-use serde_json::{Map, Value};
-
-use super::values::{Found, Problems, both_ends, end_of, iso_time_ms, unicast_mac};
+use super::sink::{Format, Row, Sink};
+use super::values::{Fields, both_ends, end_of, optional_address, unicast_mac};
 use super::zeek_alerts;
+use crate::discovery::account::Omission;
 use crate::model::{Port, Sighting, Source, Transport};
 
-/// The value of a field of one line.
-type Fields<'a> = &'a dyn Fn(&str) -> Option<String>;
+/// Whether a JSON object is from any log of Zeek.
+pub(super) fn is_entry(field: Fields<'_>) -> bool {
+    let has = |name| field(name).is_some();
+    has("id.orig_h") || (has("ts") && (has("note") || has("_path") || other_log(field).is_some()))
+}
 
-pub(super) fn read(content: &[u8], found: Found<'_>, problems: &mut Problems) {
-    let mut columns: Vec<String> = Vec::new();
-    for (at, line) in content.split(|byte| *byte == b'\n').enumerate() {
-        if line.len() > LINE_BYTES_MAX {
-            problems.unreadable(format!("line {} has more than 64 KiB", at + 1));
-            continue;
+pub(super) fn read(field: Fields<'_>, sink: &mut Sink<'_>) {
+    sink.recognise(Format::Zeek);
+    let row = read_entry(field, sink);
+    sink.push(row);
+}
+
+fn read_entry(field: Fields<'_>, sink: &mut Sink<'_>) -> Row {
+    let note = field("note");
+    if note.is_none() && field("conn_state").is_none() {
+        if let Some(name) = other_log(field) {
+            return Err(Omission::OtherLog(name));
         }
-        let line = String::from_utf8_lossy(line.trim_ascii());
-        if let Some(names) = line.strip_prefix("#fields\t") {
-            columns = names.split('\t').map(str::to_owned).collect();
+        if field("proto").is_none() || field("_path").is_some_and(|path| !path.starts_with("conn"))
+        {
+            return Err(Omission::Refused(
+                "it is from another log of Zeek, or lacks `proto`: import conn.log or notice.log",
+            ));
         }
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let read = match line.starts_with('{') {
-            true => serde_json::from_str(&line)
-                .ok()
-                .and_then(|object: Map<_, _>| read_line(&|name| object.get(name).map(text))),
-            false => {
-                let cells: Vec<_> = line.split('\t').collect();
-                let cell = |name: &str| cells.get(columns.iter().position(|it| it == name)?);
-                read_line(&|name| cell(name).map(|cell| (*cell).to_owned()))
-            }
-        };
-        match read {
-            Some(sightings) => found(sightings),
-            None => problems.unreadable(format!("line {} has no time, addresses and port", at + 1)),
-        }
+    }
+    let time_ms = sink.time_ms(
+        &field("ts")
+            .or_else(|| field("@timestamp"))
+            .unwrap_or_default(),
+    )?;
+    match note {
+        Some(note) => read_notice(field, &note, time_ms),
+        None => read_connection(field, time_ms).ok_or(Omission::Refused(
+            "it lacks a valid address, port or protocol",
+        )),
     }
 }
 
-fn read_line(field: Fields<'_>) -> Option<Vec<Sighting>> {
-    match field("note") {
-        Some(note) => read_notice(field, &note),
-        None => read_connection(field),
-    }
+fn other_log(field: Fields<'_>) -> Option<&'static str> {
+    let path = field("_path");
+    let found = OTHER_LOGS.iter().find(|(name, columns)| match &path {
+        Some(path) => path == name,
+        None => columns.iter().any(|column| field(column).is_some()),
+    });
+    found.map(|(name, _)| *name)
 }
 
 /// A notice about the sensor itself has no address.
-fn read_notice(field: Fields<'_>, note: &str) -> Option<Vec<Sighting>> {
-    let address = |names: [&str; 2]| {
-        names
-            .iter()
-            .find_map(|it| field(it)?.parse::<IpAddr>().ok())
-    };
-    let ends = [["id.orig_h", "src"], ["id.resp_h", "dst"]].map(address);
-    let (alert, time_ms) = (zeek_alerts::notice(note)?, time_ms(&field("ts")?)?);
-    Some(both_ends(Source::Zeek, &alert, ends, time_ms))
+fn read_notice(field: Fields<'_>, note: &str, time_ms: u64) -> Row {
+    let address = |name| optional_address(field(name));
+    let ends = [
+        address("id.orig_h")?.or(address("src")?),
+        address("id.resp_h")?.or(address("dst")?),
+    ];
+    let alert =
+        zeek_alerts::notice(note).ok_or(Omission::Refused("`note` is no type of notice"))?;
+    Ok(both_ends(Source::Zeek, &alert, ends, time_ms))
 }
 
 /// Finds the originator, and the responder if it has accepted a TCP connection or answered a
 /// service without encryption.
-fn read_connection(field: Fields<'_>) -> Option<Vec<Sighting>> {
+fn read_connection(field: Fields<'_>, start_ms: u64) -> Option<Vec<Sighting>> {
     let address = |name| field(name)?.parse::<IpAddr>().ok();
     let mac = |name| unicast_mac(&field(name)?);
     let duration_ms = field("duration").and_then(|it| seconds_to_ms(&it));
-    let time_ms = time_ms(&field("ts")?)?.saturating_add(duration_ms.unwrap_or(0));
+    let time_ms = start_ms.saturating_add(duration_ms.unwrap_or(0));
     let originator = address("id.orig_h")?;
     let responder = SocketAddr::new(address("id.resp_h")?, field("id.resp_p")?.parse().ok()?);
-    let transport = Transport::parse(&field("proto")?);
+    let protocol = field("proto")?.to_ascii_lowercase();
+    let transport = Transport::parse(&protocol);
+    if transport.is_none() && !["icmp", "icmp6", "unknown_transport"].contains(&&*protocol) {
+        return None;
+    }
     let is_answered = field("conn_state").is_some_and(|state| ESTABLISHED.contains(&&*state));
     let is_accepted = is_answered && transport == Some(Transport::Tcp);
     // A scan makes connections too, and sends nothing on them.
@@ -107,24 +117,35 @@ fn read_connection(field: Fields<'_>) -> Option<Vec<Sighting>> {
     Some([from].into_iter().chain(to).collect())
 }
 
-fn text(value: &Value) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned)
-}
-
-/// Zeek writes seconds since 1970, or ISO 8601 if it is set to.
-fn time_ms(text: &str) -> Option<u64> {
-    seconds_to_ms(text).or_else(|| iso_time_ms(text))
-}
-
 fn seconds_to_ms(text: &str) -> Option<u64> {
     let seconds = std::time::Duration::try_from_secs_f64(text.parse().ok()?).ok()?;
     seconds.as_millis().try_into().ok()
 }
 
-/// Parsed, a line takes many times its size.
-const LINE_BYTES_MAX: usize = 64 << 10;
+/// Common logs, each with columns that the later ones lack.
+const OTHER_LOGS: [(&str, &[&str]); 21] = [
+    ("dns", &["trans_id", "query"]),
+    ("smtp", &["helo", "mailfrom"]),
+    ("sip", &["call_id"]),
+    ("http", &["trans_depth", "method", "uri"]),
+    ("ssh", &["auth_attempts", "auth_success"]),
+    ("kerberos", &["request_type"]),
+    ("ssl", &["established", "server_name", "cipher"]),
+    ("ftp", &["reply_code"]),
+    ("files", &["seen_bytes", "fuid"]),
+    ("x509", &["certificate.serial"]),
+    ("dhcp", &["msg_types", "assigned_addr"]),
+    ("ntp", &["stratum"]),
+    ("snmp", &["get_requests"]),
+    ("syslog", &["facility"]),
+    ("rdp", &["security_protocol"]),
+    ("dpd", &["failure_reason"]),
+    ("weird", &["notice"]),
+    ("software", &["software_type"]),
+    ("known_services", &["port_num"]),
+    ("capture_loss", &["percent_lost"]),
+    ("stats", &["pkts_proc"]),
+];
 
 /// The values of `conn_state` for a connection that was established.
-const ESTABLISHED: [&str; 6] = ["S1", "SF", "S2", "S3", "RSTO", "RSTR"];
+pub(super) const ESTABLISHED: [&str; 6] = ["S1", "SF", "S2", "S3", "RSTO", "RSTR"];

@@ -26,7 +26,7 @@ pub(super) fn detection<'a>(
 }
 
 /// Whether something that last happened at this time is still in use.
-pub(super) fn is_recent(input: &Input<'_>, time_ms: u64) -> bool {
+pub(in crate::findings) fn is_recent(input: &Input<'_>, time_ms: u64) -> bool {
     time_ms != 0 && input.now_ms.saturating_sub(time_ms) < UNUSED_MS
 }
 
@@ -104,7 +104,7 @@ pub(super) fn traffic(tool: &str, alert: &v1::HostAlert) -> String {
 }
 
 /// Such as `to pacs`, or `from pacs` if the server connects.
-pub(super) fn direction(peer: &Peer) -> String {
+pub(in crate::findings) fn direction(peer: &Peer) -> String {
     let id = peer.conversation.as_ref().and_then(|it| it.id.as_ref());
     let preposition = if id.is_some_and(|it| it.reverse) {
         "from"
@@ -120,7 +120,7 @@ pub(super) fn port(address: &str) -> Option<u16> {
 }
 
 /// The day of a time, in UTC.
-pub(super) fn date(time_ms: u64) -> String {
+pub(in crate::findings) fn date(time_ms: u64) -> String {
     let time = jiff::Timestamp::from_millisecond(time_ms.try_into().unwrap_or(0));
     time.unwrap_or_default().strftime("%Y-%m-%d").to_string()
 }

@@ -7,7 +7,7 @@ mod clear_password;
 mod clear_text_service;
 mod default_name;
 mod duplicate_name;
-mod evidence;
+pub(super) mod evidence;
 mod not_enrolled;
 mod past_ward;
 mod plaintext;
@@ -17,7 +17,7 @@ mod scan_vulnerability;
 mod silent;
 mod suricata_alert;
 #[cfg(test)]
-mod testing;
+pub(super) mod testing;
 mod unused_port;
 mod unused_route;
 mod weak_tls;

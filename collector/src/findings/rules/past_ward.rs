@@ -1,12 +1,12 @@
 //! An enrolled device that also connects to something directly.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use inventory::{Peer, Row};
 
 use super::evidence::{detection, recent_peers};
 use crate::findings::rule::{Detection, Input, Rule, Severity};
-use crate::limits::MEDICAL_PORTS;
+use crate::model::{is_network_service, port_class};
 
 pub(super) const RULE: Rule = Rule {
     name: "past-ward",
@@ -38,24 +38,18 @@ fn rate(row: &Row, peer: &Peer) -> Option<(String, Severity)> {
     let seen = row.peers.iter();
     let seen = seen.filter_map(|it| Some((&it.name, &it.conversation.as_ref()?.server)));
     let bypassed = routed.chain(seen).find(|(_, server)| **server == peer.name);
-    let is_group = address.ip().is_multicast() || address.ip() == IpAddr::from([255; 4]);
     let severity = if transport == "tcp" {
         Severity::Medium
     } else {
         Severity::Low
     };
-    match (bypassed, address.port()) {
+    match (bypassed, port_class(address.port())) {
         (Some((service, _)), _) => Some((service.clone(), Severity::High)),
-        (None, port) if is_group || NETWORK_SERVICES.contains(&port) => None,
-        (None, port) if port < 1024 || MEDICAL_PORTS.contains(&port) => {
-            Some((format!("{transport}/{port}"), severity))
-        }
-        (None, _) => Some((format!("{transport}/other"), severity)),
+        (None, _) if is_network_service(address) => None,
+        (None, Some(port)) => Some((format!("{transport}/{port}"), severity)),
+        (None, None) => Some((format!("{transport}/other"), severity)),
     }
 }
-
-/// DNS, DHCP, NTP and NetBIOS's names: every host needs them, and Ward does not forward them.
-const NETWORK_SERVICES: [u16; 8] = [53, 67, 68, 123, 137, 138, 546, 547];
 
 const TITLE: &str = "a device talks past Ward";
 const REMEDY: &str = "If the device needs the connection, add a route with `ward route add` and \

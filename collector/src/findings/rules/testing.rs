@@ -19,6 +19,8 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
         catalog: &Default::default(),
         decisions: &Default::default(),
         refused: &[],
+        is_refused_current: true,
+        hosts: &Default::default(),
         now_ms: day(TODAY),
     };
     let lines = (rule.detect)(&input).into_iter().map(|it| {
@@ -43,7 +45,7 @@ pub(super) fn check(rule: &Rule, rows: impl Into<Vec<Row>>, expected: &[&str]) {
 }
 
 /// An active device of which this was observed.
-pub(super) fn device(id: &str, observe: impl FnOnce(&mut v1::ObservedDevice)) -> Row {
+pub(in crate::findings) fn device(id: &str, observe: impl FnOnce(&mut v1::ObservedDevice)) -> Row {
     let mut observed = v1::ObservedDevice::default();
     observe(&mut observed);
     Row {
@@ -55,7 +57,7 @@ pub(super) fn device(id: &str, observe: impl FnOnce(&mut v1::ObservedDevice)) ->
 }
 
 /// `ct-1`, which talks to `pacs` without TLS until today, unless that is changed.
-pub(super) fn talking(change: impl FnOnce(&mut v1::Conversation)) -> Row {
+pub(in crate::findings) fn talking(change: impl FnOnce(&mut v1::Conversation)) -> Row {
     let mut conversation = v1::Conversation {
         id: Some(v1::ConversationId::default()),
         last_seen_ms: day(TODAY),
@@ -77,7 +79,7 @@ pub(super) fn talking(change: impl FnOnce(&mut v1::Conversation)) -> Row {
 }
 
 /// A peer past Ward.
-pub(super) fn direct(transport: &str, address: &str, last_day: u64) -> Peer {
+pub(in crate::findings) fn direct(transport: &str, address: &str, last_day: u64) -> Peer {
     Peer {
         name: address.to_owned(),
         protocol: transport.to_owned(),

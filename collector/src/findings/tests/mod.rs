@@ -2,4 +2,5 @@
 
 mod decisions;
 mod order;
+mod resolution;
 mod site;

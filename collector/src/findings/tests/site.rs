@@ -9,6 +9,7 @@ use findings::{Decision, Decisions, Named, Outcome, Target, Who};
 use inventory::{Field, Row, Snapshot, Stored};
 use serde_json::json;
 
+use crate::discovery::stored::StoredHosts;
 use crate::findings::evaluate::evaluate;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
@@ -18,6 +19,7 @@ use crate::limits::DAY_MS;
 #[derive(Default)]
 pub(super) struct Site {
     pub(super) snapshot: Snapshot,
+    pub(super) hosts: StoredHosts,
     pub(super) documents: Vec<Document>,
     pub(super) decisions: Vec<Named<Decision>>,
     pub(super) register: Register,
@@ -86,7 +88,7 @@ impl Site {
         self.elapsed_ms += 1;
         let finding = &self.register.entries[&number].finding;
         let until = jiff::Timestamp::from_millisecond((self.now_ms() + 30 * DAY_MS) as i64);
-        let known = &finding.advisory.as_ref().unwrap().vulnerabilities;
+        let known = finding.advisory.clone().unwrap_or_default().vulnerabilities;
         let value = Decision {
             outcome,
             title: finding.title.clone(),
@@ -119,6 +121,8 @@ impl Site {
             catalog: &Catalog::new(self.documents.clone()),
             decisions: &Decisions::new(self.decisions.clone()),
             refused: &[],
+            is_refused_current: true,
+            hosts: &self.hosts,
             now_ms: self.now_ms(),
         };
         let clock = ClockReading::at(input.now_ms);

@@ -138,7 +138,11 @@ impl Today {
             patches: PatchCounts::new(occurrences, listed.now_ms),
             newest_advisory_ms: dates.max().unwrap_or(0),
             kev_ms: sources.feeds.iter().filter_map(|it| it.kev_ms).max(),
-            warnings: listed.warnings.clone(),
+            warnings: (listed.totals.iter())
+                .flat_map(|totals| &totals.stale_sources)
+                .chain(&listed.warnings)
+                .cloned()
+                .collect(),
         }
     }
 }

@@ -1,33 +1,37 @@
-//! `ward discovery import`. The file is only passed on: the collector reads it, in a process that
-//! has no keys and can change nothing.
+//! `ward discovery import`. A file is only unpacked and passed on: the collector reads it, in a
+//! process that has no keys and can change nothing.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
 use collector_api::CollectorClient;
 use collector_api::limits::IMPORT_BYTES_MAX;
-use collector_api::v1::{ImportSightingsRequest, ImportSightingsResponse};
+use collector_api::v1::{
+    ImportAccount, ImportRows, ImportSightingsRequest, ImportSightingsResponse,
+};
 use common::identity::IdentityDir;
 use common::networks::parse_network;
 use ipnet::IpNet;
 
+use super::parts::{LINE_BYTES_MAX, Parts};
+use super::summary::{REFUSED, Summary, counts};
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::commands::collector::connect;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{self, Format, print, print_note};
 use crate::runtime;
-use crate::text::{counted, grouped};
 
-/// Which file.
+/// Which files.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
     /// The output of `nft -j list table inet ward_discovery` or `nmap -oX`, Zeek's conn.log or
-    /// notice.log, or Suricata's eve.json; `-` is standard input.
-    file: PathBuf,
+    /// notice.log, or Suricata's eve.json, also with gzip; `-` is standard input.
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
     /// Store only hosts of this network; may be repeated [default: all; of logs, private ones
     /// and devices].
     #[arg(long, value_name = "NETWORK", value_parser = parse_network)]
@@ -39,13 +43,13 @@ pub(crate) struct ImportArguments {
 
 pub(super) fn run(global: &GlobalOptions, arguments: &ImportArguments) -> Result<(), Failure> {
     match &arguments.config {
-        Some(_) => runtime::block_on(send_file(global, arguments)),
-        None => call_kms(global, send_file(global, arguments)),
+        Some(_) => runtime::block_on(send_files(global, arguments)),
+        None => call_kms(global, send_files(global, arguments)),
     }
 }
 
-/// Sends the file, and prints what it has given.
-pub(crate) async fn send_file(
+/// Sends the files, and prints what each has given. One that fails does not stop the others.
+pub(crate) async fn send_files(
     global: &GlobalOptions,
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
@@ -53,7 +57,25 @@ pub(crate) async fn send_file(
         Some(config) => of_gateway(config)?,
         None => connect(global).await?,
     };
-    send(global, &collector, arguments).await
+    let mut import = Import {
+        collector,
+        arguments,
+        format: global.format(),
+        accounts: Vec::new(),
+    };
+    let mut failures = Vec::new();
+    for path in &arguments.files {
+        let sent = import.send(path).await;
+        failures.extend(sent.err().map(|failure| failure.of(path.display())));
+    }
+    if import.accounts.len() > 1 && import.format == Format::Text {
+        output::line(format!("In all, {}", counts(&sum(&import.accounts))))?;
+    }
+    let last = failures.pop();
+    for failure in failures {
+        print_note(failure.sentence());
+    }
+    last.map_or(Ok(()), Err)
 }
 
 /// The gateway's identity is only read: the gateway renews it.
@@ -70,99 +92,112 @@ fn of_gateway(path: &Path) -> Result<CollectorClient, Failure> {
     })?)
 }
 
-async fn send(
-    global: &GlobalOptions,
-    collector: &CollectorClient,
-    arguments: &ImportArguments,
-) -> Result<(), Failure> {
-    let unreadable =
-        |error: io::Error| Failure::io(format!("cannot read {}", arguments.file.display()), &error);
-    let input: Box<dyn Read> = match arguments.file == Path::new("-") {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(&arguments.file).map_err(unreadable)?),
-    };
-    let (mut input, mut header) = (BufReader::new(input), Vec::new());
-    for part in 1.. {
-        let content = next_part(&mut input, &mut header, PART_BYTES).map_err(unreadable)?;
-        let is_last = input.fill_buf().map_err(unreadable)?.is_empty();
-        if !is_last && !is_lines(&content) {
-            let sentence = "the file has more than 60 MiB: import smaller scans or single sets";
-            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
-        }
-        let networks = arguments.network.iter().map(ToString::to_string).collect();
-        let request = ImportSightingsRequest { content, networks };
-        let mut read = collector.import_sightings(request).await?;
-        for warning in read.warnings.iter_mut().filter(|_| part > 1) {
-            *warning = format!("part {part}: {warning}");
-        }
-        print(global.format(), &read)?;
-        if is_last {
-            break;
-        }
-    }
-    Ok(())
+struct Import<'a> {
+    collector: CollectorClient,
+    arguments: &'a ImportArguments,
+    format: Format,
+    /// Of each part that was sent.
+    accounts: Vec<ImportAccount>,
 }
 
-/// Reads about `bytes`, to the end of a line. A log's `#fields` line is repeated in the next part.
-fn next_part(input: &mut impl BufRead, header: &mut Vec<u8>, bytes: u64) -> io::Result<Vec<u8>> {
-    let mut part = header.clone();
-    input.by_ref().take(bytes).read_to_end(&mut part)?;
-    input
-        .by_ref()
-        .take(LINE_BYTES_MAX)
-        .read_until(b'\n', &mut part)?;
-    let mut lines = part.split_inclusive(|byte| *byte == b'\n');
-    if let Some(fields) = lines.rfind(|line| line.starts_with(b"#fields")) {
-        *header = fields.to_vec();
-    }
-    Ok(part)
-}
-
-/// Whether it is a log of Zeek or Suricata, which can be divided.
-fn is_lines(content: &[u8]) -> bool {
-    let has = |key: &str| memchr::memmem::find(content, key.as_bytes()).is_some();
-    content.ends_with(b"\n")
-        && ["id.orig_h", "\"note\"", "\"event_type\""]
-            .into_iter()
-            .any(has)
-}
-
-impl Output for ImportSightingsResponse {
-    fn text(&self) -> String {
-        let (hosts, new) = (counted(self.hosts, "host"), grouped(self.new_hosts));
-        let mut text = format!("{}: {hosts}, {new} new", self.format);
-        if let Some(it) = &self.imported {
-            let (findings, devices) = (
-                counted(it.findings, "finding"),
-                counted(it.devices, "device"),
-            );
-            text += &format!("; {findings} on {devices}");
-            if it.unmatched_entries > 0 {
-                let [unmatched, all] = [it.unmatched_entries, it.entries].map(grouped);
-                text += &format!("; entries that match no device: {unmatched} of {all}");
+impl Import<'_> {
+    async fn send(&mut self, path: &Path) -> Result<(), Failure> {
+        let unreadable = |error: io::Error| Failure::io("cannot read the file", &error);
+        let input: Box<dyn Read> = if path == Path::new("-") {
+            Box::new(io::stdin())
+        } else {
+            Box::new(File::open(path).map_err(unreadable)?)
+        };
+        let mut parts = Parts::open(input).map_err(unreadable)?;
+        let first = self.accounts.len();
+        loop {
+            let part = parts.read(PART_BYTES).map_err(unreadable)?;
+            if !part.is_last && !part.ends_with_entry() {
+                let sentence = "the file has more than 58 MiB, and not a line for each entry: \
+                    import smaller scans or single sets, or divide an array with `jq -c '.[]'`";
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            }
+            let request = ImportSightingsRequest {
+                content: part.content,
+                networks: self
+                    .arguments
+                    .network
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect(),
+                line_offset: part.line_offset,
+            };
+            let mut answer = self.collector.import_sightings(request).await?;
+            add_unpacking(&mut answer, &parts);
+            let summary = Summary {
+                file: path.display().to_string(),
+                answer: &answer,
+                is_one_of_several: self.arguments.files.len() > 1,
+            };
+            print(self.format, &summary)?;
+            // An older collector sends no account, and counts hosts instead of rows.
+            if answer.account.is_none() && answer.hosts == 0 && answer.unreadable > 0 {
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, "no row was taken"));
+            }
+            self.accounts.extend(answer.account);
+            if part.is_last {
+                return check_readable(&self.accounts[first..]);
             }
         }
-        if self.unreadable > 0 {
-            text += &format!("; {} unreadable", grouped(self.unreadable));
+    }
+}
+
+/// Adds what the collector cannot know.
+fn add_unpacking(answer: &mut ImportSightingsResponse, parts: &Parts) {
+    const CUT_OFF: &str = "the gzip file is cut off here, and its rest is missing";
+    if parts.is_cut_off {
+        answer.unreadable += 1;
+        answer
+            .warnings
+            .push(format!("line {}: {CUT_OFF}", parts.lines + 1));
+    }
+    let Some(account) = &mut answer.account else {
+        return;
+    };
+    let assumed = account.assumed.get_or_insert_default();
+    parts.charset.name().clone_into(&mut assumed.charset);
+    assumed
+        .notes
+        .extend(parts.is_gzip.then(|| "compressed with gzip".to_owned()));
+    if parts.is_cut_off {
+        account.read += 1;
+        account.refused += 1;
+        account.rows.push(ImportRows {
+            line: parts.lines + 1,
+            outcome: REFUSED.to_owned(),
+            reason: CUT_OFF.to_owned(),
+            last_line: parts.lines + 1,
+            count: 1,
+        });
+    }
+}
+
+/// Fails if rows were refused and none was taken. An empty set or a quiet log is no failure.
+fn check_readable(accounts: &[ImportAccount]) -> Result<(), Failure> {
+    let mut rows = accounts.iter().flat_map(|account| &account.rows);
+    match rows.find(|row| row.outcome == REFUSED) {
+        Some(row) if sum(accounts).taken == 0 => {
+            let sentence = format!("no row was taken; line {}: {}", row.line, row.reason);
+            Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
-        let warnings = self.warnings.iter().map(|warning| format!("\n  {warning}"));
-        text + &warnings.collect::<String>() + "\n"
+        Some(_) | None => Ok(()),
     }
 }
 
-/// An alert of Suricata may have a packet and its payload.
-const LINE_BYTES_MAX: u64 = 1 << 20;
+fn sum(accounts: &[ImportAccount]) -> ImportAccount {
+    let mut all = ImportAccount::default();
+    for account in accounts {
+        all.read += account.read;
+        all.taken += account.taken;
+        all.skipped += account.skipped;
+        all.refused += account.refused;
+    }
+    all
+}
+
 const PART_BYTES: u64 = IMPORT_BYTES_MAX as u64 - 2 * LINE_BYTES_MAX;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_part_of_a_log_has_whole_lines_and_the_names_of_its_fields() {
-        let (mut log, mut header) = (&b"#fields\tts\n111\n222\n333\n"[..], Vec::new());
-        let mut next = || next_part(&mut log, &mut header, 12).unwrap();
-        assert_eq!(next(), b"#fields\tts\n111\n");
-        assert_eq!(next(), b"#fields\tts\n222\n333\n");
-    }
-}

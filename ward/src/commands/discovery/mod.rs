@@ -2,6 +2,8 @@
 
 pub(super) mod import;
 mod list;
+mod parts;
+mod summary;
 
 use clap::{Args, Subcommand};
 use common::networks::parse_network;
@@ -20,7 +22,7 @@ use crate::output;
 pub(crate) enum DiscoveryVerb {
     /// List the hosts that were seen, with the devices that they are or may be.
     List(ListArguments),
-    /// Send the collector a file: the sets of nftables, nmap's XML, or a log of Zeek or Suricata.
+    /// Send the collector files: the sets of nftables, nmap's XML, or logs of Zeek or Suricata.
     Import(ImportArguments),
     /// Print the commands that make a host's kernel note connections. Changes nothing.
     Rules(RulesArguments),

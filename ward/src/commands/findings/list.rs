@@ -84,6 +84,9 @@ pub(super) async fn run(
         is_only_open: states == [state::OPEN],
     };
     print(format, &list)?;
+    if format == Format::Json {
+        answer.warnings.extend(list.totals.stale_sources);
+    }
     Ok(answer.warnings)
 }
 
@@ -112,7 +115,7 @@ impl Output for FindingList {
     fn text(&self) -> String {
         if self.findings.is_empty() {
             let open = if self.is_only_open { "open " } else { "" };
-            return format!("No {open}findings.\n{}", self.notes());
+            return format!("No {open}findings in what Ward has seen.\n{}", self.notes());
         }
         let mut heading = vec!["ID", "WORST", "FINDING", "DEVICES", "WHY"];
         if !self.is_only_open {
@@ -154,6 +157,9 @@ impl FindingList {
                 "Advisories may miss {count} without a model: ward device update ID --vendor … \
                  --model …\n"
             );
+        }
+        for sentence in totals.stale_sources.iter().chain(&totals.missing_sources) {
+            notes.extend([sentence, "\n"]);
         }
         notes
     }

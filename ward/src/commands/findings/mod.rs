@@ -62,6 +62,6 @@ pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(),
             history::run(&collector().await?, format, arguments).await
         }
         FindingVerb::Decisions(arguments) => decisions::run(client, format, &arguments).await,
-        FindingVerb::Import(arguments) => import::send_file(global, &arguments).await,
+        FindingVerb::Import(arguments) => import::send_files(global, &arguments).await,
     }
 }

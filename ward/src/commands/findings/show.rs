@@ -135,7 +135,10 @@ fn devices(occurrences: &[Occurrence]) -> String {
                 .map(|patch| patch.state.clone())
                 .unwrap_or_default(),
             day(it.since_ms),
-            it.why.clone(),
+            match &*it.missing_evidence {
+                "" => it.why.clone(),
+                missing => format!("{}; not known to have ended: {missing}", it.why),
+            },
         ]);
     }
     let count = occurrences.len();
