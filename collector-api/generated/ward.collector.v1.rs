@@ -2340,7 +2340,8 @@ pub struct Finding {
     /// Such as `a password crosses the wire` or `CVE-2019-0708 (ICSMA-20-049-01)`.
     #[prost(string, tag = "4")]
     pub title: ::prost::alloc::string::String,
-    /// `critical`, `high`, `medium` or `low`.
+    /// `critical`, `high`, `medium` or `low`; `unrated` if a vulnerability has no score and none is
+    /// high or critical.
     #[prost(string, tag = "5")]
     pub severity: ::prost::alloc::string::String,
     /// The first column of lists: `KEV`, `ask`, or else the severity.
@@ -2397,6 +2398,12 @@ pub struct FindingAdvisory {
     /// Those that concern a device of the finding, the worst first.
     #[prost(message, repeated, tag = "5")]
     pub vulnerabilities: ::prost::alloc::vec::Vec<FindingVulnerability>,
+    /// The publisher's namespace, within which `id` is unique.
+    #[prost(string, tag = "6")]
+    pub namespace: ::prost::alloc::string::String,
+    /// `ID@NAMESPACE` if `id` names another publisher's advisory in decisions and patches; or empty.
+    #[prost(string, tag = "7")]
+    pub qualified_id: ::prost::alloc::string::String,
 }
 /// A vulnerability with its scores.
 #[derive(serde::Serialize)]
@@ -2488,6 +2495,11 @@ pub struct Occurrence {
     /// Its declared location, or empty.
     #[prost(string, tag = "20")]
     pub location: ::prost::alloc::string::String,
+    /// If the advisory names a fix for only some of `vulnerability_ids`: the others.
+    #[prost(string, repeated, tag = "21")]
+    pub unfixed_vulnerability_ids: ::prost::alloc::vec::Vec<
+        ::prost::alloc::string::String,
+    >,
     /// Not empty if it is no longer detected but not resolved: the evidence that is missing for that.
     #[prost(string, tag = "22")]
     pub missing_evidence: ::prost::alloc::string::String,
@@ -2629,6 +2641,9 @@ pub struct FindingTotals {
     /// Advisories that were matched.
     #[prost(uint64, tag = "12")]
     pub advisories: u64,
+    /// Devices with an open finding that is unrated, other than `urgent_devices`.
+    #[prost(uint64, tag = "13")]
+    pub unrated_devices: u64,
     /// What the rules have no data about; sentences for people.
     #[prost(string, repeated, tag = "14")]
     pub missing_sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
@@ -3234,6 +3249,12 @@ pub struct Feed {
     /// Advisories that still apply although their files are no longer in the folder.
     #[prost(uint64, tag = "15")]
     pub missing_files: u64,
+    /// `ok` if it was read completely and lately; otherwise `failing` or `unknown`.
+    #[prost(string, tag = "16")]
+    pub state: ::prost::alloc::string::String,
+    /// The evidence for `ok`, the cause and remedy of a failure, or what is missing.
+    #[prost(string, tag = "17")]
+    pub state_reason: ::prost::alloc::string::String,
 }
 /// Counts documents.
 #[derive(serde::Serialize)]
@@ -3251,6 +3272,15 @@ pub struct FeedContent {
     /// The date of the newest EPSS scores, if there are any.
     #[prost(uint64, optional, tag = "4")]
     pub epss_ms: ::core::option::Option<u64>,
+    /// Rows of KEV and EPSS files that were taken.
+    #[prost(uint64, tag = "5")]
+    pub rows_taken: u64,
+    /// Those that were skipped; a remark says why.
+    #[prost(uint64, tag = "6")]
+    pub rows_skipped: u64,
+    /// The files of all these documents.
+    #[prost(uint64, tag = "7")]
+    pub files: u64,
 }
 /// Why a file is refused, or does not apply.
 #[derive(serde::Serialize)]
@@ -3265,6 +3295,9 @@ pub struct FileRemark {
     /// One sentence.
     #[prost(string, tag = "3")]
     pub message: ::prost::alloc::string::String,
+    /// Whether it is readable, but was not stored since the feed has a newer revision.
+    #[prost(bool, tag = "4")]
+    pub skipped: bool,
 }
 /// A file as it is on the caller's disk.
 #[derive(serde::Serialize)]
@@ -3366,7 +3399,7 @@ pub struct RemoveFeedRequest {
     /// The feed's name.
     #[prost(string, tag = "1")]
     pub feed: ::prost::alloc::string::String,
-    /// Only the advisory with this id, if not empty.
+    /// Only the advisory with this id or `ID@NAMESPACE`, if not empty.
     #[prost(string, tag = "2")]
     pub advisory: ::prost::alloc::string::String,
 }
@@ -3438,6 +3471,9 @@ pub struct StoredAdvisory {
     /// Only if the request has an id.
     #[prost(message, repeated, tag = "10")]
     pub vulnerabilities: ::prost::alloc::vec::Vec<FindingVulnerability>,
+    /// The publisher's namespace, within which `id` is unique.
+    #[prost(string, tag = "11")]
+    pub namespace: ::prost::alloc::string::String,
 }
 /// Advisories, by id.
 #[derive(serde::Serialize)]

@@ -1,6 +1,6 @@
 //! The names that findings use: rules of advisories, states, and kinds of change.
 
-use crate::v1::{Finding, Occurrence};
+use crate::v1::{Finding, FindingAdvisory, Occurrence};
 
 /// The rule for devices that an advisory affects. Its subject is the advisory's id.
 pub const ADVISORY: &str = "advisory";
@@ -9,6 +9,9 @@ pub const QUESTION: &str = "advisory-question";
 
 /// In `Occurrence::version`: between the declared version and another that the device states.
 pub const STATED_VERSION: &str = " (the device says ";
+
+/// The severity of a finding whose vulnerability has no readable score.
+pub const UNRATED: &str = "unrated";
 
 /// The states of a finding on a device.
 pub mod state {
@@ -64,7 +67,21 @@ impl Finding {
     /// The subject that decisions and patches name: of a question, too, the advisory's id.
     #[must_use]
     pub fn decision_subject(&self) -> &str {
-        self.advisory.as_ref().map_or(&self.subject, |it| &it.id)
+        self.advisory
+            .as_ref()
+            .map_or(&*self.subject, FindingAdvisory::subject)
+    }
+}
+
+impl FindingAdvisory {
+    /// What decisions and patches call it: its id, unless that names another publisher's advisory.
+    #[must_use]
+    pub fn subject(&self) -> &str {
+        if self.qualified_id.is_empty() {
+            &self.id
+        } else {
+            &self.qualified_id
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! What to do about an assessment, and whether the advisory names a fix for that product.
 //!
-//! `claim` reads the clauses of remediations, `scope` finds their products, and `advice` joins them.
+//! `claim` reads the clauses of remediations, `scope` finds their products, `advice` joins them.
 
 mod advice;
 mod claim;
@@ -76,7 +76,7 @@ impl Assessment {
         }
     }
 
-    /// Those of the deciding entry, and of the product's entries that decided other vulnerabilities.
+    /// Those of the deciding entry, and of the entries that decided other vulnerabilities.
     fn remediation_positions(&self, name: &str) -> Vec<usize> {
         let content = &self.advisory.content;
         let concerned: HashSet<_> = self.vulnerabilities.iter().collect();

@@ -1,18 +1,16 @@
 //! A change of one feed, before it is stored: which files replace which, and the limits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use advisories::Document;
 use collector_api::event;
-use collector_api::v1::{Event, FeedContent, FileRemark, UploadFeedFilesResponse};
+use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
 use common::reason::Reason;
 use sys::talk::visible_value;
 
-use super::entry::{
-    Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, revision, variant_key,
-};
+use super::entry::{Entry, Parsed, ParsedFile, advisory_key, count, date_ms, day, id_in, revision};
 use super::limits::{DATE_AHEAD_MAX_MS, DOCUMENTS_MAX, FEEDS_MAX, NAME_BYTES_MAX, REMARKS_MAX};
 use crate::model::{Feed, FeedChange, FeedFile, FeedSource, FeedStatus, Remark, own_event};
 
@@ -124,20 +122,14 @@ impl Draft {
         for ParsedFile(file, parsed) in files {
             let added = parsed.and_then(|(file, parsed)| {
                 let document = parsed.document.clone();
-                let note = self.add_file(file, parsed, &mut usage)?;
-                count(&mut content, &document);
-                Ok(note)
+                let remark = self.add_file(file, parsed, &mut usage)?;
+                count(&mut content, &document, remark.skipped);
+                Ok(remark)
             });
-            let remark = added.transpose().map(|it| Remark {
-                refused: it.is_err(),
-                message: it.unwrap_or_else(|reason| reason),
-            });
-            self.set_remark(&file, remark.clone());
-            remarks.extend(remark.map(|it| FileRemark {
-                file,
-                refused: it.refused,
-                message: it.message,
-            }));
+            let remark = Some(added.unwrap_or_else(Remark::refusal));
+            let remark = remark.filter(|remark| !remark.message.is_empty());
+            remarks.extend(remark.as_ref().map(|remark| remark.view(&file)));
+            self.set_remark(&file, remark);
         }
         let content = Some(content);
         Ok(UploadFeedFilesResponse { content, remarks })
@@ -147,17 +139,36 @@ impl Draft {
     pub(crate) fn remove(&mut self, advisory: Option<&str>) -> Result<FeedContent, Error> {
         self.changes_catalog = true;
         let entry = self.entry()?;
-        let Some(key) = advisory.map(advisory_key) else {
+        let Some(id) = advisory else {
             let content = entry.content();
             self.entry = None;
             return Ok(content);
         };
-        self.delete(&variant_key(&key));
-        let removed = self.delete(&key).ok_or_else(|| {
-            invalid("the feed has no advisory with this id; `ward advisory list` shows them")
-        })?;
+        let named = entry.documents.iter().filter_map(|(key, parsed)| {
+            let advisory = parsed.advisory().filter(|advisory| advisory.is_named(id))?;
+            Some((key.clone(), advisory.qualified_id()))
+        });
+        let (mut keys, names): (Vec<_>, BTreeSet<_>) = named.unzip();
+        if names.len() > 1 {
+            let names = Vec::from_iter(names).join(" or ");
+            return Err(invalid(format!(
+                "several publishers use this id; name {names}"
+            )));
+        }
+        let is_named = |key: &&String| id_in(key) == Some(&id.to_lowercase());
+        keys.extend(entry.unreadable.keys().filter(is_named).cloned());
+        let Some(first) = keys.first() else {
+            return Err(invalid(
+                "the feed has no advisory with this id; `ward advisory list` shows them",
+            ));
+        };
         let mut content = FeedContent::default();
-        count(&mut content, &removed.document);
+        if let Some(removed) = entry.documents.get(first) {
+            count(&mut content, &removed.document, false);
+        }
+        for key in &keys {
+            self.delete(key);
+        }
         Ok(content)
     }
 
@@ -182,34 +193,44 @@ impl Draft {
         })
     }
 
-    /// Returns a note if the file does not simply apply, or why it is refused.
+    /// Returns a remark, which is empty if the file simply applies; or why it is refused.
     fn add_file(
         &mut self,
         mut file: FeedFile,
         new: Parsed,
         usage: &mut Usage,
-    ) -> Result<Option<String>, String> {
-        let stored = self.entry.as_ref().map(|it| &it.documents);
-        let second_key = variant_key(&file.key);
-        let [former, second] = [&file.key, &second_key].map(|key| stored?.get(key).cloned());
+    ) -> Result<Remark, String> {
+        let entry = self.entry().map_err(|error| error.to_string())?;
+        let [key, second_key] = entry.keys(&new.document, &new.name);
+        let [former, second] = [&key, &second_key].map(|key| entry.documents.get(key).cloned());
+        file.key = key;
         let (new_ms, latest_ms) = (date_ms(&new.document), self.now_ms + DATE_AHEAD_MAX_MS);
         let is_newer = |it: &&Arc<Parsed>| revision(&it.document) > revision(&new.document);
         let is_plausible = |it: &&Arc<Parsed>| date_ms(&it.document) <= latest_ms;
         if let Some(newer) = former.as_ref().filter(is_newer).filter(is_plausible) {
-            return Ok(Some(superseded(&new, newer, &self.name)));
+            let note = Remark::note(superseded(&new, newer, &self.name));
+            return Ok(Remark {
+                skipped: true,
+                ..note
+            });
+        }
+        if let Some(former) = &former {
+            check_complete(&new.document, &former.document)?;
         }
         let mut others = self.before.iter().filter(|(name, _)| **name != self.name);
         let note = others.find_map(|(name, other)| {
-            let newer = other.documents.get(&file.key).filter(is_newer)?;
+            let newer = other.stored(&new.document, &new.name).filter(is_newer)?;
             Some(superseded(&new, newer, name))
         });
         let ahead = || format!("it is dated {}, which is in the future", day(new_ms));
-        let mut note = note.or_else(|| (new_ms > latest_ms).then(ahead));
+        let mut notes = Vec::from_iter(note.or_else(|| (new_ms > latest_ms).then(ahead)));
+        notes.extend(self.shared_id(&new));
+        notes.extend_from_slice(new.document.notes());
         let Some(former) = former.filter(|it| revision(&it.document) == revision(&new.document))
         else {
             self.put(file, new, usage)?;
             self.delete(&second_key);
-            return Ok(note);
+            return Ok(Remark::note(notes.join("; ")));
         };
         // The order in which two files are read must not decide which of them applies.
         let is_second = second.as_ref().is_some_and(|it| it.name == new.name);
@@ -222,12 +243,30 @@ impl Draft {
             if !is_second && second.is_some_and(|it| it.sha256 != new.sha256) {
                 return Err(format!("{claim}, and so has a third file: correct them"));
             }
-            note = Some(format!("{claim}; where they disagree, a person is asked"));
+            notes.push(format!("{claim}; where they disagree, a person is asked"));
             file.key = second_key;
         } else if is_second {
             self.delete(&second_key);
         }
-        self.put(file, new, usage).map(|()| note)
+        self.put(file, new, usage)?;
+        Ok(Remark::note(notes.join("; ")))
+    }
+
+    /// A note if another publisher uses the id of an advisory.
+    fn shared_id(&self, new: &Parsed) -> Option<String> {
+        let advisory = new.advisory()?;
+        let key = advisory_key(&advisory.id);
+        let entries = self
+            .before
+            .values()
+            .map(|entry| &**entry)
+            .chain(&self.entry);
+        let mut known = entries.filter_map(|entry| entry.documents.get(&key)?.advisory());
+        let other = known.find(|other| !other.is_same(advisory))?;
+        Some(format!(
+            "{} also has an advisory {}, and both apply",
+            other.namespace, other.id
+        ))
     }
 
     fn put(&mut self, file: FeedFile, new: Parsed, usage: &mut Usage) -> Result<(), String> {
@@ -253,6 +292,7 @@ impl Draft {
         *usage = after;
         let (has_changed, new) = (same.is_none(), Arc::new(new));
         entry.documents.insert(file.key.clone(), Arc::clone(&new));
+        entry.unreadable.remove(&file.key);
         if has_changed {
             self.changes_catalog = true;
             self.changed_advisories.extend(self.change_event(&new));
@@ -267,8 +307,10 @@ impl Draft {
         let Document::Advisory(advisory) = &new.document else {
             return None;
         };
-        let key = advisory_key(&advisory.id);
-        let known = self.before.values().filter_map(|it| it.documents.get(&key));
+        let known = self
+            .before
+            .values()
+            .filter_map(|entry| entry.stored(&new.document, &new.name));
         let former = known
             .filter(|it| it.sha256 != new.sha256)
             .max_by_key(|it| date_ms(&it.document))?;
@@ -290,11 +332,13 @@ impl Draft {
         })
     }
 
-    fn delete(&mut self, key: &str) -> Option<Arc<Parsed>> {
-        let removed = self.entry.as_mut()?.documents.remove(key)?;
-        self.removed_keys.push(key.to_owned());
-        self.changes_catalog = true;
-        Some(removed)
+    fn delete(&mut self, key: &str) {
+        if let Some(entry) = &mut self.entry
+            && (entry.documents.remove(key).is_some() || entry.unreadable.remove(key).is_some())
+        {
+            self.removed_keys.push(key.to_owned());
+            self.changes_catalog = true;
+        }
     }
 
     /// Whoever uploads a copy gets the remarks in the answer; nothing would clear stored ones.
@@ -321,6 +365,27 @@ impl Draft {
     }
 }
 
+/// Refuses a revision that is readable, but seems to be cut off.
+fn check_complete(new: &Document, former: &Document) -> Result<(), String> {
+    let problem = match (new, former) {
+        (Document::Advisory(new), Document::Advisory(former))
+            if new.entry_count() == 0 && former.entry_count() > 0 && !new.withdrawn =>
+        {
+            "it lists no product"
+        }
+        (Document::Kev(new), Document::Kev(former))
+            if new.is_csv && new.ids.len() < former.ids.len() =>
+        {
+            "it has fewer rows than before"
+        }
+        _ => return Ok(()),
+    };
+    Err(format!(
+        "{problem}, so the stored revision still applies; download it again, or remove the stored \
+         one with `ward advisory remove`"
+    ))
+}
+
 fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
     let [new_day, newer_day] = [new, newer].map(|it| day(date_ms(&it.document)));
     format!(
@@ -332,4 +397,86 @@ fn superseded(new: &Parsed, newer: &Parsed, feed: &str) -> String {
 
 fn invalid(message: impl Into<String>) -> Error {
     Error::new(Reason::InvalidArgument, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::feeds::entry::NewFile;
+
+    fn draft() -> Draft {
+        let mut draft = Draft::new("a", BTreeMap::new(), 1 << 20, 1_800_000_000_000);
+        draft.set_source("/a", FeedSource::Copy, "eve").unwrap();
+        draft
+    }
+
+    /// Whether it is taken.
+    fn add(draft: &mut Draft, content: impl ToString) -> bool {
+        let file = NewFile::local("file".to_owned(), Ok(content.to_string().into_bytes()));
+        let remarks = draft.add(vec![file.parse(|_| None)]).unwrap().remarks;
+        remarks
+            .iter()
+            .all(|remark| !remark.refused && !remark.skipped)
+    }
+
+    fn advisory(namespace: &str, date: &str) -> Value {
+        let tracking = json!({"id": "SA-1", "current_release_date": date});
+        let publisher = json!({"namespace": namespace});
+        json!({
+            "document": {"csaf_version": "2.0", "publisher": publisher, "tracking": tracking},
+            "product_tree": {"full_product_names": [{"product_id": "P", "name": "Lumera"}]},
+        })
+    }
+
+    #[test]
+    fn one_feed_has_the_same_id_of_two_publishers() {
+        let mut draft = draft();
+        assert!(add(&mut draft, advisory("https://a.test", "2024-03-01")));
+        assert!(add(&mut draft, advisory("https://b.test", "2024-02-01")));
+        assert!(!add(
+            &mut draft,
+            advisory("http://www.B.test/", "2024-01-01")
+        ));
+        assert!(draft.remove(Some("sa-1")).is_err());
+        draft.remove(Some("sa-1@a.test")).unwrap();
+        assert!(add(&mut draft, advisory("https://b.test", "2024-04-01")));
+        assert_eq!(draft.entry().unwrap().content().advisories, 1);
+    }
+
+    #[test]
+    fn a_feed_is_good_only_with_documents_that_were_read_lately() {
+        let mut draft = draft();
+        let now_ms = draft.now_ms;
+        draft.entry().unwrap().feed.status.last_success_ms = now_ms;
+        assert!(!draft.entry().unwrap().status(now_ms).is_good());
+        add(&mut draft, advisory("a.test", "2024-03-01"));
+        let entry = draft.entry().unwrap();
+        assert!(entry.status(now_ms).is_good());
+        assert!(!entry.status(2 * now_ms).is_good());
+        entry
+            .unreadable
+            .insert("kev".to_owned(), Default::default());
+        assert!(entry.status(now_ms).is_bad());
+    }
+
+    #[test]
+    fn a_part_replaces_no_whole_and_no_other_part() {
+        let (mut draft, mut file) = (draft(), advisory("a.test", "2024-03-01"));
+        assert!(add(&mut draft, &file));
+        file["product_tree"].take();
+        assert!(!add(&mut draft, file));
+        let cut = "cveID,dateAdded\nCVE-2024-0002,2024-01-02\n";
+        assert!(add(&mut draft, format!("{cut}CVE-2024-0001,2024-01-01")));
+        assert!(!add(&mut draft, cut));
+        for offset in 0..2 {
+            let score = json!({"cve": format!("CVE-2024-000{offset}"), "epss": 0.5});
+            assert!(add(
+                &mut draft,
+                json!({"total": 2, "offset": offset, "data": [score]})
+            ));
+        }
+        assert_eq!(draft.entry().unwrap().content().rows_taken, 4);
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use advisories::Document;
+use advisories::{Advisory, Document};
 use collector_api::v1::FeedContent;
 use ring::digest::{SHA256, digest};
 
@@ -15,9 +15,11 @@ use crate::model::{Feed, FeedFile, Validators};
 #[derive(Clone)]
 pub(crate) struct Entry {
     pub(crate) feed: Feed,
-    /// By [`key_of`], not by file name: a file that is deleted, damaged or overwritten with another
-    /// advisory removes nothing.
+    /// By [`Entry::keys`], not by file name: a file that is deleted, damaged or overwritten with
+    /// another advisory removes nothing.
     pub(crate) documents: BTreeMap<String, Arc<Parsed>>,
+    /// By key: name and problem of the stored files that this version cannot read.
+    pub(super) unreadable: BTreeMap<String, (String, String)>,
     /// When a scan last found its folder unchanged, which is not worth a write.
     pub(crate) scanned_ms: Arc<AtomicU64>,
 }
@@ -50,16 +52,52 @@ impl Entry {
         Self {
             feed,
             documents: BTreeMap::new(),
+            unreadable: BTreeMap::new(),
             scanned_ms: Arc::default(),
         }
+    }
+
+    /// The key of a document's revisions, and that of a second file that claims the same revision
+    /// with other content. The first publisher that uses an id has the key without a namespace.
+    pub(super) fn keys(&self, document: &Document, file: &str) -> [String; 2] {
+        let plain = key_of(document, file);
+        let Document::Advisory(advisory) = document else {
+            return [plain.clone(), variant_key(&plain)];
+        };
+        let qualified = advisory_key(&advisory.qualified_id());
+        let is_own = |key: &str| Some(self.documents.get(key)?.advisory()?.is_same(advisory));
+        let first = match [&plain, &qualified, &variant_key(&plain)].map(|key| is_own(key)) {
+            [Some(true), _, _] => plain,
+            [_, Some(true), _] => qualified.clone(),
+            // Former releases stored another publisher's advisory of the same date there.
+            [_, _, Some(true)] => variant_key(&plain),
+            [None, _, _] => plain,
+            [Some(false), _, _] => qualified.clone(),
+        };
+        let second = Some(variant_key(&first)).filter(|key| is_own(key) != Some(false));
+        [first, second.unwrap_or_else(|| variant_key(&qualified))]
+    }
+
+    /// Its revision of a document.
+    pub(super) fn stored(&self, document: &Document, file: &str) -> Option<&Arc<Parsed>> {
+        self.documents.get(&self.keys(document, file)[0])
     }
 
     pub(super) fn content(&self) -> FeedContent {
         let mut content = FeedContent::default();
         for parsed in self.documents.values() {
-            count(&mut content, &parsed.document);
+            count(&mut content, &parsed.document, false);
         }
         content
+    }
+}
+
+impl Parsed {
+    pub(super) fn advisory(&self) -> Option<&Advisory> {
+        match &self.document {
+            Document::Advisory(advisory) => Some(advisory),
+            Document::Kev(_) | Document::Epss(_) => None,
+        }
     }
 }
 
@@ -87,7 +125,7 @@ impl NewFile {
                 document: document.map_err(|error| error.to_string())?,
             };
             let file = FeedFile {
-                key: key_of(&parsed.document),
+                key: key_of(&parsed.document, &name),
                 name: name.clone(),
                 validators,
                 content,
@@ -103,11 +141,14 @@ pub(super) fn sha256(content: &[u8]) -> Vec<u8> {
 }
 
 /// What revisions of the same document have in common.
-pub(super) fn key_of(document: &Document) -> String {
+fn key_of(document: &Document, file: &str) -> String {
     match document {
         Document::Advisory(advisory) => advisory_key(&advisory.id),
+        Document::Kev(kev) if kev.is_csv => "kev-csv".to_owned(),
         Document::Kev(_) => "kev".to_owned(),
-        Document::Epss(epss) if epss.len() < EPSS_COMPLETE_MIN => "epss-part".to_owned(),
+        Document::Epss(epss) if epss.len() < EPSS_COMPLETE_MIN || epss.page_offset.is_some() => {
+            format!("epss-part/{}/{file}", epss.page_offset.unwrap_or(0))
+        }
         Document::Epss(_) => "epss".to_owned(),
     }
 }
@@ -116,8 +157,12 @@ pub(super) fn advisory_key(id: &str) -> String {
     format!("advisory/{}", id.to_lowercase())
 }
 
-/// The key of a second file that claims the same revision with other content.
-pub(super) fn variant_key(key: &str) -> String {
+/// The id, qualified or not and in lower case, in the key of an advisory.
+pub(super) fn id_in(key: &str) -> Option<&str> {
+    key.trim_start_matches("variant/").strip_prefix("advisory/")
+}
+
+fn variant_key(key: &str) -> String {
     format!("variant/{key}")
 }
 
@@ -138,16 +183,30 @@ pub(super) fn date_ms(document: &Document) -> u64 {
 }
 
 /// Adds a document to the counts.
-pub(super) fn count(content: &mut FeedContent, document: &Document) {
+pub(super) fn count(content: &mut FeedContent, document: &Document, is_skipped: bool) {
     let date_ms = date_ms(document);
-    match document {
+    content.files += 1;
+    let rows = match document {
         Document::Advisory(_) => {
             content.advisories += 1;
             content.newest_advisory_ms = content.newest_advisory_ms.max(date_ms);
+            return;
         }
-        Document::Kev(_) => content.kev_ms = content.kev_ms.max(Some(date_ms)),
-        Document::Epss(_) => content.epss_ms = content.epss_ms.max(Some(date_ms)),
+        Document::Kev(kev) => {
+            content.kev_ms = content.kev_ms.max(Some(date_ms));
+            &kev.rows
+        }
+        Document::Epss(epss) => {
+            content.epss_ms = content.epss_ms.max(Some(date_ms));
+            &epss.rows
+        }
+    };
+    if is_skipped {
+        content.rows_skipped += rows.taken;
+    } else {
+        content.rows_taken += rows.taken;
     }
+    content.rows_skipped += rows.skipped;
 }
 
 /// The day of a time in UTC, such as `2026-03-12`.

@@ -33,6 +33,18 @@ impl FolderFile {
     ///
     /// When a folder cannot be read, or has too many entries.
     pub fn list(root: &Path) -> io::Result<Vec<Self>> {
+        Self::list_reporting(root, |_, _| {})
+    }
+
+    /// As [`list`](Self::list), and passes what it leaves out to `skip`, with the reason.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub fn list_reporting(
+        root: &Path,
+        mut skip: impl FnMut(&Path, &'static str),
+    ) -> io::Result<Vec<Self>> {
         let (mut files, mut folders, mut entries) = (Vec::new(), vec![root.to_owned()], 0);
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder)? {
@@ -45,13 +57,19 @@ impl FolderFile {
                     return Err(io::Error::new(io::ErrorKind::InvalidData, message));
                 }
                 if name.starts_with('.') || name == "lost+found" {
+                    skip(&path, "hidden");
                     continue;
                 }
                 if entry.file_type()?.is_dir() {
                     folders.push(path);
-                } else if is_document(&name) {
+                } else if let Some(reason) = skip_reason(&name) {
+                    skip(&path, reason);
+                } else {
                     match entry.metadata() {
-                        Ok(metadata) => files.extend(Self::new(root, path, &metadata)),
+                        Ok(metadata) => match Self::new(root, path.clone(), &metadata) {
+                            Some(file) => files.push(file),
+                            None => skip(&path, "no regular file"),
+                        },
                         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                         Err(error) => return Err(error),
                     }
@@ -141,7 +159,7 @@ pub(super) fn too_large() -> String {
     format!("it has more than {mib} MiB, which no advisory has; check that it is the right file")
 }
 
-fn is_document(name: &str) -> bool {
+fn skip_reason(name: &str) -> Option<&'static str> {
     const INDEXES: [&str; 5] = [
         "aggregator.json",
         "changes.csv",
@@ -150,7 +168,14 @@ fn is_document(name: &str) -> bool {
         "service.json",
     ];
     const PARTS_OF_INDEXES: [&str; 3] = ["feed-tlp-", "category-tlp-", "schema.json"];
-    [".json", ".csv", ".gz"].iter().any(|it| name.ends_with(it))
-        && !INDEXES.contains(&name)
-        && !PARTS_OF_INDEXES.iter().any(|it| name.contains(it))
+    let ends_with = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
+    if ends_with(&[".asc", ".sha256", ".sha512"]) {
+        Some("a hash or signature")
+    } else if !ends_with(&[".json", ".csv", ".gz"]) {
+        Some("not .json, .csv or .gz")
+    } else if INDEXES.contains(&name) || PARTS_OF_INDEXES.iter().any(|part| name.contains(part)) {
+        Some("an index or schema")
+    } else {
+        None
+    }
 }

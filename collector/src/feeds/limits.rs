@@ -50,11 +50,15 @@ pub(crate) const FAILED_DOWNLOADS_MAX: u32 = 3;
 pub(crate) const BACKOFF_FIRST_MS: u64 = MINUTE_MS;
 pub(crate) const BACKOFF_MAX_MS: u64 = 6 * HOUR_MS;
 pub(crate) const RETRY_AFTER_MAX_MS: u64 = DAY_MS;
+/// Publishers correct documents without changing their date, so each is requested this often.
+pub(crate) const REVALIDATE_MS: u64 = DAY_MS;
 /// Between checks that each followed feed has its task.
 pub(crate) const SUPERVISION_INTERVAL: Duration = Duration::from_secs(60);
 
 // Dates.
 
+/// Nothing shows that an older copy still has all advisories of its source.
+pub(crate) const COPY_OLD_MS: u64 = 30 * DAY_MS;
 /// CISA changes KEV every few days, FIRST changes EPSS every day.
 pub(crate) const SCORES_OLD_MS: u64 = 30 * DAY_MS;
 pub(crate) const ADVISORIES_OLD_MS: u64 = 365 * DAY_MS;

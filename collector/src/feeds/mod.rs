@@ -10,6 +10,7 @@ mod entry;
 pub(crate) mod folder;
 pub(crate) mod limits;
 mod registry;
+mod status;
 mod views;
 
 pub(crate) use draft::Draft;

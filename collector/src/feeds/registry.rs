@@ -1,6 +1,6 @@
 //! All feeds in memory, and the catalog of their documents.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use advisories::Catalog;
@@ -8,9 +8,8 @@ use common::error::Error;
 use tokio::sync::Notify;
 
 use super::draft::Draft;
-use super::entry::{Entry, NewFile, ParsedFile};
+use super::entry::{Entry, NewFile, ParsedFile, id_in};
 use super::limits::STORED_BYTES_MAX;
-use crate::model::Remark;
 use crate::store::Reader;
 
 /// What is committed. Whoever changes it holds the collector's writer.
@@ -41,8 +40,7 @@ impl Feeds {
                         entry.documents.insert(stored.key, Arc::new(parsed));
                     }
                     ParsedFile(file, Err(message)) => {
-                        let (remarks, refused) = (&mut entry.feed.status.remarks, true);
-                        remarks.insert(file, Remark { refused, message });
+                        entry.unreadable.insert(stored.key, (file, message));
                     }
                 }
             })?;
@@ -67,6 +65,15 @@ impl Feeds {
     /// All feeds, by name.
     pub(crate) fn entries(&self) -> Vec<Arc<Entry>> {
         locked(&self.entries).values().cloned().collect()
+    }
+
+    /// The advisories that are stored, but that this version cannot read.
+    pub(crate) fn unreadable_ids(&self) -> HashSet<String> {
+        let entries = self.entries();
+        let keys = entries.iter().flat_map(|entry| entry.unreadable.keys());
+        keys.filter_map(|key| id_in(key))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// One feed.

@@ -1,26 +1,30 @@
 //! Feeds and advisories as callers see them; warnings and gauges.
 
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 
-use advisories::{Advisory, Catalog, Vulnerability};
+use advisories::{Advisory, Catalog, Document, Vulnerability};
 use collector_api::v1;
+use common::status::Status;
 use metrics::gauge;
 
 use super::address::shown_proxy;
-use super::entry::{Entry, advisory_key, date_ms, day};
+use super::entry::{Entry, date_ms, day};
 use super::limits::{ADVISORIES_OLD_MS, SCORES_OLD_MS};
 use super::registry::Feeds;
-use crate::model::{FeedSource, duration_text};
+use crate::model::{FeedSource, Remark, duration_text};
 
 impl Feeds {
     /// All feeds, by name.
-    pub(crate) fn list(&self) -> Vec<v1::Feed> {
-        self.entries().iter().map(|entry| view(entry)).collect()
+    pub(crate) fn list(&self, now_ms: u64) -> Vec<v1::Feed> {
+        self.entries()
+            .iter()
+            .map(|entry| view(entry, now_ms))
+            .collect()
     }
 
     /// Which feeds fail, refuse files or are out of date; sentences for people.
     pub(crate) fn warnings(&self, now_ms: u64) -> Vec<String> {
-        let feeds = self.list();
+        let feeds = self.list(now_ms);
         let mut warnings: Vec<_> = feeds.iter().filter_map(|it| warning(it, now_ms)).collect();
         let contents = feeds.iter().filter_map(|it| it.content.as_ref());
         let kev_ms = contents.clone().filter_map(|it| it.kev_ms).max();
@@ -43,14 +47,12 @@ impl Feeds {
         let (catalog, entries) = (self.catalog(), self.entries());
         let selected = catalog.advisories().iter().filter(|advisory| {
             let mut ids = advisory.vulnerabilities.iter().map(|it| &it.id);
-            id.is_empty()
-                || advisory.id.eq_ignore_ascii_case(id)
-                || ids.any(|it| it.eq_ignore_ascii_case(id))
+            id.is_empty() || advisory.is_named(id) || ids.any(|it| it.eq_ignore_ascii_case(id))
         });
         let views = selected.map(|advisory| {
-            let key = advisory_key(&advisory.id);
+            let document = Document::Advisory(Arc::clone(advisory));
             let sources = entries.iter().filter(|entry| {
-                let parsed = entry.documents.get(&key);
+                let parsed = entry.stored(&document, "");
                 parsed.is_some_and(|it| date_ms(&it.document) == advisory.updated_ms)
             });
             let detailed = advisory.vulnerabilities.iter().filter(|_| !id.is_empty());
@@ -65,7 +67,7 @@ impl Feeds {
 
     /// Sets the gauges. They have no labels, since those of a removed feed would stay.
     pub(crate) fn update_gauges(&self, now_ms: u64) {
-        let feeds = self.list();
+        let feeds = self.list(now_ms);
         let failing = feeds.iter().filter(|it| !it.error.is_empty()).count();
         let followed = feeds.iter().filter(|it| it.kind != COPY);
         let read_ms = followed.map(|it| match it.last_success_ms {
@@ -80,19 +82,28 @@ impl Feeds {
     }
 }
 
-fn view(entry: &Entry) -> v1::Feed {
+fn view(entry: &Entry, now_ms: u64) -> v1::Feed {
     let (feed, status) = (&entry.feed, &entry.feed.status);
     let (kind, proxy, every_ms) = match &feed.source {
         FeedSource::Copy => (COPY, String::new(), 0),
         FeedSource::Folder => ("folder", String::new(), 0),
         FeedSource::Address(it) => ("address", shown_proxy(&it.proxy), it.every_ms),
     };
-    let remarks = status.remarks.iter().map(|(file, it)| v1::FileRemark {
-        file: file.clone(),
-        refused: it.refused,
-        message: it.message.clone(),
-    });
-    let scanned_ms = entry.scanned_ms.load(Ordering::Relaxed);
+    let remarks = status
+        .remarks
+        .iter()
+        .map(|(file, remark)| remark.view(file));
+    let unreadable = entry
+        .unreadable
+        .values()
+        .filter(|(file, _)| !status.remarks.contains_key(file));
+    let unreadable = unreadable.map(|(file, problem)| Remark::refusal(problem.clone()).view(file));
+    let health = entry.status(now_ms);
+    let state = match health {
+        Status::Good(_) => "ok",
+        Status::Bad { .. } => "failing",
+        Status::Unknown { .. } => "unknown",
+    };
     v1::Feed {
         name: feed.name.clone(),
         kind: kind.to_owned(),
@@ -102,12 +113,14 @@ fn view(entry: &Entry) -> v1::Feed {
         added_by: feed.added_by.clone(),
         added_ms: feed.added_ms,
         content: Some(entry.content()),
-        last_success_ms: status.last_success_ms.max(scanned_ms),
+        last_success_ms: entry.read_ms(),
         last_attempt_ms: status.last_attempt_ms,
         next_attempt_ms: status.next_attempt_ms,
         failures: status.failures,
         error: status.error.clone(),
-        remarks: remarks.collect(),
+        remarks: unreadable.chain(remarks).collect(),
+        state: state.to_owned(),
+        state_reason: health.to_string(),
         missing_files: status.missing_files,
     }
 }
@@ -150,6 +163,7 @@ fn summary(catalog: &Catalog, advisory: &Advisory) -> v1::StoredAdvisory {
         id: advisory.id.clone(),
         title: advisory.title.clone(),
         publisher: advisory.publisher.clone(),
+        namespace: advisory.namespace.clone(),
         url: advisory.url.clone(),
         updated_ms: advisory.updated_ms,
         withdrawn: advisory.withdrawn,

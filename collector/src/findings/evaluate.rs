@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use advisories::Verdict;
 use collector_api::finding::{QUESTION, change, state};
 use collector_api::v1::{Finding, FindingAdvisory, Occurrence, PatchStatus};
 use common::confirmed_time::ClockReading;
@@ -15,7 +16,7 @@ use super::register::{Change, Entry, Register, Update};
 use super::rule::{Detection, Input};
 use super::rules::RULES;
 use super::transition::{Detected, Step, advance, date, resolve};
-use super::{product, rating, refused, resolution};
+use super::{identities, product, rating, refused, resolution};
 use crate::limits::{DAY_MS, OCCURRENCES_MAX, RETENTION_MS};
 
 /// The detections of one finding, by device id.
@@ -159,6 +160,7 @@ impl Evaluation<'_> {
                 .iter()
                 .map(|it| it.id.clone());
             device.vulnerability_ids = ids.collect();
+            device.unfixed_vulnerability_ids = matched.unfixed;
             let advised = || PatchStatus {
                 state: matched.patch.as_str().to_owned(),
                 ..PatchStatus::default()
@@ -200,13 +202,21 @@ impl Evaluation<'_> {
     /// Decisions apply to it, and end, as if it were detected.
     fn leave_unresolved(&mut self, finding: &Finding, former: &Occurrence, missing: String) {
         let row = self.rows.get(&*former.device_id);
-        let device = Occurrence {
+        let mut device = Occurrence {
+            entry: former.entry.clone(),
+            vulnerability_ids: former.vulnerability_ids.clone(),
+            unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
             why: former.why.clone(),
             remedy: former.remedy.clone(),
             missing_evidence: missing,
             ..row.map_or_else(|| former.clone(), |row| product::occurrence(row))
         };
         let subject = finding.decision_subject();
+        let recorded = self.patches.status(subject, &device);
+        device.patch = former
+            .patch
+            .as_ref()
+            .map(|patch| recorded.unwrap_or(patch).clone());
         let decision = self.input.decisions.latest(&finding.rule, subject, &device);
         let detected = Detected {
             device,
@@ -241,6 +251,9 @@ impl Evaluation<'_> {
             return Status::observed_now("It is no longer in service.");
         };
         match &finding.advisory {
+            Some(advisory) if self.is_unread(finding, advisory, former, row) => {
+                Status::unknown("its advisory was not read whole; see `ward advisory feeds`")
+            }
             Some(advisory) => {
                 Status::observed_now(self.why_resolved(finding, advisory, former, row))
             }
@@ -249,6 +262,31 @@ impl Evaluation<'_> {
             }
             None => resolution::of_device(&finding.rule, &case, row),
         }
+    }
+
+    /// Whether it is no longer detected only because its advisory was not read whole.
+    fn is_unread(
+        &self,
+        finding: &Finding,
+        stored: &FindingAdvisory,
+        former: &Occurrence,
+        row: &Row,
+    ) -> bool {
+        let (catalog, device) = (self.input.catalog, product::occurrence(row));
+        if (&former.vendor, &former.model) != (&device.vendor, &device.model) {
+            return false;
+        }
+        let Some(advisory) = identities::find(catalog, stored) else {
+            return self.input.identities.is_unreadable(stored);
+        };
+        let products = product::products(row).into_iter();
+        let mut assessments = products.flat_map(|product| catalog.assess(&product));
+        advisory.is_partial
+            && !advisory.withdrawn
+            && !assessments.any(|found| {
+                found.advisory.is_same(advisory)
+                    && (finding.rule == QUESTION || found.verdict != Verdict::Ask)
+            })
     }
 
     fn why_resolved(
@@ -262,9 +300,8 @@ impl Evaluation<'_> {
         let answer = self
             .input
             .decisions
-            .latest(&finding.rule, &advisory.id, &device);
-        let mut known = self.input.catalog.advisories().iter();
-        match (known.find(|it| it.id == advisory.id), answer) {
+            .latest(&finding.rule, advisory.subject(), &device);
+        match (identities::find(self.input.catalog, advisory), answer) {
             (None, _) => "The advisory was removed from the collector.".to_owned(),
             (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
             _ if !same_version(&former.version, &device.version) => {

@@ -5,6 +5,7 @@
 //! What is no longer detected is resolved only with the evidence that `resolution` finds.
 
 pub(crate) mod evaluate;
+pub(crate) mod identities;
 pub(crate) mod list;
 mod order;
 mod product;

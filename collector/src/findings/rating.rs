@@ -18,6 +18,7 @@ pub(super) const UNDECIDED: &str = "ask";
 pub(super) struct Scores {
     pub(super) known_exploited: bool,
     pub(super) epss: Option<f64>,
+    severity: Option<Severity>,
     pub(super) cvss: Option<f64>,
 }
 
@@ -28,6 +29,7 @@ impl Scores {
         all.into_iter().fold(Self::default(), |most, it| Self {
             known_exploited: most.known_exploited || it.known_exploited,
             epss: higher(most.epss, it.epss),
+            severity: most.severity.max(Some(Severity::of_cvss(it.cvss))),
             cvss: higher(most.cvss, it.cvss),
         })
     }
@@ -42,10 +44,15 @@ impl Scores {
         other.partial_cmp(self).unwrap_or(Ordering::Equal)
     }
 
+    /// That of the worst vulnerability.
+    pub(super) fn severity(self) -> Severity {
+        self.severity.unwrap_or(Severity::Unrated)
+    }
+
     fn worst(self) -> &'static str {
         match self.known_exploited {
             true => KEV,
-            false => Severity::of_cvss(self.cvss).as_str(),
+            false => self.severity().as_str(),
         }
     }
 }
@@ -61,15 +68,15 @@ pub(super) fn rate(finding: &mut Finding) {
         let by_scores = Scores::of([one]).worst_first(&Scores::of([other]));
         by_scores.then_with(|| one.id.cmp(&other.id))
     });
-    finding.severity = Severity::of_cvss(scores.cvss).as_str().to_owned();
+    finding.severity = scores.severity().as_str().to_owned();
     if finding.rule == QUESTION {
         finding.worst = UNDECIDED.to_owned();
         return;
     }
     finding.worst = scores.worst().to_owned();
     finding.title = match advisory.vulnerabilities.first() {
-        Some(worst) if worst.id != advisory.id => format!("{} ({})", worst.id, advisory.id),
-        Some(_) | None => advisory.id.clone(),
+        Some(worst) if worst.id != advisory.id => format!("{} ({})", worst.id, advisory.subject()),
+        Some(_) | None => advisory.subject().to_owned(),
     };
 }
 

@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use advisories::Catalog;
+use collector_api::finding::UNRATED;
 use collector_api::v1::{DecisionInForce, FindingAdvisory};
 use findings::Decisions;
 use findings::patch::PatchState;
 use inventory::{Row, Snapshot};
 
+use super::identities::Identities;
 use super::refused::Refused;
 use crate::discovery::stored::StoredHosts;
 
@@ -21,6 +23,7 @@ pub(crate) struct Rule {
 pub(crate) struct Input<'a> {
     pub(crate) snapshot: &'a Snapshot,
     pub(crate) catalog: &'a Catalog,
+    pub(crate) identities: &'a Identities,
     pub(crate) decisions: &'a Decisions,
     pub(crate) refused: &'a [Refused],
     /// Whether `refused` has a recent answer of the nodes.
@@ -54,6 +57,8 @@ pub(crate) struct AdvisoryDetection {
     pub(crate) advisory: Arc<FindingAdvisory>,
     pub(crate) entry: String,
     pub(crate) patch: PatchState,
+    /// `Occurrence::unfixed_vulnerability_ids`.
+    pub(crate) unfixed: Vec<String>,
     pub(crate) is_question: bool,
     /// The answer that has turned a question into a finding.
     pub(crate) answer: Option<DecisionInForce>,
@@ -64,6 +69,8 @@ pub(crate) struct AdvisoryDetection {
 pub(crate) enum Severity {
     Low,
     Medium,
+    /// It has no score, and may be anything.
+    Unrated,
     High,
     Critical,
 }
@@ -81,6 +88,7 @@ impl Severity {
         match self {
             Self::Low => "low",
             Self::Medium => "medium",
+            Self::Unrated => UNRATED,
             Self::High => "high",
             Self::Critical => "critical",
         }
@@ -88,17 +96,18 @@ impl Severity {
 
     /// Reads a name; an unknown one is medium.
     pub(crate) fn named(name: &str) -> Self {
-        let mut all = [Self::Low, Self::High, Self::Critical].into_iter();
+        let mut all = [Self::Low, Self::Unrated, Self::High, Self::Critical].into_iter();
         all.find(|it| it.as_str() == name).unwrap_or(Self::Medium)
     }
 
-    /// The rating of a base score. A vulnerability without one is medium.
+    /// The rating of a base score.
     pub(crate) fn of_cvss(score: Option<f64>) -> Self {
         match score {
             Some(9.0..) => Self::Critical,
             Some(7.0..) => Self::High,
-            Some(4.0..) | None => Self::Medium,
+            Some(4.0..) => Self::Medium,
             Some(_) => Self::Low,
+            None => Self::Unrated,
         }
     }
 }

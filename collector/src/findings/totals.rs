@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::finding::{ADVISORY, QUESTION, UNRATED, state};
 use collector_api::v1::{Finding, FindingTotals, Occurrence};
 
 use super::rating::{self, KEV, UNDECIDED};
@@ -11,7 +11,7 @@ use super::rule::{Input, Severity};
 use super::{product, sources};
 
 /// Every value of `Finding::worst`, the most urgent first.
-pub(crate) const WORST: [&str; 6] = [KEV, "critical", "high", "medium", "low", UNDECIDED];
+pub(crate) const WORST: [&str; 7] = [KEV, "critical", "high", UNRATED, "medium", "low", UNDECIDED];
 
 /// The totals of the register after an evaluation of `input`.
 pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
@@ -41,6 +41,7 @@ pub(crate) fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
             .count() as u64,
         open_devices: open(&WORST[..WORST.len() - 1]).len() as u64,
         urgent_devices: open(&urgent).len() as u64,
+        unrated_devices: open(&[UNRATED]).difference(&open(&urgent)).count() as u64,
         exploited_devices: open(&[KEV]).len() as u64,
         affected_devices: affected.len() as u64,
         question_devices: undecided.difference(&affected).count() as u64,

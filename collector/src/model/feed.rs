@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use collector_api::v1::FileRemark;
 use serde::{Deserialize, Serialize};
 
 /// A source of advisories. It has no `Debug`, since its proxy may have a password.
@@ -59,7 +60,38 @@ pub(crate) struct FeedStatus {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Remark {
     pub(crate) refused: bool,
+    #[serde(default)]
+    pub(crate) skipped: bool,
     pub(crate) message: String,
+}
+
+impl Remark {
+    /// About a file that is stored.
+    pub(crate) fn note(message: String) -> Self {
+        Self {
+            refused: false,
+            skipped: false,
+            message,
+        }
+    }
+
+    /// About a file that cannot be read or stored.
+    pub(crate) fn refusal(message: String) -> Self {
+        Self {
+            refused: true,
+            ..Self::note(message)
+        }
+    }
+
+    /// As callers see it.
+    pub(crate) fn view(&self, file: &str) -> FileRemark {
+        FileRemark {
+            file: file.to_owned(),
+            refused: self.refused,
+            skipped: self.skipped,
+            message: self.message.clone(),
+        }
+    }
 }
 
 /// By what a server and its index identify a version of a file; empty for other files.

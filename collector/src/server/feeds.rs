@@ -48,7 +48,7 @@ impl FeedService for Api {
         self.answer(|collector| {
             let now_ms = sys::clock::wall_ms();
             Ok(v1::ListFeedsResponse {
-                feeds: collector.feeds.list(),
+                feeds: collector.feeds.list(now_ms),
                 now_ms,
                 warnings: collector.feeds.warnings(now_ms),
             })

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use collector_api::finding::UNRATED;
 use collector_api::{event, v1};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -143,6 +144,18 @@ impl Record {
             },
             Body::Gap { .. } | Body::Rewound => Severity::High,
         }
+    }
+
+    /// Whether it is of a finding without a score. A format that has no value for an unknown
+    /// severity uses [`severity`](Self::severity), so that the record is not filtered out.
+    pub(super) fn is_unrated(&self) -> bool {
+        let Body::Change(change) = &self.body else {
+            return false;
+        };
+        change
+            .finding
+            .as_ref()
+            .is_some_and(|finding| finding.severity == UNRATED)
     }
 }
 

@@ -17,6 +17,7 @@ use crate::cluster::refusals::{REFUSALS_POLL, Refusals};
 use crate::discovery;
 use crate::discovery::stored::StoredHosts;
 use crate::findings::evaluate::evaluate;
+use crate::findings::identities::Identities;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
 use crate::findings::{list, refused, totals};
@@ -255,12 +256,15 @@ impl Collector {
         let reported = self.evaluator.refusals.latest();
         let (patches, clock) = (&declarations.patches, self.clock.read());
         let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
+        let (catalog, unreadable) = (self.feeds.catalog(), self.feeds.unreadable_ids());
+        let identities = Identities::new(&self.evaluator.register(), &catalog, unreadable);
         let input = Input {
             refused: &refused,
             is_refused_current: self.evaluator.refusals.is_current(),
             hosts: &hosts,
             snapshot: &Snapshot::join(&declarations.declared, &observed),
-            catalog: &self.feeds.catalog(),
+            catalog: &catalog,
+            identities: &identities,
             decisions: &declarations.decisions,
             now_ms,
         };

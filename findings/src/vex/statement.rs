@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use collector_api::finding::{QUESTION, state};
+use collector_api::finding::{QUESTION, UNRATED, state};
 use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
 use serde_json::{Value, json};
 
@@ -107,8 +107,7 @@ impl<'a> Statement<'a> {
         let it = self.vulnerability;
         let score = it
             .cvss
-            .map(|it| format!("CVSS {it:.1}"))
-            .unwrap_or_default();
+            .map_or(UNRATED.to_owned(), |score| format!("CVSS {score:.1}"));
         let mut facts = vec![&*it.id, &it.title, &it.cwe, &score, &it.cvss_vector];
         facts.retain(|it| !it.is_empty());
         let mut notes = vec![note("description", "Vulnerability", &facts.join("; "))];
@@ -138,7 +137,9 @@ impl<'a> Statement<'a> {
     fn remediations(&self) -> Vec<Value> {
         let affected = self.sources.iter();
         let affected = affected.filter(|it| Status::of(**it) == Status::Affected);
-        let mut all: Vec<_> = affected.map(|(finding, on)| patch(finding, on)).collect();
+        let mut all: Vec<_> = affected
+            .map(|(finding, on)| patch(finding, on, self.vulnerability))
+            .collect();
         if let Some(Ok(text)) = &self.mitigation {
             let more = "The notes of this document have the policy in force and the evidence.";
             all.push(about_product("mitigation", &format!("{text} {more}")));
@@ -185,9 +186,13 @@ pub(super) fn note(category: &str, title: &str, text: &str) -> Value {
     json!({"category": category, "title": title, "text": text})
 }
 
-fn patch(finding: &Finding, on: &Occurrence) -> Value {
+fn patch(finding: &Finding, on: &Occurrence, vulnerability: &FindingVulnerability) -> Value {
     let status = on.patch.clone().unwrap_or_default();
+    let is_unfixed = on.unfixed_vulnerability_ids.contains(&vulnerability.id);
     let (category, summary) = match &*status.state {
+        "available" | "planned" if is_unfixed => {
+            ("none_available", "No fix is known for this one.")
+        }
         "available" => ("vendor_fix", "A fix is available, and is not installed."),
         "planned" => ("vendor_fix", "The installation of a fix is planned."),
         "forbidden" => ("no_fix_planned", "The vendor forbids the fix."),

@@ -127,6 +127,7 @@ fn a_single_file_and_all_answer_for_other_vendors_too() {
             "title": "Advisory",
             "vulnerabilities": ["CVE-2024-0001"],
             "known_exploited": true,
+            "fix_available": false,
         })]
     );
     assert_eq!(objects(&format!("--from csaf --all {product}")).len(), 4);

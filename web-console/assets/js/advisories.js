@@ -61,14 +61,15 @@ function table({ rows, has_findings: hasFindings }) {
     h("b", { class: "nowrap" }, externalLink(it.id, it.url)),
     [it.title, it.withdrawn && badge(["Withdrawn", "dash", "plain"])],
     [
-      it.cvss?.toFixed(1) ?? "–",
+      it.cvss?.toFixed(1) ?? "Unrated",
       it.known_exploited && [" ", badge(["Exploited", "stop", "bad"])],
     ].flat(),
     h("span", { class: "nowrap" }, it.updated_ms ? date(it.updated_ms) : "–"),
     it.findings.matching > 0 ? concerned(it.id, it.findings) : hasFindings ? "None" : "Not known",
   ]);
   const headings = ["Advisory", "Title", "CVSS", "Revised", "Your devices"];
-  return simpleTable("Advisories", headings, cells, (index) => rows[index]?.id);
+  const keys = rows.map((row) => `${row.id}@${row.namespace}`);
+  return simpleTable("Advisories", headings, cells, (index) => keys[index]);
 }
 
 /**
@@ -102,7 +103,7 @@ function feeds({ feeds: all, status }) {
     age(it.last_success_ms, status.now_ms),
     health(it),
   ]);
-  const headings = ["Feed", "Source", "Content", "Last read", "Problems"];
+  const headings = ["Feed", "Source", "Content", "Last read", "State"];
   return card("Feeds", "listed", simpleTable("Feeds", headings, rows));
 }
 
@@ -118,14 +119,16 @@ function content({ content: it }) {
 }
 
 /** @param {Feed} feed */
-function health({ error, remarks, all_remarks: all, missing_files: missing }) {
+function health({ state, state_reason: reason, error, remarks, ...counts }) {
+  const { all_remarks: all, missing_files: missing } = counts;
   const lines = [
-    error && sentence(error),
+    state !== "ok" && (reason || error) && sentence(reason || error),
     missing && `${count(missing, "file")} no longer in the folder.`,
     ...remarks.map((it) => `${it.file}: ${it.message}`),
     all > remarks.length && `${count(all - remarks.length, "more remark")}.`,
   ].filter(Boolean);
-  if (lines.length === 0) return marked(["None", "check", "good"]);
   const details = lines.map((it) => h("small", { class: "advice" }, it));
-  return [error && badge(["Fails", "alert", "bad"]), ...details];
+  if (state === "ok") return [marked(["OK", "check", "good"]), ...details];
+  if (state === "failing" || error) return [badge(["Fails", "alert", "bad"]), ...details];
+  return [badge(["Unknown", "question", "warn"]), ...details];
 }

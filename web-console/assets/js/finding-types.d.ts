@@ -108,6 +108,7 @@ interface Advisory {
   title: string;
   url: string;
   updated_ms: number;
+  namespace: string;
   withdrawn: boolean;
   cvss: number | null;
   known_exploited: boolean;
@@ -129,6 +130,8 @@ interface Feed {
   remarks: { file: string; message: string }[];
   all_remarks: number;
   missing_files: number;
+  state: string;
+  state_reason: string;
 }
 
 interface AdvisoriesData extends Rows<Advisory> {

@@ -158,7 +158,7 @@ function scores({ finding }) {
     [h("b", { class: "nowrap" }, it.id), h("small", { class: "advice" }, it.title || it.cwe)],
     it.known_exploited ? badge(["Yes", "stop", "bad"]) : "Not listed",
     it.epss === null ? "–" : `${(100 * it.epss).toFixed(1)}\u202f%`,
-    it.cvss === null ? "–" : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
+    it.cvss === null ? "Unrated" : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
   ]);
   if (rows.length === 0) return null;
   const headings = ["Vulnerability", "Exploited (KEV)", "Chance in 30 days (EPSS)", "CVSS"];

@@ -14,6 +14,7 @@ export const RATINGS = {
   KEV: ["Exploited", "stop", "bad"],
   critical: ["Critical", "alert", "bad"],
   high: ["High", "alert", "warn"],
+  unrated: ["Unrated", "question", "warn"],
   medium: ["Medium", "info", "plain"],
   low: ["Low", "dash", "plain"],
   ask: ["Question", "question", "info"],

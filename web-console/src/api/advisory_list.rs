@@ -60,14 +60,15 @@ pub(super) async fn table(
     let (stored, feeds) = from_collector(async { tokio::try_join!(stored, feeds) }).await?;
     let by_id = by_advisory(&listed.response.findings);
     let is_all = request.parameter("show").is_empty();
-    let is_shown = |it: &&StoredAdvisory| (is_all || by_id.contains_key(&*it.id)) && has(it, &text);
+    let is_shown =
+        |it: &&StoredAdvisory| (is_all || by_id.contains_key(&key(it))) && has(it, &text);
     let mut shown: Vec<_> = stored.advisories.iter().filter(is_shown).collect();
-    let position = |it: &StoredAdvisory| by_id.get(&*it.id).map_or(usize::MAX, |it| it.0);
+    let position = |it: &StoredAdvisory| by_id.get(&key(it)).map_or(usize::MAX, |it| it.0);
     shown.sort_by_key(|it| (position(it), Reverse(it.updated_ms)));
     let (offset, limit) = (request.number("offset"), request.number("limit"));
     let table = Table {
         rows: Rows::of(&shown, offset, limit, |&stored| {
-            let findings = by_id.get(&*stored.id).map_or(&[][..], |it| &it.1);
+            let findings = by_id.get(&key(stored)).map_or(&[][..], |it| &it.1);
             let findings = Rows::of(findings, 0, ADVISORY_FINDINGS_MAX, |it| *it);
             Advisory { stored, findings }
         }),
@@ -86,13 +87,22 @@ impl Feed {
     }
 }
 
+/// The id of an advisory, and its publisher's namespace.
+type Key = (String, String);
+
+fn key(advisory: &StoredAdvisory) -> Key {
+    (advisory.id.clone(), advisory.namespace.clone())
+}
+
 /// The open and accepted findings of each advisory, with the position of the first.
-fn by_advisory(findings: &[Finding]) -> HashMap<&str, (usize, Vec<&Finding>)> {
+fn by_advisory(findings: &[Finding]) -> HashMap<Key, (usize, Vec<&Finding>)> {
     let mut by_id = HashMap::new();
     for (position, finding) in findings.iter().enumerate() {
         let is_current = finding.open_devices + finding.accepted_devices > 0;
         if let Some(advisory) = finding.advisory.as_ref().filter(|_| is_current) {
-            let entry = by_id.entry(&*advisory.id).or_insert((position, Vec::new()));
+            let entry = by_id
+                .entry((advisory.id.clone(), advisory.namespace.clone()))
+                .or_insert((position, Vec::new()));
             entry.1.push(finding);
         }
     }

@@ -34,6 +34,8 @@ pub(crate) struct FetchError {
     pub(crate) message: String,
     /// Whether it concerns only this file, and will not pass by itself.
     pub(crate) is_permanent: bool,
+    /// Whether the rest of the address was read.
+    pub(crate) is_partial: bool,
     /// Set if the server asks for a pause.
     pub(crate) retry_after_ms: Option<u64>,
 }
@@ -204,6 +206,7 @@ fn refusal(response: &Response) -> FetchError {
     FetchError {
         message: format!("the server answers {status}"),
         is_permanent: status.is_client_error() && retry_after_ms.is_none(),
+        is_partial: false,
         retry_after_ms,
     }
 }

@@ -1,4 +1,4 @@
-//! The files that list documents, by section 7.1 of CSAF 2.0: `provider-metadata.json`, ROLIE
+//! The files that list documents, by section 7.1 of CSAF: `provider-metadata.json`, ROLIE
 //! feeds, `changes.csv` and `index.txt`.
 
 use serde::Deserialize;
@@ -11,7 +11,8 @@ use crate::feeds::limits::{DOCUMENTS_MAX, INDEXES_MAX, PATH_BYTES_MAX};
 pub(super) enum Index {
     /// ROLIE feeds, or directories, which end with `/`.
     Provider(Vec<Url>),
-    Documents(Vec<Link>),
+    /// `None` for an entry without a usable address.
+    Documents(Vec<Option<Link>>),
 }
 
 /// A listed document.
@@ -30,7 +31,7 @@ pub(super) fn parse(url: &Url, content: &[u8]) -> Option<Index> {
     }
     let json: Json = serde_json::from_slice(content).ok()?;
     if let Some(feed) = json.feed {
-        let links = feed.entry.into_iter().filter_map(|entry| {
+        let links = feed.entry.into_iter().map(|entry| {
             let own = entry.link.iter().find(|it| it.rel == "self");
             let source = entry.content.as_ref().map(|it| &it.src);
             link(url, source.or(own.map(|it| &it.href))?, &entry.updated)
@@ -43,10 +44,15 @@ pub(super) fn parse(url: &Url, content: &[u8]) -> Option<Index> {
 /// The public ROLIE feeds; the directories only if there is none, since they list the same.
 fn distributions(base: &Url, all: &[Distribution]) -> Vec<Url> {
     let feeds = all.iter().flat_map(|it| &it.rolie).flat_map(|it| &it.feeds);
-    let feeds = feeds.filter(|it| !["GREEN", "AMBER", "RED"].contains(&&*it.tlp_label));
+    let feeds = feeds.filter(|feed| feed.is_public());
     let mut urls: Vec<_> = feeds.map(|it| it.url.clone()).collect();
     if urls.is_empty() {
-        let directories = all.iter().flat_map(|it| &it.directory_url);
+        let directories = all
+            .iter()
+            .filter_map(|distribution| match &distribution.directory {
+                Some(directory) => directory.is_public().then_some(&directory.url),
+                None => distribution.directory_url.as_ref(),
+            });
         urls.extend(directories.map(|it| format!("{}/", it.trim_end_matches('/'))));
     }
     let urls = urls.iter().filter_map(|it| base.join(it).ok());
@@ -56,13 +62,16 @@ fn distributions(base: &Url, all: &[Distribution]) -> Vec<Url> {
 /// Each line has a path, and in `changes.csv` a date. A page of a proxy has no such line.
 fn lines(base: &Url, content: &[u8]) -> Option<Index> {
     let text = std::str::from_utf8(content).ok()?;
-    let links = text.lines().filter_map(|line| {
-        let (path, listed) = line.split_once(',').unwrap_or((line, ""));
-        let [path, listed] = [path, listed].map(|it| it.trim().trim_matches('"'));
-        link(base, path, listed).filter(|_| path.to_lowercase().ends_with(".json"))
-    });
+    let links = text
+        .lines()
+        .filter(|line| line.to_lowercase().contains(".json"))
+        .map(|line| {
+            let (path, listed) = line.split_once(',').unwrap_or((line, ""));
+            let [path, listed] = [path, listed].map(|it| it.trim().trim_matches('"'));
+            link(base, path, listed).filter(|_| path.to_lowercase().ends_with(".json"))
+        });
     let links: Vec<_> = links.take(DOCUMENTS_MAX + 1).collect();
-    (!links.is_empty() || text.trim().is_empty()).then_some(Index::Documents(links))
+    (links.iter().any(Option::is_some) || text.trim().is_empty()).then_some(Index::Documents(links))
 }
 
 fn link(base: &Url, target: &str, listed: &str) -> Option<Link> {
@@ -80,20 +89,28 @@ struct Json {
 #[derive(Deserialize)]
 struct Distribution {
     directory_url: Option<String>,
+    /// Since CSAF 2.1.
+    directory: Option<Reference>,
     rolie: Option<Rolie>,
 }
 
 #[derive(Deserialize)]
 struct Rolie {
     #[serde(default)]
-    feeds: Vec<RolieReference>,
+    feeds: Vec<Reference>,
 }
 
 #[derive(Deserialize)]
-struct RolieReference {
+struct Reference {
     #[serde(default)]
     tlp_label: String,
     url: String,
+}
+
+impl Reference {
+    fn is_public(&self) -> bool {
+        !["GREEN", "AMBER", "AMBER+STRICT", "RED"].contains(&&*self.tlp_label)
+    }
 }
 
 #[derive(Deserialize)]

@@ -8,7 +8,9 @@ use super::http::{FetchError, Http};
 use super::index::{self, Index, Link};
 use super::settings::shown;
 use crate::feeds::entry::{Entry, NewFile};
-use crate::feeds::limits::{BACKOFF_FIRST_MS, BACKOFF_MAX_MS, DOCUMENTS_MAX, INDEXES_MAX};
+use crate::feeds::limits::{
+    BACKOFF_FIRST_MS, BACKOFF_MAX_MS, DOCUMENTS_MAX, INDEXES_MAX, REVALIDATE_MS,
+};
 use crate::model::{FeedAddress, Validators};
 
 /// What is known of the files of one address.
@@ -18,6 +20,8 @@ pub(crate) struct Poller {
     http: Option<Http>,
     /// Of the documents that need not be read again, by address.
     known: HashMap<String, Validators>,
+    /// When the server last sent or confirmed each of them to this poller.
+    confirmed_ms: HashMap<String, u64>,
     /// Those of the last attempt.
     indexes: Indexes,
 }
@@ -28,8 +32,8 @@ type Indexes = HashMap<Url, (Validators, Index)>;
 pub(crate) enum Listing {
     /// One document; `None` if it is unchanged.
     Single(Option<NewFile>),
-    /// All documents that its indexes list.
-    Links(Vec<Link>),
+    /// All documents that its indexes list, and the problems of those that were not read whole.
+    Links(Vec<Link>, Vec<String>),
 }
 
 enum Fetched {
@@ -46,6 +50,7 @@ impl Poller {
             let is_refused = remarks.get(&parsed.name).is_some_and(|it| it.refused);
             poller.remember(parsed.validators.clone(), is_refused);
         }
+        poller.confirmed_ms.clear();
         poller
     }
 
@@ -54,11 +59,16 @@ impl Poller {
     pub(crate) fn remember(&mut self, file: Validators, is_refused: bool) {
         if self.known.len() > 2 * DOCUMENTS_MAX {
             self.known.clear();
+            self.confirmed_ms.clear();
         }
-        match is_refused {
-            true => self.known.remove(&file.url),
-            false => self.known.insert(file.url.clone(), file),
-        };
+        if is_refused {
+            self.known.remove(&file.url);
+            self.confirmed_ms.remove(&file.url);
+        } else {
+            self.confirmed_ms
+                .insert(file.url.clone(), sys::clock::wall_ms());
+            self.known.insert(file.url.clone(), file);
+        }
     }
 
     /// Begins an attempt: requests the address, and the indexes that it names.
@@ -67,29 +77,50 @@ impl Poller {
         let http = blocking(move || Http::new(&address)).await??;
         let root = self.http.insert(http).root.clone();
         let mut current = Indexes::new();
-        let links = match self.resolve(&root, &mut current).await? {
+        let (links, mut problems) = match self.resolve(&root, &mut current).await? {
             Fetched::Other(file) => return Ok(Listing::Single(file)),
-            Fetched::Index(Index::Documents(links)) => links,
+            Fetched::Index(Index::Documents(links)) => (links, Vec::new()),
             Fetched::Index(Index::Provider(urls)) => self.links_of(&urls, &mut current).await?,
         };
         if links.len() > DOCUMENTS_MAX {
             return Err(too_many(DOCUMENTS_MAX, "documents"));
         }
         self.indexes = current;
-        Ok(Listing::Links(links))
+        let unusable = links.iter().filter(|link| link.is_none()).count();
+        if unusable > 0 {
+            problems.push(format!(
+                "the index has no usable address for {unusable} of its entries"
+            ));
+        }
+        Ok(Listing::Links(
+            links.into_iter().flatten().collect(),
+            problems,
+        ))
     }
 
     /// Returns a listed document, or `None` if it is unchanged.
-    pub(crate) async fn fetch(&self, link: &Link) -> Result<Option<NewFile>, FetchError> {
+    pub(crate) async fn fetch(&mut self, link: &Link) -> Result<Option<NewFile>, FetchError> {
         let known = self.known.get(link.url.as_str());
-        if known.is_some_and(|it| !link.listed.is_empty() && it.listed == link.listed) {
+        let now_ms = sys::clock::wall_ms();
+        let confirmed_ms = self.confirmed_ms.get(link.url.as_str());
+        let is_recent = confirmed_ms.is_some_and(|ms| now_ms.abs_diff(*ms) < REVALIDATE_MS);
+        if is_recent
+            && known.is_some_and(|known| !link.listed.is_empty() && known.listed == link.listed)
+        {
             return Ok(None);
         }
+        // `Last-Modified` may be the document's unchanged date too.
+        let known = known.filter(|known| is_recent || !known.etag.is_empty());
         match self.http()?.get(&link.url, known).await {
-            Ok(received) => Ok(received.map(|(mut validators, content)| {
+            Ok(None) if is_recent => Ok(None),
+            Ok(None) => {
+                self.confirmed_ms.insert(link.url.to_string(), now_ms);
+                Ok(None)
+            }
+            Ok(Some((mut validators, content))) => {
                 validators.listed.clone_from(&link.listed);
-                file(&link.url, validators, content)
-            })),
+                Ok(Some(file(&link.url, validators, content)))
+            }
             Err(error) if error.is_permanent => Ok(Some(NewFile {
                 name: shown(&link.url),
                 validators: Validators {
@@ -107,7 +138,12 @@ impl Poller {
         self.http = None;
     }
 
-    async fn links_of(&self, urls: &[Url], current: &mut Indexes) -> Result<Vec<Link>, FetchError> {
+    /// One index that fails does not hold up the others; its problem is returned.
+    async fn links_of(
+        &self,
+        urls: &[Url],
+        current: &mut Indexes,
+    ) -> Result<(Vec<Option<Link>>, Vec<String>), FetchError> {
         if urls.is_empty() {
             let message = "the provider names no public ROLIE feed and no directory";
             return Err(FetchError::new(message));
@@ -115,19 +151,24 @@ impl Poller {
         if urls.len() > INDEXES_MAX {
             return Err(too_many(INDEXES_MAX, "feeds"));
         }
-        let mut all = Vec::new();
+        let (mut all, mut problems) = (Vec::new(), Vec::new());
         for url in urls {
-            match self.resolve(url, current).await? {
-                Fetched::Index(Index::Documents(links)) => all.extend(links),
-                Fetched::Index(Index::Provider(_)) | Fetched::Other(_) => {
-                    return Err(FetchError::new("it lists no documents").at(url));
+            match self.resolve(url, current).await {
+                Ok(Fetched::Index(Index::Documents(links))) => all.extend(links),
+                Ok(Fetched::Index(Index::Provider(_)) | Fetched::Other(_)) => {
+                    problems.push(format!("{}: it lists no documents", shown(url)));
                 }
+                Err(error) if error.retry_after_ms.is_some() => return Err(error),
+                Err(error) => problems.push(error.message),
             }
             if all.len() > DOCUMENTS_MAX {
                 break;
             }
         }
-        Ok(all)
+        if problems.len() == urls.len() {
+            return Err(FetchError::new(problems.join("; ")));
+        }
+        Ok((all, problems))
     }
 
     /// Requests a file, or the index of a directory.
@@ -180,7 +221,11 @@ pub(crate) fn pause_ms(every_ms: u64, failures: u32, error: &FetchError, jitter:
     let factor = 2_u64.saturating_pow(failures.saturating_sub(1));
     let doubled_ms = every_ms.min(BACKOFF_FIRST_MS).saturating_mul(factor);
     let pause_ms = doubled_ms.min(BACKOFF_MAX_MS) as f64 * (1.0 + jitter / 4.0);
-    (pause_ms as u64).max(error.retry_after_ms.unwrap_or(0))
+    // The part that works is not requested less often.
+    let longest_ms = if error.is_partial { every_ms } else { u64::MAX };
+    (pause_ms as u64)
+        .min(longest_ms)
+        .max(error.retry_after_ms.unwrap_or(0))
 }
 
 fn file(url: &Url, validators: Validators, content: Vec<u8>) -> NewFile {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use advisories::{Assessment, Catalog, Product, RemediationKind, Verdict};
+use advisories::{Assessment, Product, Remedy, Verdict};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{FindingAdvisory, FindingVulnerability};
 use findings::Outcome;
@@ -12,7 +12,7 @@ use inventory::Row;
 
 use crate::findings::product;
 use crate::findings::rating::Scores;
-use crate::findings::rule::{AdvisoryDetection, Detection, Input, Rule, Severity};
+use crate::findings::rule::{AdvisoryDetection, Detection, Input, Rule};
 
 pub(super) const RULE: Rule = Rule {
     name: ADVISORY,
@@ -20,42 +20,45 @@ pub(super) const RULE: Rule = Rule {
 };
 
 /// An assessment other than "not affected", with the scores of its vulnerabilities.
-type Match = (Assessment, Arc<FindingAdvisory>);
+type Match = (Assessment, Arc<FindingAdvisory>, Remedy);
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
         let matches = known.entry(product::products(row));
-        let matches = matches.or_insert_with_key(|products| assess(input.catalog, products));
+        let matches = matches.or_insert_with_key(|products| assess(input, products));
         detections.extend(matches.iter().map(|it| detection(input, row, it)));
     }
     detections
 }
 
 /// For each advisory, the worst verdict on any of the products.
-fn assess(catalog: &Catalog, products: &[Product]) -> Vec<Match> {
-    let all = products.iter().flat_map(|product| catalog.assess(product));
+fn assess(input: &Input<'_>, products: &[Product]) -> Vec<Match> {
+    let all = products
+        .iter()
+        .flat_map(|product| input.catalog.assess(product));
     let mut all: Vec<_> = all
         .filter(|it| it.verdict != Verdict::NotAffected)
         .collect();
-    all.sort_by_key(|it| (it.advisory.id.clone(), it.verdict == Verdict::Ask));
+    all.sort_by_key(|it| (it.advisory.qualified_id(), it.verdict == Verdict::Ask));
     all.dedup_by(|later, first| {
-        let is_same = later.advisory.id == first.advisory.id;
+        let is_same = later.advisory.is_same(&first.advisory);
         if is_same && later.verdict == first.verdict {
             first.vulnerabilities.append(&mut later.vulnerabilities);
         }
         is_same
     });
     let scored = all.into_iter().map(|it| {
-        let advisory = Arc::new(score(catalog, &it));
-        (it, advisory)
+        let advisory = Arc::new(score(input, &it));
+        let remedy = it.remedy();
+        (it, advisory, remedy)
     });
     scored.collect()
 }
 
-fn score(catalog: &Catalog, assessment: &Assessment) -> FindingAdvisory {
-    let advisory = &assessment.advisory;
+fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
+    let (catalog, advisory) = (input.catalog, &assessment.advisory);
     let positions = assessment.vulnerabilities.iter();
     let vulnerabilities = positions.filter_map(|at| advisory.vulnerabilities.get(*at));
     let vulnerabilities = vulnerabilities.map(|it| FindingVulnerability {
@@ -70,7 +73,10 @@ fn score(catalog: &Catalog, assessment: &Assessment) -> FindingAdvisory {
     let mut vulnerabilities: Vec<_> = vulnerabilities.collect();
     // An advisory may list one CVE twice; the higher score counts.
     vulnerabilities.sort_by(|one, other| {
-        let by_scores = Scores::of([one]).worst_first(&Scores::of([other]));
+        let by_scores = other
+            .cvss
+            .unwrap_or(-1.0)
+            .total_cmp(&one.cvss.unwrap_or(-1.0));
         one.id.cmp(&other.id).then(by_scores)
     });
     vulnerabilities.dedup_by(|later, first| later.id == first.id);
@@ -78,14 +84,18 @@ fn score(catalog: &Catalog, assessment: &Assessment) -> FindingAdvisory {
         id: advisory.id.clone(),
         title: advisory.title.clone(),
         publisher: advisory.publisher.clone(),
+        namespace: advisory.namespace.clone(),
+        qualified_id: input.identities.qualified_id(advisory),
         url: advisory.url.clone(),
         vulnerabilities,
     }
 }
 
-fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match) -> Detection<'a> {
-    let first = assessment.remediations.first();
-    let has_fix = first.is_some_and(|it| it.kind == RemediationKind::VendorFix);
+fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a> {
+    let (assessment, advisory, Remedy { advice, fixable }) = found;
+    let has_fix = !fixable.is_empty();
+    let ids = advisory.vulnerabilities.iter().map(|listed| &listed.id);
+    let unfixed = ids.filter(|id| has_fix && !fixable.contains(*id));
     let mut matched = AdvisoryDetection {
         advisory: Arc::clone(advisory),
         entry: assessment.entry.clone(),
@@ -94,15 +104,18 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
         } else {
             PatchState::None
         },
+        unfixed: unfixed.cloned().collect(),
         is_question: false,
         answer: None,
     };
-    let (mut subject, mut title) = (advisory.id.clone(), String::new());
+    let (mut subject, mut title) = (advisory.subject().to_owned(), String::new());
     let mut why = assessment.reason.clone();
-    let mut remedy = remedy(assessment);
+    let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
     if assessment.verdict == Verdict::Ask {
         let device = product::occurrence(row);
-        let answer = input.decisions.latest(QUESTION, &advisory.id, &device);
+        let answer = input
+            .decisions
+            .latest(QUESTION, advisory.subject(), &device);
         matched.answer = answer.filter(|it| it.outcome == Outcome::Affected.as_str());
         matched.is_question = matched.answer.is_none();
         if let Some(answer) = &matched.answer {
@@ -121,7 +134,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
         row,
         subject,
         title,
-        severity: Severity::of_cvss(Scores::of(&advisory.vulnerabilities).cvss),
+        severity: Scores::of(&advisory.vulnerabilities).severity(),
         why,
         remedy,
         since_ms: 0,
@@ -129,20 +142,6 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, (assessment, advisory): &Match
     }
 }
 
-/// The first remediations together: publishers split one instruction into several.
-fn remedy(assessment: &Assessment) -> String {
-    let mut remediations = assessment.remediations.iter().map(|it| &*it.details);
-    let mut text = remediations.next().unwrap_or(NO_REMEDY).to_owned();
-    for next in remediations {
-        if text.len() + next.len() > REMEDY_BYTES_MAX {
-            return text + " The advisory has more.";
-        }
-        text.extend([" ", next]);
-    }
-    text
-}
-
-const REMEDY_BYTES_MAX: usize = 700;
 const NO_REMEDY: &str = "The advisory names no remedy. Ask the vendor for one.";
 const ANSWER: &str = "Compare the devices with the advisory's entry, or ask the vendor. Then \
                       answer whether they are affected, or correct their model and version.";

@@ -17,6 +17,7 @@ pub(super) fn detect_in(rule: &Rule, snapshot: &Snapshot) -> Vec<String> {
     let input = Input {
         snapshot,
         catalog: &Default::default(),
+        identities: &Default::default(),
         decisions: &Default::default(),
         refused: &[],
         is_refused_current: true,

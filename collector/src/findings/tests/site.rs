@@ -1,5 +1,7 @@
 //! A site in memory: devices, advisories, decisions and a clock.
 
+use std::collections::HashSet;
+
 use advisories::{Catalog, Document};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{Finding, ListFindingsRequest};
@@ -11,6 +13,7 @@ use serde_json::json;
 
 use crate::discovery::stored::StoredHosts;
 use crate::findings::evaluate::evaluate;
+use crate::findings::identities::Identities;
 use crate::findings::register::Register;
 use crate::findings::rule::Input;
 use crate::findings::{list, totals};
@@ -21,6 +24,7 @@ pub(super) struct Site {
     pub(super) snapshot: Snapshot,
     pub(super) hosts: StoredHosts,
     pub(super) documents: Vec<Document>,
+    pub(super) unreadable: HashSet<String>,
     pub(super) decisions: Vec<Named<Decision>>,
     pub(super) register: Register,
     /// Since the start of the test.
@@ -116,9 +120,11 @@ impl Site {
     /// Evaluates, and returns the changes of advisories' findings as `F-1 device kind`.
     pub(super) fn evaluate(&mut self) -> Vec<String> {
         self.elapsed_ms += 1;
+        let catalog = Catalog::new(self.documents.clone());
         let input = Input {
             snapshot: &self.snapshot,
-            catalog: &Catalog::new(self.documents.clone()),
+            catalog: &catalog,
+            identities: &Identities::new(&self.register, &catalog, self.unreadable.clone()),
             decisions: &Decisions::new(self.decisions.clone()),
             refused: &[],
             is_refused_current: true,

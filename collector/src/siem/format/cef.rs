@@ -8,11 +8,12 @@ use crate::siem::record::{Record, Severity};
 
 pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> String {
     let severity = match record.severity() {
-        Severity::Informational => 1,
-        Severity::Low => 3,
-        Severity::Medium => 5,
-        Severity::High => 8,
-        Severity::Critical => 10,
+        _ if record.is_unrated() => "Unknown",
+        Severity::Informational => "1",
+        Severity::Low => "3",
+        Severity::Medium => "5",
+        Severity::High => "8",
+        Severity::Critical => "10",
     };
     let code = header(&budget.text(&summary.code));
     let (version, stream, number) = (env!("CARGO_PKG_VERSION"), record.stream, record.number);

@@ -41,7 +41,7 @@ pub(super) fn render(record: &Record, summary: &Summary, budget: &Budget) -> Str
         "class_uid": class,
         "activity_id": activity,
         "type_uid": class * 100 + activity,
-        "severity_id": record.severity() as u8,
+        "severity_id": if record.is_unrated() { 0 } else { record.severity() as u8 },
         "message": summary.message,
         "device": has_device.then(|| device(record, summary)),
         "unmapped": details.collect::<Map<String, Value>>(),

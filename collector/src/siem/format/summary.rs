@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use collector_api::finding::UNRATED;
 use collector_api::v1;
 use serde_json::{Map, Value, json};
 
@@ -135,6 +136,7 @@ impl Summary {
             "rule": finding.rule,
             "state": occurrence.state,
             "known_exploited": vulnerabilities.iter().any(|it| it.known_exploited),
+            "unrated": (finding.severity == UNRATED).then_some(true),
             "location": occurrence.location,
             "mac": occurrence.mac,
             "title": finding.title,

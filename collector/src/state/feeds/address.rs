@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use collector_api::v1::FileRemark;
 use common::backoff::jitter;
+use inventory::phrases::counted;
 use tokio::time::{sleep, timeout};
 
 use crate::feeds::address::{FetchError, Link, Listing, Poller, pause_ms, shown};
@@ -59,7 +60,18 @@ impl Follower {
     async fn attempt(&mut self) -> Outcome {
         let origin = self.feed.origin.clone();
         let file = match self.poller.list(&self.address).await? {
-            Listing::Links(links) => return self.fetch_all(&links).await,
+            Listing::Links(links, problems) => {
+                let names = self.fetch_all(&links).await?;
+                if problems.is_empty() {
+                    return Ok(names);
+                }
+                let (problems, others) = (problems.join("; "), counted(names.len(), "document"));
+                let error = FetchError::new(format!("{problems}; the rest was read ({others})"));
+                return Err(FetchError {
+                    is_partial: true,
+                    ..error
+                });
+            }
             Listing::Single(file) => file,
         };
         let remarks = self.store(Vec::from_iter(file)).await?;

@@ -1,7 +1,7 @@
 //! The sections that describe the month: where the devices stood, and the trend.
 
 use super::chart;
-use super::phrases::{EXPLOITED, LESSER, SERIOUS, count, day, join, number};
+use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED, count, day, join, number};
 use crate::report::document::{Block, Column, Section, Table, Text, Tone};
 use crate::report::figures::{Exposure, Report};
 
@@ -12,7 +12,7 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
         let (value, group) = (strong(number(value)), strong(group.to_owned()));
         vec![value, group, Text::plain(meaning)]
     };
-    let rows = vec![
+    let mut rows = vec![
         row(it.exploited, EXPLOITED, EXPLOITED_MEANS),
         row(it.other_serious, SERIOUS, SERIOUS_MEANS),
         row(it.lesser, LESSER, LESSER_MEANS),
@@ -23,6 +23,9 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
             ALL_MEANS,
         ),
     ];
+    if it.unrated > 0 {
+        rows.insert(2, row(it.unrated, UNRATED, UNRATED_MEANS));
+    }
     let columns = vec![
         Column {
             is_number: true,
@@ -80,6 +83,7 @@ const EXPLOITED_MEANS: &str = "The US cyber security agency lists the weakness a
                                exploited\": it has been used in real attacks, in any industry.";
 const SERIOUS_MEANS: &str = "Rated high or critical: an attacker could do major damage, such as \
                              stopping the device or reading its data. No such attack is listed.";
+const UNRATED_MEANS: &str = "The warning has no score, so the weakness may be serious.";
 const LESSER_MEANS: &str = "Rated medium or low: harder to use, or with less effect.";
 const NONE_MEANS: &str = "Not proof of safety: includes accepted risks and unchecked devices.";
 const ALL_MEANS: &str = "Each device is counted once.";

@@ -27,6 +27,10 @@ pub(super) fn conclusion(report: &Report) -> Text {
     let sentences = [
         (exposure.serious() > 0).then(|| exploited(report, exposure)),
         Some(change(report, exposure)),
+        (exposure.unrated > 0).then(|| {
+            let devices = count(exposure.unrated, "device", "devices");
+            format!("{devices} had an unrated weakness, which may be serious.")
+        }),
         accepted(report, exposure),
         unchecked(report, exposure),
         since_then(report, exposure),

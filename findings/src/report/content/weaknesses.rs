@@ -1,6 +1,6 @@
 //! The worst open findings in plain language, and the state of patches.
 
-use super::phrases::{EXPLOITED, LESSER, SERIOUS};
+use super::phrases::{EXPLOITED, LESSER, SERIOUS, UNRATED};
 use super::phrases::{count, devices, excerpt, join, number, sentence, short_day, today};
 use crate::report::document::{Block, Column, Section, Table, Text, Tone};
 use crate::report::figures::{PatchCounts, Report, Weakness};
@@ -65,6 +65,7 @@ pub(super) fn rating(it: &Weakness) -> (&'static str, Tone) {
     match &*it.worst {
         _ if it.is_exploited() => EXPLOITED,
         "critical" | "high" => SERIOUS,
+        "unrated" => UNRATED,
         "medium" | "low" => LESSER,
         _ => ("Not clear whether a warning applies", Tone::Text),
     }

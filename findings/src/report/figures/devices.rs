@@ -8,15 +8,17 @@ use serde::Serialize;
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(crate) struct Exposure {
     pub(crate) time_ms: u64,
-    /// The sum of the next four.
+    /// The sum of the next five.
     pub(crate) devices: u64,
     pub(crate) exploited: u64,
     /// Critical or high.
     pub(crate) other_serious: u64,
+    /// Without a score.
+    pub(crate) unrated: u64,
     /// Medium or low.
     pub(crate) lesser: u64,
     pub(crate) none_open: u64,
-    /// This and the next two are in any of the four groups.
+    /// This and the next two are in any of the five groups.
     pub(crate) accepted: u64,
     pub(crate) unmatched: u64,
     pub(crate) questions: u64,
@@ -44,7 +46,10 @@ impl Exposure {
             devices: totals.devices,
             exploited: totals.exploited_devices,
             other_serious: (totals.urgent_devices).saturating_sub(totals.exploited_devices),
-            lesser: totals.open_devices.saturating_sub(totals.urgent_devices),
+            unrated: totals.unrated_devices,
+            lesser: totals
+                .open_devices
+                .saturating_sub(totals.urgent_devices + totals.unrated_devices),
             none_open: totals.devices.saturating_sub(totals.open_devices),
             accepted: totals.accepted_devices,
             unmatched: totals.unmatched_devices,

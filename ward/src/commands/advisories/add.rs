@@ -49,11 +49,21 @@ pub(super) async fn run(
     };
     summary.add_outcome(collector).await;
     print(format, &summary)?;
+    if summary.refused == 0 && !summary.has_documents() {
+        let sentence = "nothing was read: the address lists no document. The feed is stored, and \
+                        is requested again";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
     if summary.refused == 0 {
         return Ok(());
     }
     let files = counted(summary.refused, "file");
-    let sentence = format!("{files} refused; any others were read");
+    let rest = if summary.has_documents() {
+        "any others were read"
+    } else {
+        "nothing was read"
+    };
+    let sentence = format!("{files} refused; {rest}");
     Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }
 

@@ -67,7 +67,10 @@ pub(super) async fn follow(
     }
     let mut summary = Summary::new(name, &feed.origin, Kind::Address);
     summary.every_s = feed.every_s;
-    summary.add(feed.content, feed.remarks);
+    // Unlike the answer to an upload, a feed counts only what it has stored.
+    let mut content = feed.content.unwrap_or_default();
+    content.files += feed.remarks.iter().filter(|remark| remark.skipped).count() as u64;
+    summary.add(Some(content), feed.remarks);
     Ok(summary)
 }
 

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use advisories::{Assessment, Catalog, EntrySummary, Product, Reading, Scope, Status, Verdict};
+use advisories::{
+    Assessment, Catalog, Document, EntrySummary, Product, Reading, Scope, Status, Verdict,
+};
 use clap::Args;
 use collector::FolderFile;
 use serde::Serialize;
@@ -43,6 +45,8 @@ struct Answer<'a> {
     /// Those that affect the product, or may.
     vulnerabilities: Vec<&'a str>,
     known_exploited: bool,
+    /// Whether the advisory names a fix of this product for any of them.
+    fix_available: bool,
 }
 
 /// One product entry.
@@ -95,7 +99,13 @@ fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
         for (shown, file) in files(path)? {
             let parse = |content: Vec<u8>| advisories::parse(&content).map_err(|it| it.to_string());
             match file.read().and_then(parse) {
-                Ok(document) => documents.push(document),
+                Ok(document) => {
+                    if matches!(&document, Document::Advisory(advisory) if advisory.is_partial) {
+                        let notes = document.notes().join("; ");
+                        output::print_note(format!("note: {}: {notes}", shown.display()));
+                    }
+                    documents.push(document);
+                }
                 Err(problem) => {
                     refused += 1;
                     output::print_note(format!("refused {}: {problem}", shown.display()));
@@ -105,7 +115,7 @@ fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
     }
     let catalog = Catalog::new(documents);
     if catalog.advisories().is_empty() {
-        let sentence = "no advisory was read; name files in CSAF 2.0 or OSV with --from";
+        let sentence = "no advisory was read; name files in CSAF or OSV with --from";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
     Ok((catalog, refused))
@@ -116,7 +126,7 @@ fn files(path: &Path) -> Result<Vec<(PathBuf, FolderFile)>, Failure> {
     if !path.metadata().map_err(failed)?.is_dir() {
         return Ok(vec![(path.to_owned(), FolderFile::single(path))]);
     }
-    let files = upload::list(path)?.into_iter();
+    let files = upload::list(path, |_, _| {})?.into_iter();
     Ok(files.map(|file| (path.join(&file.name), file)).collect())
 }
 
@@ -172,6 +182,7 @@ impl<'a> Answer<'a> {
             reason: &assessment.reason,
             title: &advisory.title,
             known_exploited: ids.iter().any(|id| catalog.is_known_exploited(id)),
+            fix_available: !assessment.remedy().fixable.is_empty(),
             vulnerabilities: ids,
         }
     }

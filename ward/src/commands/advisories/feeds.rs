@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use collector_api::{CollectorClient, v1};
 use serde::Serialize;
+use sys::talk::visible_value;
 
 use super::summary::{content_text, remark_text};
 use crate::duration::approximate;
@@ -73,7 +74,15 @@ impl Output for v1::ListFeedsResponse {
         let between = |from_ms: u64, to_ms: u64| {
             approximate(Duration::from_millis(to_ms.saturating_sub(from_ms)))
         };
-        let mut table = Table::new(&["FEED", "KIND", "CONTENT", "LAST READ", "NEXT", "FROM"]);
+        let mut table = Table::new(&[
+            "FEED",
+            "KIND",
+            "STATE",
+            "CONTENT",
+            "LAST READ",
+            "NEXT",
+            "FROM",
+        ]);
         for feed in &self.feeds {
             let last_read = match feed.last_success_ms {
                 0 => "never".to_owned(),
@@ -91,7 +100,15 @@ impl Output for v1::ListFeedsResponse {
             };
             let content = content_text(&feed.content.unwrap_or_default());
             let (name, kind) = (feed.name.clone(), feed.kind.clone());
-            table.row([name, kind, content, last_read, next, from]);
+            table.row([
+                name,
+                kind,
+                feed.state.clone(),
+                content,
+                last_read,
+                next,
+                from,
+            ]);
         }
         let warnings = self.warnings.iter().map(|it| format!("warning: {it}\n"));
         let details = self.feeds.iter().map(details).chain(warnings);
@@ -101,6 +118,9 @@ impl Output for v1::ListFeedsResponse {
 
 fn details(feed: &v1::Feed) -> String {
     let mut lines: Vec<_> = feed.remarks.iter().map(remark_text).collect();
+    if feed.state == "unknown" {
+        lines.push(format!("  unknown: {}", visible_value(&feed.state_reason)));
+    }
     if feed.missing_files > 0 {
         lines.push(format!(
             "  note: the folder no longer has the file of {}; it still applies until `ward \

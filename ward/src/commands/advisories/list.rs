@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use clap::Args;
-use collector_api::finding::{ADVISORY, QUESTION, state};
+use collector_api::finding::{ADVISORY, QUESTION, UNRATED, state};
 use collector_api::{CollectorClient, v1};
 use serde::Serialize;
 
@@ -88,11 +88,19 @@ async fn load(collector: &CollectorClient, id: &str) -> Result<Vec<AdvisoryView>
     }
     let mut findings = HashMap::<_, Vec<_>>::new();
     for finding in list.findings {
-        let id = finding.decision_subject().to_owned();
-        findings.entry(id).or_default().push(finding);
+        let key = finding
+            .advisory
+            .as_ref()
+            .map(|advisory| (advisory.id.clone(), advisory.namespace.clone()));
+        findings
+            .entry(key.unwrap_or_default())
+            .or_default()
+            .push(finding);
     }
     let views = advisories.advisories.into_iter().map(|advisory| {
-        let findings = findings.remove(&advisory.id).unwrap_or_default();
+        let findings = findings
+            .remove(&(advisory.id.clone(), advisory.namespace.clone()))
+            .unwrap_or_default();
         let devices = |rule: &str| -> u64 {
             let own = findings.iter().filter(|it| it.rule == rule);
             own.map(|it| it.open_devices + it.accepted_devices).sum()
@@ -188,7 +196,7 @@ fn describe(view: &AdvisoryView) -> String {
 }
 
 fn score(cvss: Option<f64>, is_exploited: bool) -> String {
-    let cvss = cvss.map_or("-".to_owned(), |it| format!("{it:.1}"));
+    let cvss = cvss.map_or(UNRATED.to_owned(), |it| format!("{it:.1}"));
     cvss + if is_exploited { " KEV" } else { "" }
 }
 

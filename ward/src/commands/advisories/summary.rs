@@ -1,5 +1,7 @@
 //! What `ward advisory add` prints.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
@@ -19,7 +21,12 @@ pub(super) struct Summary {
     pub(super) every_s: u64,
     #[serde(flatten)]
     content: v1::FeedContent,
+    /// This and the next two count files.
+    taken: u64,
+    skipped: u64,
     pub(super) refused: u64,
+    /// The skipped files of a folder that were not opened, by reason.
+    left_out: BTreeMap<&'static str, BTreeSet<String>>,
     remarks: Vec<v1::FileRemark>,
     /// Of all feeds; `None` if the findings could not be read.
     totals: Option<v1::FindingTotals>,
@@ -48,7 +55,10 @@ impl Summary {
             kind,
             every_s: 0,
             content: v1::FeedContent::default(),
+            taken: 0,
+            skipped: 0,
             refused: 0,
+            left_out: BTreeMap::new(),
             remarks: Vec::new(),
             totals: None,
             warnings: Vec::new(),
@@ -62,8 +72,23 @@ impl Summary {
         own.newest_advisory_ms = own.newest_advisory_ms.max(more.newest_advisory_ms);
         own.kev_ms = own.kev_ms.max(more.kev_ms);
         own.epss_ms = own.epss_ms.max(more.epss_ms);
+        own.rows_taken += more.rows_taken;
+        own.rows_skipped += more.rows_skipped;
+        own.files += more.files;
+        let skipped = remarks.iter().filter(|remark| remark.skipped).count() as u64;
+        self.taken += more.files.saturating_sub(skipped);
+        self.skipped += skipped;
         self.refused += remarks.iter().filter(|it| it.refused).count() as u64;
         self.remarks.extend(remarks);
+    }
+
+    /// Adds a file of a folder that is not opened.
+    pub(super) fn skip(&mut self, file: &Path, reason: &'static str) {
+        self.skipped += 1;
+        self.left_out
+            .entry(reason)
+            .or_default()
+            .insert(file.display().to_string());
     }
 
     /// Whether any file was readable.
@@ -85,6 +110,31 @@ impl Summary {
             Ok(list) => (self.totals, self.warnings) = (list.totals, list.warnings),
             Err(error) => self.warnings = vec![format!("The findings cannot be read: {error}")],
         }
+    }
+
+    /// What became of the files, and of the rows of those that were readable.
+    fn accounts(&self) -> Vec<String> {
+        let account = |noun, counts: [u64; 3]| {
+            let read = counted(counts.iter().sum::<u64>(), noun);
+            let [taken, skipped, refused] = counts.map(grouped);
+            format!("{read}: {taken} taken, {skipped} skipped, {refused} refused")
+        };
+        let mut lines = vec![account("file", [self.taken, self.skipped, self.refused])];
+        let rows = [self.content.rows_taken, self.content.rows_skipped, 0];
+        lines.extend((rows != [0; 3]).then(|| account("row", rows)));
+        for (reason, files) in &self.left_out {
+            let names: Vec<_> = files
+                .iter()
+                .take(NAMES_MAX)
+                .map(|file| visible_value(file))
+                .collect();
+            let more = match files.len() - names.len() {
+                0 => String::new(),
+                more => format!(" and {more} more, which --output json names"),
+            };
+            lines.push(format!("  skipped ({reason}): {}{more}", names.join(", ")));
+        }
+        lines
     }
 
     fn updates(&self) -> Option<String> {
@@ -118,6 +168,7 @@ impl Output for Summary {
                 if questions == 1 { "needs" } else { "need" },
             );
         }
+        lines.extend(self.accounts());
         lines.extend(self.remarks.iter().map(remark_text));
         let unmatched = self.totals.as_ref().map(|it| it.unmatched_devices);
         lines.extend(unmatched.filter(|it| *it > 0).map(|count| {
@@ -148,7 +199,13 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
 
 /// An indented line.
 pub(super) fn remark_text(remark: &v1::FileRemark) -> String {
-    let label = if remark.refused { "refused" } else { "note" };
+    let label = if remark.refused {
+        "refused"
+    } else if remark.skipped {
+        "skipped"
+    } else {
+        "note"
+    };
     let line = format!("  {label}: {}: {}", remark.file, remark.message);
     visible_value(&line).into_owned()
 }
@@ -158,3 +215,6 @@ pub(super) fn day(ms: u64) -> String {
     let time = crate::text::time(ms);
     time.split('T').next().unwrap_or_default().to_owned()
 }
+
+/// Of the files that are left out for one reason.
+const NAMES_MAX: usize = 10;

@@ -16,12 +16,15 @@ pub(super) async fn send(
     path: &Path,
 ) -> Result<Summary, Failure> {
     let is_folder = path.is_dir();
-    let files = match is_folder {
-        true => list(path)?,
-        false => vec![FolderFile::single(path)],
-    };
     let origin = path.display().to_string();
     let mut summary = Summary::new(name, &origin, Kind::File);
+    let files = if is_folder {
+        list(path, |file, reason| {
+            summary.skip(file.strip_prefix(path).unwrap_or(file), reason)
+        })?
+    } else {
+        vec![FolderFile::single(path)]
+    };
     let (mut hashes, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
     for (position, file) in (1..).zip(&files) {
         let content = file.read();
@@ -40,6 +43,7 @@ pub(super) async fn send(
                     vec![v1::FileRemark {
                         file,
                         refused,
+                        skipped: false,
                         message,
                     }],
                 );
@@ -68,9 +72,12 @@ pub(super) async fn send(
 }
 
 /// The files of a folder that can be advisories; none is an error.
-pub(super) fn list(folder: &Path) -> Result<Vec<FolderFile>, Failure> {
+pub(super) fn list(
+    folder: &Path,
+    skip: impl FnMut(&Path, &'static str),
+) -> Result<Vec<FolderFile>, Failure> {
     let shown = folder.display();
-    let files = FolderFile::list(folder);
+    let files = FolderFile::list_reporting(folder, skip);
     let files = files.map_err(|error| Failure::io(format!("cannot read {shown}"), &error))?;
     if files.is_empty() {
         let sentence = format!("{shown} has no .json, .csv or .gz file; unpack archives first");

@@ -102,7 +102,8 @@ fn vulnerabilities(advisory: &FindingAdvisory) -> String {
             it.epss
                 .map(|epss| format!("{:.2} %", epss * 100.0))
                 .unwrap_or_default(),
-            it.cvss.map(|cvss| format!("{cvss:.1}")).unwrap_or_default(),
+            it.cvss
+                .map_or("unrated".to_owned(), |cvss| format!("{cvss:.1}")),
             shortened(&it.title, 70),
         ]);
     }

@@ -74,6 +74,7 @@ fn addresses_are_requested_conditionally_through_a_proxy_and_with_back_off() {
     assert_refused(&output, "UNAVAILABLE", "500 Internal Server Error");
     a_provider_is_read_once_and_then_only_what_changes(&site);
     a_directory_is_read_by_either_index(&site);
+    a_missing_index_and_an_old_date_hide_nothing(&site);
     bad_answers_are_errors_without_their_body(&site);
     a_proxy_is_used_and_its_password_is_not_shown(&site);
     let times = site.wait_for_requests(500, "/down.json", 3);
@@ -141,6 +142,30 @@ fn a_directory_is_read_by_either_index(site: &Site) {
         site.put(&format!("{folder}/{index}"), line);
         assert_prints(site.add(&format!("{folder}/"), ""), &["1 advisory read"]);
     }
+}
+
+fn a_missing_index_and_an_old_date_hide_nothing(site: &Site) {
+    let directory = |url| json!({"directory": {"tlp_label": "CLEAR", "url": url}});
+    let metadata = json!({"distributions": [directory("first"), directory("second")]});
+    site.put("n/provider-metadata.json", metadata.to_string());
+    site.put("n/second/changes.csv", "a.json,2024-03-01T00:00:00Z");
+    site.put("n/second/a.json", simple("ACME-N", "Infusor"));
+    let add = || site.add("n/provider-metadata.json", "--name new");
+    let state = || feed(&site.stack, "new", |_| true)["state"].clone();
+    assert_refused(&add(), "UNAVAILABLE", "the rest was read (1 document)");
+    assert_prints(run(&site.stack, "advisory show ACME-N"), &["Infusor"]);
+    assert_eq!(state(), "failing");
+
+    site.put("n/first/changes.csv", "");
+    site.put("n/second/a.json", simple("ACME-N", "Corrected"));
+    assert_prints(add(), &["1 file: 1 taken"]);
+    assert_prints(run(&site.stack, "advisory show ACME-N"), &["Corrected"]);
+    assert_eq!(state(), "ok");
+    assert_refused(
+        &site.add("n/first/", ""),
+        "INVALID_ARGUMENT",
+        "nothing was read",
+    );
 }
 
 fn bad_answers_are_errors_without_their_body(site: &Site) {

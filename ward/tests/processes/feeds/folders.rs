@@ -26,7 +26,17 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     let output = run(&stack, &format!("advisory add {}", folder.display()));
     let first = "2 advisories read, 0 refused: 1 of your devices is concerned, 1 more needs your \
                  answer\n";
-    assert_prints(output, &[first, "1 device cannot be", "csaf follows"]);
+    let files = "5 files: 2 taken, 3 skipped, 0 refused";
+    assert_prints(
+        output,
+        &[
+            first,
+            files,
+            "(hidden): .git",
+            "1 device cannot be",
+            "csaf follows",
+        ],
+    );
     let output = run(&stack, "advisory show cve-2024-0001");
     assert_prints(output, &["ACME-1", "ACME-2", "pump-1", "ask", "feed csaf"]);
 
@@ -120,8 +130,14 @@ fn an_older_catalog_replaces_no_newer_one(stack: &Stack) {
         run(stack, &format!("advisory add {}", file.display()))
     };
     let old = "The newest KEV catalog is of 2021-06-01";
-    assert_prints(add("2021-06-01"), &["KEV of 2021-06-01 read", old]);
-    assert_prints(add("2020-01-01"), &["does not apply", old]);
+    assert_prints(
+        add("2021-06-01"),
+        &["KEV of 2021-06-01 read", "1 row: 1 taken", old],
+    );
+    assert_prints(
+        add("2020-01-01"),
+        &["does not apply", "1 row: 0 taken, 1 skipped", old],
+    );
 }
 
 /// For the tool and the collector, the same path leads to different folders.
