@@ -304,7 +304,9 @@ fn is_ambiguous<'a>(
         .map(|(other, _)| &other.entry.subject.remarks)
         .collect();
     variants().any(|(other, _)| other.is_variant_of(best))
-        && variants().any(|(other, _)| !inside.contains(&other.entry.subject.remarks))
+        && variants().any(|(other, outcome)| {
+            outcome.is_cleared() && !inside.contains(&other.entry.subject.remarks)
+        })
 }
 
 /// The outcome of an entry that may be about another product. It affects nothing, and its proof

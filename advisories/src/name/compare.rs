@@ -207,6 +207,7 @@ impl Comparison<'_> {
                         || is_all_of_name
                         || is_all_of_model
                         || continues_name
+                        || overlap.shares_member()
                         || self.is_implied())
             }
         }
@@ -309,6 +310,10 @@ impl Comparison<'_> {
                 !overlap.keys().any(Term::is_long_number)
             } else {
                 line.has_letters(4)
+                    && !(has_letters
+                        && overlap
+                            .keys()
+                            .any(|term| term.is_long_number() && term.is_attached))
             }
         });
         let last_number = overlap
@@ -362,7 +367,18 @@ impl Comparison<'_> {
             && overlap.keys().any(|term| term.is_proper(5))
             && !overlap.missing().any(Term::is_number);
         if starts_with_rest && overlap.extra().next().is_some() {
-            return self.of_longer_model().max(Level::Covered);
+            let has_variant = overlap.model.continuations().any(|term| term.is_variant);
+            let last = overlap
+                .name
+                .terms
+                .iter()
+                .rposition(|term| term.is_key() || term.role == Role::Kind);
+            let has_end = last.is_some_and(|last| overlap.name.has(last));
+            return if has_end && !has_variant {
+                Level::Covered
+            } else {
+                self.of_longer_model().max(Level::Covered)
+            };
         }
         let lacks_one = overlap.missing().filter(|term| !term.is_joined).count() == 1;
         let is_clear = if overlap.extra().next().is_some() {

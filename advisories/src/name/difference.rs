@@ -166,7 +166,8 @@ fn differs_in_line(overlap: &Overlap<'_>) -> bool {
                 && !overlap.name.has_own_prefix())
     };
     let shares_code = overlap.has_model_number() && overlap.keys().any(|term| term.is_proper(1));
-    let shares_rest = overlap.lacks_only_start() && overlap.keys().any(|term| term.is_proper(3));
+    let shares_rest = overlap.shares_member()
+        || (overlap.lacks_only_start() && overlap.keys().any(|term| term.is_proper(3)));
     let are_other_codes =
         overlap.name.is_shared_within_code() && overlap.model.is_shared_within_code();
     starts.is_some()

@@ -2,7 +2,7 @@
 
 use super::align::{Alignment, mask};
 use super::terms::Term;
-use super::vocabulary::Role;
+use super::vocabulary::{Role, is_grade};
 
 /// A name beside a model.
 pub(super) struct Overlap<'a> {
@@ -80,6 +80,20 @@ impl<'a> Overlap<'a> {
         self.name
             .select(false)
             .all(|(at, term)| term.role != Role::Key || term.is_common || at < first)
+    }
+
+    /// Whether the model has the word that names the product within its line. Lines are renamed, so
+    /// "TSX Premium 57" may be a "Modicon Premium".
+    pub(super) fn shares_member(&self) -> bool {
+        let is_numbered = self.extra().any(Term::is_number);
+        let is_member = |term: &Term| {
+            term.is_proper(3)
+                || is_grade(&term.text)
+                || (is_numbered && term.is_proper(2) && !term.is_attached)
+        };
+        self.lacks_only_start()
+            && !self.missing().any(Term::is_number)
+            && self.keys().any(is_member)
     }
 
     /// The pairs of keys with which name and model go on differently after a key that they share.

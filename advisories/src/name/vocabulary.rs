@@ -49,10 +49,12 @@ const MODALITIES: &str = "ct mr mri nm pet spect";
 
 /// These tell the products of one line apart, but many lines have them.
 const ORDINARY: &str = "\
-    manager portal studio enterprise compact modular central center smart pro plus lite mini \
-    basic advanced professional standard premium expert express classic open data service services \
-    tool tools utility designer explorer connect link edge safety secure easy one max ultra gen rev \
-    net information configuration runtime update windows master point view online universal mri micro";
+    manager portal studio enterprise central center smart pro plus lite mini open data service \
+    services tool tools utility designer explorer connect link safety secure easy one gen rev net \
+    information configuration runtime update windows master point view online mri pacs";
+/// Many lines have these too, but one of them can be all that names a model.
+const GRADES: &str = "compact modular micro basic advanced professional standard premium expert \
+                      express classic edge max ultra universal";
 /// Endings of words such as "cytometer" and "hematology".
 const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge";
 
@@ -63,7 +65,8 @@ static COMMON: LazyLock<HashSet<&str>> = LazyLock::new(|| {
         .flat_map(str::split_whitespace)
         .collect()
 });
-static ORDINARY_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| ORDINARY.split(' ').collect());
+static ORDINARY_SET: LazyLock<HashSet<&str>> =
+    LazyLock::new(|| ORDINARY.split(' ').chain(GRADES.split(' ')).collect());
 static LINES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
     let lines = include_str!("product_lines.txt")
         .lines()
@@ -116,6 +119,10 @@ pub(super) fn is_common(term: &str) -> bool {
             && COMMON_ENDINGS
                 .split(' ')
                 .any(|ending| term.ends_with(ending)))
+}
+
+pub(super) fn is_grade(term: &str) -> bool {
+    is_among(term, GRADES)
 }
 
 pub(super) fn is_ordinary(term: &str) -> bool {

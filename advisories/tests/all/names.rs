@@ -218,7 +218,9 @@ fn words_that_only_one_side_has_show_no_other_product() {
         Lumera RUO      | | Lumera bilirubin tester; Lumera Bilirubin Analyzer; Lumera 4711 |
         Lumera Gateway  | Lumera                    | Lumera K200           |
         Lumera Quantor  | Quantor 140CPU; LumeraQuantor | TSX Quantor       | Lumera Premio
-        Norvane Lumera  | NorvaneLumera; Lumera Room 214 |                  |
+        Lumera Premium  |                           | TSX Premium P57       |
+        Lumera MS       |                           | Tessel MS20           | Tessel RS20
+        Norvane Lumera | NorvaneLumera; Lumera Room 214 |                  |
         Lumera Manager  |                           | Lumera Mgr            | Orbis Manager
         Lumera 8015     |                           | Lumera PCU; Lumera 10014879 | Lumera 8120
         Lumera Patient Monitor |                    | Patient monitor       | Infusion pump
