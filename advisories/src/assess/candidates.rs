@@ -5,36 +5,14 @@
 
 use std::collections::HashSet;
 
+use super::compared::{Compared, Relation, has_one_product};
 use super::outcome::{Outcome, Strength, of_entry};
 use super::proof::Proof;
 use crate::device::Device;
 use crate::entry::Entry;
 use crate::model::Content;
-use crate::name::{Fit, Level, Name, Term, compare, split};
+use crate::name::{Fit, Level, Term, split};
 use crate::version::Versions;
-
-/// What the vendor of a device has to do with an advisory or an entry.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Relation {
-    /// The same company, or one of its brands.
-    Same,
-    /// The advisory's text names it.
-    Mentioned,
-    /// One of them names no vendor.
-    Unknown,
-    /// Nothing.
-    #[default]
-    Other,
-}
-
-/// An entry whose name resembles the model of the device.
-pub(super) struct Compared<'a> {
-    pub(super) entry: &'a Entry,
-    pub(super) fit: Fit,
-    relation: Relation,
-    /// How well the model fits those that the entry leaves out.
-    exception: Option<Level>,
-}
 
 /// An entry that may be about the device.
 #[derive(Clone, Copy)]
@@ -53,49 +31,6 @@ const NO_VENDOR_WEIGHT_MIN: usize = 4;
 const OTHER_VENDOR_WEIGHT_MIN: usize = 6;
 
 impl<'a> Compared<'a> {
-    /// `None` if they do not resemble each other.
-    pub(super) fn new(
-        entry: &'a Entry,
-        title: &[Term],
-        device: &Device,
-        relation: Relation,
-    ) -> Option<Self> {
-        let subject = &entry.subject;
-        let best = |names: &[Name]| {
-            names
-                .iter()
-                .filter_map(|name| compare(name, &device.model, title))
-                .min_by_key(Fit::rank)
-        };
-        let exception = best(&subject.exceptions).filter(Fit::is_possible);
-        let mut fit = best(&subject.names).or(exception)?;
-        fit.keys |= exception.map_or(0, |exception| exception.keys);
-        if !fit.is_possible() && fit.is_specific && subject.is_open_list() {
-            fit.level = Level::Possible;
-        }
-        let is_brand = || {
-            device.vendor.is_named_in(title)
-                || subject
-                    .names
-                    .iter()
-                    .any(|name| device.vendor.is_named_in(&name.terms))
-                || subject.vendor.is_named_in(device.model.own_terms())
-        };
-        let relation = if relation == Relation::Same || is_brand() {
-            Relation::Same
-        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
-            Relation::Unknown
-        } else {
-            relation
-        };
-        Some(Self {
-            entry,
-            fit,
-            relation,
-            exception: exception.map(|fit| fit.level),
-        })
-    }
-
     /// `None` if the entry is about another product.
     fn candidate(&self) -> Option<Candidate<'a>> {
         let fit = Some(self.fit).filter(Fit::is_possible)?;
@@ -219,13 +154,6 @@ impl<'a> Candidate<'a> {
     fn is_outdone_by(&self, other: &Self) -> bool {
         self.terms() != other.terms() && self.terms() & !other.terms() == 0
     }
-}
-
-/// Whether all entries have one name.
-pub(super) fn has_one_product(entries: &[Entry]) -> bool {
-    entries
-        .windows(2)
-        .all(|pair| pair[0].subject.name == pair[1].subject.name)
 }
 
 /// The outcomes of the candidates that count.

@@ -3,14 +3,16 @@
 //! Each vulnerability is decided by itself, and the worst verdict counts.
 
 mod candidates;
+mod compared;
 mod outcome;
 mod proof;
 mod resemblance;
 
 use std::sync::Arc;
 
-pub(crate) use self::candidates::Relation;
-use self::candidates::{Candidate, Compared, outcomes};
+use self::candidates::{Candidate, outcomes};
+use self::compared::Compared;
+pub(crate) use self::compared::Relation;
 use self::outcome::{Outcome, Strength};
 use self::proof::{Answer, Proof};
 use crate::device::Device;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::candidates::{Compared, Relation, has_one_product};
+use super::compared::{Compared, Relation, has_one_product};
 use crate::device::Device;
 use crate::entry::{Mention, Source};
 use crate::model::Content;
@@ -41,13 +41,13 @@ pub(super) fn search(
     }
     // A name such as "cobas" has no capital to mark it.
     let is_single = all_keys.count_ones() == 1 && relation == Relation::Same && entries.is_empty();
-    let word = model
+    let token = model
         .terms
         .iter()
         .find(|term| is_single && term.is_proper(5));
-    let mut question = word
-        .map(|word| &word.text)
-        .filter(|word| content.mentions.has_word(word));
+    let mut question = token
+        .map(|token| &token.text)
+        .filter(|token| content.mentions.has_name(token));
     for mention in content.mentions.near(model) {
         let fit = compare(&mention.name, model, &[]);
         let Some(fit) = fit.filter(|fit| fit.keys != 0 && fit.is_possible()) else {

@@ -16,7 +16,7 @@ pub(super) struct Index {
     /// The entries that have a key with this stem.
     stems: HashMap<u64, Vec<Posting>>,
     /// The advisories whose proper names have this word, ascending.
-    words: HashMap<String, Vec<usize>>,
+    tokens: HashMap<String, Vec<usize>>,
 }
 
 /// Positions of an entry.
@@ -35,7 +35,7 @@ impl Index {
         let mut index = Self::default();
         let mut known: HashMap<&Vendor, usize> = HashMap::new();
         for (advisory, listed) in advisories.iter().enumerate() {
-            index.add_words(advisory, listed);
+            index.add_tokens(advisory, listed);
             for (entry, subject) in listed
                 .content
                 .entries
@@ -68,33 +68,33 @@ impl Index {
         index
     }
 
-    fn add_words(&mut self, position: usize, advisory: &Advisory) {
+    fn add_tokens(&mut self, position: usize, advisory: &Advisory) {
         let mentions = advisory.content.mentions.all.iter();
         for term in mentions
             .flat_map(|mention| &mention.name.terms)
             .filter(|term| term.has_letters(2))
         {
-            let known = self.words.entry(term.text.clone()).or_default();
+            let known = self.tokens.entry(term.text.clone()).or_default();
             known.extend((known.last() != Some(&position)).then_some(position));
         }
     }
 
     /// The advisories whose text has the device's brand, or without a vendor, a word of its model.
     fn mentioning(&self, device: &Device) -> Vec<usize> {
-        let with = |word: &str| self.words.get(word).map_or(&[][..], Vec::as_slice);
+        let with = |token: &str| self.tokens.get(token).map_or(&[][..], Vec::as_slice);
         let Some(first) = device.vendor.brand().next() else {
-            let words = device
+            let tokens = device
                 .model
                 .own_terms()
                 .iter()
                 .filter(|term| term.is_proper(3));
-            return words.flat_map(|term| with(&term.text)).copied().collect();
+            return tokens.flat_map(|term| with(&term.text)).copied().collect();
         };
         let has_all = |at: &usize| {
             device
                 .vendor
                 .brand()
-                .all(|word| with(word).binary_search(at).is_ok())
+                .all(|token| with(token).binary_search(at).is_ok())
         };
         with(first).iter().copied().filter(has_all).collect()
     }

@@ -34,18 +34,18 @@ const MONTHS: [&str; 12] = [
 impl Period {
     /// Reads "released prior to July 1 2017" or "shipped between 2016-August 2018".
     pub(super) fn of_entry(folded: &str) -> Option<Self> {
-        let is_stated = |clause: &&str| !tokens(clause).any(|word| word == "not");
+        let is_stated = |clause: &&str| !tokens(clause).any(|token| token == "not");
         let all: Vec<&str> = folded
             .split('(')
             .filter(is_stated)
             .flat_map(tokens)
             .collect();
-        let verb = all.iter().position(|word| is_among(word, VERBS));
+        let verb = all.iter().position(|token| is_among(token, VERBS));
         // Without a verb, a date can stand in place of the version.
         let is_version = !folded.contains('.')
             && all
                 .iter()
-                .any(|word| MONTHS.contains(word) && *word != "may");
+                .any(|token| MONTHS.contains(token) && *token != "may");
         let rest = &all[verb.or(is_version.then_some(0))?..];
         let is_included = rest
             .windows(2)
@@ -74,7 +74,7 @@ impl Period {
     pub(super) fn of_device(folded: &str) -> Option<Self> {
         let pieces: Vec<&str> = tokens(folded).collect();
         let has_verb = pieces.iter().any(|token| is_among(token, VERBS));
-        let is_later = pieces.iter().any(|word| is_among(word, LATER_EVENTS));
+        let is_later = pieces.iter().any(|token| is_among(token, LATER_EVENTS));
         let is_alone = folded
             .rsplit_once(", ")
             .is_some_and(|(_, version)| version.len() == 4 && !dates(&[version]).is_empty());

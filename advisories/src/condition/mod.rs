@@ -47,7 +47,7 @@ impl Condition {
             let is_example = folded.contains("such as")
                 || system::edition(&rest).is_some_and(|other| other != edition)
                 || after.starts_with([',', '/'])
-                || tokens(after).take(3).any(|word| is_among(word, "and or"));
+                || tokens(after).take(3).any(|token| is_among(token, "and or"));
             found.push(Self::System {
                 edition,
                 is_example,

@@ -100,7 +100,7 @@ impl Listing {
             matches!(condition, Condition::Shipped(_) | Condition::Serial(..))
         };
         let has_long_number =
-            tokens(&self.field).any(|word| word.len() >= 4 && word.parse::<u64>().is_ok());
+            tokens(&self.field).any(|token| token.len() >= 4 && token.parse::<u64>().is_ok());
         let is_version = |token: &Token| token.other().is_empty() && is_version_token(token);
         has_long_number
             && !lex(&self.field).iter().any(is_version)
@@ -117,12 +117,12 @@ impl Listing {
             };
             let (models, after) =
                 after.split_at(after.find([':', ')', ';', '<']).unwrap_or(after.len()));
-            let is_version = |word: &str| is_dotted(word) || is_among(word, VERSION_KEYWORDS);
+            let is_version = |token: &str| is_dotted(token) || is_among(token, VERSION_KEYWORDS);
             if models.contains(char::is_uppercase)
                 && !models.split(' ').any(is_version)
                 && !models
                     .split(' ')
-                    .all(|word| word.len() <= 3 && Version::parse(word).is_some())
+                    .all(|token| token.len() <= 3 && Version::parse(token).is_some())
             {
                 models.clone_into(&mut excepted);
                 *text =
@@ -144,7 +144,7 @@ impl Listing {
             || self.names_units()
             || tokens(field)
                 .next()
-                .is_some_and(|word| is_among(word, VERSION_KEYWORDS))
+                .is_some_and(|token| is_among(token, VERSION_KEYWORDS))
             || (field.starts_with(['V', 'v']) && field[1..].starts_with(char::is_numeric))
             || leading.iter().any(is_version_token);
         if (is_versions || !leading.iter().any(is_model_token)) && !is_labelled {
@@ -170,17 +170,17 @@ impl Listing {
         };
         // The name may be repeated before the versions.
         let mut rest = rest.trim().trim_start_matches("- ");
-        let is_repeated = |word: &str| {
-            !is_grammar(word)
-                && tokens(word).next().is_some()
-                && tokens(word).all(|part| {
+        let is_repeated = |token: &str| {
+            !is_grammar(token)
+                && tokens(token).next().is_some()
+                && tokens(token).all(|part| {
                     tokens(&self.name)
                         .chain(tokens(&self.vendor))
                         .any(|own| own == part)
                 })
         };
-        while let Some((_, after)) = rest.split_once(' ').filter(|(word, _)| {
-            is_repeated(word) && word.starts_with(char::is_alphabetic) && !is_dotted(word)
+        while let Some((_, after)) = rest.split_once(' ').filter(|(token, _)| {
+            is_repeated(token) && token.starts_with(char::is_alphabetic) && !is_dotted(token)
         }) {
             rest = after;
         }

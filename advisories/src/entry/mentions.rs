@@ -47,7 +47,7 @@ const DENIALS: [&str; 6] = [
 const RESERVATIONS: &str = "if when unless but while whereas unlike only except other with without \
                             after before since later version versions cve although however";
 /// A longer row of words is a list, and is read in parts.
-const WORDS_MAX: usize = 8;
+const TOKENS_MAX: usize = 8;
 
 impl Mentions {
     pub(crate) fn new(title: &str, texts: &[&str], entries: &[Entry]) -> Self {
@@ -70,13 +70,15 @@ impl Mentions {
             .flat_map(sentences)
             .map(|sentence| (sentence, source_of(sentence)));
         for (sentence, source) in [(title, Source::Title)].into_iter().chain(prose) {
-            let words = sentence
+            let pieces = sentence
                 .split(' ')
-                .map(|word| word.trim_end_matches([',', '.']));
-            let is_lower = |word: &&str| {
-                source != Source::Denial && word.len() >= 5 && word.chars().all(char::is_lowercase)
+                .map(|token| token.trim_end_matches([',', '.']));
+            let is_lower = |token: &&str| {
+                source != Source::Denial
+                    && token.len() >= 5
+                    && token.chars().all(char::is_lowercase)
             };
-            lower_case.extend(words.filter(is_lower));
+            lower_case.extend(pieces.filter(is_lower));
             for name in names_in(sentence, source) {
                 mentions.is_cut = mentions.all.len().max(seen_names.len()) >= MENTIONS_MAX;
                 let is_listed = source == Source::Prose && listed.contains(name.as_str());
@@ -87,7 +89,7 @@ impl Mentions {
         }
         mentions.lower_case = lower_case
             .into_iter()
-            .flat_map(|word| [" ", word])
+            .flat_map(|token| [" ", token])
             .chain([" "])
             .collect();
         mentions.index.sort_unstable();
@@ -110,8 +112,8 @@ impl Mentions {
     }
 
     /// Whether the prose has this word in lower case.
-    pub(crate) fn has_word(&self, word: &str) -> bool {
-        self.lower_case.contains(&format!(" {word} "))
+    pub(crate) fn has_name(&self, token: &str) -> bool {
+        self.lower_case.contains(&format!(" {token} "))
     }
 
     fn push(&mut self, text: &str, source: Source, vendor: &Vendor) {
@@ -139,7 +141,7 @@ impl Mentions {
 fn source_of(sentence: &str) -> Source {
     let lower = sentence.to_ascii_lowercase();
     let is_plain = || {
-        !tokens(&lower).any(|word| is_among(word, RESERVATIONS))
+        !tokens(&lower).any(|token| is_among(token, RESERVATIONS))
             && !lower.split(' ').any(is_version)
             && ["affect", "impact", "vulnerable"]
                 .iter()
@@ -154,31 +156,31 @@ fn source_of(sentence: &str) -> Source {
     }
 }
 
-fn is_version(word: &str) -> bool {
-    let number = word.trim_start_matches(['v', 'V', '<', '>', '=']);
+fn is_version(token: &str) -> bool {
+    let number = token.trim_start_matches(['v', 'V', '<', '>', '=']);
     number.starts_with(char::is_numeric) && number.trim_end_matches('.').contains('.')
 }
 
 fn names_in(sentence: &str, source: Source) -> Vec<String> {
     const IDS: [&str; 4] = ["CVE-", "CWE-", "ICSA-", "ICSMA-"];
-    let is_proper = |word: &str| {
-        let is_marked = word.contains(char::is_uppercase)
-            || has_digit(word)
-            || matches!(word, "series" | "family");
+    let is_proper = |token: &str| {
+        let is_marked = token.contains(char::is_uppercase)
+            || has_digit(token)
+            || matches!(token, "series" | "family");
         (is_marked || source == Source::Title)
-            && !matches!(word, "and" | "Vulnerability" | "Vulnerabilities")
-            && !is_version(word)
-            && !IDS.iter().any(|id| word.starts_with(id))
+            && !matches!(token, "and" | "Vulnerability" | "Vulnerabilities")
+            && !is_version(token)
+            && !IDS.iter().any(|id| token.starts_with(id))
     };
     let mut names = Vec::new();
     for clause in sentence.split([',', ';', ':', '(', ')', '|', '"']) {
-        let words = clause
+        let pieces = clause
             .split_whitespace()
-            .filter(|word| !word.starts_with("//") && !word.contains('@'));
-        let words: Vec<&str> = words.flat_map(|word| word.split('_')).collect();
-        let rows = words
-            .split(|word| !is_proper(word))
-            .flat_map(|row| row.chunks(WORDS_MAX));
+            .filter(|token| !token.starts_with("//") && !token.contains('@'));
+        let pieces: Vec<&str> = pieces.flat_map(|token| token.split('_')).collect();
+        let rows = pieces
+            .split(|token| !is_proper(token))
+            .flat_map(|row| row.chunks(TOKENS_MAX));
         names.extend(rows.map(|row| clean(row.join(" ").trim_end_matches('.'), NAME_CHARS_MAX)));
     }
     names

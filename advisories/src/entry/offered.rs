@@ -27,19 +27,19 @@ const INSTALLED: &str = "run runs running use uses using operate operating from 
 const NEEDS: &str = "must need needs require requires affected vulnerable unsupported longer \
                      eligible upgraded should life";
 
-/// The positions of the versions that the sentence offers.
-pub(super) fn offered(tokens: &[Token]) -> Vec<usize> {
-    let word = |at: usize| tokens.get(at).map_or("", Token::other);
+/// The position of each version, with its use.
+fn uses(tokens: &[Token]) -> Vec<(usize, Use)> {
+    let text = |at: usize| tokens.get(at).map_or("", Token::other);
     let (mut current, mut is_moving, mut is_solved) = (Use::Subject, false, false);
     let mut has_source = false;
     let mut found: Vec<(usize, Use)> = Vec::new();
     for at in 0..tokens.len() {
-        let before = word(at.wrapping_sub(1));
-        is_moving |= MOVES.split(' ').any(|stem| word(at).starts_with(stem));
-        has_source |= word(at) == "from";
-        is_solved |= is_among(word(at), SOLVED);
+        let before = text(at.wrapping_sub(1));
+        is_moving |= MOVES.split(' ').any(|stem| text(at).starts_with(stem));
+        has_source |= text(at) == "from";
+        is_solved |= is_among(text(at), SOLVED);
         let is_first = found.iter().all(|(_, used)| *used == Use::Installed);
-        current = match word(at) {
+        current = match text(at) {
             "" if is_year(&tokens[at]) && before != "version" => current,
             "" => {
                 found.push((at, current));
@@ -48,7 +48,7 @@ pub(super) fn offered(tokens: &[Token]) -> Vec<usize> {
             }
             "to" if is_among(before, "prior up applies applied") => Use::Installed,
             "to" if is_among(
-                word(at + 1),
+                text(at + 1),
                 "address fix resolve mitigate correct remediate",
             ) =>
             {
@@ -72,17 +72,24 @@ pub(super) fn offered(tokens: &[Token]) -> Vec<usize> {
             _ => current,
         };
     }
+    found
+}
+
+/// The positions of the versions that the sentence offers.
+pub(super) fn offered(tokens: &[Token]) -> Vec<usize> {
+    let text = |at: usize| tokens.get(at).map_or("", Token::other);
+    let found = uses(tokens);
     let last_target = found
         .iter()
         .rfind(|(_, used)| matches!(used, Use::Target | Use::Object))
         .map(|(at, _)| *at);
     let is_offered = |&(at, used): &(usize, Use)| {
-        let is_least = word(at + 1) == "or" && is_among(word(at + 2), "later higher newer above");
+        let is_least = text(at + 1) == "or" && is_among(text(at + 2), "later higher newer above");
         let is_source = last_target > Some(at);
         let is_needy = || {
             (at..tokens.len())
                 .take(10)
-                .map(word)
+                .map(text)
                 .take_while(|next| !is_among(next, "not for which"))
                 .any(|next| is_among(next, NEEDS))
         };

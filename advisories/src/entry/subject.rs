@@ -82,7 +82,7 @@ impl Subject {
     /// Whether it means more models than it names: "all other types", or a list that is cut off.
     pub(crate) fn is_open_list(&self) -> bool {
         let is_cut = self.name.ends_with([',', '…']) && self.name.matches(',').count() > 1;
-        is_cut || tokens(&self.name).any(|word| is_among(word, "other others etc"))
+        is_cut || tokens(&self.name).any(|token| is_among(token, "other others etc"))
     }
 
     /// Whether the version of a device is certainly that of this product.
@@ -132,7 +132,7 @@ fn is_class(name: &str, names: &[Name]) -> bool {
 fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     // The last word of a name that was cut is incomplete.
     let cut = name.rsplit_once(' ').filter(|_| name.ends_with('…'));
-    let name = cut.map_or(name, |(whole_words, _)| whole_words);
+    let name = cut.map_or(name, |(complete, _)| complete);
     let is_outside =
         |(before, _): &(&str, &str)| before.matches('(').count() <= before.matches(')').count();
     let Some((host, module)) = split_once(name, " with ").filter(is_outside) else {

@@ -85,7 +85,7 @@ pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alig
                 let as_one =
                     in_pieces.or_else(|| run(typed, &name[in_name..]).map(|count| (count, 1)));
                 as_one.or_else(|| {
-                    (tolerance.is_loose && may_be_same_word(named, typed)).then_some((1, 1))
+                    (tolerance.is_loose && may_be_same_term(named, typed)).then_some((1, 1))
                 })
             };
             if let Some((name_count, model_count)) = counts {
@@ -177,10 +177,10 @@ fn has_longer_letters(name: &[Term], model: &[Term], tolerance: Tolerance) -> bo
 }
 
 /// One begins with the other, or is the other without vowels: `Cardio`, `Mgr`, `FX5U` and `FX5UC`.
-fn may_be_same_word(named: &Term, typed: &Term) -> bool {
-    let mut words = [named.text.as_str(), typed.text.as_str()];
-    words.sort_by_key(|word| word.len());
-    let [short, long] = words;
+fn may_be_same_term(named: &Term, typed: &Term) -> bool {
+    let mut pieces = [named.text.as_str(), typed.text.as_str()];
+    pieces.sort_by_key(|token| token.len());
+    let [short, long] = pieces;
     if !named.is_distinctive() || !typed.is_distinctive() {
         return false;
     }

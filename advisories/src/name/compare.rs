@@ -304,16 +304,12 @@ impl Comparison<'_> {
             .extra()
             .any(|term| self.title.iter().all(|own| own.text != term.text))
             || overlap.model.continuations().next().is_some();
-        let has_word = overlap.keys().any(|term| term.has_letters(4));
+        let has_name = overlap.keys().any(|term| term.has_letters(4));
         let has_other_line = overlap.model.own_key_from(0).is_some_and(|line| {
-            if has_word {
+            if has_name {
                 !overlap.keys().any(Term::is_long_number)
             } else {
                 line.has_letters(4)
-                    && !(has_letters
-                        && overlap
-                            .keys()
-                            .any(|term| term.is_long_number() && term.is_attached))
             }
         });
         let last_number = overlap

@@ -22,7 +22,7 @@ pub(crate) enum Difference {
 }
 
 /// A name with so many words of its own may be a list or a sentence.
-const LIST_WORDS_MIN: usize = 5;
+const LIST_TERMS_MIN: usize = 5;
 
 const GROUPS: &str = "series family devices products models firmware cameras switches routers";
 
@@ -98,7 +98,7 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
         .terms
         .iter()
         .any(|term| is_among(&term.text, GROUPS));
-    let is_word = named.has_letters(4)
+    let is_name = named.has_letters(4)
         || (named.has_letters(3)
             && overlap
                 .name
@@ -106,13 +106,13 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
                 .iter()
                 .any(|term| is_among(&term.text, "devices firmware")));
     if is_group
-        && is_word
+        && is_name
         && !overlap.missing().any(Term::is_number)
         && overlap.extra().any(Term::is_number)
     {
         return false;
     }
-    let is_list = overlap.missing().filter(|term| !term.is_attached).count() >= LIST_WORDS_MIN
+    let is_list = overlap.missing().filter(|term| !term.is_attached).count() >= LIST_TERMS_MIN
         && overlap.keys().count() > 1;
     let are_attached = named.is_attached && typed.is_attached;
     let is_code = || overlap.missing().any(Term::is_number) && overlap.extra().any(Term::is_number);

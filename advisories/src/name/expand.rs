@@ -124,7 +124,7 @@ pub(crate) fn expand(text: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     // The last word of "5100 and 5200 series" is about both.
     let family = outside
         .split(' ')
-        .find(|word| is_among(word, FAMILIES))
+        .find(|token| is_among(token, FAMILIES))
         .unwrap_or_default();
     let optional = format!("{} {addition} {context} {family}", remarks.join(" "));
     let mut names: Vec<Name> = alternatives(outside)
@@ -151,9 +151,9 @@ fn with_optional_letters(text: &str) -> Option<String> {
 
 /// Publishers drop the commas of lists: `5210 5230`, `iQ-R iQ-F`.
 fn with_commas(text: &str) -> String {
-    let is_code = |word: &str| has_digit(word) && word.len() >= 3;
+    let is_code = |token: &str| has_digit(token) && token.len() >= 3;
     let are_items = |one: &str, other: &str| {
-        let is_number = |word: &str| word.starts_with(char::is_numeric);
+        let is_number = |token: &str| token.starts_with(char::is_numeric);
         let is_alike = if is_number(one) {
             is_number(other) && one.len().abs_diff(other.len()) <= 1
         } else {
@@ -162,9 +162,16 @@ fn with_commas(text: &str) -> String {
         is_alike && ((is_code(one) && is_code(other)) || (one.contains('-') && other.contains('-')))
     };
     let (mut listed, mut previous) = (String::new(), "");
-    for word in text.split_whitespace() {
-        listed.extend([if are_items(previous, word) { ", " } else { " " }, word]);
-        previous = word;
+    for token in text.split_whitespace() {
+        listed.extend([
+            if are_items(previous, token) {
+                ", "
+            } else {
+                " "
+            },
+            token,
+        ]);
+        previous = token;
     }
     listed
 }

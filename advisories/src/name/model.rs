@@ -67,11 +67,11 @@ impl Model {
 
     /// Whether it only describes the device, as "Patient monitor" does, with words of `name`.
     pub(crate) fn describes(&self, name: &[Term]) -> bool {
-        let words = self.terms.iter().filter(|term| term.role != Role::Optional);
-        let is_in_name = |word: &Term| name.iter().any(|term| term.text.starts_with(&word.text));
-        words
+        let pieces = self.terms.iter().filter(|term| term.role != Role::Optional);
+        let is_in_name = |own: &Term| name.iter().any(|term| term.text.starts_with(&own.text));
+        pieces
             .clone()
-            .all(|word| !word.is_distinctive() && is_in_name(word))
-            && words.count() >= 2
+            .all(|own| !own.is_distinctive() && is_in_name(own))
+            && pieces.count() >= 2
     }
 }

@@ -43,7 +43,7 @@ impl<'a> Overlap<'a> {
         let own = self
             .model
             .select(false)
-            .filter(|(at, _)| self.model.tells_apart(*at));
+            .filter(|(at, _)| self.model.distinguishes(*at));
         own.map(|(_, term)| term)
     }
 
@@ -137,7 +137,7 @@ impl<'a> Side<'a> {
 
     /// The next distinctive key from a position on, unless the other side has it.
     pub(super) fn own_key_from(self, start: usize) -> Option<&'a Term> {
-        let at = (start..self.terms.len()).find(|at| self.tells_apart(*at))?;
+        let at = (start..self.terms.len()).find(|at| self.distinguishes(*at))?;
         (!self.has(at)).then(|| &self.terms[at])
     }
 
@@ -145,7 +145,7 @@ impl<'a> Side<'a> {
     pub(super) fn continuations(self) -> impl Iterator<Item = &'a Term> {
         let own = self
             .select(false)
-            .filter(move |(at, _)| self.tells_apart(*at) && self.has(at.wrapping_sub(1)));
+            .filter(move |(at, _)| self.distinguishes(*at) && self.has(at.wrapping_sub(1)));
         own.map(|(_, term)| term)
     }
 
@@ -170,7 +170,7 @@ impl<'a> Side<'a> {
     }
 
     /// Whether the term is a distinctive key, and no version that was typed into the name.
-    fn tells_apart(self, at: usize) -> bool {
+    fn distinguishes(self, at: usize) -> bool {
         let term = &self.terms[at];
         let is_joined_to_next = self.terms.get(at + 1).is_some_and(|next| next.is_joined);
         let is_version = if is_joined_to_next {

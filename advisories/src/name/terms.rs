@@ -99,10 +99,11 @@ pub(crate) fn split(text: &str) -> Vec<Term> {
 /// As [`split`], for one name. Words in lower case that end a name in capitals describe it.
 pub(super) fn split_name(text: &str) -> Vec<Term> {
     let mut terms = split(text);
-    let words = text.split_whitespace().rev();
-    let lower = words
-        .take_while(|word| !word.contains(char::is_uppercase) && !word.contains(char::is_numeric));
-    let count: usize = lower.map(|word| split(word).len()).sum();
+    let pieces = text.split_whitespace().rev();
+    let lower = pieces.take_while(|token| {
+        !token.contains(char::is_uppercase) && !token.contains(char::is_numeric)
+    });
+    let count: usize = lower.map(|token| split(token).len()).sum();
     let start = terms.len().saturating_sub(count);
     let (name, description) = terms.split_at_mut(start);
     if text.contains(char::is_uppercase) && name.iter().any(Term::is_distinctive) {
@@ -117,9 +118,9 @@ pub(super) fn split_name(text: &str) -> Vec<Term> {
             && !terms[at - 1].is_attached;
         let is_unit = terms[at].is_attached
             && is_among(&terms[at].text, "port channel ch lead inch mp kva door");
-        let is_place = terms[at].is_number()
+        let is_location = terms[at].is_number()
             && is_among(&terms[at - 1].text, "room ward floor building asset");
-        if (is_count && is_unit) || is_place {
+        if (is_count && is_unit) || is_location {
             (terms[at - 1].is_common, terms[at].is_common) = (true, true);
         }
     }

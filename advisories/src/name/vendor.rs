@@ -86,9 +86,9 @@ impl Vendor {
 
     /// The words by which a text names this vendor, if it is a brand of another.
     pub(crate) fn brand(&self) -> impl Iterator<Item = &str> {
-        let words = self.tokens.iter().map(String::as_str);
-        words
-            .filter(|word| word.len() >= 2 && !NOISE_SET.contains(word) && !is_common(word))
+        let pieces = self.tokens.iter().map(String::as_str);
+        pieces
+            .filter(|token| token.len() >= 2 && !NOISE_SET.contains(token) && !is_common(token))
             .take(2)
     }
 
@@ -97,7 +97,7 @@ impl Vendor {
         self.brand().next().is_some()
             && self
                 .brand()
-                .all(|word| terms.iter().any(|term| term.text == word))
+                .all(|token| terms.iter().any(|term| term.text == token))
     }
 
     /// Whether the terms are all part of its name.

@@ -113,8 +113,8 @@ pub(super) fn is_common(term: &str) -> bool {
         .filter_map(|ending| term.strip_suffix(ending));
     COMMON.contains(term)
         || singulars
-            .filter(|word| word.len() >= 3)
-            .any(|word| COMMON.contains(word))
+            .filter(|token| token.len() >= 3)
+            .any(|token| COMMON.contains(token))
         || (term.len() >= 8
             && COMMON_ENDINGS
                 .split(' ')

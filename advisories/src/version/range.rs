@@ -132,7 +132,7 @@ impl Versions {
             _ if is_clause && text.trim_start().starts_with("with") => Self::All,
             _ => Self::of_tokens(&tokens).with(|range| {
                 // "2.1 (and prior)"
-                let is_relation = |word: &str| is_among(word, EARLIER) || is_among(word, LATER);
+                let is_relation = |token: &str| is_among(token, EARLIER) || is_among(token, LATER);
                 range.is_approximate |= inside
                     .iter()
                     .any(|remark| remark.split(' ').any(is_relation));
@@ -210,7 +210,7 @@ impl Range {
                 continue;
             };
             let mut relation = leading_relation(&before);
-            let is_enumerated = before.iter().all(|word| is_among(word, "and or"));
+            let is_enumerated = before.iter().all(|token| is_among(token, "and or"));
             let starts_interval = version.is_series()
                 || after.first().is_some_and(|next| {
                     is_among(next.other(), "to through thru - up prior before <")

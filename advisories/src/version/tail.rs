@@ -18,8 +18,8 @@ const UPDATES: &str = "sp sr build patch hotfix hf update upd cu tcu fp mr mp su
                        ubuntu el";
 
 /// Whether a number after this word counts something within one version.
-pub(super) fn is_numbered(word: &str) -> bool {
-    is_among(word, UPDATES) || is_among(word, "alpha beta rc")
+pub(super) fn is_numbered(token: &str) -> bool {
+    is_among(token, UPDATES) || is_among(token, "alpha beta rc")
 }
 
 /// `None` if the text, which is in lower case, has other signs than versions have.

@@ -47,8 +47,8 @@ impl Typed {
         let relations = all
             .iter()
             .map(Token::other)
-            .filter(|word| is_relation(word));
-        let labels = leading.filter(|word| !is_among(word, INTRODUCTIONS));
+            .filter(|token| is_relation(token));
+        let labels = leading.filter(|token| !is_among(token, INTRODUCTIONS));
         Self {
             versions: versions(tokens).take(count).cloned().collect(),
             qualifiers: labels.chain(relations).map(str::to_owned).collect(),
@@ -57,10 +57,10 @@ impl Typed {
 
     /// Whether it is certainly the version of what the text of an entry names.
     pub(crate) fn is_about(&self, entry: &str) -> bool {
-        let is_in_entry = |word: &str| tokens(entry).any(|own| own.eq_ignore_ascii_case(word));
+        let is_in_entry = |token: &str| tokens(entry).any(|own| own.eq_ignore_ascii_case(token));
         self.qualifiers
             .iter()
-            .all(|word| !is_grammar(word) && !is_numbered(word) && is_in_entry(word))
+            .all(|token| !is_grammar(token) && !is_numbered(token) && is_in_entry(token))
     }
 }
 

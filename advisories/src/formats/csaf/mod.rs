@@ -187,10 +187,10 @@ fn is_withdrawn(document: &Value) -> bool {
     const GROUNDS: &str = "advisory document duplicate superseded";
     // A revision can withdraw anything, so it must name the advisory or nothing.
     let is_about_whole = |text: &str| {
-        let rest = tokens(text).filter(|word| {
-            !is_among(word, MARKS) && !is_among(word, "this the a is it as was because")
+        let rest = tokens(text).filter(|token| {
+            !is_among(token, MARKS) && !is_among(token, "this the a is it as was because")
         });
-        rest.take(1).all(|word| is_among(word, GROUNDS))
+        rest.take(1).all(|token| is_among(token, GROUNDS))
     };
     let is_marked = |text: &str| {
         let label = text
@@ -198,8 +198,8 @@ fn is_withdrawn(document: &Value) -> bool {
             .next()
             .unwrap_or_default();
         // "Withdrawn: the update to 2.4" is about that update.
-        let is_about_part = !tokens(label).any(|word| is_among(word, "advisory document"))
-            && tokens(text).any(|word| is_among(word, PARTS));
+        let is_about_part = !tokens(label).any(|token| is_among(token, "advisory document"))
+            && tokens(text).any(|token| is_among(token, PARTS));
         let mut rest = tokens(label).filter(|it| !is_among(it, SUBJECTS));
         !is_about_part
             && rest.next().is_some_and(|it| is_among(it, MARKS))

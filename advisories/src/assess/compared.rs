@@ -1,0 +1,80 @@
+//! How the vendor and the model of a device compare with those of one entry.
+
+use crate::device::Device;
+use crate::entry::Entry;
+use crate::name::{Fit, Level, Name, Term, compare};
+
+/// What the vendor of a device has to do with an advisory or an entry.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Relation {
+    /// The same company, or one of its brands.
+    Same,
+    /// The advisory's text names it.
+    Mentioned,
+    /// One of them names no vendor.
+    Unknown,
+    /// Nothing.
+    #[default]
+    Other,
+}
+
+/// An entry whose name resembles the model of the device.
+pub(super) struct Compared<'a> {
+    pub(super) entry: &'a Entry,
+    pub(super) fit: Fit,
+    pub(super) relation: Relation,
+    /// How well the model fits those that the entry leaves out.
+    pub(super) exception: Option<Level>,
+}
+
+impl<'a> Compared<'a> {
+    /// `None` if they do not resemble each other.
+    pub(super) fn new(
+        entry: &'a Entry,
+        title: &[Term],
+        device: &Device,
+        relation: Relation,
+    ) -> Option<Self> {
+        let subject = &entry.subject;
+        let best = |names: &[Name]| {
+            names
+                .iter()
+                .filter_map(|name| compare(name, &device.model, title))
+                .min_by_key(Fit::rank)
+        };
+        let exception = best(&subject.exceptions).filter(Fit::is_possible);
+        let mut fit = best(&subject.names).or(exception)?;
+        fit.keys |= exception.map_or(0, |exception| exception.keys);
+        if !fit.is_possible() && fit.is_specific && subject.is_open_list() {
+            fit.level = Level::Possible;
+        }
+        let is_brand = || {
+            device.vendor.is_named_in(title)
+                || subject
+                    .names
+                    .iter()
+                    .any(|name| device.vendor.is_named_in(&name.terms))
+                || subject.vendor.is_named_in(device.model.own_terms())
+        };
+        let relation = if relation == Relation::Same || is_brand() {
+            Relation::Same
+        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
+            Relation::Unknown
+        } else {
+            relation
+        };
+        Some(Self {
+            entry,
+            fit,
+            relation,
+            exception: exception.map(|fit| fit.level),
+        })
+    }
+}
+
+/// Whether all entries have one name.
+pub(super) fn has_one_product(entries: &[Entry]) -> bool {
+    entries
+        .windows(2)
+        .all(|pair| pair[0].subject.name == pair[1].subject.name)
+}
