@@ -6,7 +6,7 @@ pub const ADDRESS: &str = "address";
 pub const MAC: &str = "mac";
 /// The first component of MSH-3.
 pub const HL7_APPLICATION: &str = "hl7.application";
-/// The second component of MSH-3, if the third is `EUI-64`; 16 upper-case hex digits.
+/// The component of MSH-3 before `EUI-64`; 16 upper-case hex digits.
 pub const HL7_EUI64: &str = "hl7.eui64";
 /// The first component of MSH-4.
 pub const HL7_FACILITY: &str = "hl7.facility";
@@ -26,12 +26,32 @@ pub const DICOM_CALLED_AE_TITLE: &str = "dicom.called_ae_title";
 pub const DICOM_IMPLEMENTATION_UID: &str = "dicom.implementation_uid";
 /// The implementation version name of its association.
 pub const DICOM_IMPLEMENTATION_VERSION: &str = "dicom.implementation_version";
+/// Manufacturer (0008,0070) of a data set that it has stored.
+pub const DICOM_MANUFACTURER: &str = "dicom.manufacturer";
+/// Manufacturer's Model Name (0008,1090).
+pub const DICOM_MODEL: &str = "dicom.model";
+/// Device Serial Number (0018,1000).
+pub const DICOM_SERIAL: &str = "dicom.serial";
+/// Software Versions (0018,1020), with commas between them.
+pub const DICOM_SOFTWARE_VERSIONS: &str = "dicom.software_versions";
+/// The facts that describe the maker of an image, which need not be its sender.
+pub const EQUIPMENT: [&str; 4] = [
+    DICOM_MANUFACTURER,
+    DICOM_MODEL,
+    DICOM_SERIAL,
+    DICOM_SOFTWARE_VERSIONS,
+];
 /// The first component of the sender in an ASTM header record.
 pub const ASTM_SENDER: &str = "astm.sender";
 /// The other components of that field, often a version and a serial number.
 pub const ASTM_SENDER_DETAIL: &str = "astm.sender_detail";
 /// The protocol version of an MQTT CONNECT: `3.1`, `3.1.1` or `5`.
 pub const MQTT_VERSION: &str = "mqtt.version";
+
+/// Only in fingerprints: the ASTM sender and the model that follows it.
+pub const ASTM_MODEL: &str = "astm.model";
+/// Only in fingerprints: the maker's prefix of a hardware number that is a device's only name.
+pub const HL7_HARDWARE_PREFIX: &str = "hl7.hardware_prefix";
 
 /// A MAC address in any common notation as facts have it: in lower case, with colons.
 #[must_use]

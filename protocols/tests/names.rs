@@ -1,6 +1,8 @@
 //! What is found in the first bytes of a flow, and what never is.
 
 use proptest::prelude::*;
+use protocols::dicom::data_set::Encoding;
+use protocols::dicom::dimse::DimseMessage;
 use protocols::names::{Finding, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
 use protocols::protocol::Protocol;
 
@@ -95,6 +97,30 @@ fn hl7_names_are_bounded_and_have_no_control_characters() {
 }
 
 #[test]
+fn heartbeats_hide_no_names() {
+    let bytes = (0..=u8::MAX).map(|byte| vec![byte]);
+    let longer = ["PING\r\n", "\x0b\x1c\r", "\x0b\x1c", "\x02\x02\x03"].map(Vec::from);
+    for heartbeat in bytes.chain(longer) {
+        let stream = [heartbeat, hl7("MON", "").into()].concat();
+        check(Protocol::Hl7, stream.repeat(2), &MONITOR.repeat(2));
+    }
+    for before in ["\0", "\r\n", "\x02\x021", "\x05\0\x021", "x\x05\x021"] {
+        let stream = format!("{before}H|\\^&|||XN\r");
+        check(Protocol::Astm, stream, &["AstmSender=XN"]);
+    }
+}
+
+#[test]
+fn a_hardware_number_may_come_first_in_msh_3() {
+    let names = [
+        "Hl7Application=020000fffe004401",
+        "Hl7Eui64=020000FFFE004401",
+    ];
+    let expected = [&names, &MONITOR[1..]].concat();
+    check(Protocol::Hl7, hl7("020000fffe004401^EUI-64", ""), &expected);
+}
+
+#[test]
 fn nothing_is_read_behind_the_sample() {
     let long = hl7("MON", &"x".repeat(SAMPLE_BYTES_MAX));
     check(Protocol::Hl7, long + &hl7("LATE", ""), &MONITOR);
@@ -158,6 +184,113 @@ fn dicom_has_its_names_in_the_association() {
     check(Protocol::Dicom, acceptance, &expected);
     check(Protocol::Dicom, pdu(1, &b"DOE^JOHN".repeat(20)), &[]);
     check(Protocol::Dicom, dimse(0x0001), &[]);
+}
+
+/// An element; a value that ends with a delimiter gets no length.
+fn element(encoding: Encoding, tag: u32, vr: &str, value: &[u8]) -> Vec<u8> {
+    let number = |number: u32, bytes: usize| match encoding {
+        Encoding::BigEndian => number.to_be_bytes()[4 - bytes..].to_vec(),
+        Encoding::Implicit | Encoding::Explicit => number.to_le_bytes()[..bytes].to_vec(),
+    };
+    let is_delimited = value.ends_with(&[0; 4]);
+    let length = if is_delimited {
+        u32::MAX
+    } else {
+        value.len() as u32
+    };
+    let length = match (encoding, vr) {
+        (Encoding::Implicit, _) | (_, "") => number(length, 4),
+        (_, "SQ" | "UN" | "OB") => [vr.as_bytes(), &[0, 0], &number(length, 4)].concat(),
+        _ => [vr.as_bytes(), &number(length, 2)].concat(),
+    };
+    [number(tag >> 16, 2), number(tag, 2), length, value.to_vec()].concat()
+}
+
+/// An image whose sequences name other equipment.
+fn image(encoding: Encoding, private_bytes: usize) -> Vec<u8> {
+    let other = |encoding| element(encoding, 0x0018_1000, "LO", b"NESTED");
+    let delimited = |encoding| {
+        let item = [other(encoding), element(encoding, 0xfffe_e00d, "", b"")].concat();
+        let end = element(encoding, 0xfffe_e0dd, "", b"");
+        [element(encoding, 0xfffe_e000, "", &item), end].concat()
+    };
+    let elements: [(u32, &str, &[u8]); 11] = [
+        (0x0008_0005, "CS", b"ISO_IR 144"),
+        (0x0008_0070, "LO", b"\xbc\xd8\xe0 "),
+        (0x0008_1032, "SQ", &delimited(encoding)),
+        (0x0008_1090, "LO", b"CT 64\0"),
+        (
+            0x0008_1140,
+            "SQ",
+            &element(encoding, 0xfffe_e000, "", &other(encoding)),
+        ),
+        (0x0009_1001, "UN", &delimited(Encoding::Implicit)),
+        (0x0009_1002, "OB", &vec![7; private_bytes]),
+        (0x0010_0010, "PN", b"DOE^JOHN"),
+        (0x0018_1000, "LO", b"4711"),
+        (0x0018_1020, "LO", b"2.1\\OS 7"),
+        (0x7fe0_0010, "OB", &[7; 64]),
+    ];
+    elements
+        .map(|(tag, vr, value)| element(encoding, tag, vr, value))
+        .concat()
+}
+
+/// An association with one request, whose data set is in fragments of this length.
+fn request(field: u8, data_set: &[u8], fragment_bytes: usize) -> Vec<u8> {
+    let command = [(0x0100, [field, 0]), (0x0800, [1, 0])];
+    let command = command.map(|(tag, value)| element(Encoding::Implicit, tag, "", &value));
+    let message = DimseMessage {
+        context: 1,
+        command: command.concat(),
+        data_set: data_set.to_vec(),
+    };
+    let pdus = message.pdus(fragment_bytes as u32 + 6).flatten();
+    association(1).into_iter().chain(pdus).collect()
+}
+
+/// Checks what follows the names of the association and the kind of message.
+#[track_caller]
+fn check_equipment(stream: &[u8], expected: &[&str]) {
+    let all = read(Protocol::Dicom, [stream]);
+    let first: Vec<_> = all[..5].iter().map(String::as_str).collect();
+    check(Protocol::Dicom, stream, &[&first, expected].concat());
+}
+
+const EQUIPMENT: [&str; 4] = [
+    "DicomManufacturer=Мир",
+    "DicomModel=CT 64",
+    "DicomSerial=4711",
+    "DicomSoftwareVersions=2.1, OS 7",
+];
+
+#[test]
+fn equipment_is_read_at_the_top_level_of_a_stored_data_set() {
+    for encoding in [Encoding::Implicit, Encoding::Explicit, Encoding::BigEndian] {
+        for fragment_bytes in [2, 50, 16_000] {
+            check_equipment(&request(1, &image(encoding, 2), fragment_bytes), &EQUIPMENT);
+        }
+    }
+    let query = request(0x20, &image(Encoding::Explicit, 2), 16_000);
+    check_equipment(&query, &[]);
+    let long = image(Encoding::Explicit, SAMPLE_BYTES_MAX);
+    check_equipment(&request(1, &long, 100_000), &EQUIPMENT[..2]);
+}
+
+#[test]
+fn what_could_be_of_a_patient_is_no_equipment() {
+    let model = |vr, value: &[u8]| element(Encoding::Explicit, 0x0008_1090, vr, value);
+    let patient = element(Encoding::Explicit, 0x0010_0010, "PN", b"DOE^JOHN");
+    check_equipment(&request(1, &model("LO", b"CT"), 100), &["DicomModel=CT"]);
+    for data_set in [
+        model("LO", &[b"CT", &patient[..]].concat()),
+        model("PN", b"DOE^JOHN"),
+        model("LO", &[b'A'; NAME_BYTES_MAX + 2]),
+        model("LO", b"Unknown "),
+        [patient, model("LO", b"CT")].concat(),
+    ] {
+        check_equipment(&request(1, &data_set, 100), &[]);
+    }
 }
 
 const ASTM: &str = "\x05\x021H|\\^&||secret|cobas^2.1^4711^^|||||||P|1\r\x0300\r\n\
@@ -335,6 +468,10 @@ fn streams() -> Vec<(Protocol, Vec<u8>)> {
             connect(b"\0\x04MQTT\x04", 0xc2, b"\0\0\0\x01u\0\x01p"),
         ),
         (Protocol::Http, (post(FORM, "pwd=1") + BASIC).into()),
+        (
+            Protocol::Dicom,
+            request(1, &image(Encoding::Explicit, 2), 90),
+        ),
         (Protocol::Tcp, FTP.into()),
         (Protocol::Astm, ASTM.into()),
         (Protocol::Mqtt, MQTT.into()),

@@ -21,6 +21,8 @@ pub(super) struct Conversation {
     pub(super) key: ConversationKey,
     link: Latest<Link>,
     device_names: Latest<Names>,
+    /// Of the data sets that the device stores.
+    equipment: Latest<Names>,
     server_names: Latest<Names>,
     kinds: BTreeSet<String>,
     passwords: Passwords,
@@ -57,6 +59,7 @@ impl Conversation {
             key,
             link: Latest::default(),
             device_names: Latest::default(),
+            equipment: Latest::default(),
             server_names: Latest::default(),
             kinds: BTreeSet::new(),
             passwords: Passwords::default(),
@@ -94,7 +97,12 @@ impl Conversation {
 
     /// The device has given itself these names.
     pub(super) fn set_device_names(&mut self, names: &[Name<'_>], events: &mut Events) {
-        if let Some(names) = set_names(&mut self.device_names, names, events.now) {
+        let latest = if is_equipment(names) {
+            &mut self.equipment
+        } else {
+            &mut self.device_names
+        };
+        if let Some(names) = set_names(latest, names, events.now) {
             let facts = facts(names);
             let event = Event::Facts(v1::FactsSeen { facts });
             events.push(Some(&self.key.device), events.now, event);
@@ -103,7 +111,9 @@ impl Conversation {
 
     /// The server has given itself these names. Returns whether that is news.
     pub(super) fn set_server_names(&mut self, names: &[Name<'_>], now: Instant) -> bool {
-        let is_new = set_names(&mut self.server_names, names, now).is_some();
+        // The images that a server sends were made by others.
+        let is_new =
+            !is_equipment(names) && set_names(&mut self.server_names, names, now).is_some();
         self.has_news |= is_new;
         is_new
     }
@@ -147,7 +157,9 @@ impl Conversation {
     /// Logs what is due, or everything (`is_forced`). Returns whether it is still in use.
     pub(super) fn scan(&mut self, is_forced: bool, events: &mut Events) -> bool {
         let now = events.now;
-        if let Some((names, at)) = self.device_names.due(now, is_forced) {
+        let due =
+            [&mut self.device_names, &mut self.equipment].map(|names| names.due(now, is_forced));
+        for (names, at) in due.into_iter().flatten() {
             let facts = facts(names);
             let event = Event::Facts(v1::FactsSeen { facts });
             events.push(Some(&self.key.device), at, event);
@@ -186,6 +198,10 @@ impl Conversation {
     }
 }
 
+fn is_equipment(names: &[Name<'_>]) -> bool {
+    names.first().is_some_and(|(kind, _)| kind.is_equipment())
+}
+
 /// Allocates nothing for names that are as before, which nearly all are.
 fn set_names<'a>(
     latest: &'a mut Latest<Names>,
@@ -217,6 +233,10 @@ fn facts(names: &Names) -> Vec<v1::Fact> {
         NameKind::DicomCalledAeTitle => fact::DICOM_CALLED_AE_TITLE,
         NameKind::DicomImplementationUid => fact::DICOM_IMPLEMENTATION_UID,
         NameKind::DicomImplementationVersion => fact::DICOM_IMPLEMENTATION_VERSION,
+        NameKind::DicomManufacturer => fact::DICOM_MANUFACTURER,
+        NameKind::DicomModel => fact::DICOM_MODEL,
+        NameKind::DicomSerial => fact::DICOM_SERIAL,
+        NameKind::DicomSoftwareVersions => fact::DICOM_SOFTWARE_VERSIONS,
         NameKind::AstmSender => fact::ASTM_SENDER,
         NameKind::AstmSenderDetail => fact::ASTM_SENDER_DETAIL,
         NameKind::MqttVersion => fact::MQTT_VERSION,

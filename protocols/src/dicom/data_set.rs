@@ -35,6 +35,14 @@ pub struct Elements<'a> {
     open: Vec<Container>,
 }
 
+/// What precedes the value of an element.
+pub(crate) struct Head {
+    pub(crate) tag: (u16, u16),
+    pub(crate) vr: Option<[u8; 2]>,
+    /// `None` where a delimiter ends the value.
+    pub(crate) length: Option<usize>,
+}
+
 /// A sequence or an item that has not ended.
 struct Container {
     /// How many bytes follow its end; `None` where a delimiter ends it.
@@ -68,6 +76,25 @@ impl Encoding {
     }
 }
 
+impl Head {
+    /// The head and what follows it; `None` if the bytes end within it.
+    pub(crate) fn parse(bytes: &[u8], encoding: Encoding) -> Option<(Self, &[u8])> {
+        let head = bytes.get(..8)?;
+        let tag = [0, 2].map(|at| encoding.number(&head[at..at + 2]) as u16);
+        let tag = (tag[0], tag[1]);
+        let vr = (encoding != Encoding::Implicit && tag.0 != ITEM.0).then(|| [head[4], head[5]]);
+        let length = match &vr {
+            None => 4..8,
+            Some(vr) if LONG_VRS.contains(&vr) => 8..12,
+            Some(_) => 6..8,
+        };
+        let rest = bytes.get(length.end..)?;
+        let length = encoding.number(&bytes[length]) as usize;
+        let length = (length != UNDEFINED_LENGTH).then_some(length);
+        Some((Self { tag, vr, length }, rest))
+    }
+}
+
 impl<'a> Elements<'a> {
     /// Begins before the first element.
     #[must_use]
@@ -90,20 +117,10 @@ impl<'a> Elements<'a> {
         let has_ended = |it: &mut Container| it.bytes_behind >= Some(self.rest.len());
         while self.open.pop_if(has_ended).is_some() {}
         let encoding = self.open.last().map_or(self.encoding, |it| it.encoding);
-        let head = self.rest.get(..8)?;
-        let tag = [0, 2].map(|at| encoding.number(&head[at..at + 2]) as u16);
-        let tag = (tag[0], tag[1]);
-        let vr = (encoding != Encoding::Implicit && tag.0 != ITEM.0).then(|| [head[4], head[5]]);
-        let length = match &vr {
-            None => 4..8,
-            Some(vr) if LONG_VRS.contains(&vr) => 8..12,
-            Some(_) => 6..8,
-        };
-        let rest = self.rest.get(length.end..)?;
-        let length = encoding.number(&self.rest[length]) as usize;
+        let (Head { tag, vr, length }, rest) = Head::parse(self.rest, encoding)?;
         let value = match length {
-            UNDEFINED_LENGTH => None,
-            length => Some(rest.get(..length)?),
+            None => None,
+            Some(length) => Some(rest.get(..length)?),
         };
         let is_container = match (tag, vr) {
             (ITEM, _) => !self.open.last().is_some_and(|it| it.has_fragments),
@@ -173,7 +190,8 @@ pub fn inflated(data_set: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
 
 /// The tag of an item.
 pub const ITEM: (u16, u16) = (0xfffe, 0xe000);
-const DELIMITERS: [(u16, u16); 2] = [(0xfffe, 0xe00d), (0xfffe, 0xe0dd)];
+/// The tags that end an item and a sequence.
+pub(crate) const DELIMITERS: [(u16, u16); 2] = [(0xfffe, 0xe00d), (0xfffe, 0xe0dd)];
 const PIXEL_DATA: (u16, u16) = (0x7fe0, 0x0010);
 const UNDEFINED_LENGTH: usize = 0xffff_ffff;
 

@@ -26,6 +26,12 @@ impl Grammar for Astm {
             (Self::Start | Self::Session, [STX]) => return Step::Short,
             (Self::Start | Self::Session, [STX, b'1', ..]) => (Self::Header, 2),
             (Self::Start, [b'H', ..]) => (Self::Header, 0),
+            // A heartbeat.
+            (Self::Start | Self::Session, [byte, ..])
+                if !byte.is_ascii_graphic() && *byte != ENQ =>
+            {
+                (*self, 1)
+            }
             (Self::Start | Self::Session | Self::Content, _) => match memchr(ENQ, bytes) {
                 Some(at) => (Self::Session, at + 1),
                 None => (Self::Content, bytes.len()),

@@ -1,8 +1,9 @@
 //! The titles and the implementation in an A-ASSOCIATE (PS3.8, 9.3.2; PS3.7, D.3.3.2), whether
-//! it has a passcode, and the command field of each request.
+//! it has a passcode, the command field of each request, and the equipment of each C-STORE.
 
 use std::borrow::Cow;
 
+use super::equipment::Equipment;
 use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step, report, text};
 use crate::dicom::headers::{
     A_ASSOCIATE_AC, A_ASSOCIATE_RQ, FragmentHeader, HEADER_BYTES, P_DATA, PduHeader,
@@ -17,10 +18,35 @@ pub(super) struct Dicom {
     data_left: u32,
     /// The command set whose fragments are coming.
     command: Command,
+    /// The data set of a C-STORE whose attributes are coming.
+    stored: Option<Stored>,
+}
+
+struct Stored {
+    context: u8,
+    equipment: Equipment,
+    /// Bytes of its current fragment that are still to come.
+    fragment_left: usize,
+    is_last_fragment: bool,
 }
 
 impl Grammar for Dicom {
     fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
+        if let Some(stored) = self
+            .stored
+            .as_mut()
+            .filter(|stored| stored.fragment_left > 0)
+        {
+            let left = stored.fragment_left;
+            let used = left.min(bytes.len());
+            stored.equipment.take(&bytes[..used]);
+            stored.fragment_left -= used;
+            if stored.equipment.is_complete() || (stored.is_last_fragment && used == left) {
+                self.end(found);
+                return Step::pass(left);
+            }
+            return Step::pass(used);
+        }
         let Some((header, rest)) = bytes.split_first_chunk() else {
             return Step::Short;
         };
@@ -28,7 +54,16 @@ impl Grammar for Dicom {
             0 => self.pdu(*header, rest, found),
             _ => self.fragment(*header, rest, found),
         };
-        step.unwrap_or(Step::End)
+        step.unwrap_or_else(|| {
+            self.end(found);
+            Step::End
+        })
+    }
+
+    fn end(&mut self, found: &mut dyn FnMut(Finding<'_>)) {
+        if let Some(stored) = self.stored.take() {
+            stored.equipment.report(found);
+        }
     }
 }
 
@@ -73,12 +108,27 @@ impl Dicom {
             self.command.take(body);
         }
         if fragment.is_command && fragment.is_last {
-            let (info, _) = std::mem::take(&mut self.command).end()?;
+            self.end(found);
+            let (info, has_data_set) = std::mem::take(&mut self.command).end()?;
             if let Some(kind) = info.name().and_then(|name| name.strip_suffix("-RQ")) {
                 found(Finding::MessageKind(kind));
             }
+            self.stored = (has_data_set && info.name() == Some("C-STORE-RQ")).then(|| Stored {
+                context: fragment.context,
+                equipment: Equipment::default(),
+                fragment_left: 0,
+                is_last_fragment: false,
+            });
         }
         self.data_left = data_left;
+        if let Some(stored) = &mut self.stored
+            && !fragment.is_command
+            && fragment.context == stored.context
+        {
+            stored.fragment_left = fragment.length as usize;
+            stored.is_last_fragment = fragment.is_last;
+            return Some(Step::pass(HEADER_BYTES));
+        }
         Some(Step::Pass(whole.into()))
     }
 }

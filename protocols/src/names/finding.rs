@@ -7,7 +7,7 @@ use crate::text::readable;
 /// Something that a peer has sent about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Finding<'a> {
-    /// The names in one header; at least one.
+    /// The names in one header, or the equipment attributes of one data set; at least one.
     Names(&'a [Name<'a>]),
     /// A kind of message that is no acknowledgement, such as `ORU^R01`, `C-STORE` or `POST`.
     MessageKind(&'a str),
@@ -46,7 +46,7 @@ pub type Name<'a> = (NameKind, Cow<'a, str>);
 pub enum NameKind {
     /// The first component of MSH-3.
     Hl7Application,
-    /// The second component of MSH-3, if the third is `EUI-64`.
+    /// The component of MSH-3 before `EUI-64`.
     Hl7Eui64,
     /// The first component of MSH-4.
     Hl7Facility,
@@ -66,12 +66,34 @@ pub enum NameKind {
     DicomImplementationUid,
     /// The implementation version name.
     DicomImplementationVersion,
+    /// Manufacturer (0008,0070) of a stored data set.
+    DicomManufacturer,
+    /// Manufacturer's Model Name (0008,1090).
+    DicomModel,
+    /// Device Serial Number (0018,1000).
+    DicomSerial,
+    /// Software Versions (0018,1020), with commas between them.
+    DicomSoftwareVersions,
     /// The first component of the sender in a header record.
     AstmSender,
     /// The other components of that field.
     AstmSenderDetail,
     /// The version in CONNECT.
     MqttVersion,
+}
+
+impl NameKind {
+    /// Whether it describes the maker of a data set, which need not be its sender.
+    #[must_use]
+    pub fn is_equipment(self) -> bool {
+        matches!(
+            self,
+            Self::DicomManufacturer
+                | Self::DicomModel
+                | Self::DicomSerial
+                | Self::DicomSoftwareVersions
+        )
+    }
 }
 
 /// Longer text is no name, and could be anything: it is left out, not shortened.
@@ -82,6 +104,9 @@ pub(super) trait Grammar {
     /// Reads the next bytes, at least one; they begin where the last step ended. A step that passes
     /// no byte changes the grammar's state.
     fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step;
+
+    /// The sample has ended: passes on what waited for more bytes.
+    fn end(&mut self, _found: &mut dyn FnMut(Finding<'_>)) {}
 }
 
 /// What a grammar makes of the next bytes.

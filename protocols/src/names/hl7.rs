@@ -2,6 +2,7 @@
 //!
 //! A header counts only at the beginning of the stream and behind the end of a frame. That is
 //! stricter than the archive's framer: text in an OBX may contain `MSH|`, also behind an SB.
+//! Heartbeats between frames are skipped. A segment there is the content of a message.
 
 use std::borrow::Cow;
 
@@ -10,7 +11,7 @@ use memchr::{memchr, memchr3};
 use super::finding::{Finding, Grammar, NameKind, Step, report, text};
 use crate::hl7::declaration::Declaration;
 use crate::hl7::header::{event, short, split};
-use crate::hl7::{CR, EB, SB, is_blank, is_filler};
+use crate::hl7::{CR, EB, SB, is_blank};
 
 /// Where in the stream the next byte is.
 #[derive(Clone, Copy, Default)]
@@ -29,10 +30,19 @@ pub(super) enum Hl7 {
 impl Grammar for Hl7 {
     fn step(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Step {
         match self {
-            Self::Between if is_filler(bytes[0]) => Step::Pass(1),
-            Self::Between if bytes[0] == SB => self.then(Self::Header, 1),
-            Self::Between => self.then(Self::Content, 0),
-            Self::Header if is_blank(bytes[0]) => Step::Pass(1),
+            Self::Between => match bytes {
+                [SB, ..] => self.then(Self::Header, 1),
+                [b'A'..=b'Z', rest @ ..] => match rest.first_chunk() {
+                    None => Step::Short,
+                    Some([b'A'..=b'Z', b'A'..=b'Z' | b'0'..=b'9', b'|']) => {
+                        self.then(Self::Content, 0)
+                    }
+                    Some(_) => Step::Pass(1),
+                },
+                _ => Step::Pass(1),
+            },
+            Self::Header if is_blank(bytes[0]) || bytes[0] == SB => Step::Pass(1),
+            Self::Header if bytes[0] == EB => self.then(Self::Between, 1),
             Self::Header => {
                 let shown = &bytes[..bytes.len().min(HEADER_BYTES_MAX)];
                 match self.header(shown, found) {
@@ -99,13 +109,14 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
         false => [&[]; 4],
     };
     let [application, universal_id, id_type] = components(msh[3]);
+    let hardware = eui64(universal_id, id_type).or_else(|| eui64(application, universal_id));
     // The other names keep their spelling: stored classes of devices are identified by it.
     let facility = components(msh[4])[0];
     let converted = charset.convert_name(facility);
     let facility = converted.as_ref().map_or(facility, String::as_bytes);
     let names = [
         (NameKind::Hl7Application, text(application)),
-        (NameKind::Hl7Eui64, eui64(universal_id, id_type)),
+        (NameKind::Hl7Eui64, hardware),
         (NameKind::Hl7Facility, text(facility)),
         (NameKind::Hl7Version, version(components(msh[12])[0])),
         (NameKind::Hl7SoftwareVendor, text(components(sft[1])[0])),

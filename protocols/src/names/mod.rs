@@ -5,7 +5,7 @@
 //! | Protocol | What is read | What is skipped |
 //! |---|---|---|
 //! | HL7 | MSH, and an SFT right behind it | everything up to the end of the frame |
-//! | DICOM | titles and implementation of an association; command fields | data sets |
+//! | DICOM | titles, implementation, command fields, equipment attributes | all other attributes |
 //! | ASTM | the sender in the header record of a session | everything up to the next session |
 //! | MQTT | the version in CONNECT; packet types | topics, client ids, payloads |
 //! | HTTP | methods; schemes of credentials; names in queries and forms | paths, other bodies |
@@ -14,6 +14,7 @@
 
 mod astm;
 mod dicom;
+mod equipment;
 mod finding;
 mod ftp;
 mod hl7;
@@ -96,6 +97,8 @@ impl NameReader {
         }
         if self.left > 0 {
             self.held = held;
+        } else if let Some(mut grammar) = self.grammar.take() {
+            grammar.end(found);
         }
     }
 

@@ -143,6 +143,8 @@ fn replay(connection: &Connection, route: SocketAddr, server: &TcpListener) {
 
 fn reported(observed: &Observed, device: &str) -> BTreeSet<String> {
     let mut facts = observed.facts(device);
+    // tshark has no fields for single attributes of a data set.
+    facts.retain(|line| !fact::EQUIPMENT.iter().any(|name| line.starts_with(name)));
     // That of the replay, not of the capture.
     facts.remove(&format!("{}=127.0.0.1", fact::ADDRESS));
     for conversation in observed
