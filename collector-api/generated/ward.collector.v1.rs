@@ -723,6 +723,50 @@ pub struct ObservedDevice {
     /// As `silent_since_ms`, but also while its gateway does not report.
     #[prost(uint64, tag = "22")]
     pub reported_silent_since_ms: u64,
+    /// What its images agree on; absent if it has stored none with equipment attributes.
+    #[prost(message, optional, tag = "30")]
+    pub equipment: ::core::option::Option<Equipment>,
+    /// The first value of each equipment attribute.
+    #[prost(message, optional, tag = "31")]
+    pub first_equipment: ::core::option::Option<Equipment>,
+    /// Fingerprints whose classes it keeps, the most specific first.
+    #[prost(message, repeated, tag = "32")]
+    pub former_fingerprints: ::prost::alloc::vec::Vec<FormerFingerprint>,
+}
+/// DICOM's equipment attributes. They describe an image's maker, which need not be its sender.
+/// Each is empty if it is unknown.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Equipment {
+    /// Manufacturer (0008,0070).
+    #[prost(string, tag = "1")]
+    pub manufacturer: ::prost::alloc::string::String,
+    /// Manufacturer's Model Name (0008,1090).
+    #[prost(string, tag = "2")]
+    pub model: ::prost::alloc::string::String,
+    /// Device Serial Number (0018,1000).
+    #[prost(string, tag = "3")]
+    pub serial: ::prost::alloc::string::String,
+    /// Software Versions (0018,1020), with commas between them.
+    #[prost(string, tag = "4")]
+    pub software_versions: ::prost::alloc::string::String,
+    /// The names of the facts whose values conflict.
+    #[prost(string, repeated, tag = "5")]
+    pub conflicts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A fingerprint that a device had before an image changed it, or in an earlier version of Ward.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FormerFingerprint {
+    /// The fingerprint.
+    #[prost(string, tag = "1")]
+    pub fingerprint: ::prost::alloc::string::String,
+    /// When an image gave it to the device; 0 if it has no equipment attributes.
+    #[prost(uint64, tag = "2")]
+    pub since_ms: u64,
+    /// When an image gave the device another one; 0 if none did.
+    #[prost(uint64, tag = "3")]
+    pub until_ms: u64,
 }
 /// A conversation through Ward.
 #[derive(serde::Serialize)]

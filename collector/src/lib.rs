@@ -8,6 +8,7 @@
 mod cluster;
 mod config;
 mod discovery;
+mod equipment;
 mod feeds;
 mod findings;
 mod fingerprint;

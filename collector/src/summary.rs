@@ -8,7 +8,7 @@ use crate::cluster::view::ClusterView;
 use crate::limits::{DUPLICATES_SHOWN_MAX, UNUSED_MS};
 use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
-use crate::{fingerprint, silent};
+use crate::{equipment, fingerprint, silent};
 
 /// Makes the summaries of one moment.
 pub(crate) struct Summaries<'a> {
@@ -70,7 +70,9 @@ impl<'a> Summaries<'a> {
         }
         let mut facts = device.facts.clone();
         for values in facts.chunk_by_mut(|one, next| one.name == next.name) {
-            values[0].last_seen_ms = values[0].last_seen_ms.max(device.last_seen_ms);
+            if !fact::EQUIPMENT.contains(&values[0].name.as_str()) {
+                values[0].last_seen_ms = values[0].last_seen_ms.max(device.last_seen_ms);
+            }
         }
         v1::DescribeObservedDeviceResponse {
             device: Some(summary),
@@ -88,10 +90,12 @@ impl<'a> Summaries<'a> {
             fact::DICOM_IMPLEMENTATION_VERSION,
         ];
         let version = versions.into_iter().find_map(|name| device.fact(name));
-        let (fingerprint, fingerprint_facts) = fingerprint::of(device);
+        let fingerprint = fingerprint::of(device);
         let is_other = |it: &&v1::ObservedFact| {
             !NOT_NAMES.contains(&it.name.as_str())
-                && !fingerprint_facts
+                && !fact::EQUIPMENT.contains(&it.name.as_str())
+                && !fingerprint
+                    .facts
                     .iter()
                     .any(|known| known.value == it.value)
         };
@@ -107,8 +111,11 @@ impl<'a> Summaries<'a> {
             mac: text(fact::MAC),
             hardware_vendor: vendors.next().unwrap_or_default().to_owned(),
             names: names.map(|it| it.value.clone()).collect(),
-            fingerprint,
-            fingerprint_facts,
+            fingerprint: fingerprint.value,
+            fingerprint_facts: fingerprint.facts,
+            former_fingerprints: fingerprint.former,
+            equipment: equipment::agreed(device),
+            first_equipment: equipment::first(device),
             software_version: version.unwrap_or_default().to_owned(),
             conversations: conversations.map(|it| self.conversation(id, it)).collect(),
             last_refusal: open_refusal(device).cloned(),

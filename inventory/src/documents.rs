@@ -12,6 +12,11 @@ pub struct Class {
     pub vendor: String,
     /// The criticality of those that have none declared, or empty.
     pub criticality: String,
+    /// The kind of those that have none declared, or empty.
+    pub kind: String,
+    /// When the class was first written, if it was changed since. `edit::set_class` sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_written_ms: Option<u64>,
 }
 
 /// What is declared of a device beyond its inventory: a document of the kind `device`.
@@ -24,4 +29,6 @@ pub struct DeviceDocument {
     pub contact: String,
     /// Its number in the maintenance system.
     pub asset_number: String,
+    /// Such as `monitor`.
+    pub kind: String,
 }

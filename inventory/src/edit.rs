@@ -11,7 +11,8 @@ use kms_client::Client;
 use kms_client::model::{Absence, Absences, Device};
 use serde::Serialize;
 
-use crate::declared::fields_of;
+use crate::class::first_written_ms;
+use crate::declared::{Stored, fields_of};
 use crate::documents::{Class, DeviceDocument};
 use crate::field::{Field, Fields, check_length};
 use crate::limits::{ABSENCES_MAX, ATTEMPTS_MAX, COLLECTOR_STATUS_WAIT};
@@ -21,8 +22,8 @@ use crate::row::Revisions;
 /// New values of fields; the empty text empties one.
 pub type Changes = BTreeMap<Field, String>;
 
-/// Changes the given fields of a device, and returns it with all its fields. Contact and asset
-/// number are read, and returned, only if one of them is given.
+/// Changes the given fields of a device, and returns it with all its fields. Those of its
+/// document are read, and returned, only if one of them is given.
 ///
 /// With `expected` it changes only what the caller has seen. Without, a concurrent change of
 /// other fields is kept.
@@ -73,8 +74,7 @@ async fn update_once(
         let message = "this identity may not read the inventory, so it cannot update it";
         return Err(Error::new(Reason::Denied, message));
     }
-    let in_document = [Field::Contact, Field::AssetNumber];
-    let document = match in_document.iter().any(|it| changes.contains_key(it)) {
+    let document = match Field::IN_DOCUMENT.iter().any(|it| changes.contains_key(it)) {
         true => client.document(DocumentKind::Device, id).await?,
         false => None,
     };
@@ -126,7 +126,14 @@ pub async fn set_class(
     check_length("name", &class.name)?;
     check_length("vendor", &class.vendor)?;
     check_length("criticality", &class.criticality)?;
-    put(client, DocumentKind::Class, fingerprint, class, revision).await
+    check_length("kind", &class.kind)?;
+    let before = client.document(DocumentKind::Class, fingerprint).await?;
+    let before = before.and_then(|document| Stored::parse(&document).ok());
+    let class = Class {
+        first_written_ms: before.as_ref().map(first_written_ms),
+        ..class.clone()
+    };
+    put(client, DocumentKind::Class, fingerprint, &class, revision).await
 }
 
 /// Deletes the class that has this `revision`.

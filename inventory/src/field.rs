@@ -50,11 +50,13 @@ pub enum Field {
     Contact,
     /// Its number in the maintenance system.
     AssetNumber,
+    /// What kind of device it is, such as `monitor`, `pump` or `ventilator`.
+    Kind,
 }
 
 impl Field {
     /// Every field.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Vendor,
         Self::Model,
         Self::Serial,
@@ -66,7 +68,11 @@ impl Field {
         Self::DataSensitivity,
         Self::Contact,
         Self::AssetNumber,
+        Self::Kind,
     ];
+
+    /// Those that are in the device's document.
+    pub const IN_DOCUMENT: [Self; 3] = [Self::Contact, Self::AssetNumber, Self::Kind];
 
     /// Its name in JSON and CSV.
     #[must_use]
@@ -83,6 +89,7 @@ impl Field {
             Self::DataSensitivity => "data_sensitivity",
             Self::Contact => "contact",
             Self::AssetNumber => "asset_number",
+            Self::Kind => "kind",
         }
     }
 }
@@ -107,6 +114,7 @@ impl Fields {
             inventory.data_sensitivity,
             document.contact,
             document.asset_number,
+            document.kind,
         ])
     }
 
@@ -145,6 +153,7 @@ impl Fields {
             enrolled_ms,
             contact: self.get(Field::Contact).to_owned(),
             asset_number: self.get(Field::AssetNumber).to_owned(),
+            kind: self.get(Field::Kind).to_owned(),
         }
     }
 }

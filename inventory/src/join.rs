@@ -7,7 +7,7 @@ use common::confirmed_time::TOLERANCE_MS;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
 use crate::declared::Declared;
-use crate::field::Field;
+use crate::field::{Field, criticality_rank};
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;
 use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
@@ -39,15 +39,12 @@ impl Join<'_> {
         let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= since_ms);
         let past_ward = past_ward.filter(|it| routes.iter().all(|path| path.listen != it.address));
         peers.extend(past_ward.map(|it| host_peer(it, Protection::PastWard)));
-        let fingerprint = observed.as_ref().map_or("", |it| &it.fingerprint);
-        let class = self.declared.classes.get(fingerprint);
         let document = self.declared.documents.get(&device.id);
         let absences = self.declared.absences(device).iter();
         let absences = absences.filter(|it| it.period_ms.end > self.now_ms);
         let mut row = Row {
             id: device.id.clone(),
             declared: self.declared.fields(device),
-            class: class.map(|class| class.value.clone()),
             hosts: parts.hosts.iter().copied().cloned().collect(),
             absences: absences.cloned().collect(),
             containment: Some(device.containment.clone()),
@@ -56,13 +53,14 @@ impl Join<'_> {
             revisions: Revisions {
                 device: device.revision,
                 document: document.map_or(0, |it| it.revision),
-                class: class.map_or(0, |it| it.revision),
+                ..Revisions::default()
             },
             observed,
             peers,
             routes,
             ..Row::default()
         };
+        crate::class::assign(&mut row, &self.declared.classes);
         row.absences.sort_by_key(|it| it.period_ms.start);
         row.refusal = current_refusal(&row, device).cloned();
         row.gateway = gateway(&row, device);
@@ -128,6 +126,7 @@ impl Join<'_> {
         row.seen_by = seen_by(row);
         (row.what, row.what_source) = what(row);
         (row.criticality, row.criticality_source) = criticality(row);
+        (row.kind, row.kind_source) = kind(row);
         row.place = row.declared.get(Field::Location).to_owned();
         row.contact = row.declared.get(Field::Contact).to_owned();
         row.differences = row.find_differences();
@@ -297,8 +296,19 @@ fn observed_name(row: &Row) -> String {
 }
 
 fn criticality(row: &Row) -> (String, Source) {
-    let of_class = row.class.as_ref().map_or("", |class| &class.criticality);
-    match (row.declared.get(Field::Criticality), of_class) {
+    let classes = row.class.iter().chain(&row.class_before_images);
+    let highest = classes.min_by_key(|class| criticality_rank(&class.criticality));
+    let of_class = highest.map_or("", |class| &class.criticality);
+    own_or_of_class(row.declared.get(Field::Criticality), of_class)
+}
+
+fn kind(row: &Row) -> (String, Source) {
+    let of_class = row.class.as_ref().map_or("", |class| &class.kind);
+    own_or_of_class(row.declared.get(Field::Kind), of_class)
+}
+
+fn own_or_of_class(declared: &str, of_class: &str) -> (String, Source) {
+    match (declared, of_class) {
         ("", "") => (String::new(), Source::None),
         ("", of_class) => (of_class.to_owned(), Source::Class),
         (declared, _) => (declared.to_owned(), Source::Declared),
@@ -312,6 +322,8 @@ fn finish(mut row: Row) -> Row {
     texts.extend([row.state.label(), row.protected, &row.seen_by]);
     texts.extend(Field::ALL.map(|field| row.declared.get(field)));
     texts.extend(row.class.iter().map(|class| &*class.name));
+    texts.push(&row.kind);
+    texts.extend([Field::Serial, Field::SoftwareVersion].map(|field| row.observed_value(field)));
     if let Some(it) = &row.observed {
         texts.extend([&*it.address, &it.mac, &it.hardware_vendor]);
         texts.extend([&*it.fingerprint, &it.software_version]);

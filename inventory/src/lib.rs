@@ -5,6 +5,7 @@
 //! same rows, and use the same sentences.
 
 mod attention;
+mod class;
 mod declared;
 mod declared_mac;
 mod detail;

@@ -27,6 +27,8 @@ pub struct Query {
     pub protection: Option<Protection>,
     /// With this criticality.
     pub criticality: Option<String>,
+    /// With these words in its kind, in any case; the empty text selects rows without one.
+    pub kind: Option<String>,
     /// With this fingerprint.
     pub fingerprint: Option<String>,
     /// Only rows with an observed value that contradicts the declared one.
@@ -50,6 +52,8 @@ pub enum Sort {
     State,
     /// What it is.
     What,
+    /// Its kind.
+    Kind,
     /// Its place.
     #[serde(rename = "place")]
     Location,
@@ -121,6 +125,7 @@ impl Query {
             && self.first_seen_since_ms.is_none_or(is_recent)
             && is(&self.place, &row.place)
             && is(&self.criticality, &row.criticality)
+            && self.kind.as_ref().is_none_or(|kind| row.is_of_kind(kind))
             && is(&self.fingerprint, row.fingerprint())
             && self.gateway.as_ref().is_none_or(is_at)
             && self.protocol.as_ref().is_none_or(speaks)
@@ -140,6 +145,7 @@ impl Sort {
             Self::Id => number(0),
             Self::State => number(row.state as u64 * 8 + row.criticality_rank()),
             Self::What => text(&row.what),
+            Self::Kind => text(&row.kind),
             Self::Location => text(&row.place),
             Self::Criticality => number(row.criticality_rank()),
             Self::Contact => text(&row.contact),

@@ -17,6 +17,10 @@ pub struct Row {
     pub what: String,
     /// Where `what` comes from.
     pub what_source: Source,
+    /// Its declared kind, such as `pump`, or else that of its class.
+    pub kind: String,
+    /// Where `kind` comes from.
+    pub kind_source: Source,
     /// The first state that applies.
     pub state: State,
     /// Whether it was first seen in the last 7 days, whatever its state.
@@ -49,8 +53,18 @@ pub struct Row {
     pub protected: &'static str,
     /// What people declared; empty for an unknown host.
     pub declared: Fields,
-    /// The class of its fingerprint, if that has a name.
+    /// The class of its fingerprint, or else of a former one.
     pub class: Option<Class>,
+    /// The fingerprint that `class` names, or empty.
+    pub class_fingerprint: String,
+    /// If only its images have put it into `class`: the class that it has without them, whose
+    /// criticality and advisories still apply. Its texts are empty if there is none.
+    #[serde(skip)]
+    pub class_before_images: Option<Class>,
+    /// Why other models may have its fingerprint, or empty.
+    pub fingerprint_warning: &'static str,
+    /// What is uncertain about its model; sentences for people.
+    pub identity_notes: Vec<String>,
     /// What gateways reported; its conversations are in `peers`.
     pub observed: Option<v1::ObservedDevice>,
     /// The fields whose observed value is not the declared one; see [`Row::comparison`].
@@ -242,22 +256,29 @@ impl Row {
         let host = |value: fn(&v1::Host) -> &str| self.hosts.first().map_or("", value);
         let seen =
             |value: fn(&v1::ObservedDevice) -> &str| self.observed.as_ref().map_or("", value);
+        let of_images = |value: fn(&v1::Equipment) -> &str| self.equipment().map_or("", value);
         let candidates = match field {
             Field::Vendor => [
                 self.fact(fact::HL7_SOFTWARE_VENDOR),
+                self.fact(fact::DICOM_MANUFACTURER),
                 seen(|it| &it.hardware_vendor),
                 host(|it| &it.hardware_vendor),
-                "",
             ],
             Field::Model => [
                 self.fact(fact::HL7_SOFTWARE_PRODUCT),
-                self.fact(fact::HL7_APPLICATION),
-                self.fact(fact::ASTM_SENDER),
-                self.dicom_implementation(),
+                of_images(|found| &found.model),
+                self.stated_model(),
+                "",
             ],
-            Field::SoftwareVersion => [seen(|it| &it.software_version), "", "", ""],
+            Field::SoftwareVersion => [
+                self.stated_version(),
+                of_images(|found| &found.software_versions),
+                self.dicom_implementation(),
+                "",
+            ],
             Field::Mac => [seen(|it| &it.mac), host(|it| &it.mac), "", ""],
-            Field::Serial
+            Field::Serial => [of_images(|found| &found.serial), "", "", ""],
+            Field::Kind
             | Field::Location
             | Field::Owner
             | Field::Criticality
@@ -269,17 +290,51 @@ impl Row {
         found.unwrap_or_default()
     }
 
-    /// Vendor, model, software version and MAC address, side by side.
+    /// What its images agree on, if it has sent any with equipment attributes.
+    #[must_use]
+    pub fn equipment(&self) -> Option<&v1::Equipment> {
+        self.observed.as_ref()?.equipment.as_ref()
+    }
+
+    /// The model that it states of itself, not in its images; or empty.
+    #[must_use]
+    pub fn stated_model(&self) -> &str {
+        use collector_api::fact::{ASTM_MODEL, ASTM_SENDER, HL7_APPLICATION, HL7_SOFTWARE_PRODUCT};
+        let names = [
+            HL7_SOFTWARE_PRODUCT,
+            HL7_APPLICATION,
+            ASTM_MODEL,
+            ASTM_SENDER,
+        ];
+        let mut values = names.into_iter().map(|name| self.fact(name));
+        values
+            .find(|value| !value.is_empty())
+            .unwrap_or_else(|| self.dicom_implementation())
+    }
+
+    /// Vendor, model, software version, MAC address and an observed serial number, side by side.
     #[must_use]
     pub fn comparison(&self) -> Vec<Compared> {
-        use Field::{Mac, Model, SoftwareVersion, Vendor};
+        use Field::{Mac, Model, Serial, SoftwareVersion, Vendor};
         let compared = |field| Compared {
             field,
             declared: self.declared.get(field).to_owned(),
             observed: self.observed_value(field).to_owned(),
             differs: self.differences.contains(&field),
         };
-        [Vendor, Model, SoftwareVersion, Mac].map(compared).to_vec()
+        let serial = (!self.observed_value(Serial).is_empty()).then_some(Serial);
+        let fields = [Vendor, Model, SoftwareVersion, Mac].into_iter();
+        fields.chain(serial).map(compared).collect()
+    }
+
+    /// Whether its kind has all these words: `Pump, infusion` is a `pump`, `Injector` is no `CT`.
+    pub(crate) fn is_of_kind(&self, kind: &str) -> bool {
+        let [own, wanted] = [&*self.kind, kind].map(|text| {
+            let words = text.split(|letter: char| !letter.is_alphanumeric());
+            let words = words.filter(|word| !word.is_empty());
+            words.map(str::to_lowercase).collect::<Vec<_>>()
+        });
+        own.is_empty() == wanted.is_empty() && wanted.iter().all(|word| own.contains(word))
     }
 
     /// 0 for the most critical devices, 4 for those without a criticality.
@@ -291,7 +346,10 @@ impl Row {
     #[must_use]
     pub fn stated_version(&self) -> &str {
         match self.dicom_implementation() {
-            "" => self.observed_value(Field::SoftwareVersion),
+            "" => self
+                .observed
+                .as_ref()
+                .map_or("", |seen| &seen.software_version),
             _ => "",
         }
     }
@@ -314,7 +372,7 @@ impl Row {
     pub(crate) fn contradicts(&self, field: Field, value: &str) -> bool {
         let observed = self.observed_value(field);
         let is_comparable = match field == Field::SoftwareVersion {
-            true => self.dicom_implementation().is_empty(),
+            true => !self.stated_version().is_empty(),
             false => field == Field::Mac,
         };
         is_comparable

@@ -6,22 +6,42 @@ use collector_api::finding::STATED_VERSION;
 use collector_api::v1::Occurrence;
 use common::networks::parse_network;
 use findings::same_version;
-use inventory::{Field, Row};
+use inventory::{Class, Field, Row};
 
 /// The product with each version that the device may have: the declared one, and the one that it
 /// states if that is another. Both are matched, so neither a stale inventory nor a device's own
 /// claim hides a finding.
+///
+/// Where only its images have given it a class, it also is what it was without them.
 pub(super) fn products(row: &Row) -> Vec<Product> {
-    let (vendor, model) = make(row);
-    let product = |version: &str| Product {
-        vendor: vendor.to_owned(),
-        model: model.to_owned(),
-        version: version.to_owned(),
+    let classes = row.class_before_images.iter().map(Some);
+    let (first, stated) = versions(row);
+    let of_class = |class| {
+        let (vendor, model) = make(row, class);
+        [first]
+            .into_iter()
+            .chain(stated)
+            .map(move |version| Product {
+                vendor: vendor.to_owned(),
+                model: model.to_owned(),
+                version: version.to_owned(),
+            })
     };
-    match versions(row) {
-        (first, None) => vec![product(first)],
-        (first, Some(stated)) => vec![product(first), product(stated)],
-    }
+    classes
+        .chain([row.class.as_ref()])
+        .flat_map(of_class)
+        .collect()
+}
+
+/// What its first image names, until a person has said what the device is. Neither a later image
+/// nor a version in an image changes it, so that none of them resolves a finding.
+pub(super) fn of_images(row: &Row) -> Option<Product> {
+    let first = row.observed.as_ref()?.first_equipment.as_ref()?;
+    (!is_named(row) && !first.model.is_empty()).then(|| Product {
+        vendor: first.manufacturer.clone(),
+        model: first.model.clone(),
+        version: row.declared.get(Field::SoftwareVersion).to_owned(),
+    })
 }
 
 /// Whether people have named its model, of the device or of its class.
@@ -31,7 +51,7 @@ pub(super) fn is_named(row: &Row) -> bool {
 
 /// An occurrence that only describes the device.
 pub(super) fn occurrence(row: &Row) -> Occurrence {
-    let (vendor, model) = make(row);
+    let (vendor, model) = make(row, row.class.as_ref());
     let macs = [row.observed_value(Field::Mac), row.declared.get(Field::Mac)];
     Occurrence {
         device_id: row.id.clone(),
@@ -68,8 +88,7 @@ fn address(row: &Row) -> Option<String> {
 
 /// Vendor and model: declared, else of its class, else its own. The holder of its MAC address is
 /// no vendor here; it is as often the maker of the network card.
-fn make(row: &Row) -> (&str, &str) {
-    let class = row.class.as_ref();
+fn make<'a>(row: &'a Row, class: Option<&'a Class>) -> (&'a str, &'a str) {
     let vendors = [
         row.declared.get(Field::Vendor),
         class.map_or("", |it| &it.vendor),
@@ -78,7 +97,7 @@ fn make(row: &Row) -> (&str, &str) {
     let models = [
         row.declared.get(Field::Model),
         class.map_or("", |it| &it.name),
-        row.observed_value(Field::Model),
+        row.stated_model(),
     ];
     let [vendor, model] = [vendors, models].map(|all| all.into_iter().find(|it| !it.is_empty()));
     (vendor.unwrap_or_default(), model.unwrap_or_default())

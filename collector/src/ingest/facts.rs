@@ -5,11 +5,11 @@ use collector_api::{event, fact};
 use kms_client::model::GatewayRole;
 
 use super::{Ignored, Ingest, validate};
-use crate::fingerprint;
 use crate::limits::{
     CERTIFICATES_PER_USAGE_MAX, COUNT_MAX, FACT_IN_USE_MS, FACT_NAMES_MAX, FACT_VALUES_MAX,
 };
 use crate::model::Device;
+use crate::{equipment, fingerprint};
 
 impl Ingest<'_> {
     /// Applies what a device has stated at its edge.
@@ -76,8 +76,8 @@ impl Ingest<'_> {
         let end = facts.partition_point(|it| it.name <= fact.name);
         let mut values: Vec<_> = facts.drain(start..end).collect();
         let current = values.first().cloned();
-        let known = values.iter().position(|it| it.value == fact.value);
-        let known = known.map(|at| values.remove(at));
+        let position = values.iter().position(|it| it.value == fact.value);
+        let known = position.map(|at| values.remove(at));
         let time_ms = self.time.ms;
         let stated = ObservedFact {
             name: fact.name,
@@ -86,6 +86,11 @@ impl Ingest<'_> {
             first_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.first_seen_ms.min(time_ms)),
             last_seen_ms: (known.as_ref()).map_or(time_ms, |it| it.last_seen_ms.max(time_ms)),
         };
+        if fact::EQUIPMENT.contains(&stated.name.as_str()) {
+            equipment::insert(&mut values, position, stated);
+            facts.splice(start..start, values);
+            return;
+        }
         let is_latest = match &current {
             Some(current) if current.value == stated.value => true,
             // The order of one gateway's log counts for more than its clock.

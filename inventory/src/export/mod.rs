@@ -8,8 +8,8 @@ pub use self::netbox::netbox;
 use crate::field::Field;
 use crate::row::Row;
 
-/// The columns of [`csv`] that an import ignores; they follow `device` and the declared fields.
-pub const DERIVED_COLUMNS: [&str; 17] = [
+/// The columns of [`csv`] that an import ignores.
+pub const DERIVED_COLUMNS: [&str; 19] = [
     "what",
     "what_source",
     "state",
@@ -27,17 +27,22 @@ pub const DERIVED_COLUMNS: [&str; 17] = [
     "observed_software_version",
     "observed_mac",
     "differences",
+    "class_kind",
+    "observed_serial",
 ];
 
 /// CSV with the declared fields under their names, and what was observed in columns of its own.
 #[must_use]
 pub fn csv(rows: &[&Row]) -> String {
-    let declared = ["device"].into_iter().chain(Field::ALL.map(Field::as_str));
-    let header = declared.chain(DERIVED_COLUMNS).map(str::to_owned).collect();
+    // Released columns keep their positions, so the kind comes last.
+    let [fields @ .., kind] = Field::ALL;
+    let declared = ["device"].into_iter().chain(fields.map(Field::as_str));
+    let header = declared.chain(DERIVED_COLUMNS).chain([kind.as_str()]);
+    let header = header.map(str::to_owned).collect();
     let rows = rows.iter().map(|row| {
-        let declared = Field::ALL.map(|field| row.declared.get(field).to_owned());
-        let cells = [row.id.clone()].into_iter().chain(declared);
-        cells.chain(derived(row)).collect()
+        let declared = |field| row.declared.get(field).to_owned();
+        let cells = [row.id.clone()].into_iter().chain(fields.map(declared));
+        cells.chain(derived(row)).chain([declared(kind)]).collect()
     });
     table([header].into_iter().chain(rows))
 }
@@ -64,6 +69,8 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
         row.observed_value(Field::SoftwareVersion),
         row.observed_value(Field::Mac),
         &differences.join(" "),
+        &class.kind,
+        row.observed_value(Field::Serial),
     ]
     .map(str::to_owned)
 }

@@ -48,7 +48,7 @@ pub(super) fn rank(names: &str, name: &str) -> Option<usize> {
 }
 
 /// The names of each field, the best first.
-pub(super) const NAMES: [(Field, &str); 11] = [
+pub(super) const NAMES: [(Field, &str); 12] = [
     (
         Field::Vendor,
         "vendor manufacturer hersteller make mfr mfg oem manufacturername herstellername brand \
@@ -101,6 +101,11 @@ pub(super) const NAMES: [(Field, &str); 11] = [
         Field::AssetNumber,
         "asset# assettag assettag# inventar# inv# inventory# control# equipment# equip# geraete# \
          anlagen# tag# ce# biomed# ecn ident# mt# tag asset barcode",
+    ),
+    (
+        Field::Kind,
+        "kind devicekind geraeteart devicecategory equipmentcategory equipmenttype assettype \
+         geraetekategorie geraetegruppe category kategorie modality",
     ),
 ];
 

@@ -30,6 +30,7 @@ fn a_declared_name_comes_before_that_of_the_class_and_that_before_the_observed_o
         name: "N Series".into(),
         vendor: "Mindray".into(),
         criticality: "life-support".into(),
+        ..Class::default()
     };
     site.declared.classes.insert("n".into(), stored(class));
     for (id, expected) in [

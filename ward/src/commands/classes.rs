@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use inventory::{Class, Declared, Row, Snapshot, edit, phrases};
+use inventory::{Class, Declared, Row, Snapshot, criticality_rank, edit, phrases};
 use kms_client::Client;
 use kms_server::nearest::nearest;
 use serde::Serialize;
@@ -14,7 +14,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 use crate::text::{Table, counted};
 
 /// What to do with classes.
@@ -44,7 +44,7 @@ pub(crate) struct SetArguments {
     #[command(flatten)]
     class: ClassName,
     /// What they are, such as 'Mindray N Series'.
-    #[arg(long, required_unless_present_any = ["vendor", "criticality"])]
+    #[arg(long, required_unless_present_any = ["vendor", "criticality", "kind"])]
     name: Option<String>,
     /// Their manufacturer.
     #[arg(long)]
@@ -52,6 +52,9 @@ pub(crate) struct SetArguments {
     /// The criticality of those that have none declared: life-support, diagnostic, administrative.
     #[arg(long)]
     criticality: Option<String>,
+    /// The kind of those that have none declared, such as monitor, pump or ventilator.
+    #[arg(long)]
+    kind: Option<String>,
 }
 
 /// Does what was typed after `ward class`.
@@ -72,7 +75,9 @@ pub(super) async fn run(global: &GlobalOptions, verb: ClassVerb) -> Result<(), F
             print(format, &set(client, class, arguments).await?)
         }
         ClassVerb::Delete(name) => {
-            let mut view = find(&mut classes, &snapshot, &name.class)?;
+            let member = snapshot.row(&name.class).filter(|row| row.class.is_some());
+            let typed = member.map_or(&name.class, |row| &row.class_fingerprint);
+            let mut view = find(&mut classes, &snapshot, typed)?;
             if view.revision > 0 {
                 edit::delete_class(client, view.fingerprint, view.revision).await?;
             }
@@ -88,14 +93,38 @@ async fn set<'a>(
     arguments: SetArguments,
 ) -> Result<ClassView<'a>, Failure> {
     let before = view.class.clone();
+    if let Some(former) = view.former_class.filter(|_| view.revision == 0) {
+        // Another name is another model, but only `--criticality` lowers a criticality.
+        if arguments
+            .name
+            .as_ref()
+            .is_none_or(|name| *name == former.name)
+        {
+            view.class.clone_from(former);
+        } else if arguments.criticality.is_none() && !former.criticality.is_empty() {
+            view.class.criticality.clone_from(&former.criticality);
+            let criticality = visible_value(&former.criticality);
+            print_note(format_args!(
+                "they stay {criticality}; --criticality changes that"
+            ));
+        }
+    }
     view.class = Class {
         name: arguments.name.unwrap_or(view.class.name),
         vendor: arguments.vendor.unwrap_or(view.class.vendor),
         criticality: arguments.criticality.unwrap_or(view.class.criticality),
+        kind: arguments.kind.unwrap_or(view.class.kind),
+        first_written_ms: before.first_written_ms,
     };
-    if view.class != before || view.revision == 0 {
+    if view.class != before || view.revision == 0 || view.has_unconfirmed {
         view.revision =
             edit::set_class(client, view.fingerprint, &view.class, view.revision).await?;
+    }
+    if !view.warning.is_empty() {
+        print_note(format_args!(
+            "warning: {} To name one device: ward device update DEVICE --model MODEL",
+            view.warning
+        ));
     }
     Ok(view)
 }
@@ -108,8 +137,26 @@ fn classes<'a>(declared: &'a Declared, snapshot: &'a Snapshot) -> BTreeMap<&'a s
         (view.class, view.revision) = (stored.value.clone(), stored.revision);
     }
     let rows = snapshot.rows.iter().filter(|row| row.is_in_service());
-    for row in rows.filter(|row| !row.fingerprint().is_empty()) {
+    for row in rows {
+        let former = row
+            .class
+            .as_ref()
+            .filter(|_| row.class_fingerprint != row.fingerprint());
+        if former.is_some() {
+            classes
+                .entry(&row.class_fingerprint)
+                .or_default()
+                .devices
+                .push(&row.id);
+        }
+        if row.fingerprint().is_empty() {
+            continue;
+        }
         let view = classes.entry(row.fingerprint()).or_default();
+        let formers = view.former_class.into_iter().chain(former);
+        view.former_class = formers.min_by_key(|class| criticality_rank(&class.criticality));
+        view.has_unconfirmed |= former.is_some() || row.class_before_images.is_some();
+        view.warning = row.fingerprint_warning;
         view.devices.push(&row.id);
         let facts = row.observed.iter().flat_map(|it| &it.fingerprint_facts);
         view.facts.extend(facts.map(|it| (&*it.name, &*it.value)));
@@ -157,6 +204,14 @@ struct ClassView<'a> {
     /// What its devices say of themselves.
     facts: BTreeMap<&'a str, &'a str>,
     devices: Vec<&'a str>,
+    /// Why other models may have this fingerprint, or empty.
+    warning: &'a str,
+    /// The most critical class that its devices have by a former fingerprint.
+    #[serde(skip)]
+    former_class: Option<&'a Class>,
+    /// Whether a device keeps another class until this one is written.
+    #[serde(skip)]
+    has_unconfirmed: bool,
 }
 
 impl Output for ClassView<'_> {
@@ -185,6 +240,7 @@ impl Output for ClassList<'_> {
             "DEVICES",
             "SUCH AS",
             "THEY SAY",
+            "KIND",
         ];
         let mut table = Table::new(&heading);
         for view in &self.0 {
@@ -195,6 +251,7 @@ impl Output for ClassList<'_> {
                 view.devices.len().to_string(),
                 view.devices.first().copied().unwrap_or_default().to_owned(),
                 view.facts.values().copied().collect::<Vec<_>>().join(", "),
+                view.class.kind.clone(),
             ]);
         }
         table.text() + &count_line(self.0.len(), self.0.len(), "fingerprint")

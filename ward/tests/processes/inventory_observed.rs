@@ -109,6 +109,7 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
         &stack,
         "class set ct-1 --name Scanner --criticality life-support",
     );
+    assert!(String::from_utf8_lossy(&set.stderr).contains("same toolkit"));
     assert_prints(set, &["is Scanner; 2 devices: ct-1, ct-2"]);
     dcmtk("ct-3");
     fingerprint(&stack, "ct-3");
@@ -120,6 +121,38 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     assert_eq!(json!(needs_confirmation), json!([true, false]));
     json_of(&stack, &format!("class delete {of_dcmtk}"));
     assert_eq!(named(), [""; 0]);
+    assert_images_tell_models_apart(&stack, scanner);
+}
+
+#[cfg(feature = "demo")]
+fn assert_images_tell_models_apart(stack: &Stack, scanner: impl Fn(&str) -> SocketAddr) {
+    let [dump, image] = ["image.txt", "image.dcm"].map(|name| stack.dir().join(name));
+    let store = |listen: SocketAddr, model: &str| {
+        let elements = format!(
+            "(0008,0016) UI =CTImageStorage\n(0008,0018) UI [2.25.1]\n(0008,0070) LO [Norvane]\n\
+             (0008,1090) LO [{model}]\n(0010,0010) PN [{CANARY}]\n(0018,1000) LO [4711]\n"
+        );
+        std::fs::write(&dump, elements).unwrap();
+        let (dump, image, port) = (dump.display(), image.display(), listen.port());
+        run_program(&format!("{DCMTK}/dump2dcm +te {dump} {image}"));
+        run_program(&format!("{DCMTK}/storescu 127.0.0.1 {port} {image}"));
+    };
+    let [first, ..] =
+        [("ct-4", "Helixon"), ("ct-5", "Helixon"), ("arm-1", "Arc")].map(|(id, model)| {
+            let listen = scanner(id);
+            store(listen, model);
+            let seen = observed(stack, id, |seen| seen["equipment"]["serial"] == "4711");
+            assert_eq!(seen["what"], format!("Norvane {model}"));
+            assert!(!seen.to_string().contains(CANARY));
+            listen
+        });
+    json_of(stack, "class set ct-4 --name Helixon");
+    store(first, "Arc");
+    observed(stack, "ct-4", |seen| seen["equipment"]["model"] == "");
+    json_of(stack, "class set ct-5 --kind CT");
+    json_of(stack, "device update ct-1 --kind CT");
+    let scanners = column(stack, "device list --kind ct", "device_id");
+    assert_eq!(scanners, ["ct-1", "ct-4", "ct-5"]);
 }
 
 /// Returns that of DCMTK.

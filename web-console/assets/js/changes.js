@@ -4,7 +4,7 @@ import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
 import { count } from "./format.js";
-import { FIELDS, entries, icon } from "./labels.js";
+import { FIELDS, entries, icon, note } from "./labels.js";
 
 /** @typedef {(message: string) => Promise<void>} Done */
 
@@ -148,7 +148,9 @@ export function nameModel({ row, siblings }, done) {
     textField("name", "Name", row.class?.name ?? "", { required: true }),
     textField("vendor", FIELDS.vendor, row.class?.vendor ?? ""),
     textField("criticality", FIELDS.criticality, row.class?.criticality ?? ""),
+    textField("kind", FIELDS.kind, row.class?.kind ?? ""),
   );
+  if (row.fingerprint_warning) dialog.fields.prepend(note("warn", row.fingerprint_warning));
   dialog.fields.querySelector("input")?.focus();
 }
 

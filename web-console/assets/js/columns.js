@@ -26,6 +26,7 @@ export const COLUMNS = {
   id: { title: "Device", sorts: true, cell: (row) => deviceLink(row.id) },
   state: { title: "State", sorts: true, cell: stateBadge },
   what: { title: "What it is", sorts: true, cell: what },
+  kind: { title: FIELDS.kind, sorts: true, cell: (row) => row.kind },
   place: { title: "Location", sorts: true, cell: (row) => row.place },
   criticality: { title: "Criticality", sorts: true, cell: criticality },
   seen_by: { title: "Seen by", sorts: true, cell: (row) => row.seen_by },
@@ -50,7 +51,7 @@ export const COLUMNS = {
   observed_mac: { title: "MAC, observed", cell: (row) => row.observed?.mac || row.hosts[0]?.mac },
 };
 
-const DEFAULT = "id state what place criticality seen_by last_seen talks_to protection";
+const DEFAULT = "id state what kind place criticality seen_by last_seen talks_to protection";
 
 /** The columns that this browser shows, in order. The first is always the device. */
 export function chosenColumns() {

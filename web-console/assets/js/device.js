@@ -111,11 +111,12 @@ function heading({ row, buttons, now_ms: nowMs }) {
     h("button", { "data-action": action, "data-key": action, class: className }, label);
   const parts = [
     what(row),
+    row.kind,
     row.place,
     criticality(row),
     `first seen ${ago(row.first_seen_ms, nowMs)}`,
     `last seen ${ago(row.last_seen_ms, nowMs)}`,
-  ].slice(0, row.last_seen_ms ? 5 : 3);
+  ].slice(0, row.last_seen_ms ? 6 : 4);
   return h(
     "header",
     { class: "heading" },
@@ -188,8 +189,9 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
 function identity({ row, comparison }) {
   const lines = entries(FIELDS).flatMap(([field, label]) => {
     const compared = comparison.find((it) => it.field === field);
-    const isOfClass = field === "criticality" && row.criticality_source === "class";
-    const declared = isOfClass ? `${row.criticality} (of its model)` : row.declared[field];
+    const isOfClass =
+      (field === "criticality" || field === "kind") && row[`${field}_source`] === "class";
+    const declared = isOfClass ? `${row[field]} (of its model)` : row.declared[field];
     if (!declared && !compared && field !== "contact") return [];
     const differs = compared?.differs && badge(["differs", "alert", "warn"]);
     return [[h("span", { class: "label" }, label), declared || "–", [compared?.observed, differs]]];
@@ -207,7 +209,8 @@ function identity({ row, comparison }) {
     h("p", { class: "foot" }, `Planned absence: ${dateTime(start)} to ${dateTime(end)}. ${reason}`),
   );
   const table = simpleTable("Declared and observed", ["Field", "Declared", "Observed"], all);
-  return card("Who it is", "comparison", table, absences);
+  const notes = row.identity_notes.map((text) => h("p", { class: "foot" }, text));
+  return card("Who it is", "comparison", table, notes, absences);
 }
 
 /** @param {DeviceData} data */

@@ -11,6 +11,7 @@ import { PAGE_ROWS, PRINTED_ROWS, changer, noDevices, pager, searchField } from 
 const FILTERS = {
   state: "State",
   area: "Location",
+  kind: "Kind",
   criticality: "Criticality",
   gateway: "Gateway",
   peer: "Server",

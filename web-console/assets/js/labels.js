@@ -71,6 +71,7 @@ export const ATTENTION = {
 export const FIELDS = {
   vendor: "Vendor",
   model: "Model",
+  kind: "Kind",
   serial: "Serial number",
   asset_number: "Asset number",
   software_version: "Software version",

@@ -23,6 +23,7 @@ type Protection =
 type Field =
   | "vendor"
   | "model"
+  | "kind"
   | "serial"
   | "software_version"
   | "mac"
@@ -59,6 +60,8 @@ interface Row {
   id: string;
   what: string;
   what_source: Source;
+  kind: string;
+  kind_source: Source;
   state: State;
   is_new: boolean;
   place: string;
@@ -74,7 +77,9 @@ interface Row {
   talks_to: string;
   protection: Protection;
   declared: Record<Field, string>;
-  class: { name: string; vendor: string; criticality: string } | null;
+  class: { name: string; vendor: string; criticality: string; kind: string } | null;
+  fingerprint_warning: string;
+  identity_notes: string[];
   observed: {
     fingerprint: string;
     mac: string;

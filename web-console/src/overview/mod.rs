@@ -52,6 +52,7 @@ pub(crate) struct FilterValues {
     peer: Vec<String>,
     protocol: Vec<String>,
     criticality: Vec<String>,
+    kind: Vec<String>,
 }
 
 impl Overview {
@@ -129,6 +130,7 @@ impl FilterValues {
             peer: distinct(services.iter().map(|(name, _)| *name)),
             protocol: distinct(services.iter().map(|(_, protocol)| *protocol)),
             criticality: distinct(rows().map(|row| &*row.criticality)),
+            kind: distinct(rows().map(|row| &*row.kind)),
         }
     }
 }

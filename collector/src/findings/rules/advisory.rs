@@ -19,40 +19,49 @@ pub(super) const RULE: Rule = Rule {
     detect,
 };
 
-/// An assessment other than "not affected", with the scores of its vulnerabilities.
-type Match = (Assessment, Arc<FindingAdvisory>, Remedy);
+/// An assessment other than "not affected", with the scores of its vulnerabilities and the
+/// product that it is about.
+type Match = (Assessment, Arc<FindingAdvisory>, Remedy, Product);
 
 fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
-        let matches = known.entry(product::products(row));
-        let matches = matches.or_insert_with_key(|products| assess(input, products));
+        let matches = known.entry((product::products(row), product::of_images(row)));
+        let matches =
+            matches.or_insert_with_key(|(own, of_images)| assess(input, own, of_images.as_ref()));
         detections.extend(matches.iter().map(|it| detection(input, row, it)));
     }
     detections
 }
 
 /// For each advisory, the worst verdict on any of the products.
-fn assess(input: &Input<'_>, products: &[Product]) -> Vec<Match> {
-    let all = products
-        .iter()
-        .flat_map(|product| input.catalog.assess(product));
-    let mut all: Vec<_> = all
-        .filter(|it| it.verdict != Verdict::NotAffected)
-        .collect();
-    all.sort_by_key(|it| (it.advisory.qualified_id(), it.verdict == Verdict::Ask));
-    all.dedup_by(|later, first| {
+fn assess(input: &Input<'_>, own: &[Product], of_images: Option<&Product>) -> Vec<Match> {
+    let mut all = Vec::new();
+    for product in own.iter().chain(of_images) {
+        let mut assessments = input.catalog.assess(product);
+        assessments.retain(|found| found.verdict != Verdict::NotAffected);
+        for mut found in assessments {
+            if !own.contains(product) {
+                found.verdict = Verdict::Ask;
+                found.reason +=
+                    "; only an image names this model, which another device may have made";
+            }
+            all.push((found, product));
+        }
+    }
+    all.sort_by_key(|(it, _)| (it.advisory.qualified_id(), it.verdict == Verdict::Ask));
+    all.dedup_by(|(later, _), (first, _)| {
         let is_same = later.advisory.is_same(&first.advisory);
         if is_same && later.verdict == first.verdict {
             first.vulnerabilities.append(&mut later.vulnerabilities);
         }
         is_same
     });
-    let scored = all.into_iter().map(|it| {
+    let scored = all.into_iter().map(|(it, product)| {
         let advisory = Arc::new(score(input, &it));
         let remedy = it.remedy();
-        (it, advisory, remedy)
+        (it, advisory, remedy, product.clone())
     });
     scored.collect()
 }
@@ -92,7 +101,7 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
 }
 
 fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a> {
-    let (assessment, advisory, Remedy { advice, fixable }) = found;
+    let (assessment, advisory, Remedy { advice, fixable }, product) = found;
     let has_fix = !fixable.is_empty();
     let ids = advisory.vulnerabilities.iter().map(|listed| &listed.id);
     let unfixed = ids.filter(|id| has_fix && !fixable.contains(*id));
@@ -121,7 +130,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
         } else {
-            let (vendor, model, version) = (&device.vendor, &device.model, &device.version);
+            let (vendor, model, version) = (&product.vendor, &product.model, &device.version);
             subject += &format!(" {vendor} {model} {version}").to_lowercase();
             title = match &**version {
                 "" => format!("{model} without a version? ({})", advisory.id),

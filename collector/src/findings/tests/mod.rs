@@ -2,6 +2,7 @@
 
 mod decisions;
 mod feeds;
+mod images;
 mod order;
 mod resolution;
 mod site;

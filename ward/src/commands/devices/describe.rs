@@ -102,6 +102,8 @@ fn summary(detail: &Detail) -> String {
         ("fingerprint", row.fingerprint().to_owned()),
         ("class", class.name),
         ("class criticality", class.criticality),
+        ("class kind", class.kind),
+        ("note", row.identity_notes.join(" ")),
         ("address", row.address.clone()),
         ("first seen", seen(row.first_seen_ms)),
         ("last seen", seen(row.last_seen_ms)),

@@ -47,6 +47,9 @@ pub(super) struct Filter {
     /// Only those whose location has this part, such as ICU-2.
     #[arg(long, value_name = "TEXT")]
     location: Option<String>,
+    /// Only those whose kind has these words, such as pump; '' for those without a kind.
+    #[arg(long, value_name = "KIND")]
+    kind: Option<String>,
     /// Only those in this state.
     #[arg(long, value_name = "STATE", value_enum)]
     state: Option<DeclaredState>,
@@ -96,6 +99,7 @@ impl Filter {
             first_seen_since_ms: self.new.map(|age| snapshot.now_ms.saturating_sub(ms(age))),
             gateway: self.gateway.clone(),
             protocol: self.protocol.clone(),
+            kind: self.kind.clone(),
             differs: self.differs,
             ..Query::default()
         };

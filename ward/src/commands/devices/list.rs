@@ -42,6 +42,7 @@ enum Order {
     Device,
     State,
     What,
+    Kind,
     Vendor,
     Model,
     Gateway,
@@ -93,6 +94,7 @@ impl Order {
             Self::Device => row.id.clone(),
             Self::State => format!("{} {level}", row.state as u8),
             Self::What => row.what.clone(),
+            Self::Kind => row.kind.to_lowercase(),
             Self::Vendor => row.declared.get(Field::Vendor).to_owned(),
             Self::Model => row.declared.get(Field::Model).to_owned(),
             Self::Gateway => row.gateway.clone(),
@@ -165,15 +167,17 @@ impl Output for DeviceList<'_> {
 }
 
 impl DeviceList<'_> {
-    /// The state is left out where the filter says it, and the location where nobody declared one.
+    /// The state is left out where the filter says it, location and kind where no row has one.
     fn observed_table(&self) -> String {
         let has_other_state = |row: &&Row| !matches!(&*self.state(row), "new" | "unknown");
         let has_state = !self.is_for_news || self.rows.iter().any(has_other_state);
         let has_location = self.rows.iter().any(|row| !row.place.is_empty());
-        let shown = |[id, state, what, seen_by, last, peers, protected, place]: [String; 8]| {
+        let has_kind = self.rows.iter().any(|row| !row.kind.is_empty());
+        let shown = |[id, state, what, by, last, peers, protected, place, kind]: [String; 9]| {
             let cells = [id].into_iter().chain(has_state.then_some(state));
-            let cells = cells.chain([what, seen_by, last, peers, protected]);
-            cells.chain(has_location.then_some(place)).collect()
+            let cells = cells.chain([what, by, last, peers, protected]);
+            let cells = cells.chain(has_location.then_some(place));
+            cells.chain(has_kind.then_some(kind)).collect()
         };
         let rows = self.rows.iter().map(|row| {
             [
@@ -185,6 +189,7 @@ impl DeviceList<'_> {
                 shortened(&row.talks_to),
                 row.protected.to_owned(),
                 row.place.clone(),
+                shortened(&row.kind),
             ]
         });
         let heading: Vec<String> = shown(OBSERVED_COLUMNS.map(str::to_owned));
@@ -212,12 +217,14 @@ impl DeviceList<'_> {
     }
 
     fn declared_table(&self) -> String {
-        let mut table = Table::new(&DECLARED_COLUMNS);
+        let lacks_kind = self.rows.iter().all(|row| row.kind.is_empty());
+        let count = DECLARED_COLUMNS.len() - usize::from(lacks_kind);
+        let mut table = Table::new(&DECLARED_COLUMNS[..count]);
         for row in &self.rows {
             let Some(device) = self.devices.get(&*row.id) else {
                 continue;
             };
-            table.row([
+            let cells = [
                 row.id.clone(),
                 state_text(device).to_owned(),
                 device.containment.level.to_string(),
@@ -230,7 +237,9 @@ impl DeviceList<'_> {
                 device.gateway.clone().unwrap_or_default(),
                 local(row.enrolled_ms),
                 row.place.clone(),
-            ]);
+                shortened(&row.kind),
+            ];
+            table.row(cells[..count].to_vec());
         }
         table.text()
     }
@@ -246,7 +255,7 @@ fn shortened(text: &str) -> String {
 
 const CELL_LETTERS_MAX: usize = 48;
 
-const OBSERVED_COLUMNS: [&str; 8] = [
+const OBSERVED_COLUMNS: [&str; 9] = [
     "DEVICE",
     "STATE",
     "WHAT IT IS",
@@ -255,9 +264,10 @@ const OBSERVED_COLUMNS: [&str; 8] = [
     "TALKS TO",
     "PROTECTED",
     "LOCATION",
+    "KIND",
 ];
 
-const DECLARED_COLUMNS: [&str; 9] = [
+const DECLARED_COLUMNS: [&str; 10] = [
     "DEVICE",
     "STATE",
     "CONTAINED",
@@ -267,4 +277,5 @@ const DECLARED_COLUMNS: [&str; 9] = [
     "GATEWAY",
     "ENROLLED",
     "LOCATION",
+    "KIND",
 ];

@@ -16,6 +16,11 @@ pub(super) struct ObservedView {
     class: String,
     /// The declared one, or else that of its class.
     criticality: String,
+    /// The declared one, or else that of its class.
+    kind: String,
+    /// What its images agree on.
+    equipment: Option<v1::Equipment>,
+    identity_notes: Vec<String>,
     gateway: String,
     seen_by: String,
     address: String,
@@ -101,6 +106,9 @@ impl ObservedView {
             fingerprint: row.fingerprint().to_owned(),
             class: row.class.clone().unwrap_or_default().name,
             criticality: row.criticality.clone(),
+            kind: row.kind.clone(),
+            equipment: row.equipment().cloned(),
+            identity_notes: row.identity_notes.clone(),
             gateway: row.gateway.clone(),
             seen_by: row.seen_by.clone(),
             address: row.address.clone(),

@@ -18,6 +18,9 @@ pub(crate) struct InventoryArguments {
     /// The model's name.
     #[arg(long)]
     pub(crate) model: Option<String>,
+    /// What kind of device it is, such as monitor, pump or ventilator.
+    #[arg(long)]
+    pub(crate) kind: Option<String>,
     /// The serial number.
     #[arg(long)]
     pub(crate) serial: Option<String>,
@@ -72,6 +75,7 @@ impl InventoryArguments {
             (Field::DataSensitivity, &self.data_sensitivity),
             (Field::Contact, &self.contact),
             (Field::AssetNumber, &self.asset_number),
+            (Field::Kind, &self.kind),
         ];
         let given = all.into_iter();
         given
@@ -94,13 +98,14 @@ pub(super) async fn run(
     client: &Client,
     arguments: &UpdateArguments,
 ) -> Result<DeviceView, Failure> {
-    let (id, given) = (arguments.device.id.as_str(), &arguments.inventory);
-    let (device, fields) = edit::update_device(client, id, &given.changes(), None).await?;
+    let (id, changes) = (arguments.device.id.as_str(), arguments.inventory.changes());
+    let (device, fields) = edit::update_device(client, id, &changes, None).await?;
     let view = DeviceView::from(device);
-    Ok(
-        match given.contact.is_some() || given.asset_number.is_some() {
-            true => view.with_document(&fields),
-            false => view,
-        },
-    )
+    if changes
+        .keys()
+        .any(|field| Field::IN_DOCUMENT.contains(field))
+    {
+        return Ok(view.with_document(&fields));
+    }
+    Ok(view)
 }

@@ -92,7 +92,7 @@ async fn enroll(client: &Client, arguments: NewDeviceArguments) -> Result<Device
     if fields.document(0) != DeviceDocument::default() {
         let updated = edit::update_device(client, &device.id, &changes, None).await;
         let partly = format!(
-            "{} is enrolled, without contact and asset number",
+            "{} is enrolled, without kind, contact and asset number",
             device.id
         );
         updated.map_err(|error| Failure::from(error).of(partly))?;

@@ -132,6 +132,7 @@ pub(super) struct DeviceView {
 struct DocumentView {
     contact: String,
     asset_number: String,
+    kind: String,
 }
 
 #[derive(Serialize)]
@@ -219,6 +220,7 @@ impl DeviceView {
             ]);
         }
         if let Some(document) = &self.document {
+            rows.push(("kind", &document.kind));
             rows.push(("contact", &document.contact));
             rows.push(("asset number", &document.asset_number));
         }
@@ -227,11 +229,12 @@ impl DeviceView {
         rows
     }
 
-    /// With its contact and its asset number.
+    /// With its kind, its contact and its asset number.
     pub(super) fn with_document(mut self, fields: &Fields) -> Self {
         self.document = Some(DocumentView {
             contact: fields.get(Field::Contact).to_owned(),
             asset_number: fields.get(Field::AssetNumber).to_owned(),
+            kind: fields.get(Field::Kind).to_owned(),
         });
         self
     }

@@ -19,6 +19,7 @@ pub(super) enum Traffic {
 pub(super) struct Model {
     pub(super) vendor: &'static str,
     pub(super) name: &'static str,
+    pub(super) kind: &'static str,
     pub(super) criticality: &'static str,
 }
 
@@ -140,18 +141,24 @@ const fn observing(
     }
 }
 
-const fn model(vendor: &'static str, name: &'static str, criticality: &'static str) -> Model {
+const fn model(
+    vendor: &'static str,
+    name: &'static str,
+    kind: &'static str,
+    criticality: &'static str,
+) -> Model {
     Model {
         vendor,
         name,
+        kind,
         criticality,
     }
 }
 
-const MONITOR: Model = model("Norvane", "Vitalux", "life-support");
-const PUMP: Model = model("Norvane", "Dosimax", "life-support");
-const VENTILATOR: Model = model("Halbrecht", "Respira", "life-support");
-const DIALYSIS: Model = model("Halbrecht", "Renalis", "life-support");
-const ANALYSER: Model = model("Quillon", "Hemoline", "diagnostic");
-const ECG: Model = model("Quillon", "Cardiograph", "diagnostic");
-const CT: Model = model("Ostrava Imaging", "Helixon", "diagnostic");
+const MONITOR: Model = model("Norvane", "Vitalux", "monitor", "life-support");
+const PUMP: Model = model("Norvane", "Dosimax", "pump", "life-support");
+const VENTILATOR: Model = model("Halbrecht", "Respira", "ventilator", "life-support");
+const DIALYSIS: Model = model("Halbrecht", "Renalis", "dialysis", "life-support");
+const ANALYSER: Model = model("Quillon", "Hemoline", "analyser", "diagnostic");
+const ECG: Model = model("Quillon", "Cardiograph", "ECG", "diagnostic");
+const CT: Model = model("Ostrava Imaging", "Helixon", "CT", "diagnostic");

@@ -138,6 +138,7 @@ async fn describe(dir: &Path, device: &Device) -> Result<(), Failure> {
     let fields = [
         ["--vendor", device.model.vendor],
         ["--model", device.model.name],
+        ["--kind", device.model.kind],
         ["--criticality", device.model.criticality],
         ["--software-version", device.version],
         ["--location", device.location],

@@ -18,7 +18,7 @@ use crate::text::Table;
 pub(crate) struct MapArguments {
     /// Read a column as a field, such as 'Tag No=asset_number'; may be repeated. The fields are
     /// device, vendor, model, serial, software_version, mac, location, owner, criticality,
-    /// data_sensitivity, contact, asset_number, and ignore. Other columns are read as proposed.
+    /// data_sensitivity, contact, asset_number, kind, and ignore. Others are read as proposed.
     #[arg(long, value_name = "COLUMN=FIELD", value_parser = assignment)]
     map: Vec<(String, Target)>,
 }
@@ -126,7 +126,7 @@ impl DeviceFile {
     /// Refuses to match rows by asset numbers that are not known: all would seem new.
     pub(crate) fn check_readable(&self, declared: &Declared) -> Result<(), Failure> {
         let has = |field| self.mapping.has(Target::Field(field));
-        if declared.lacks_documents && (has(Field::AssetNumber) || has(Field::Contact)) {
+        if declared.lacks_documents && Field::IN_DOCUMENT.into_iter().any(has) {
             let sentence = "nothing was changed: the devices' asset numbers and contacts could not \
                             be read; leave those columns out with --map 'COLUMN=ignore'";
             return Err(Failure::new(Reason::UNAVAILABLE, sentence));

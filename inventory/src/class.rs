@@ -1,0 +1,126 @@
+//! Which class a device has.
+//!
+//! Its fingerprint can change without a person: when its images name a model, when they name a
+//! second one, and when Ward learns to tell more models apart. None of these takes a class away.
+
+use std::collections::BTreeMap;
+
+use collector_api::fact;
+
+use crate::declared::Stored;
+use crate::documents::Class;
+use crate::row::Row;
+
+/// A class that a device may have.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    fingerprint: &'a str,
+    stored: &'a Stored<Class>,
+    /// When an image gave the device this fingerprint, or 0.
+    joined_ms: u64,
+}
+
+/// Fills the class of a row that has its observations.
+pub(crate) fn assign(row: &mut Row, classes: &BTreeMap<String, Stored<Class>>) {
+    let candidates = candidates(row, classes);
+    if let Some(first) = candidates.first() {
+        // Whoever wrote the class later has seen this device among its members.
+        if first.stored.written_ms < first.joined_ms {
+            let before = candidates.get(1).map(|next| next.stored.value.clone());
+            row.class_before_images = Some(before.unwrap_or_default());
+        }
+        row.class = Some(first.stored.value.clone());
+        first.fingerprint.clone_into(&mut row.class_fingerprint);
+    }
+    row.revisions.class = classes.get(row.fingerprint()).map_or(0, |own| own.revision);
+    row.fingerprint_warning = warning(row);
+    row.identity_notes = notes(row);
+}
+
+/// The one that applies comes first.
+fn candidates<'a>(row: &Row, classes: &'a BTreeMap<String, Stored<Class>>) -> Vec<Candidate<'a>> {
+    let candidate = |fingerprint: &str, joined_ms| {
+        let (fingerprint, stored) = classes.get_key_value(fingerprint)?;
+        Some(Candidate {
+            fingerprint,
+            stored,
+            joined_ms,
+        })
+    };
+    let formers = row
+        .observed
+        .iter()
+        .flat_map(|seen| &seen.former_fingerprints);
+    let without_images = formers.clone().find(|former| former.since_ms == 0);
+    let own = candidate(
+        row.fingerprint(),
+        without_images.map_or(0, |former| former.until_ms),
+    );
+    let mut all = Vec::from_iter(own);
+    for former in formers {
+        let Some(found) = candidate(&former.fingerprint, former.since_ms) else {
+            continue;
+        };
+        let had_it = former.since_ms >= row.history_start_ms
+            && first_written_ms(found.stored) <= former.until_ms;
+        let is_renamed = own.is_some_and(|own| own.stored.written_ms > former.until_ms);
+        if former.since_ms == 0 {
+            all.push(found);
+        } else if had_it && !is_renamed {
+            all.insert(0, found);
+        }
+    }
+    all
+}
+
+/// When a fingerprint got its class.
+pub(crate) fn first_written_ms(stored: &Stored<Class>) -> u64 {
+    stored.value.first_written_ms.unwrap_or(stored.written_ms)
+}
+
+/// Why other models may have the row's fingerprint, or empty.
+fn warning(row: &Row) -> &'static str {
+    let facts = row
+        .observed
+        .as_ref()
+        .map(|seen| &seen.fingerprint_facts[..]);
+    let Some([only]) = facts else {
+        return "";
+    };
+    match &*only.name {
+        fact::DICOM_IMPLEMENTATION_UID => {
+            "This fingerprint names only a DICOM implementation. Other models with the same \
+             toolkit get its class, criticality and advisories too."
+        }
+        fact::HL7_HARDWARE_PREFIX => {
+            "This fingerprint names only the maker of a hardware number. Other models of that \
+             maker get its class, criticality and advisories too."
+        }
+        _ => "",
+    }
+}
+
+fn notes(row: &Row) -> Vec<String> {
+    let mut notes = Vec::new();
+    if let Some(equipment) = row.equipment().filter(|found| !found.conflicts.is_empty()) {
+        let names = equipment.conflicts.join(", ");
+        notes.push(format!(
+            "Unknown, because its images have conflicting values: {names}."
+        ));
+    }
+    if row.class.is_some() && row.class_fingerprint != row.fingerprint() {
+        notes.push(format!(
+            "Its class is that of its former fingerprint {}. Check that it is this model.",
+            row.class_fingerprint
+        ));
+    }
+    if let Some(Class { name, .. }) = &row.class_before_images
+        && !name.is_empty()
+    {
+        notes.push(format!(
+            "Only its images say that it is no {name}. The criticality and advisories of that \
+             class also apply until its model is named again."
+        ));
+    }
+    notes
+}
