@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::documents::{Class, DeviceDocument};
-use crate::field::Fields;
+use crate::field::{Fields, standard_criticality};
 
 /// The cluster's half of a snapshot.
 #[derive(Debug, Clone, Default)]
@@ -125,6 +125,9 @@ impl Declared {
             collector: notices.or_empty("observations", collector),
             notices: notices.sentences(),
         };
+        for Stored { value: class, .. } in declared.classes.values_mut() {
+            class.criticality = standard_criticality(&class.criticality).to_owned();
+        }
         if registered == Some(false) {
             declared.notices.push(NO_COLLECTOR.to_owned());
         }

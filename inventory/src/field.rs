@@ -12,6 +12,17 @@ use crate::limits::FIELD_BYTES_MAX;
 /// The criticality of a device whose failure endangers a life.
 pub const MOST_CRITICAL: &str = "life-support";
 
+/// Ward's name for a criticality that people spell otherwise, such as `Life Support`.
+pub(crate) fn standard_criticality(typed: &str) -> &str {
+    let letters = typed.chars().filter(|letter| letter.is_alphabetic());
+    match &*letters.flat_map(char::to_lowercase).collect::<String>() {
+        "lifesupport" | "lifesupporting" | "lifesustaining" | "lebenserhaltend" => MOST_CRITICAL,
+        "diagnostic" | "diagnostics" | "diagnostisch" | "diagnostik" => "diagnostic",
+        "administrative" | "administrativ" => "administrative",
+        _ => typed,
+    }
+}
+
 /// 0 for the most critical devices, 4 for those without a criticality.
 #[must_use]
 pub fn criticality_rank(criticality: &str) -> u64 {
@@ -124,9 +135,13 @@ impl Fields {
         &self.0[field as usize]
     }
 
-    /// Replaces the value of a field.
+    /// Replaces the value of a field; a criticality gets Ward's spelling.
     pub fn set(&mut self, field: Field, value: impl Into<String>) {
-        self.0[field as usize] = value.into();
+        let mut value: String = value.into();
+        if field == Field::Criticality {
+            value = standard_criticality(&value).to_owned();
+        }
+        self.0[field as usize] = value;
     }
 
     /// The part that the cluster keeps with the device.

@@ -49,10 +49,7 @@ impl Impact {
         let (continues, stops): (Vec<_>, _) = services.into_iter().partition(is_open);
         let past_ward = row.peers.iter();
         let past_ward = past_ward.filter(|it| it.protection == Protection::PastWard);
-        // People also type "Life support".
-        let letters = |text: &str| text.to_lowercase().replace(['-', '_', ' '], "");
-        let matters =
-            letters(&row.criticality) == letters(MOST_CRITICAL) || !row.contact.is_empty();
+        let matters = row.criticality == MOST_CRITICAL || !row.contact.is_empty();
         let mut impact = Self {
             stops,
             continues,

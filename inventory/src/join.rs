@@ -317,6 +317,7 @@ fn own_or_of_class(declared: &str, of_class: &str) -> (String, Source) {
 
 /// Adds the words that depend on all other columns.
 fn finish(mut row: Row) -> Row {
+    row.criticality = crate::field::standard_criticality(&row.criticality).to_owned();
     row.protected = row.protection.label();
     let mut texts = vec![&*row.id, &row.what, &row.criticality, &row.gateway];
     texts.extend([row.state.label(), row.protected, &row.seen_by]);
@@ -343,6 +344,6 @@ fn finish(mut row: Row) -> Row {
         texts.extend(route.from.iter().map(String::as_str));
     }
     texts.retain(|text| !text.is_empty());
-    row.search_text = texts.join("\n").to_lowercase();
+    row.search_text = crate::search::searchable(&texts, row.declared.get(Field::Mac));
     row
 }

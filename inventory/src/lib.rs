@@ -23,7 +23,9 @@ pub mod phrases;
 mod query;
 pub mod report;
 mod row;
+mod search;
 mod snapshot;
+pub mod version_change;
 
 pub use attention::{Attention, AttentionKind};
 pub use declared::{Declared, Gateway, NO_COLLECTOR, Stored};

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::field::standard_criticality;
 use crate::row::{Protection, Row, State};
+use crate::search::Search;
 use crate::snapshot::Snapshot;
 
 /// Which rows, in which order. A row must pass every filter that is set.
@@ -79,11 +81,10 @@ impl Snapshot {
     /// The rows that match, in order.
     #[must_use]
     pub fn select(&self, query: &Query) -> Vec<&Row> {
-        let search = query.search.to_lowercase();
-        let terms: Vec<_> = search.split_whitespace().collect();
-        let rows = self.rows.iter().filter(|row| {
-            query.passes(row, self.now_ms) && terms.iter().all(|it| row.search_text.contains(it))
-        });
+        let search = Search::new(&query.search);
+        let rows = self.rows.iter();
+        let rows =
+            rows.filter(|row| query.passes(row, self.now_ms) && search.finds(&row.search_text));
         let mut rows: Vec<_> = rows.collect();
         if query.sort != Sort::Id {
             rows.sort_by_cached_key(|row| query.sort.key(row));
@@ -120,12 +121,13 @@ impl Query {
         let is = |requested: &Option<String>, value: &str| {
             requested.as_ref().is_none_or(|it| it == value)
         };
+        let criticality = self.criticality.as_deref().map(standard_criticality);
         let is_recent = |since_ms: u64| row.first_seen_ms >= since_ms.max(1);
         (self.states.is_empty() || self.states.iter().any(has_state))
             && self.first_seen_since_ms.is_none_or(is_recent)
             && is(&self.place, &row.place)
-            && is(&self.criticality, &row.criticality)
             && self.kind.as_ref().is_none_or(|kind| row.is_of_kind(kind))
+            && criticality.is_none_or(|name| name == row.criticality)
             && is(&self.fingerprint, row.fingerprint())
             && self.gateway.as_ref().is_none_or(is_at)
             && self.protocol.as_ref().is_none_or(speaks)

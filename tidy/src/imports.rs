@@ -11,7 +11,7 @@ use crate::tree::File;
 use crate::{Finding, modules};
 
 /// What each of our crates may know of the others, in its product code.
-const MAY_KNOW: [(&str, &[&str]); 20] = [
+const MAY_KNOW: [(&str, &[&str]); 21] = [
     ("proto", &["common"]),
     ("envelope", &[]),
     ("sys", &[]),
@@ -54,13 +54,27 @@ const MAY_KNOW: [(&str, &[&str]); 20] = [
         ],
     ),
     ("advisories", &[]),
+    ("spreadsheet", &[]),
     (
         "findings",
-        &["collector-api", "common", "inventory", "kms-client", "sys"],
+        &[
+            "collector-api",
+            "common",
+            "inventory",
+            "kms-client",
+            "spreadsheet",
+            "sys",
+        ],
     ),
     (
         "inventory",
-        &["collector-api", "common", "kms-client", "sys"],
+        &[
+            "collector-api",
+            "common",
+            "kms-client",
+            "spreadsheet",
+            "sys",
+        ],
     ),
     (
         "web-console",
@@ -102,6 +116,7 @@ const MAY_KNOW: [(&str, &[&str]); 20] = [
             "inventory",
             "advisories",
             "findings",
+            "spreadsheet",
         ],
     ),
     (

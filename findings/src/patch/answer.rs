@@ -1,5 +1,7 @@
 //! A row that comes back from the maintenance system: the names of its columns and of its states.
 
+use spreadsheet::cell::{half_width, is_placeholder, whole_number};
+
 use super::document::PatchState;
 
 /// What somebody reports of one advisory on one device. `None` changes nothing.
@@ -27,6 +29,8 @@ pub struct Answer {
     pub note: Option<String>,
     /// The version that was installed.
     pub new_version: Option<String>,
+    /// Whether that may be older than the device's, as after a rollback. Never so in a file.
+    pub allows_any_version: bool,
 }
 
 /// What the column `state` can say.
@@ -61,6 +65,13 @@ impl Columns {
             let mut names = names.split(' ');
             names.find_map(|name| header.iter().position(|it| it == name))
         });
+        let is_doubled = |column: &&usize| header[**column + 1..].contains(&header[**column]);
+        if let Some(column) = positions.iter().flatten().find(is_doubled) {
+            return Err(format!(
+                "it has two columns `{}`: remove one",
+                header[*column]
+            ));
+        }
         let [device, asset, advisory, reference, version, state, ..] = positions;
         let needed = [
             (device.or(asset), "`device` or `asset_number`"),
@@ -76,6 +87,21 @@ impl Columns {
         }
     }
 
+    /// As what a column is read.
+    pub(super) fn field(&self, column: usize) -> Option<&'static str> {
+        let index = self
+            .0
+            .iter()
+            .position(|position| *position == Some(column))?;
+        FIELDS.split(' ').nth(index)
+    }
+
+    /// The column of the new version.
+    pub(super) fn new_version(&self) -> Option<usize> {
+        let [.., column] = self.0;
+        column
+    }
+
     /// Reads a row. An empty cell erases nothing.
     #[must_use]
     pub fn answer(&self, line: usize, cells: &[String]) -> Answer {
@@ -85,18 +111,25 @@ impl Columns {
         let [device, asset, advisory, reference, version, answered @ ..] = cells;
         let given = |cell: Option<String>| cell.filter(|it| !it.is_empty());
         let [state, due, work_order, note, new_version] = answered.map(given);
+        let id = |cell: String| whole_number(&half_width(&cell)).to_owned();
+        let value = |cell: Option<String>| {
+            cell.filter(|text| !is_placeholder(text))
+                .as_deref()
+                .map(half_width)
+        };
         Answer {
             line,
-            device: device.unwrap_or_default().to_lowercase(),
-            asset_number: asset.unwrap_or_default(),
+            device: device.map(id).unwrap_or_default().to_lowercase(),
+            asset_number: asset.map(id).unwrap_or_default(),
             advisory: advisory.unwrap_or_default(),
             reference: given(reference),
             version,
             state,
-            due,
-            work_order,
+            due: value(due),
+            work_order: work_order.map(id),
             note,
-            new_version,
+            new_version: value(new_version),
+            allows_any_version: false,
         }
     }
 }
@@ -125,10 +158,14 @@ fn normal(name: &str) -> String {
     letters.flat_map(char::to_lowercase).collect()
 }
 
+const FIELDS: &str =
+    "device asset_number advisory reference version state due work_order note new_version";
+
 /// In the order of the fields of [`Answer`]; the better name first.
 const NAMES: [&str; 10] = [
     "device deviceid gerät",
-    "assetnumber asset assetno assetid assettag controlnumber equipmentnumber inventarnummer",
+    "assetnumber asset assetno assetid assettag controlnumber controlno equipmentnumber \
+     equipmentno inventarnummer inventarnr",
     "advisory advisoryid finding",
     "reference wardreference",
     "version softwareversion currentversion",

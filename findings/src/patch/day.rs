@@ -1,4 +1,4 @@
-//! Reads days as people and spreadsheets write them. It never guesses between day and month.
+//! Reads days as people and spreadsheets write them. Only dots imply that the day is first.
 
 use jiff::civil::{Date, date};
 
@@ -11,13 +11,87 @@ pub enum DateOrder {
     MonthFirst,
 }
 
+/// Reads the dates of one file, which show something about each other's order.
+pub(super) struct Dates {
+    stated: Option<DateOrder>,
+    /// The orders in which alone some date of the file is a day.
+    evident: Vec<DateOrder>,
+    has_dots: bool,
+}
+
+impl DateOrder {
+    const BOTH: [Self; 2] = [Self::DayFirst, Self::MonthFirst];
+
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::DayFirst => "dmy",
+            Self::MonthFirst => "mdy",
+        }
+    }
+}
+
+impl Dates {
+    pub(super) fn new<'a>(texts: impl Iterator<Item = &'a str>, stated: Option<DateOrder>) -> Self {
+        let mut dates = Self {
+            stated,
+            evident: Vec::new(),
+            has_dots: false,
+        };
+        for text in texts {
+            match DateOrder::BOTH.map(|order| only_day(text, Some(order)).ok()) {
+                [Some(_), None] => dates.evident.push(DateOrder::DayFirst),
+                [None, Some(_)] => dates.evident.push(DateOrder::MonthFirst),
+                [one, other] => dates.has_dots |= one != other && has_dots(text),
+            }
+        }
+        dates.evident.dedup();
+        dates
+    }
+
+    /// The order in which the dates that need one are read, if all have the same.
+    pub(super) fn assumed(&self) -> Option<DateOrder> {
+        self.stated.or(match self.evident[..] {
+            [] => self.has_dots.then_some(DateOrder::DayFirst),
+            [only] => Some(only),
+            _ => None,
+        })
+    }
+
+    /// As [`parse_day`]. A spreadsheet writes the `exported` day back in its own order.
+    pub(super) fn parse(&self, text: &str, exported: &str) -> Result<String, String> {
+        let is_possible = |order: &DateOrder| self.evident.iter().all(|evident| evident == order);
+        let is_implied = |order: &DateOrder| {
+            (has_dots(text) && *order == DateOrder::DayFirst)
+                || only_day(text, Some(*order)).is_ok_and(|day| day == exported)
+        };
+        let implied = DateOrder::BOTH
+            .into_iter()
+            .filter(is_possible)
+            .find(is_implied);
+        let day = only_day(text, self.stated.or(implied));
+        // `14.03.2027` has one reading, also among dates whose month is first.
+        if day.is_err() && has_dots(text) {
+            return only_day(text, None);
+        }
+        day
+    }
+}
+
 /// Returns the day as `YYYY-MM-DD`; a time of day is ignored.
 ///
 /// # Errors
 ///
 /// What to write instead.
 pub fn parse_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
-    let text = text.trim();
+    Dates::new(std::iter::empty(), order).parse(text, "")
+}
+
+fn has_dots(text: &str) -> bool {
+    without_time(text).contains('.')
+}
+
+fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, String> {
+    let text = spreadsheet::cell::whole_number(text.trim());
     let mut days: Vec<_> = readings(text, order).into_iter().flatten().collect();
     days.retain(|it| (2000..2200).contains(&it.year()));
     days.dedup();
@@ -41,12 +115,15 @@ fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
             [of_parts(year, month, day), None]
         }
         (&[month, day, year], _) if is_name(month) => [of_parts(year, month, day), None],
-        // Where dates have dots, the day is first.
-        (&[day, month, year], _) if is_name(month) || text.contains('.') => {
-            [of_parts(year, month, day), None]
-        }
+        (&[day, month, year], _) if is_name(month) => [of_parts(year, month, day), None],
         (&[day, month, year], Some(DateOrder::DayFirst))
         | (&[month, day, year], Some(DateOrder::MonthFirst)) => [of_parts(year, month, day), None],
+        // With hyphens, a short year may also be first: `27-03-14`.
+        (&[one, month, other], None)
+            if text.contains('-') && other.len() == 2 && of_parts(other, one, month).is_none() =>
+        {
+            [of_parts(other, month, one), of_parts(one, month, other)]
+        }
         (&[one, other, year], None) => [of_parts(year, other, one), of_parts(year, one, other)],
         _ => [None; 2],
     }
@@ -119,8 +196,11 @@ mod tests {
         assert!(error.contains("2027-04-03 or 2027-03-04"), "{error}");
         let day = parse_day("03/04/2027", Some(DateOrder::MonthFirst));
         assert_eq!(day.as_deref(), Ok("2027-03-04"));
+        let day = parse_day("14.03.2027", Some(DateOrder::MonthFirst));
+        assert_eq!(day.as_deref(), Ok("2027-03-14"));
         for text in [
             "",
+            "27-03-14",
             "soon",
             "2027-02-30",
             "14-Mar",

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use collector_api::finding::parse_number;
 use common::error::Error;
-use inventory::{Field, edit};
+use inventory::{Field, edit, version_change};
 use kms_client::Client;
 use serde::Serialize;
 
 use super::answer::{Answer, Reported};
-use super::day::{DateOrder, parse_day};
+use super::day::{DateOrder, Dates};
 use super::document::{PatchEntry, PatchState, record};
 use super::work_list::{Status, WorkItem, WorkList};
 use crate::documents::check_length;
@@ -68,7 +68,7 @@ struct Planner<'a> {
     list: &'a WorkList,
     items: HashMap<&'a str, Vec<&'a WorkItem>>,
     by_asset: HashMap<String, Vec<&'a str>>,
-    order: Option<DateOrder>,
+    dates: Dates,
     /// The version that the answers have installed on a device.
     installed: HashMap<&'a str, &'a str>,
     /// The line that has changed an advisory on a device, and the hash of the new status.
@@ -80,7 +80,8 @@ impl Plan {
     /// Compares; no I/O.
     #[must_use]
     pub fn new(list: &WorkList, answers: &[Answer], order: Option<DateOrder>) -> Self {
-        let mut planner = Planner::new(list, order);
+        let days = answers.iter().filter_map(|answer| answer.due.as_deref());
+        let mut planner = Planner::new(list, Dates::new(days, order));
         // Installations first: the device's other answers apply to its new version.
         let is_installed = |it: &&Answer| reported(it) == Ok(Some(Reported::Installed));
         let (installed, others): (Vec<_>, Vec<_>) = answers.iter().partition(is_installed);
@@ -116,7 +117,7 @@ impl Plan {
 }
 
 impl<'a> Planner<'a> {
-    fn new(list: &'a WorkList, order: Option<DateOrder>) -> Self {
+    fn new(list: &'a WorkList, dates: Dates) -> Self {
         let mut items = HashMap::<_, Vec<_>>::new();
         for item in &list.items {
             items.entry(&*item.device).or_default().push(item);
@@ -131,7 +132,7 @@ impl<'a> Planner<'a> {
             list,
             items,
             by_asset,
-            order,
+            dates,
             installed: HashMap::new(),
             changed: HashMap::new(),
             plan: Plan::default(),
@@ -153,6 +154,11 @@ impl<'a> Planner<'a> {
         let version = version.filter(|it| !it.is_empty());
         let version = version.ok_or("`installed` needs the new version, in `new_version`")?;
         check_length("version", version, NAME_BYTES_MAX).map_err(|it| it.to_string())?;
+        if !version_change::is_version(version) {
+            return Err(format!(
+                "{version:?} is no version: write the one that the device shows"
+            ));
+        }
         if let Some(other) = self.installed.get(device) {
             let conflict = || format!("another row installs {other:?} on {device}: correct one");
             return same_version(other, version)
@@ -175,6 +181,16 @@ impl<'a> Planner<'a> {
         let item = item.ok_or_else(|| not_affected(device, answer))?;
         if !is_current {
             return Err(version_changed(item));
+        }
+        if !answer.allows_any_version {
+            let known = if before.is_empty() {
+                &item.version
+            } else {
+                before
+            };
+            version_change::check(known, version).map_err(|problem| {
+                format!("{problem}: correct it, or record it with `ward patch set`")
+            })?;
         }
         self.installed.insert(device, version);
         self.plan.installations.push(Installation {
@@ -260,13 +276,7 @@ impl<'a> Planner<'a> {
         current: &Status,
     ) -> Result<Status, String> {
         let due = answer.due.as_deref().filter(|it| !it.is_empty());
-        let due = due.map(|text| {
-            // A spreadsheet writes the exported day in its own order.
-            let is_current = |order| parse_day(text, Some(order)).as_ref() == Ok(&current.due);
-            let orders = [DateOrder::DayFirst, DateOrder::MonthFirst];
-            let order = self.order.or(orders.into_iter().find(|it| is_current(*it)));
-            parse_day(text, order)
-        });
+        let due = due.map(|text| self.dates.parse(text, &current.due));
         Ok(Status {
             state: match state {
                 Some(Reported::State(state)) => state.as_str().to_owned(),

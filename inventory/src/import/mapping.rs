@@ -74,7 +74,12 @@ impl Mapping {
         mapping.propose_best(PHONE, Target::Field(Field::Contact));
         mapping.propose_best(DEVICE, Target::Device);
         // Elsewhere a name is a description, and an id the number on the device's label.
-        let is_netbox = ["site", "role"].map(|it| mapping.position(it).is_some()) == [true; 2];
+        let has = |names: &str| {
+            names
+                .split(' ')
+                .any(|name| mapping.position(name).is_some())
+        };
+        let is_netbox = has("site standort") && has("role devicerole rolle geräterolle");
         let (name, target) = match is_netbox {
             true => ("name", Target::Device),
             false => ("id", Target::Field(Field::AssetNumber)),
@@ -87,7 +92,11 @@ impl Mapping {
 
     fn propose_best(&mut self, names: &str, target: Target) {
         let free = self.columns.iter_mut().filter(|it| it.1 == Target::Ignored);
-        let ranked = free.filter_map(|it| Some((rank(names, &normal(&it.0))?, it)));
+        let ranked = free.filter_map(|column| {
+            let exact = rank(names, &normal(&column.0)).map(|rank| (rank, 0));
+            let qualified = || rank(names, &names::unqualified(&column.0)).map(|rank| (rank, 1));
+            Some((exact.or_else(qualified)?, column))
+        });
         if let Some((_, best)) = ranked.min_by_key(|(rank, _)| *rank) {
             best.1 = target;
         }

@@ -34,30 +34,44 @@ pub(super) fn normal(name: &str) -> String {
     normal
 }
 
-/// The position of a normal name among `names`. There `#` stands for any word for a number.
+/// The position of a normal name among `names`. There `#` stands for any word for a number, and `@`
+/// for any word for a version.
 pub(super) fn rank(names: &str, name: &str) -> Option<usize> {
-    const NUMBER: [&str; 7] = ["number", "no", "nr", "num", "nummer", "id", "code"];
-    names
-        .split(' ')
-        .position(|known| match known.strip_suffix('#') {
-            Some(stem) => name
-                .strip_prefix(stem)
-                .is_some_and(|it| NUMBER.contains(&it)),
-            None => known == name,
-        })
+    names.split(' ').position(|known| {
+        let endings = match known.as_bytes().last() {
+            Some(b'#') => "number no nr num nummer id code",
+            Some(b'@') => "version versionno ver vers rev revision revlevel release level stand",
+            _ => return known == name,
+        };
+        let rest = name.strip_prefix(&known[..known.len() - 1]);
+        rest.is_some_and(|rest| endings.split(' ').any(|ending| ending == rest))
+    })
+}
+
+/// The normal name without what qualifies it: `serialno` for `Equipment Serial No (label)`.
+pub(super) fn unqualified(column: &str) -> String {
+    let name = normal(column.split(['(', '[']).next().unwrap_or(column));
+    let mut qualifiers = "current installed equipment device asset mfr mfg cf aktuelle".split(' ');
+    let rest = qualifiers.find_map(|qualifier| name.strip_prefix(qualifier));
+    // `Equipment Type` is no model.
+    rest.filter(|rest| *rest != "type")
+        .unwrap_or(&name)
+        .to_owned()
 }
 
 /// The names of each field, the best first.
 pub(super) const NAMES: [(Field, &str); 12] = [
     (
         Field::Vendor,
-        "vendor manufacturer hersteller make mfr mfg oem manufacturername herstellername brand \
-         fabrikat maker vendorname",
+        // Beside a manufacturer, the vendor is the dealer.
+        "manufacturer hersteller make mfr mfg mfgr manuf oem manufacturername mfrname mfgname \
+         manufacturedby herstellername brand fabrikat maker fabricant fabricante produttore \
+         fabrikant producent vendor vendorname",
     ),
     (
         Field::Model,
-        "model modell devicetype modelname model# geraetetyp typmodell modelltyp typ type \
-         typbezeichnung modellbezeichnung product productname produkt",
+        "model modell modelname model# devicetype geraetetyp typmodell modelltyp typ type \
+         typbezeichnung modellbezeichnung product productname produkt modèle modelo modello",
     ),
     (
         Field::Serial,
@@ -65,8 +79,8 @@ pub(super) const NAMES: [(Field, &str); 12] = [
     ),
     (
         Field::SoftwareVersion,
-        "softwareversion swversion firmwareversion softwarestand swstand firmware software \
-         fwversion softwarerevision swrev firmwarestand version",
+        "software@ sw@ firmware@ fw@ softwarefirmware@ swfw@ softwarefirmware firmware software sw \
+         fw version",
     ),
     (
         Field::Mac,
@@ -75,13 +89,13 @@ pub(super) const NAMES: [(Field, &str); 12] = [
     ),
     (
         Field::Location,
-        "location standort currentlocation locationname aufstellort aufstellungsort einsatzort \
-         station ward ort place area bereich",
+        "location lokation standort currentlocation locationname aufstellort aufstellungsort \
+         einsatzort station ward ort place area bereich",
     ),
     (
         Field::Owner,
         "owner department abteilung dept owningdepartment ownerdepartment fachabteilung betreiber \
-         eigentuemer tenant costcenter costcentre kostenstelle",
+         eigentuemer tenant mandant costcenter costcentre kostenstelle",
     ),
     (
         Field::Criticality,

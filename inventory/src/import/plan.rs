@@ -3,20 +3,22 @@
 use std::collections::{BTreeMap, HashMap};
 
 use serde::Serialize;
+use spreadsheet::{cell, conversions};
 
 use super::mapping::Target;
-use super::record::{KEYS, Record, comparable, key_text};
+use super::record::{Form, KEYS, Record, comparable, key_text};
 use crate::field::{Field, Fields};
 use crate::phrases::counted;
 use crate::row::Row;
 use crate::snapshot::Snapshot;
+use crate::version_change;
 
 /// What an import would do.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Plan {
     /// In the order of the file.
     pub rows: Vec<PlannedRow>,
-    /// The devices in service that no row is about.
+    /// The devices in service that no row is about, or only one that calls them disposed.
     pub not_in_file: Vec<String>,
 }
 
@@ -37,6 +39,17 @@ pub struct PlannedRow {
     pub not_as_observed: Vec<Change>,
     /// Why it is unreadable or has failed, and what to do.
     pub problem: String,
+    /// Why it is skipped, or a value of it is not taken.
+    pub note: String,
+}
+
+/// Which versions of a file replace that of a device.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Versions {
+    /// A row with any other is refused: the list may be from before a patch.
+    OnlyLater,
+    /// All, but for those that a spreadsheet has changed.
+    Any,
 }
 
 /// What becomes of a row.
@@ -52,7 +65,7 @@ pub enum Outcome {
     Differs,
     /// It is left out.
     Unreadable,
-    /// It is an unknown host of Ward's own export, and is left out.
+    /// It is a heading, a device that is not in service, or an unknown host of Ward's own export.
     Skipped,
     /// The cluster has refused it.
     Failed,
@@ -72,14 +85,14 @@ pub struct Change {
 impl Plan {
     /// Compares the rows of a file with the devices of a snapshot.
     #[must_use]
-    pub fn new(snapshot: &Snapshot, records: &[Record]) -> Self {
+    pub fn new(snapshot: &Snapshot, records: &[Record], versions: Versions) -> Self {
         let devices = Devices::new(snapshot);
         let rows = records.iter().map(|record| {
             let mut row = PlannedRow {
                 line: record.line,
                 ..PlannedRow::default()
             };
-            if let Err(problem) = devices.plan(record, &mut row) {
+            if let Err(problem) = devices.plan(record, versions, &mut row) {
                 row.refuse(problem);
             }
             row
@@ -87,7 +100,7 @@ impl Plan {
         let mut rows: Vec<_> = rows.collect();
         refuse_doubles(&mut rows, records);
         let mut others = devices.by_id;
-        for row in &rows {
+        for row in rows.iter().filter(|row| row.outcome != Outcome::Skipped) {
             others.remove(&*row.device);
         }
         let others = others.into_values().filter(|row| row.is_in_service());
@@ -108,7 +121,7 @@ impl Plan {
         let rows = counted(self.rows.len(), "row");
         let mut text = format!("{rows}: {same} match, {new} new, {differ} differ");
         if let skipped @ 1.. = count(Outcome::Skipped) {
-            text += &format!(", {} skipped", counted(skipped, "unknown host"));
+            text += &format!(", {skipped} skipped");
         }
         for (outcome, label) in [
             (Outcome::Unreadable, "unreadable"),
@@ -131,6 +144,39 @@ impl PlannedRow {
         (self.outcome, self.problem) = (Outcome::Unreadable, problem);
         self.changes.clear();
         self.not_as_observed.clear();
+    }
+
+    /// Retains a version whose zeros a spreadsheet has dropped.
+    fn retain_version(&mut self) {
+        let is_shortened = |change: &Change| {
+            change.field == Field::SoftwareVersion
+                && conversions::is_shortened(&change.before, &change.after)
+        };
+        if let Some(index) = self.changes.iter().position(is_shortened) {
+            let Change { before, after, .. } = self.changes.remove(index);
+            self.note = format!(
+                "the version stays {before}, which a spreadsheet turns into {after}; \
+                 `ward device update` changes it"
+            );
+        }
+    }
+
+    fn check_version(&self) -> Result<(), String> {
+        let is_version = |change: &&Change| change.field == Field::SoftwareVersion;
+        let Some(Change { before, after, .. }) = self.changes.iter().find(is_version) else {
+            return Ok(());
+        };
+        // A column with two decimals shows 2.4 as 2.40, which is a later version.
+        let is_padded = conversions::is_shortened(after, before)
+            && version_change::check(after, before).is_err();
+        let checked = if is_padded {
+            Err(format!(
+                "a spreadsheet may have made the version {after} of the device's {before}"
+            ))
+        } else {
+            version_change::check(before, after)
+        };
+        checked.map_err(|problem| format!("{problem}: correct the list, or use --any-version"))
     }
 
     fn changes(&self, field: Field) -> bool {
@@ -166,25 +212,35 @@ impl<'a> Devices<'a> {
     }
 
     /// Fills `row` as far as it gets, so that an unreadable row still names its device.
-    fn plan(&self, record: &Record, row: &mut PlannedRow) -> Result<(), String> {
-        if record.device.starts_with('?') {
-            row.outcome = Outcome::Skipped;
-            return Ok(());
-        }
+    fn plan(
+        &self,
+        record: &Record,
+        versions: Versions,
+        row: &mut PlannedRow,
+    ) -> Result<(), String> {
         let found = self.find(record);
         if let Ok(Some((device, matched_by))) = found {
             (row.device, row.matched_by) = (device.id.clone(), matched_by);
         }
         record.problem.clone().map_or(Ok(()), Err)?;
-        let device = found?.map(|(device, _)| device);
+        let device = found.map(|found| found.map(|(device, _)| device));
+        if let Some(reason) = reason_to_skip(record, device.clone().unwrap_or_default()) {
+            (row.outcome, row.note) = (Outcome::Skipped, reason);
+            return Ok(());
+        }
+        let device = device?;
         let none = Fields::default();
         row.changes = changes(device.map_or(&none, |it| &it.declared), &record.fields);
+        row.retain_version();
         let counts = |(target, _): &&(Target, String)| match target {
             Target::Field(field) => row.changes(*field),
             Target::Device | Target::Ignored => device.is_none(),
         };
         if let Some((_, suspect)) = record.suspects.iter().find(counts) {
             return Err(suspect.clone());
+        }
+        if versions == Versions::OnlyLater {
+            row.check_version()?;
         }
         self.check_keys(record, row)?;
         let Some(device) = device else {
@@ -267,7 +323,14 @@ impl<'a> Devices<'a> {
     }
 
     fn new_id(&self, record: &Record) -> Result<String, String> {
-        if record.is_single_cell {
+        if record.form == Form::Unusual {
+            return Err(format!(
+                "{} is unlike the other ids, as in a heading or a footer: remove the row, or \
+                 complete it",
+                cell::quoted(record.name())
+            ));
+        }
+        if record.form == Form::SingleCell {
             return Err("it has only one cell, like a heading or a sum: remove it".to_owned());
         }
         let Some(id) = record.new_id() else {
@@ -280,6 +343,30 @@ impl<'a> Devices<'a> {
             )),
             false => Ok(id),
         }
+    }
+}
+
+/// Why a row, which matches this device or none, is left out without being wrong.
+fn reason_to_skip(record: &Record, device: Option<&Row>) -> Option<String> {
+    if record.device.starts_with('?') {
+        return Some("it is an unknown host of Ward's export".to_owned());
+    }
+    if record.form == Form::Heading && device.is_none() {
+        return Some(format!("{} is a heading", cell::quoted(record.name())));
+    }
+    let status = record.not_in_service.as_ref()?;
+    match device {
+        None => Some(format!("{}, so it is not enrolled", status.cause)),
+        Some(device) if !device.is_in_service() => {
+            let differs = !changes(&device.declared, &record.fields).is_empty();
+            differs.then(|| status.cause.clone())
+        }
+        Some(Row { id, .. }) => status.is_final.then(|| {
+            format!(
+                "{}, but {id} is in service in Ward: see `ward device retire`",
+                status.cause
+            )
+        }),
     }
 }
 

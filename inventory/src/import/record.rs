@@ -1,8 +1,11 @@
 //! One row of a file, read by a mapping.
 
+use spreadsheet::{Row, cell, conversions};
+
 use super::mapping::{Mapping, Target};
 use super::names::normal;
-use crate::field::{Field, Fields, MOST_CRITICAL, check_length, normal_mac};
+use super::status::NotInService;
+use crate::field::{Field, Fields, check_length, normal_mac, standard_criticality};
 
 /// The values of a row. An empty one means that the row says nothing of that field.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,43 +20,60 @@ pub struct Record {
     pub suspects: Vec<(Target, String)>,
     /// Why the whole row cannot be read.
     pub problem: Option<String>,
-    /// Whether it has only one cell, like a heading or a sum.
-    pub is_single_cell: bool,
+    /// Whether it resembles a device.
+    pub(super) form: Form,
+    /// How many of its cells are not empty.
+    pub(super) cell_count: usize,
+    /// Whether a cell such as `n/a` was read as empty.
+    pub(super) has_placeholder: bool,
+    pub(super) not_in_service: Option<NotInService>,
+}
+
+/// How a row compares with the others of its list. That matters only if it matches no device.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Form {
+    #[default]
+    Device,
+    /// One text, where the others have a number.
+    Heading,
+    SingleCell,
+    /// Its id is unlike those of the others.
+    Unusual,
 }
 
 impl Record {
-    /// Reads the cells of a row. `damage` says what a spreadsheet seems to have done to a cell.
-    #[must_use]
-    pub fn read(
-        mapping: &Mapping,
-        line: usize,
-        cells: &[String],
-        damage: impl Fn(Target, &str) -> Option<String>,
-    ) -> Self {
+    /// Reads the cells of a row.
+    pub(super) fn read(mapping: &Mapping, row: &Row) -> Self {
         let columns = mapping.columns();
-        let filled = cells.iter().filter(|cell| !cell.is_empty()).count();
         let mut record = Self {
-            line,
-            is_single_cell: filled == 1,
+            line: row.line,
+            cell_count: row.filled().count(),
+            problem: row.problem.clone(),
             ..Self::default()
         };
-        if cells.iter().skip(columns.len()).any(|it| !it.is_empty()) {
-            let problem = "it has more cells than the header: put quotation marks around a cell \
-                           that has the separator";
-            record.problem = Some(problem.to_owned());
+        if row
+            .cells
+            .iter()
+            .skip(columns.len())
+            .any(|cell| !cell.is_empty())
+        {
+            let problem = "it has more cells than the header: name the last column, or empty it";
+            record.problem.get_or_insert_with(|| problem.to_owned());
         }
-        for ((column, target), cell) in columns.iter().zip(cells) {
-            let cell = one_line(cell);
-            if *target == Target::Ignored || is_placeholder(*target, &cell) {
+        for ((column, target), text) in columns.iter().zip(&row.cells) {
+            if *target == Target::Ignored || text.is_empty() {
                 continue;
             }
-            let suspect = damage(*target, &cell).or_else(|| malformed(*target, &cell));
-            if let Some(suspect) = suspect {
-                let shown: String = cell.chars().take(SHOWN_LETTERS_MAX).collect();
-                let suspect = format!("{column} is \"{shown}\": {suspect}");
+            let text = value_of(*target, text);
+            if is_placeholder(*target, &text) {
+                record.has_placeholder = true;
+                continue;
+            }
+            if let Some(suspect) = damage(*target, &text).or_else(|| malformed(*target, &text)) {
+                let suspect = format!("{column} is {}: {suspect}", cell::quoted(&text));
                 record.suspects.push((*target, suspect));
             }
-            record.add(*target, cell);
+            record.add(*target, text);
         }
         for field in Field::ALL {
             if let Err(error) = check_length(field.as_str(), record.fields.get(field)) {
@@ -75,11 +95,16 @@ impl Record {
         self.fields.set(field, value);
     }
 
-    /// The id that it would be enrolled with: its device's, or else made of another key.
-    pub(super) fn new_id(&self) -> Option<String> {
+    /// Its device, or else its surest key; empty if it has none.
+    pub(super) fn name(&self) -> &str {
         let keys = KEYS.map(|field| self.fields.get(field));
         let mut names = [&*self.device].into_iter().chain(keys);
-        let name = names.find(|name| !name.is_empty())?.to_lowercase();
+        names.find(|name| !name.is_empty()).unwrap_or_default()
+    }
+
+    /// The id that it would be enrolled with.
+    pub(super) fn new_id(&self) -> Option<String> {
+        let name = self.name().to_lowercase();
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
         let letters = name.chars().map(|letter| match is_allowed(letter) {
             true => letter.to_string(),
@@ -104,7 +129,7 @@ pub(super) fn comparable(field: Field, value: &str) -> String {
 /// A key as it is compared: in any case, and a number also as a spreadsheet writes it, without
 /// leading zeros and in groups of three digits.
 pub(super) fn key_text(field: Field, value: &str) -> String {
-    let text = comparable(field, value).to_lowercase();
+    let text = comparable(field, cell::whole_number(value)).to_lowercase();
     let groups: Vec<_> = text.split(['.', ',', ' ']).collect();
     let is_digits = |group: &&str| !group.is_empty() && group.bytes().all(|it| it.is_ascii_digit());
     let is_number = groups.iter().all(is_digits) && groups[1..].iter().all(|it| it.len() == 3);
@@ -118,44 +143,71 @@ fn one_line(cell: &str) -> String {
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Locations and the names of people retain their full-width letters.
+fn value_of(target: Target, text: &str) -> String {
+    let text = one_line(text);
+    let matched = [
+        Field::Vendor,
+        Field::Model,
+        Field::SoftwareVersion,
+        Field::Criticality,
+    ];
+    match target {
+        Target::Field(field) if matched.contains(&field) => cell::half_width(&text),
+        _ if is_id(target) => cell::whole_number(&cell::half_width(&text)).to_owned(),
+        Target::Device | Target::Field(_) | Target::Ignored => text,
+    }
+}
+
 /// The spelling that Ward uses.
 fn standard(field: Field, value: String) -> String {
-    let standard = match (field, &*normal(&value)) {
-        (Field::Mac, _) => return normal_mac(&value).unwrap_or(value),
-        (Field::Criticality, "lifesupport" | "lifesustaining" | "lebenserhaltend") => MOST_CRITICAL,
-        (Field::Criticality, "diagnostic" | "diagnostisch" | "diagnostik") => "diagnostic",
-        (Field::Criticality, "administrative" | "administrativ") => "administrative",
-        _ => return value,
-    };
-    standard.to_owned()
+    if field == Field::Mac {
+        normal_mac(&value).unwrap_or(value)
+    } else if field == Field::Criticality {
+        standard_criticality(&value).to_owned()
+    } else {
+        value
+    }
+}
+
+fn is_id(target: Target) -> bool {
+    target == Target::Device || KEYS.map(Target::Field).contains(&target)
 }
 
 /// Whether a cell is what people type for a value that they do not have.
-fn is_placeholder(target: Target, cell: &str) -> bool {
-    const ANYWHERE: [&str; 8] = [
-        "n/a",
-        "n.a.",
-        "k.a.",
-        "k. a.",
-        "null",
-        "nan",
-        "unknown",
-        "unbekannt",
-    ];
-    const OF_KEYS: [&str; 6] = ["none", "na", "ohne", "keine", "tbd", "0"];
-    let cell = cell.to_lowercase();
-    let is_key = KEYS.map(Target::Field).contains(&target);
-    let is_listed = ANYWHERE.contains(&&*cell) || (is_key && OF_KEYS.contains(&&*cell));
-    (is_listed && target != Target::Device) || cell.chars().all(|it| "-–—?./".contains(it))
+fn is_placeholder(target: Target, text: &str) -> bool {
+    const OF_NUMBERS: &str = "none na nil unk nsn nosn noserial noserialnumber notag missing \
+        pending various illegible unreadable notfound notlisted notspecified defaultstring \
+        tobefilledbyoem ohne keine fehlt entfaellt nichtvorhanden nichtlesbar unleserlich";
+    let name = normal(text);
+    if target == Target::Device {
+        return name.is_empty();
+    }
+    let is_run = |letter: char| name.chars().all(|other| other == letter);
+    let is_filler = is_run('0') || is_run('x') || (name.len() > 5 && (is_run('9') || is_run('f')));
+    let is_number = is_id(target) || target == Target::Field(Field::SoftwareVersion);
+    cell::is_placeholder(text)
+        || (is_id(target) && is_filler && name.len() <= ID_BYTES_MAX)
+        || (is_number && OF_NUMBERS.split(' ').any(|known| known == name))
+}
+
+/// What a spreadsheet or another program seems to have done to a cell.
+fn damage(target: Target, text: &str) -> Option<String> {
+    if text.contains(|letter: char| letter.is_control() || letter == char::REPLACEMENT_CHARACTER) {
+        Some("it has a control character, or has lost a letter: type the value again".to_owned())
+    } else if is_id(target) {
+        conversions::of_id(text)
+    } else if target == Target::Field(Field::SoftwareVersion) {
+        conversions::of_version(text)
+    } else {
+        conversions::of_text(text)
+    }
 }
 
 fn malformed(target: Target, cell: &str) -> Option<String> {
     let is_malformed = target == Target::Field(Field::Mac) && normal_mac(cell).is_none();
     is_malformed.then(|| "write one MAC address, such as 00:a0:37:07:76:96".to_owned())
 }
-
-/// Of a cell in a message.
-const SHOWN_LETTERS_MAX: usize = 40;
 
 /// Of a device's id.
 const ID_BYTES_MAX: usize = 64;

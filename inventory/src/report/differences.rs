@@ -49,7 +49,11 @@ pub(super) fn find(
             found.extend(versions(row, by_device.get(&*row.id).copied()));
         }
         if unlisted.contains(&row.id) {
-            found.push((Kind::Unknown, "enrolled, and not in the file".to_owned()));
+            let skipped = by_device
+                .get(&*row.id)
+                .filter(|listed| !listed.note.is_empty());
+            let detail = skipped.map_or("enrolled, and not in the file", |listed| &listed.note);
+            found.push((Kind::Unknown, detail.to_owned()));
         }
         findings.extend(found.into_iter().map(|(kind, detail)| Finding {
             kind,

@@ -1,9 +1,10 @@
 //! Mappings of columns, and what rows would change.
 
 use inventory::Field::{AssetNumber, Location, Mac, Serial, Vendor};
-use inventory::import::{Mapping, Outcome, Plan, Record, Target};
+use inventory::import::{Mapping, Outcome, Plan, Target};
 use kms_client::model::DeviceState;
 
+use crate::saved_lists::import;
 use crate::site::Site;
 
 fn cells(line: &str) -> Vec<String> {
@@ -12,11 +13,7 @@ fn cells(line: &str) -> Vec<String> {
 
 /// The first line is the header.
 pub(crate) fn plan(site: &Site, lines: &[&str]) -> Plan {
-    let mapping = Mapping::propose(&cells(lines[0])).unwrap();
-    let damage = |_, cell: &str| cell.contains("E+").then(|| "a number".to_owned());
-    let rows = lines.iter().enumerate().skip(1);
-    let records = rows.map(|(at, line)| Record::read(&mapping, at + 1, &cells(line), damage));
-    Plan::new(&site.snapshot(), &records.collect::<Vec<_>>())
+    import(site, lines.join("\n").as_bytes()).unwrap().0
 }
 
 /// Each row as its outcome, its device and its problem.
@@ -40,6 +37,14 @@ fn usual_names_of_columns_are_recognised() {
         (
             "ID;Name;Status;Site;Location;Role;Manufacturer;Type;Serial number;Asset tag",
             "ignore device ignore ignore location ignore vendor model serial asset_number",
+        ),
+        (
+            "ID;Name;Mandant;Standort;Lokation;Rolle;Hersteller;Typ;Seriennummer;Asset-Tag",
+            "ignore device owner ignore location ignore vendor model serial asset_number",
+        ),
+        (
+            "Tag;Vendor;Equipment Manufacturer;Serial No (label);Current F/W Rev.",
+            "asset_number ignore vendor serial software_version",
         ),
         (
             "ID;Serial;Serial;;x",
@@ -87,7 +92,7 @@ fn rows_are_matched_by_each_key_and_empty_cells_erase_nothing() {
     assert_eq!(results(&plan).join(","), expected);
     assert_eq!(plan.rows[1].changes.len(), 1);
     assert_eq!(plan.not_in_file, ["unlisted"]);
-    let summary = "7 rows: 3 match, 1 new, 2 differ, 1 unknown host skipped, 0 unreadable";
+    let summary = "7 rows: 3 match, 1 new, 2 differ, 1 skipped, 0 unreadable";
     assert_eq!(plan.summary(), summary);
 }
 
@@ -107,10 +112,10 @@ fn what_cannot_be_decided_is_unreadable() {
         (&["B1;;;00:a0:37:00:00:01"], "is that of mon-2"),
         (&["A2;S7;;", "A2;S8;;"], "is also in line"),
         (&["A3;S7;;"], "old is revoked"),
-        (&["B1;1.2E+11;;"], "serial is \"1.2E+11\": a number"),
+        (&["B1;1.2E+11;;"], "serial is \"1.2E+11\": a spreadsheet"),
         (&["B1;;;00:a0"], "one MAC address"),
         (&["B1;S9;Acme;;Inc."], "more cells"),
-        (&["Total 412;;;"], "only one cell"),
+        (&["ICU 412;;;"], "only one cell"),
         (&[";n/a;Acme;"], "can be an id"),
         (&["mon-1;S9;;"], "another device's"),
         (&[&*long], "more than 256 bytes"),

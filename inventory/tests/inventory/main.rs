@@ -8,4 +8,5 @@ mod exports;
 mod imports;
 mod reports;
 mod rows;
+mod saved_lists;
 mod site;

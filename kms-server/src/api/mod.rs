@@ -47,7 +47,7 @@ pub(crate) mod request_limits;
 pub(crate) mod retention;
 pub(crate) mod rewraps;
 mod route_entries;
-mod routes;
+pub(crate) mod routes;
 mod seals;
 mod secrets;
 pub(crate) mod server;

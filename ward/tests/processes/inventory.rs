@@ -3,7 +3,8 @@
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
 
-use serde_json::json;
+use serde_json::{Value, json};
+use spreadsheet::testing::{table, xlsx};
 
 use crate::harness::{Stack, WARD, skip};
 use crate::policies::entered_with;
@@ -98,6 +99,49 @@ fn the_list_of_a_maintenance_system_is_compared_imported_and_imported_again() {
         assert!(screen.contains("updated 1"), "{screen}");
         assert_prints(run(&stack, &line), &["1 row: 1 match"]);
     }
+    a_workbook_is_accounted_for(&stack);
+    only_an_export_to_a_file_has_a_byte_order_mark(&stack);
+}
+
+fn a_workbook_is_accounted_for(stack: &Stack) {
+    let list = table("Asset No|Software Rev|Status\n4712|3.9|Active\n4800|1.0|Disposed\nTotal:|2");
+    let workbook = xlsx(&[("Devices", &list)]);
+    let output = import(stack, "--dry-run --output json", &workbook);
+    assert_refused(
+        &output,
+        "INVALID_ARGUMENT",
+        "no row of the file can be used",
+    );
+    let account = &serde_json::from_slice::<Value>(&output.stdout).unwrap()["account"];
+    assert_eq!(
+        ["read", "taken", "skipped", "refused"].map(|name| &account[name]),
+        [3, 0, 2, 1]
+    );
+    assert_eq!(account["assumed"]["sheet"], "Devices");
+    let expected = [
+        "4.0 → 3.9",
+        "Skipped line 3: Status is",
+        "3 rows read: 1 taken, 2 skipped, 0 refused\n",
+    ];
+    assert_prints(import(stack, "--yes --any-version", &workbook), &expected);
+}
+
+fn only_an_export_to_a_file_has_a_byte_order_mark(stack: &Stack) {
+    let piped = assert_prints(run(stack, "device export"), &["Dräger"]);
+    assert!(piped.starts_with("device,"));
+    let path = stack.dir().join("export.csv");
+    let mut export = Command::new(WARD);
+    export
+        .args(["device", "export"])
+        .env("WARD_HOME", stack.dir());
+    export
+        .stdout(std::fs::File::create(&path).unwrap())
+        .status()
+        .unwrap();
+    assert_eq!(
+        std::fs::read_to_string(path).unwrap(),
+        format!("\u{feff}{piped}")
+    );
 }
 
 #[test]

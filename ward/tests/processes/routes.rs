@@ -205,12 +205,44 @@ fn a_change_refuses_no_device_and_ends_its_connections_only_when_asked() {
         let notes = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && notes.contains(note), "{notes}");
     }
+    a_dry_run_names_the_contained_device(&stack);
     let output = run(&stack, &add("mon-5", free_address()));
     let notes = String::from_utf8_lossy(&output.stderr);
     assert!(notes.contains("mon-2 is contained, and can now"), "{notes}");
     let output = run(&stack, "route remove mon-2");
     let notes = String::from_utf8_lossy(&output.stderr);
     assert!(notes.contains("and without its route"), "{notes}");
+}
+
+fn a_dry_run_names_the_contained_device(stack: &Stack) {
+    let file = format!(
+        "device,listen,from,service\nmon-6,{},127.0.0.0/8,lab",
+        free_address()
+    );
+    let import = |options: &[&str]| {
+        stack.ward_with(
+            &[&["route", "import", "-"], options].concat(),
+            file.as_bytes(),
+        )
+    };
+    let notes = String::from_utf8(import(&["--dry-run"]).stderr).unwrap();
+    assert!(
+        notes.contains("mon-2 is contained, and could then"),
+        "{notes}"
+    );
+
+    let policy = stack.dir().join("no-release.cedar");
+    let text = r#"@id("no-release")
+                  forbid (principal, action == Ward::Action::"ReleaseDevice", resource);"#;
+    std::fs::write(&policy, text).unwrap();
+    assert_prints(run(stack, &format!("policy put {}", policy.display())), &[]);
+    assert_refused(
+        &import(&["--dry-run"]),
+        "INVALID_ARGUMENT",
+        "line 2: mon-2 is contained",
+    );
+    assert_refused(&import(&[]), "DENIED", "permission to release");
+    assert_prints(run(stack, "policy delete no-release"), &[]);
 }
 
 #[test]

@@ -151,7 +151,8 @@ pub(crate) async fn check(
     let applied = convert::applied(call.node.replica.applied_index());
     let changes = request.changes.unwrap_or_default();
     let plan = call.node.replica.read(|index| Plan::new(index, &changes))?;
-    let errors = plan.conflicts.iter().chain(&plan.errors);
+    let denied = contained::denied(call, &plan.entries)?;
+    let errors = plan.conflicts.iter().chain(&plan.errors).chain(&denied);
     Ok(CheckRoutesResponse {
         errors: errors.map(Into::into).collect(),
         new_devices: plan.enroll.into_keys().collect(),

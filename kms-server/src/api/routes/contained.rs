@@ -4,41 +4,75 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use common::reason::Reason;
-use common::route::Route;
+use common::route::{EntryError, EntryName, Route};
 use ward_proto::v1;
 
 use crate::api::devices::resource;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
-use crate::api::route_entries::decode;
-use crate::policy::{Action, RequestAttributes};
+use crate::api::route_entries::{decode, name_of};
+use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::commands::ChangedEntry;
 use crate::state::{ContainLevel, Index, RouteKey};
 
+/// Part of the message of such a refusal, by which `ward` recognises it among those of CheckRoutes.
+pub const NEEDS_RELEASE: &str = "which needs the permission to release it";
+
 /// Checks that the caller may release each contained device that these changes concern.
 pub(super) fn check(call: &RequestContext, entries: &[ChangedEntry]) -> Result<(), ApiError> {
-    for (device_id, why) in call.node.replica.read(|index| concerned(index, entries))? {
-        let (action, device) = (Action::ReleaseDevice, resource::of(call, &device_id));
-        let authorized = call.authorize(action, device.as_resource(), RequestAttributes::None);
-        if let Err(mut error) = authorized {
-            if error.reason == Reason::Denied {
-                error.message = format!(
-                    "{device_id} is contained, and {why}, which needs the permission to release \
-                     it: {}",
-                    error.message
-                );
-            }
-            return Err(error);
-        }
+    for (device_id, (_, why)) in call.node.replica.read(|index| concerned(index, entries))? {
+        authorize(call, &device_id, &why)?;
     }
     Ok(())
 }
 
-/// The contained devices, each with how it is concerned.
+/// What [`check`] would deny. Only a caller who could learn that by trying it gets an answer.
+pub(super) fn denied(
+    call: &RequestContext,
+    entries: &[ChangedEntry],
+) -> Result<Vec<EntryError>, ApiError> {
+    let mut errors = Vec::new();
+    let may_change = call.authorize(
+        Action::PutRoutes,
+        Resource::Cluster,
+        RequestAttributes::None,
+    );
+    if may_change.is_err_and(|error| error.reason == Reason::Denied) {
+        return Ok(errors);
+    }
+    for (device_id, (entry, why)) in call.node.replica.read(|index| concerned(index, entries))? {
+        if let Err(ApiError {
+            reason: Reason::Denied,
+            message,
+            ..
+        }) = authorize(call, &device_id, &why)
+        {
+            errors.push(EntryError { entry, message });
+        }
+    }
+    Ok(errors)
+}
+
+fn authorize(call: &RequestContext, device_id: &str, why: &str) -> Result<(), ApiError> {
+    let (action, device) = (Action::ReleaseDevice, resource::of(call, device_id));
+    let Err(mut error) = call.authorize(action, device.as_resource(), RequestAttributes::None)
+    else {
+        return Ok(());
+    };
+    if error.reason == Reason::Denied {
+        error.message = format!(
+            "{device_id} is contained, and {why}, {NEEDS_RELEASE}: {}",
+            error.message
+        );
+    }
+    Err(error)
+}
+
+/// The contained devices, each with the first entry that concerns it, and how.
 fn concerned(
     index: &Index,
     entries: &[ChangedEntry],
-) -> Result<BTreeMap<String, String>, ApiError> {
+) -> Result<BTreeMap<String, (EntryName, String)>, ApiError> {
     let (mut concerned, mut addresses) = (BTreeMap::new(), BTreeSet::new());
     let changed: BTreeSet<_> = entries.iter().map(|entry| &entry.key).collect();
     for (key, entry) in index.route_entries(RouteKey::service("")) {
@@ -47,7 +81,8 @@ fn concerned(
         }
         // Its listener and its address could then be given to a new id.
         if changed.contains(key) {
-            concerned.insert(key.device_id.clone(), "this changes its route".to_owned());
+            let why = "this changes its route".to_owned();
+            concerned.insert(key.device_id.clone(), (name_of(key).into(), why));
         }
         let own = route_of(&entry.message)?.single_sources();
         addresses.extend(own.into_iter().map(|address| (address, &key.device_id)));
@@ -66,7 +101,9 @@ fn concerned(
             let is_new = sources.contains(address) && !former.iter().any(|it| it.contains(address));
             if is_new && *device_id != route.device {
                 let why = || format!("`from` of {} covers its address {address}", route.name());
-                concerned.entry(device_id.clone()).or_insert_with(why);
+                concerned
+                    .entry(device_id.clone())
+                    .or_insert_with(|| (route.name(), why()));
             }
         }
     }

@@ -9,6 +9,7 @@ use super::filter::Filter;
 use super::notices::print_notices;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, json, print_note, stored};
+use crate::table_file::WriteArguments;
 
 /// Which devices, in which format.
 #[derive(Args, Debug)]
@@ -21,6 +22,8 @@ pub(crate) struct ExportArguments {
     site: String,
     #[command(flatten)]
     filter: Filter,
+    #[command(flatten)]
+    write: WriteArguments,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -40,7 +43,7 @@ pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<
     let mut rows = arguments.filter.select(&snapshot)?;
     rows.retain(|row| row.is_enrolled() || arguments.filter.wants_hosts());
     stored(&match arguments.format {
-        ExportFormat::Csv => export::csv(&rows),
+        ExportFormat::Csv => return arguments.write.print(&export::csv(&rows)),
         ExportFormat::Netbox => {
             let (text, warnings) = export::netbox(&rows, &arguments.site);
             for warning in warnings {

@@ -5,29 +5,35 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::error::Error;
-use inventory::import::Plan;
+use inventory::import::{Plan, Versions};
 use inventory::report::{self, History, Kind, Report, SignedReport};
 use inventory::{Snapshot, collector_client};
 use kms_client::Client;
 use serde::Serialize;
+use spreadsheet::Account;
 use sys::talk::visible_value;
 
+use super::import::check_any_device;
 use super::import::file::{DeviceFile, MapArguments};
 use super::notices::{print_notices, print_plain};
 use crate::commands::confirm;
 use crate::error::{Failure, Reason};
 use crate::output::{self, Format, Output, print, print_note, prompt};
+use crate::table_file::{ReadArguments, account_text};
 use crate::text::Table;
 
 /// Which report, and what is done with it.
 #[derive(Args, Debug)]
 #[command(mut_group("MapArguments", |group| group.requires("against")))]
+#[command(mut_group("ReadArguments", |group| group.requires("against")))]
 pub(crate) struct ReportArguments {
     /// Also compare with the list of a maintenance system, as `import` reads it.
     #[arg(long, value_name = "FILE")]
     against: Option<PathBuf>,
     #[command(flatten)]
     map: MapArguments,
+    #[command(flatten)]
+    read: ReadArguments,
     /// Sign it with your own key, and keep it in the cluster; the next report begins where it ends.
     #[arg(long)]
     sign: bool,
@@ -61,17 +67,25 @@ pub(super) async fn run(
     if arguments.list {
         return list(format, &stored);
     }
-    let show = |report: &Report, signed: Option<&SignedReport>| match arguments.html {
-        true => output::stored(&report.html(signed)),
-        false => print(format, &ReportText { report, signed }),
+    let show = |report: &Report, signed: Option<&SignedReport>, account: Option<Account>| {
+        if arguments.html {
+            return output::stored(&report.html(signed));
+        }
+        print(
+            format,
+            &ReportView {
+                report: ReportText { report, signed },
+                account,
+            },
+        )
     };
     if let Some(name) = &arguments.show {
         let signed = find(stored, name)?;
-        return show(&signed.report, Some(&signed));
+        return show(&signed.report, Some(&signed), None);
     }
-    let mut report = Box::pin(make(client, arguments, &stored)).await?;
+    let (mut report, account) = Box::pin(make(client, arguments, &stored)).await?;
     if !arguments.sign {
-        return show(&report, None);
+        return show(&report, None, account);
     }
     report.comment = arguments.comment.clone().unwrap_or_default();
     // A second report within a second, or after the clock was set back.
@@ -87,14 +101,14 @@ pub(super) async fn run(
     }
     let signed = SignedReport::sign(report, &client.identity())?;
     report::store(client, &signed).await?;
-    show(&signed.report, Some(&signed))
+    show(&signed.report, Some(&signed), account)
 }
 
 async fn make(
     client: &Client,
     arguments: &ReportArguments,
     stored: &StoredReports,
-) -> Result<Report, Failure> {
+) -> Result<(Report, Option<Account>), Failure> {
     let (declared, observed) = Snapshot::load_halves(client).await?;
     let snapshot = Snapshot::join(&declared, &observed);
     let previous = stored.values().rev().find_map(|it| it.as_ref().ok());
@@ -111,15 +125,21 @@ async fn make(
         }
         _ => History::default(),
     };
-    let mut against = None;
+    let (mut against, mut account) = (None, None);
     if let Some(path) = &arguments.against {
-        let file = DeviceFile::read(client, path, &arguments.map).await?;
+        let file = DeviceFile::read(client, path, &arguments.map, &arguments.read).await?;
         file.check_readable(&declared)?;
         let name = path
             .file_name()
             .unwrap_or(path.as_os_str())
             .to_string_lossy();
-        against = Some((name, Plan::new(&snapshot, &file.records()?)));
+        let list = file.list()?;
+        let plan = Plan::new(&snapshot, &list.records, Versions::Any);
+        // Before a person signs, and apart from a page of HTML.
+        let account = account.insert(list.account(&plan, true));
+        print_note(account_text(account, |_| false).trim_end());
+        check_any_device(&plan)?;
+        against = Some((name, plan));
     }
     let against = against.as_ref().map(|(name, plan)| (&**name, plan));
     let mut report = Report::new(&snapshot, &history, previous, against);
@@ -129,7 +149,7 @@ async fn make(
         .map(|name| format!("the signature of report {name} is not valid"))
         .collect();
     report.caveats.extend(broken);
-    Ok(report)
+    Ok((report, account))
 }
 
 fn confirm_signature(client: &Client, report: &Report) -> Result<(), Failure> {
@@ -213,6 +233,21 @@ impl Output for Entries<'_> {
             ]);
         }
         table.text()
+    }
+}
+
+#[derive(Serialize)]
+struct ReportView<'a> {
+    #[serde(flatten)]
+    report: ReportText<'a>,
+    /// Of the file that it was compared with; no part of what is signed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    account: Option<Account>,
+}
+
+impl Output for ReportView<'_> {
+    fn text(&self) -> String {
+        self.report.text()
     }
 }
 

@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use findings::patch::{Answer, Columns, DateOrder, Plan, Problem, WorkList, parse_day};
+use findings::patch::{Answer, DateOrder, Plan, WorkList, parse_day, read_answers};
 use kms_client::Client;
 use serde::Serialize;
+use spreadsheet::Account;
 use sys::talk::visible_value;
 
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 use crate::route::DeviceName;
-use crate::spreadsheet::{self, Sheet, conversions};
+use crate::table_file::{self, ReadArguments};
 use crate::text::{counted, grouped};
 
 /// Which fix, on which devices, in which state.
@@ -47,14 +48,16 @@ pub(crate) struct SetArguments {
 /// Which file.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
-    /// The CSV file; `-` is standard input.
+    /// The CSV or .xlsx file; `-` is standard input.
     file: PathBuf,
     /// Only show what would change.
     #[arg(long)]
     dry_run: bool,
-    /// How to read a date such as 03/04/2027.
+    /// How to read a date such as 03/04/2027 or 03.04.2027.
     #[arg(long, value_name = "ORDER", value_enum)]
     date_order: Option<Order>,
+    #[command(flatten)]
+    read: ReadArguments,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -70,6 +73,8 @@ struct PlanView<'a> {
     #[serde(flatten)]
     plan: &'a Plan,
     dry_run: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    account: Option<Account>,
 }
 
 /// Changes all the devices, or none if one is refused.
@@ -95,6 +100,7 @@ pub(super) async fn set(
         work_order: arguments.work_order.clone(),
         note: arguments.note.clone(),
         new_version: arguments.new_version.clone(),
+        allows_any_version: true,
         ..Answer::default()
     });
     let plan = &Plan::new(list, &answers.collect::<Vec<_>>(), None);
@@ -104,8 +110,14 @@ pub(super) async fn set(
         return Err(Failure::new(Reason::INVALID_ARGUMENT, problem).and("nothing was changed"));
     }
     Box::pin(plan.store(client)).await?;
-    let dry_run = false;
-    print(format, &PlanView { plan, dry_run })
+    print(
+        format,
+        &PlanView {
+            plan,
+            dry_run: false,
+            account: None,
+        },
+    )
 }
 
 pub(super) async fn import(
@@ -116,20 +128,25 @@ pub(super) async fn import(
 ) -> Result<(), Failure> {
     let invalid =
         |problem| Failure::new(Reason::INVALID_ARGUMENT, problem).of(arguments.file.display());
-    let (answers, converted) = read(&spreadsheet::read(&arguments.file)?).map_err(invalid)?;
+    let (bytes, options) = (table_file::read(&arguments.file)?, arguments.read.options());
     let order = arguments.date_order.map(|order| match order {
         Order::Dmy => DateOrder::DayFirst,
         Order::Mdy => DateOrder::MonthFirst,
     });
-    let mut plan = Plan::new(list, &answers, order);
-    plan.refused.extend(converted);
-    plan.refused.sort_by_key(|it| it.line);
+    let (plan, account) = read_answers(list, &bytes, &options, order).map_err(invalid)?;
     let (plan, dry_run) = (&plan, arguments.dry_run);
     if !dry_run {
         let stored = Box::pin(plan.store(client)).await;
         stored.map_err(|it| Failure::from(it).and("the file can be imported again"))?;
     }
-    print(format, &PlanView { plan, dry_run })?;
+    print(
+        format,
+        &PlanView {
+            plan,
+            dry_run,
+            account: Some(account),
+        },
+    )?;
     match plan.refused.len() as u64 {
         0 => Ok(()),
         count => Err(invalid(format!(
@@ -137,31 +154,6 @@ pub(super) async fn import(
             counted(count, "row")
         ))),
     }
-}
-
-/// The answers of a file, and the rows that cannot be trusted to be what somebody typed.
-fn read(text: &str) -> Result<(Vec<Answer>, Vec<Problem>), String> {
-    let sheet = Sheet::find_foreign(text, Columns::is_known)?;
-    let sheet = sheet.ok_or("it has no table: import what `ward patch export` has written")?;
-    let columns = Columns::new(&sheet.header.cells)?;
-    let (mut answers, mut problems) = (Vec::new(), Vec::new());
-    for row in &sheet.rows {
-        let (line, answer) = (row.line, columns.answer(row.line, &row.cells));
-        let version = answer.new_version.as_deref().and_then(conversions::of_text);
-        let version = version.map(|problem| format!("new_version: {problem}"));
-        let order = answer.work_order.as_deref().filter(|it| it.contains("E+"));
-        let order = order.and_then(conversions::of_id);
-        let order = order.map(|problem| format!("work_order: {problem}"));
-        let mut surplus = row.cells.iter().skip(sheet.header.cells.len());
-        let shifted = surplus.any(|it| !it.is_empty()).then(|| {
-            "it has more cells than the header: put a text with a separator in quotes".to_owned()
-        });
-        match shifted.or(version).or(order) {
-            Some(message) => problems.push(Problem { line, message }),
-            None => answers.push(answer),
-        }
-    }
-    Ok((answers, problems))
 }
 
 fn due(text: &str) -> Result<String, &'static str> {
@@ -183,14 +175,16 @@ impl Output for PlanView<'_> {
         let installations = plan.installations.iter();
         let installations = installations
             .map(|it| format!("{}: version {} → {}", it.device, it.before, it.version));
-        let refused = plan.refused.iter();
-        let refused = refused.map(|it| format!("line {}: {}", it.line, it.message));
-        let lines = changes.chain(installations).chain(refused);
+        let account = self.account.iter();
+        let account: String = account
+            .map(|account| table_file::account_text(account, |_| false))
+            .collect();
+        let lines = changes.chain(installations);
         let lines: String = lines
             .map(|it| format!("{}\n", visible_value(&it)))
             .collect();
         format!(
-            "{lines}{} changed, {} installed, {} unchanged, {} refused{}\n",
+            "{lines}{} changed, {} installed, {} unchanged, {} refused{}\n{account}",
             grouped(plan.changes.len() as u64),
             grouped(plan.installations.len() as u64),
             grouped(plan.unchanged as u64),

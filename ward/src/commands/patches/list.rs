@@ -6,8 +6,9 @@ use serde::Serialize;
 
 use crate::error::{Failure, Reason};
 use crate::listing::{count_line, is_in_location};
-use crate::output::{Format, Output, print, stored};
+use crate::output::{Format, Output, print};
 use crate::route::DeviceName;
+use crate::table_file::WriteArguments;
 use crate::text::Table;
 use crate::time::formatted;
 
@@ -46,12 +47,17 @@ pub(super) fn list(format: Format, mut list: WorkList, filter: &Filter) -> Resul
     print(format, &Listed { shown, all })
 }
 
-pub(super) fn export(format: Format, mut list: WorkList, filter: &Filter) -> Result<(), Failure> {
+pub(super) fn export(
+    format: Format,
+    mut list: WorkList,
+    filter: &Filter,
+    write: &WriteArguments,
+) -> Result<(), Failure> {
     if format == Format::Json {
         return self::list(format, list, filter);
     }
     filter.apply(&mut list)?;
-    stored(&list.csv())
+    write.print(&list.csv())
 }
 
 impl Filter {

@@ -13,6 +13,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
 use crate::output::print_note;
+use crate::table_file::WriteArguments;
 
 /// What to do.
 #[derive(Debug, Subcommand)]
@@ -22,7 +23,12 @@ pub(crate) enum PatchVerb {
     /// Record the state of a fix; it applies until the device has another version.
     Set(SetArguments),
     /// Write the same list to standard output as CSV, for the maintenance system.
-    Export(Filter),
+    Export {
+        #[command(flatten)]
+        filter: Filter,
+        #[command(flatten)]
+        write: WriteArguments,
+    },
     /// Read such a list back, with its columns state, due, work_order, note and new_version.
     ///
     /// Rows that nobody has edited change nothing, and an empty cell erases nothing. Rows that
@@ -35,7 +41,9 @@ pub(crate) async fn run(global: &GlobalOptions, verb: PatchVerb) -> Result<(), F
     let (client, format) = (client(global)?, global.format());
     match verb {
         PatchVerb::List(filter) => list::list(format, load(&client).await?, &filter),
-        PatchVerb::Export(filter) => list::export(format, load(&client).await?, &filter),
+        PatchVerb::Export { filter, write } => {
+            list::export(format, load(&client).await?, &filter, &write)
+        }
         PatchVerb::Set(arguments) => {
             answers::set(&client, format, &load(&client).await?, &arguments).await
         }

@@ -1,4 +1,4 @@
-//! Warns when a stored change of routes could let a contained device connect under another id.
+//! Warns when a change of routes could let a contained device connect under another id.
 
 use common::route::EntryName;
 use kms_client::model::{ContainLevel, RouteChanges};
@@ -6,12 +6,19 @@ use kms_client::{Client, Error};
 
 use crate::output::print_note;
 
+/// Whether the change has been made.
+#[derive(Clone, Copy)]
+pub(super) enum Stage {
+    Planned,
+    Stored,
+}
+
 /// Warns of each contained device whose address a route now covers, or whose route is removed.
-pub(super) async fn warn(client: &Client, changes: &RouteChanges) {
+pub(super) async fn warn(client: &Client, changes: &RouteChanges, stage: Stage) {
     if changes.routes.is_empty() && changes.remove.is_empty() {
         return;
     }
-    match warnings(client, changes).await {
+    match warnings(client, changes, stage).await {
         Ok(warnings) => warnings.into_iter().for_each(print_note),
         Err(error) => print_note(format_args!(
             "whether this concerns a contained device could not be read: {error}"
@@ -19,7 +26,11 @@ pub(super) async fn warn(client: &Client, changes: &RouteChanges) {
     }
 }
 
-async fn warnings(client: &Client, changes: &RouteChanges) -> Result<Vec<String>, Error> {
+async fn warnings(
+    client: &Client,
+    changes: &RouteChanges,
+    stage: Stage,
+) -> Result<Vec<String>, Error> {
     let mut contained = client.list_devices().await?;
     contained.retain(|device| device.containment.level >= ContainLevel::Restrict);
     if contained.is_empty() {
@@ -39,6 +50,10 @@ async fn warnings(client: &Client, changes: &RouteChanges) -> Result<Vec<String>
         }
     }
     let stored: Vec<_> = changes.routes.iter().map(|it| (it, it.sources())).collect();
+    let can = match stage {
+        Stage::Planned => "could then",
+        Stage::Stored => "can now",
+    };
     for (own, _) in client.list_routes(None).await?.routes {
         if !is_contained(&own.device) {
             continue;
@@ -47,7 +62,7 @@ async fn warnings(client: &Client, changes: &RouteChanges) -> Result<Vec<String>
             let mut others = stored.iter().filter(|(it, _)| it.device != own.device);
             if let Some((route, _)) = others.find(|(_, from)| from.contains(address)) {
                 warnings.push(format!(
-                    "warning: {} is contained, and can now connect from {address} as {}; narrow \
+                    "warning: {} is contained, and {can} connect from {address} as {}; narrow \
                      the `from` of {}, or block the address in the network",
                     own.device,
                     route.device,

@@ -14,8 +14,8 @@ use super::status::{Shown, State};
 use super::{lookup, values};
 use crate::error::Failure;
 use crate::listing::{self, count_line, is_in_location};
-use crate::output::{self, Format, Output, print};
-use crate::spreadsheet;
+use crate::output::{Format, Output, print};
+use crate::table_file::WriteArguments;
 use crate::text::Table;
 
 /// Which routes, in which order.
@@ -72,7 +72,11 @@ pub(super) async fn list(
 }
 
 /// Prints them as CSV that `import` reads, with the options that any of them has.
-pub(super) async fn export(client: &Client, arguments: &ListArguments) -> Result<(), Failure> {
+pub(super) async fn export(
+    client: &Client,
+    arguments: &ListArguments,
+    write: &WriteArguments,
+) -> Result<(), Failure> {
     let list = client.list_routes(arguments.device.as_deref()).await?;
     let routes = select(client, &list, arguments).await?;
     let is_used = |option: &Field| routes.iter().any(|it| !option.text(it.entry).is_empty());
@@ -81,7 +85,7 @@ pub(super) async fn export(client: &Client, arguments: &ListArguments) -> Result
     let header = columns.iter().map(ToString::to_string).collect();
     let row = |route: &Shown<'_, Route>| columns.iter().map(|it| it.text(route.entry)).collect();
     let rows = std::iter::once(header).chain(routes.iter().map(row));
-    output::stored(&spreadsheet::write(rows))
+    write.print(&spreadsheet::write::table(rows))
 }
 
 /// Prints the routes of one device.

@@ -20,6 +20,7 @@ use self::outcome::Editor;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
+use crate::table_file::WriteArguments;
 
 /// What to do with routes.
 #[derive(Debug, Subcommand)]
@@ -44,7 +45,12 @@ pub(crate) enum RouteVerb {
     /// Remove a route; the device stays enrolled, and its archive stays.
     Remove(edit::RemoveArguments),
     /// Write routes to standard output as CSV that `import` reads.
-    Export(list::ListArguments),
+    Export {
+        #[command(flatten)]
+        filter: list::ListArguments,
+        #[command(flatten)]
+        write: WriteArguments,
+    },
 }
 
 /// Does what was typed after `ward route`.
@@ -58,6 +64,6 @@ pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), F
         RouteVerb::Show(name) => list::show(client, format, &name).await,
         RouteVerb::Edit(arguments) => edit::edit(editor, arguments).await,
         RouteVerb::Remove(arguments) => edit::remove(editor, arguments).await,
-        RouteVerb::Export(arguments) => list::export(client, &arguments).await,
+        RouteVerb::Export { filter, write } => list::export(client, &filter, &write).await,
     }
 }

@@ -97,7 +97,12 @@ impl Change<'_> {
         if stored.is_some_and(|it| it.enrolled > 0) {
             backup_wait::warn_if_failing(client).await;
         }
-        Box::pin(contained::warn(client, &self.changes)).await;
+        Box::pin(contained::warn(
+            client,
+            &self.changes,
+            contained::Stage::Stored,
+        ))
+        .await;
         let mut rollout = self.follow(client, stored, wait, &BTreeSet::new()).await?;
         // A connection that works is not ended for a change that does not.
         if end_connections && rollout.errors.is_empty() {

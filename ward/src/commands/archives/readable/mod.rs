@@ -229,6 +229,9 @@ impl Csv {
 
     fn write(&mut self, out: &mut impl Write) -> std::io::Result<()> {
         self.0.flush()?;
+        if !self.0.get_ref().is_ascii() {
+            out.write_all(spreadsheet::write::BYTE_ORDER_MARK.as_bytes())?;
+        }
         out.write_all(self.0.get_ref())
     }
 }

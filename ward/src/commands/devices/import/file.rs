@@ -3,14 +3,17 @@
 use std::path::Path;
 
 use clap::Args;
-use inventory::import::{Mapping, Record, StoredMappings, Target, is_known_column};
+use inventory::import::{
+    DeviceList, Mapping, StoredMappings, Target, is_known_column, is_status_column,
+};
 use inventory::{Declared, Field};
 use kms_client::Client;
+use spreadsheet::{Origin, Sheet};
 
 use crate::commands::devices::notices::print_plain;
 use crate::error::{Failure, Reason};
 use crate::output::{print_note, prompt};
-use crate::spreadsheet::{self, Sheet, conversions};
+use crate::table_file::{self, ReadArguments};
 use crate::text::Table;
 
 /// Corrections of the mapping.
@@ -39,8 +42,9 @@ impl DeviceFile {
         client: &Client,
         path: &Path,
         MapArguments { map }: &MapArguments,
+        read: &ReadArguments,
     ) -> Result<Self, Failure> {
-        let (name, text) = (path.display().to_string(), spreadsheet::read(path)?);
+        let (name, bytes) = (path.display().to_string(), table_file::read(path)?);
         let stored = StoredMappings::load(client).await.unwrap_or_else(|error| {
             print_plain(format!("kept mappings are not read: {error}"));
             StoredMappings::default()
@@ -50,11 +54,12 @@ impl DeviceFile {
             is_known_column(cell) || stored.knows(cell) || map.iter().any(is_given)
         };
         let invalid = |problem: &str| Failure::new(Reason::INVALID_ARGUMENT, problem).of(&name);
-        let sheet = Sheet::find_foreign(&text, is_column).map_err(|it| invalid(&it))?;
+        let sheet = Sheet::read(&bytes, &read.options(), Origin::Foreign, &is_column);
+        let sheet = sheet.map_err(|problem| invalid(&problem))?;
         let sheet = sheet.ok_or_else(|| invalid("no line names two or more columns"))?;
-        if sheet.rows.is_empty() {
-            return Err(invalid("there is no row below the header"));
-        }
+        sheet
+            .check_not_empty()
+            .map_err(|problem| invalid(&problem))?;
         let mut mapping =
             Mapping::propose(&sheet.header.cells).map_err(|it| invalid(it.message()))?;
         let is_settled = stored.restore(&mut mapping) || mapping.is_literal();
@@ -88,7 +93,13 @@ impl DeviceFile {
                 .filter_map(|row| row.cells.get(index));
             let example = cells.find(|cell| !cell.is_empty()).map_or("", |cell| cell);
             let example = example.chars().take(EXAMPLE_LETTERS_MAX).collect();
-            table.row([name.clone(), target.to_string(), example]);
+            let is_status = *target == Target::Ignored && is_status_column(name);
+            let field = if is_status {
+                "status".to_owned()
+            } else {
+                target.to_string()
+            };
+            table.row([name.clone(), field, example]);
         }
         print_note(table.text());
     }
@@ -115,12 +126,10 @@ impl DeviceFile {
     }
 
     /// Its rows, read by the mapping.
-    pub(crate) fn records(&self) -> Result<Vec<Record>, Failure> {
+    pub(crate) fn list(&self) -> Result<DeviceList<'_>, Failure> {
         let checked = self.mapping.check();
         checked.map_err(|error| Failure::from(error).of(&self.name))?;
-        let rows = self.sheet.rows.iter();
-        let records = rows.map(|row| Record::read(&self.mapping, row.line, &row.cells, damage));
-        Ok(records.collect())
+        Ok(DeviceList::read(&self.sheet, &self.mapping))
     }
 
     /// Refuses to match rows by asset numbers that are not known: all would seem new.
@@ -144,14 +153,6 @@ fn assignment(text: &str) -> Result<(String, Target), String> {
     let (column, target) = text.rsplit_once('=').ok_or("write COLUMN=FIELD")?;
     let target = target.parse::<Target>().map_err(|it| it.to_string())?;
     Ok((column.trim().to_owned(), target))
-}
-
-fn damage(target: Target, cell: &str) -> Option<String> {
-    let ids = [Field::Serial, Field::AssetNumber, Field::Mac].map(Target::Field);
-    match target == Target::Device || ids.contains(&target) {
-        true => conversions::of_id(cell),
-        false => conversions::of_text(cell),
-    }
 }
 
 const EXAMPLE_LETTERS_MAX: usize = 40;

@@ -6,7 +6,7 @@ mod view;
 use std::path::PathBuf;
 
 use clap::Args;
-use inventory::import::{self, Outcome, Plan};
+use inventory::import::{self, Outcome, Plan, Versions};
 use inventory::{Snapshot, phrases};
 use kms_client::Client;
 
@@ -16,11 +16,12 @@ use super::notices::{print_notices, print_plain};
 use crate::commands::{backup_wait, confirm};
 use crate::error::{Failure, Reason};
 use crate::output::{Format, print};
+use crate::table_file::ReadArguments;
 
 /// Which file, and how it is read.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
-    /// The CSV file, as a spreadsheet saves it; - for standard input.
+    /// The CSV or .xlsx file; - for standard input.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Show what is new, what differs and what is unreadable, and change nothing.
@@ -34,6 +35,11 @@ pub(crate) struct ImportArguments {
     /// Do not enrol the devices of rows that match none.
     #[arg(long)]
     no_enroll: bool,
+    /// Also take a software version that is older than the device's, or cannot be compared with it.
+    #[arg(long)]
+    any_version: bool,
+    #[command(flatten)]
+    read: ReadArguments,
 }
 
 /// Imports the readable rows; fails afterwards if there are others.
@@ -42,7 +48,8 @@ pub(super) async fn run(
     format: Format,
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
-    let mut file = DeviceFile::read(client, &arguments.file, &arguments.map).await?;
+    let mut file =
+        DeviceFile::read(client, &arguments.file, &arguments.map, &arguments.read).await?;
     if !file.is_confirmed && !arguments.dry_run && !arguments.yes {
         if !confirm::is_at_terminal() {
             let sentence = "nothing was changed: the mapping above is only a proposal; take it \
@@ -51,12 +58,17 @@ pub(super) async fn run(
         }
         file.confirm()?;
     }
-    let records = file.records()?;
+    let list = file.list()?;
     let (declared, observed) = Snapshot::load_halves(client).await?;
     let snapshot = Snapshot::join(&declared, &observed);
     print_notices(&snapshot.notices, Format::Json);
     file.check_readable(&declared)?;
-    let mut plan = Plan::new(&snapshot, &records);
+    let versions = if arguments.any_version {
+        Versions::Any
+    } else {
+        Versions::OnlyLater
+    };
+    let mut plan = Plan::new(&snapshot, &list.records, versions);
     let mut written = Ok(());
     if !arguments.dry_run {
         if let Err(error) = file.store(client).await {
@@ -70,6 +82,7 @@ pub(super) async fn run(
     let view = ImportView::new(
         &plan,
         &file.mapping,
+        list.account(&plan, !arguments.no_enroll),
         arguments.dry_run,
         !arguments.no_enroll,
     );
@@ -82,6 +95,19 @@ pub(super) async fn run(
             let sentence = format!("left out: {rows}; correct the file, and import it again");
             Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
         }
-        _ => Ok(()),
+        _ => check_any_device(&plan),
     }
+}
+
+/// Fails for a list of which no row can be used.
+pub(super) fn check_any_device(plan: &Plan) -> Result<(), Failure> {
+    if plan
+        .rows
+        .iter()
+        .all(|row| matches!(row.outcome, Outcome::Unreadable | Outcome::Skipped))
+    {
+        let sentence = "no row of the file can be used; see the reason for each above";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+    }
+    Ok(())
 }

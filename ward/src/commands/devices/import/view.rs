@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use inventory::import::{Change, Mapping, Outcome, Plan, PlannedRow};
 use inventory::phrases;
 use serde::Serialize;
+use spreadsheet::Account;
 use sys::talk::visible_value;
 
 use crate::output::Output;
+use crate::table_file::account_text;
 use crate::text::Table;
 
 /// A plan, carried out or not.
@@ -21,10 +23,17 @@ pub(super) struct ImportView<'a> {
     counts: BTreeMap<&'static str, usize>,
     #[serde(flatten)]
     plan: &'a Plan,
+    account: Account,
 }
 
 impl<'a> ImportView<'a> {
-    pub(super) fn new(plan: &'a Plan, mapping: &'a Mapping, dry_run: bool, enroll: bool) -> Self {
+    pub(super) fn new(
+        plan: &'a Plan,
+        mapping: &'a Mapping,
+        account: Account,
+        dry_run: bool,
+        enroll: bool,
+    ) -> Self {
         let columns = mapping.columns().iter();
         let counts = OUTCOMES.map(|(outcome, label)| (label, plan.with(outcome).count()));
         Self {
@@ -33,6 +42,7 @@ impl<'a> ImportView<'a> {
             mapping: columns.map(|it| (&*it.0, it.1.to_string())).collect(),
             counts: counts.into(),
             plan,
+            account,
         }
     }
 
@@ -76,12 +86,14 @@ impl Output for ImportView<'_> {
         }
         let summary = self.plan.summary();
         text + &format!("{}. {}\n", visible_value(&summary), self.ending())
+            + &account_text(&self.account, |_| false)
     }
 }
 
 fn detail(row: &PlannedRow) -> String {
     if !row.problem.is_empty() {
-        return row.problem.clone();
+        // The account lists it.
+        return String::new();
     }
     let change = |Change {
                       field,

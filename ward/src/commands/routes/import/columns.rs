@@ -4,17 +4,15 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use common::route::Route;
 use kms_server::nearest::nearest;
+use spreadsheet::{Row, cell, conversions};
 
 use crate::commands::routes::fields::Field;
 use crate::commands::routes::values;
-use crate::spreadsheet::{Row, conversions};
 
 /// Where each field is in a row.
 pub(super) struct Columns {
     fields: Vec<(Field, usize)>,
     upstream: Option<usize>,
-    /// How many cells the header has.
-    width: usize,
     /// The names of the columns that are not read.
     pub(super) ignored: Vec<String>,
 }
@@ -64,7 +62,6 @@ impl Columns {
         Ok(Self {
             fields,
             upstream: position(UPSTREAM)?,
-            width: names.len(),
             ignored: unknown.map(|cell| with_suggestion(cell)).collect(),
         })
     }
@@ -74,17 +71,15 @@ impl Columns {
         self.fields.iter().any(|(known, _)| *known == field)
     }
 
+    /// As what a column with this name is read.
+    pub(super) fn field(cell: &str) -> Option<String> {
+        Self::is_known(cell).then(|| column_name(cell))
+    }
+
     /// Reads a row, with all its errors.
     pub(super) fn parse(&self, row: &Row) -> ParsedRow {
-        let cell = |index: usize| row.cells.get(index).map_or("", String::as_str);
-        let (mut route, mut errors) = (empty_route(), Vec::new());
-        if row.cells.iter().skip(self.width).any(|it| !it.is_empty()) {
-            errors.push(
-                "the row has more cells than the header: put a value that has the separator in \
-                 quotation marks"
-                    .to_owned(),
-            );
-        }
+        let cell = |index: usize| row.cell(index);
+        let (mut route, mut errors) = (empty_route(), Vec::from_iter(row.problem.clone()));
         for (field, index) in &self.fields {
             errors.extend(set(*field, &mut route, cell(*index)).err());
         }
@@ -104,6 +99,11 @@ impl Columns {
 fn set(field: Field, route: &mut Route, text: &str) -> Result<(), String> {
     let is_id = [Field::Device, Field::Edge, Field::Service].contains(&field);
     let is_address = [Field::Listen, Field::From].contains(&field);
+    let text = if is_id {
+        cell::whole_number(text)
+    } else {
+        text
+    };
     let problem = match text {
         "" if field == Field::From => {
             return Err(format!("from is empty: {}", values::FROM_REQUIRED));

@@ -12,21 +12,24 @@ use std::path::PathBuf;
 use clap::Args;
 use common::route::CHANGE_ENTRIES_MAX;
 use kms_client::Client;
+use kms_server::NEEDS_RELEASE;
+use spreadsheet::{Options, Origin, Sheet};
 
 use self::columns::{Columns, HEADER};
 use self::plan::Plan;
 use self::report::ImportView;
+use super::contained;
 use super::lookup::invalid;
 use super::rollout::{Change, WaitArgument};
 use crate::error::Failure;
 use crate::output::{Format, print, print_note};
-use crate::spreadsheet::{self, Row, Sheet};
+use crate::table_file::{self, ReadArguments};
 use crate::text::counted;
 
 /// Which file.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
-    /// The CSV file, as a spreadsheet saves it; - for standard input.
+    /// The CSV or .xlsx file; - for standard input.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Show what is new, what differs and what is wrong, and change nothing.
@@ -34,6 +37,8 @@ pub(crate) struct ImportArguments {
     dry_run: bool,
     #[command(flatten)]
     wait: WaitArgument,
+    #[command(flatten)]
+    read: ReadArguments,
 }
 
 /// Imports the file; fails if any row is wrong, also in a dry run.
@@ -43,18 +48,25 @@ pub(super) async fn run(
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
     let in_file = |problem| invalid(problem).of(arguments.file.display());
-    let (columns, rows) = table(&spreadsheet::read(&arguments.file)?).map_err(in_file)?;
+    let bytes = table_file::read(&arguments.file)?;
+    let (columns, sheet) = table(&bytes, &arguments.read.options()).map_err(in_file)?;
     if !columns.ignored.is_empty() {
         let ignored = columns.ignored.join(", ");
         print_note(format_args!("these columns are ignored: {ignored}"));
     }
     let before = &client.list_routes(None).await?;
-    let mut plan = Plan::new(before, &columns, &rows);
-    let new_devices = check(client, &mut plan).await?;
+    let mut plan = Plan::new(before, &columns, &sheet.rows);
+    let new_devices = check(client, &mut plan, arguments.dry_run).await?;
     warn_of_numbers(&new_devices);
     let errors = errors(&plan);
     if errors.is_some() || arguments.dry_run {
-        print(format, &ImportView::new(&plan, &new_devices, None))?;
+        print(format, &ImportView::new(&sheet, &plan, &new_devices, None))?;
+        Box::pin(contained::warn(
+            client,
+            &plan.changes(),
+            contained::Stage::Planned,
+        ))
+        .await;
         if errors.is_none() {
             print_note("nothing was changed: repeat it without --dry-run");
         }
@@ -67,23 +79,21 @@ pub(super) async fn run(
         unchanged: plan.unchanged(),
     };
     let rollout = change.roll_out(client, arguments.wait).await?;
-    let view = ImportView::new(&plan, &new_devices, Some(&rollout));
+    let view = ImportView::new(&sheet, &plan, &new_devices, Some(&rollout));
     print(format, &view)?;
     rollout.into_result()
 }
 
-fn table(text: &str) -> Result<(Columns, Vec<Row>), String> {
-    let sheet = Sheet::find(text, Columns::is_known)?;
+fn table(bytes: &[u8], options: &Options) -> Result<(Columns, Sheet), String> {
+    let sheet = Sheet::read(bytes, options, Origin::Ward, &Columns::is_known)?;
     let sheet = sheet.ok_or_else(|| format!("no line names the columns: {HEADER}"))?;
     let columns = Columns::of(&sheet.header)?;
-    match sheet.rows.is_empty() {
-        true => Err("there is no row below the header".to_owned()),
-        false => Ok((columns, sheet.rows)),
-    }
+    sheet.check_not_empty()?;
+    Ok((columns, sheet))
 }
 
 /// Adds what the cluster would refuse to the plan; returns the devices that it would enrol.
-async fn check(client: &Client, plan: &mut Plan) -> Result<Vec<String>, Failure> {
+async fn check(client: &Client, plan: &mut Plan, is_dry_run: bool) -> Result<Vec<String>, Failure> {
     if plan.changes().move_devices {
         plan.refuse_hidden_moves(&client.list_devices().await?);
     }
@@ -91,7 +101,11 @@ async fn check(client: &Client, plan: &mut Plan) -> Result<Vec<String>, Failure>
     match changes.routes.len() + changes.services.len() {
         0 => Ok(Vec::new()),
         1..=CHANGE_ENTRIES_MAX => {
-            let checked = client.check_routes(&changes).await?;
+            let mut checked = client.check_routes(&changes).await?;
+            // A real attempt goes to the cluster, which answers DENIED and audits it.
+            checked
+                .errors
+                .retain(|error| is_dry_run || !error.message.contains(NEEDS_RELEASE));
             plan.add_errors(checked.errors);
             Ok(checked.new_devices)
         }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use common::route::{EntryError, EntryName, Route, Service};
 use kms_client::model::{Device, RouteChanges, RouteList};
+use spreadsheet::{Account, Outcome, Row, Sheet};
 
 use super::columns::{Columns, ParsedRow};
 use crate::commands::routes::fields::{self, Difference, Field, Fields};
 use crate::commands::routes::{lookup, precheck};
-use crate::spreadsheet::Row;
 
 /// What an import would do.
 #[derive(Default)]
@@ -182,6 +182,26 @@ impl Plan {
                 (None, _) => self.other_errors.push(error.to_string()),
             }
         }
+    }
+
+    /// What became of each row. One error leaves out all rows.
+    pub(super) fn account(&self, sheet: &Sheet) -> Account {
+        let is_wrong = |row: &PlannedRow| !row.errors.is_empty();
+        let has_errors = !self.other_errors.is_empty() || self.rows.iter().any(is_wrong);
+        let decision = |row: &PlannedRow| {
+            if is_wrong(row) {
+                Outcome::Refused.at(row.line, row.errors.join("; "))
+            } else if let Comparison::Repeats(first) = row.comparison {
+                Outcome::Skipped.at(row.line, format!("the same as line {first}"))
+            } else if has_errors {
+                Outcome::Skipped.at(row.line, "an import stores all rows or none")
+            } else {
+                Outcome::Taken.at(row.line, "")
+            }
+        };
+        sheet.account(self.rows.iter().map(decision), |column| {
+            Columns::field(sheet.header.cell(column))
+        })
     }
 
     /// The routes that the cluster has as the file has them.

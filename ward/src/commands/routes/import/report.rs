@@ -1,13 +1,17 @@
 //! What `ward route import` prints: a line for each row that is not unchanged, and a summary.
 
+use std::collections::BTreeSet;
+
 use common::route::Service;
 use serde::Serialize;
+use spreadsheet::{Account, Sheet};
 use sys::talk::visible_value;
 
 use super::plan::{Comparison, Plan, PlannedRow};
 use crate::commands::routes::fields::{self, Difference};
 use crate::commands::routes::rollout::Rollout;
 use crate::output::Output;
+use crate::table_file::account_text;
 use crate::text::{counted, grouped};
 
 /// The result of an import, or of its dry run.
@@ -20,6 +24,7 @@ pub(super) struct ImportView<'a> {
     new_devices: &'a [String],
     /// Null if nothing was stored: after a dry run, or with errors.
     rollout: Option<&'a Rollout>,
+    account: Account,
 }
 
 #[derive(Serialize)]
@@ -36,6 +41,7 @@ struct RowView<'a> {
 
 impl<'a> ImportView<'a> {
     pub(super) fn new(
+        sheet: &Sheet,
         plan: &'a Plan,
         new_devices: &'a [String],
         rollout: Option<&'a Rollout>,
@@ -46,6 +52,7 @@ impl<'a> ImportView<'a> {
             new_services: plan.services.values().map(|(_, it)| it).collect(),
             new_devices,
             rollout,
+            account: plan.account(sheet),
         }
     }
 
@@ -85,7 +92,13 @@ impl Output for ImportView<'_> {
             .iter()
             .map(|line| format!("{}\n", visible_value(line)));
         let rollout = self.rollout.map(Rollout::text).unwrap_or_default();
-        lines.chain([self.summary(), rollout]).collect()
+        let listed = self
+            .rows
+            .iter()
+            .filter(|row| ["repeated", "wrong"].contains(&row.result));
+        let listed: BTreeSet<_> = listed.map(|row| row.line).collect();
+        let account = account_text(&self.account, |line| listed.contains(&line));
+        lines.chain([self.summary(), rollout, account]).collect()
     }
 }
 

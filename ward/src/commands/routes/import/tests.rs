@@ -2,6 +2,7 @@
 
 use common::route::{Route, Service};
 use kms_client::model::{EntryStatus, GatewayRole, GatewayRoutes, RouteList};
+use spreadsheet::testing;
 
 use super::*;
 use crate::output::Output;
@@ -33,14 +34,20 @@ fn cluster() -> RouteList {
     }
 }
 
+fn read(bytes: &[u8]) -> (Sheet, Plan) {
+    let (columns, sheet) = table(bytes, &Options::default()).unwrap();
+    let plan = Plan::new(&cluster(), &columns, &sheet.rows);
+    (sheet, plan)
+}
+
 fn plan(text: &str) -> Plan {
-    let (columns, rows) = table(text).unwrap();
-    Plan::new(&cluster(), &columns, &rows)
+    read(text.as_bytes()).1
 }
 
 #[track_caller]
 fn check_report(text: &str, expected: &[&str]) {
-    let report = ImportView::new(&plan(text), &[], None).text();
+    let (sheet, plan) = read(text.as_bytes());
+    let report = ImportView::new(&sheet, &plan, &[], None).text();
     let report = report.split(' ').filter(|part| !part.is_empty());
     let report = report.collect::<Vec<_>>().join(" ");
     for part in expected {
@@ -69,6 +76,8 @@ fn a_doubled_row_is_noted_and_a_contradicting_one_is_wrong() {
         "line 3: repeated mon-2 → lab: the same as line 2",
         "line 4: wrong mon-2 → lab: line 2 has the same device and service",
         "4 rows: 1 new, 0 differs, 1 unchanged, 1 repeated, 1 wrong",
+        "Skipped lines 2, 5: an import stores all rows or none",
+        "4 rows read: 0 taken, 3 skipped, 1 refused",
     ];
     check_report(text, &expected);
     assert_eq!(plan(text).changes().routes.len(), 1);
@@ -154,12 +163,27 @@ fn a_wrong_header_says_what_is_expected() {
         ("device,listen,from,service,From\n", "two columns for from"),
         ("device,listen,from,service\n,,,\n", "no row below"),
     ] {
-        let problem = table(text).err().unwrap();
+        let problem = table(text.as_bytes(), &Options::default()).err().unwrap();
         assert!(problem.contains(expected), "{problem}");
     }
-    let (columns, _) = table("Device ID;LISTEN ;from;service;Room;alow_hl7\nx").unwrap();
+    let text = b"Device ID;LISTEN ;from;service;Room;alow_hl7\nx";
+    let (columns, _) = table(text, &Options::default()).unwrap();
     assert_eq!(
         columns.ignored,
         ["Room", "alow_hl7 (did you mean allow_hl7?)"]
     );
+}
+
+#[test]
+fn routes_mean_the_same_in_every_saved_form() {
+    let text = "device|listen|from|service|allow_hl7|Raum\n\
+                mon-2|10.0.0.4:2|10.0.0.65 10.0.0.66|lab|ORU^R01,ADT^*|Röntgen\n\
+                10412|10.0.0.4:3|any|lab||\n\
+                total|10.0.0.4:4|10.0.1.0/24|lab||Süd";
+    let expected = plan(text).changes().routes;
+    for (form, bytes) in testing::saved_forms(&testing::table(text)) {
+        let (sheet, plan) = read(&bytes);
+        assert_eq!(plan.changes().routes, expected, "{form}");
+        assert_eq!(plan.account(&sheet).taken, 3, "{form}");
+    }
 }

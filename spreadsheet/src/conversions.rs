@@ -1,8 +1,11 @@
 //! Recognises what a spreadsheet has made of a text that it took for a date, a number or a formula.
 //! The original cannot be recovered: `1-3` and `mar-1` become the same date.
 
+use crate::cell::is_digits;
+
 /// What happened to a cell that should have an id, and what to do; `None` if it looks unchanged.
-pub(crate) fn of_id(cell: &str) -> Option<String> {
+#[must_use]
+pub fn of_id(cell: &str) -> Option<String> {
     if is_formula_error(cell) {
         return Some("it is the error of a spreadsheet's formula: type the value".to_owned());
     }
@@ -15,7 +18,8 @@ pub(crate) fn of_id(cell: &str) -> Option<String> {
 }
 
 /// The same for a cell that should have an address and has none.
-pub(crate) fn of_address(cell: &str) -> Option<String> {
+#[must_use]
+pub fn of_address(cell: &str) -> Option<String> {
     let groups: Vec<_> = cell.split(['.', ',', ' ', '\'']).collect();
     let is_grouped = groups.iter().skip(1).all(|group| group.len() == 3);
     // Fewer digits are a port, or a part of an address; four groups with dots are a wrong address.
@@ -27,7 +31,8 @@ pub(crate) fn of_address(cell: &str) -> Option<String> {
 }
 
 /// The same for free text such as a version, where `4.0` and `10.01.05` are what they seem.
-pub(crate) fn of_text(cell: &str) -> Option<String> {
+#[must_use]
+pub fn of_text(cell: &str) -> Option<String> {
     let parts: Vec<_> = cell.split('.').collect();
     let is_version = parts.iter().all(|part| is_digits(part))
         && !matches!(*parts, [_, _, year] if year.len() == 4);
@@ -35,8 +40,32 @@ pub(crate) fn of_text(cell: &str) -> Option<String> {
     is_changed.then(|| of_id(cell)).flatten()
 }
 
+/// The same for a version, which has neither a decimal comma nor an exponent.
+#[must_use]
+pub fn of_version(cell: &str) -> Option<String> {
+    let is_number = is_fraction(cell) && cell.contains([',', '+']);
+    of_text(cell).or_else(|| is_number.then(|| converted("number")))
+}
+
+/// Whether `cell` is what a spreadsheet leaves of `original` as a number: `2.1` or `2,1` of `2.10`.
+#[must_use]
+pub fn is_shortened(original: &str, cell: &str) -> bool {
+    let number = |text: &str| {
+        let is_decimal = text.splitn(2, ['.', ',']).all(is_digits);
+        text.replace(',', ".")
+            .parse::<f64>()
+            .ok()
+            .filter(|_| is_decimal)
+    };
+    cell != original
+        && cell.len() <= original.len()
+        && number(cell).is_some()
+        && number(cell) == number(original)
+}
+
 /// Whether it is `#REF!`, `#NAME?`, `#N/A` or the like, in any language.
-pub(super) fn is_formula_error(cell: &str) -> bool {
+#[must_use]
+pub fn is_formula_error(cell: &str) -> bool {
     let Some(name) = cell.strip_prefix('#') else {
         return false;
     };
@@ -85,10 +114,6 @@ fn is_fraction(cell: &str) -> bool {
     let decimals = cell.split_once(['.', ',']).map(|(_, decimals)| decimals);
     let are_zeros = decimals.is_some_and(|it| it.bytes().all(|digit| digit == b'0'));
     is_decimal(cell) && (are_zeros || cell.contains(','))
-}
-
-fn is_digits(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// In English, German, French and Spanish.

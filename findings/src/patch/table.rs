@@ -1,0 +1,151 @@
+//! Reads a file of answers, and accounts for its rows.
+
+use spreadsheet::{Account, Options, Origin, Outcome, Row, Sheet, conversions};
+
+use super::answer::{Answer, Columns};
+use super::day::{DateOrder, Dates};
+use super::plan::{Plan, Problem};
+use super::work_list::WorkList;
+
+/// What the answers in a CSV file or workbook change, and what became of each row.
+///
+/// # Errors
+///
+/// Why nothing of the file can be read, and what to do.
+pub fn read_answers(
+    list: &WorkList,
+    bytes: &[u8],
+    options: &Options,
+    order: Option<DateOrder>,
+) -> Result<(Plan, Account), String> {
+    let sheet = Sheet::read(bytes, options, Origin::Foreign, &Columns::is_known)?;
+    let sheet = sheet.ok_or("it has no table: import what `ward patch export` has written")?;
+    let columns = Columns::new(&sheet.header.cells)?;
+    sheet.check_not_empty()?;
+    let (mut answers, mut damaged) = (Vec::new(), Vec::new());
+    for row in &sheet.rows {
+        let (line, answer) = (row.line, columns.answer(row.line, &row.cells));
+        match damage(row, &answer) {
+            Some(message) => damaged.push(Problem { line, message }),
+            None => answers.push(answer),
+        }
+    }
+    let mut plan = Plan::new(list, &answers, order);
+    plan.refused.extend(damaged);
+    plan.refused.sort_by_key(|problem| problem.line);
+
+    let taken = answers
+        .iter()
+        .map(|answer| Outcome::Taken.at(answer.line, ""));
+    let refused = plan
+        .refused
+        .iter()
+        .map(|problem| Outcome::Refused.at(problem.line, &problem.message));
+    let field_of = |column| columns.field(column).map(str::to_owned);
+    let mut account = sheet.account(taken.chain(refused), field_of);
+    let days = answers.iter().filter_map(|answer| answer.due.as_deref());
+    account.assumed.date_order = Dates::new(days, order).assumed().map(DateOrder::as_str);
+    account.assumed.notes.extend(
+        columns
+            .new_version()
+            .and_then(|column| sheet.note_on_versions(column)),
+    );
+    Ok((plan, account))
+}
+
+/// Why a row cannot be trusted to be what somebody typed.
+fn damage(row: &Row, answer: &Answer) -> Option<String> {
+    let version = answer
+        .new_version
+        .as_deref()
+        .and_then(conversions::of_version);
+    let version = version.map(|problem| format!("new_version: {problem}"));
+    let is_lost =
+        |text: &&str| text.to_uppercase().contains("E+") || conversions::is_formula_error(text);
+    let order = answer
+        .work_order
+        .as_deref()
+        .filter(is_lost)
+        .and_then(conversions::of_id);
+    let order = order.map(|problem| format!("work_order: {problem}"));
+    row.problem.clone().or(version).or(order)
+}
+
+#[cfg(test)]
+mod tests {
+    use inventory::{Field, Fields};
+    use spreadsheet::testing::{saved_forms, table};
+
+    use super::*;
+    use crate::patch::WorkItem;
+
+    /// Three pumps with the version 2.4. Returns what is stored.
+    fn import(bytes: &[u8], order: Option<DateOrder>) -> (Vec<String>, Account) {
+        let mut list = WorkList::default();
+        for number in 1..=3 {
+            let (device, mut fields) = (format!("pump-{number}"), Fields::default());
+            fields.set(Field::SoftwareVersion, "2.4");
+            fields.set(Field::AssetNumber, format!("010{number}"));
+            list.devices.insert(device.clone(), fields);
+            list.items.push(WorkItem {
+                device,
+                advisory: "A-1".into(),
+                version: "2.4".into(),
+                ..WorkItem::default()
+            });
+        }
+        let (plan, account) = read_answers(&list, bytes, &Options::default(), order).unwrap();
+        let entries = plan.changes.iter().map(|change| &change.entry);
+        let entries = entries.map(|entry| format!("{} {}{}", entry.device, entry.due, entry.note));
+        let versions = plan
+            .installations
+            .iter()
+            .map(|new| format!("{} {}", new.device, new.version));
+        (entries.chain(versions).collect(), account)
+    }
+
+    const HEADER: &str = "Asset No|Advisory|Version|Status|Due|Note|New version";
+
+    #[test]
+    fn answers_mean_the_same_in_every_saved_form() {
+        let answers = table(&format!(
+            "{HEADER}\n0101|A-1|2.4|planned|05.03.2027||n/a\n\
+             102|A-1|2.4|forbidden||Dräger, Brief|\n\
+             103.0|A-1|2.4|done|||2.10"
+        ));
+        for (form, bytes) in saved_forms(&answers) {
+            let (stored, account) = import(&bytes, None);
+            assert_eq!(
+                stored,
+                ["pump-1 2027-03-05", "pump-2 Dräger, Brief", "pump-3 2.10"],
+                "{form}"
+            );
+            assert_eq!((account.taken, account.refused), (3, 0), "{form}");
+            assert_eq!(account.assumed.date_order, Some("dmy"));
+        }
+    }
+
+    #[test]
+    fn only_a_later_version_is_installed() {
+        for version in [
+            "n/a", "latest", "-", "2.1", "2,12", "02. Dez", "46358", "WO 4711",
+        ] {
+            let text = format!("{HEADER}\n101|A-1|2.4|done|||{version}");
+            let (stored, account) = import(text.as_bytes(), None);
+            assert_eq!((stored.len(), account.refused), (0, 1), "{version}");
+        }
+    }
+
+    #[test]
+    fn dots_do_not_mean_day_first_against_the_option_or_another_row() {
+        let text =
+            format!("{HEADER}\n101|A-1|2.4|planned|03.05.2027\n102|A-1|2.4|planned|03.14.2027");
+        let (stored, account) = import(text.as_bytes(), None);
+        assert_eq!(stored, ["pump-2 2027-03-14"]);
+        assert!(account.rows[0].reason.contains("--date-order"));
+        assert_eq!(
+            import(text.as_bytes(), Some(DateOrder::MonthFirst)).0[0],
+            "pump-1 2027-03-05"
+        );
+    }
+}

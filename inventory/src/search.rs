@@ -1,0 +1,114 @@
+//! Finds text in any case, with or without its accents, and MAC addresses in any spelling.
+
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
+
+use crate::field::normal_mac;
+
+/// The terms of a search, each in all its spellings.
+pub(crate) struct Search(Vec<Vec<String>>);
+
+impl Search {
+    pub(crate) fn new(typed: &str) -> Self {
+        let typed = typed.to_lowercase();
+        let spellings = |term: &str| {
+            // A short `ae` is more likely a part of an id, and would find every `a`.
+            let is_name = term.len() > 3 || !term.is_ascii();
+            let all = [
+                Some(term.to_owned()),
+                is_name.then(|| folded(term)),
+                mac_part(term),
+                normal_mac(&typed),
+            ];
+            all.into_iter().flatten().collect()
+        };
+        Self(typed.split_whitespace().map(spellings).collect())
+    }
+
+    /// Whether every term occurs in a text of [`searchable`].
+    pub(crate) fn finds(&self, text: &str) -> bool {
+        self.0
+            .iter()
+            .all(|spellings| spellings.iter().any(|term| text.contains(term)))
+    }
+}
+
+/// These texts in the spellings in which they are searched.
+pub(crate) fn searchable(texts: &[&str], declared_mac: &str) -> String {
+    let text = texts.join("\n").to_lowercase();
+    let has_umlaut = |line: &str| {
+        line.match_indices('e')
+            .any(|(at, _)| line[..at].ends_with(['a', 'o', 'u']))
+    };
+    let changes = |line: &&str| !line.is_ascii() || has_umlaut(line);
+    let others = text
+        .lines()
+        .filter(changes)
+        .map(folded)
+        .chain(normal_mac(declared_mac));
+    let others: Vec<_> = others.collect();
+    text + "\n" + &others.join("\n")
+}
+
+/// `drager` for `dräger` and `draeger`.
+fn folded(text: &str) -> String {
+    let mut plain = String::new();
+    for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
+        match letter {
+            'e' if plain.ends_with(['a', 'o', 'u']) => {}
+            'ß' => plain.push_str("ss"),
+            'æ' => plain.push('a'),
+            'ø' | 'œ' => plain.push('o'),
+            'ł' => plain.push('l'),
+            'đ' => plain.push('d'),
+            'ı' => plain.push('i'),
+            _ => plain.push(letter),
+        }
+    }
+    plain
+}
+
+/// Three or more bytes of a MAC address, with colons: of `00-a0-37`, `00a0.3707` or `00a037`.
+fn mac_part(term: &str) -> Option<String> {
+    let groups: Vec<_> = term.split([':', '-', '.']).collect();
+    let digits = match groups.len() {
+        // macOS leaves out leading zeros.
+        6 => groups
+            .iter()
+            .map(|group| format!("{group:0>2}"))
+            .collect::<Vec<_>>()
+            .concat(),
+        // A part of an IP address.
+        _ if term.contains('.') && groups[0].len() != 4 => return None,
+        _ => groups.concat(),
+    };
+    if digits.len() < 6 || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+        return None;
+    }
+    let pairs: Vec<_> = digits
+        .as_bytes()
+        .chunks(2)
+        .map(String::from_utf8_lossy)
+        .collect();
+    Some(pairs.join(":"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_mac_addresses_are_found_in_any_spelling() {
+        let found = "drager|DRÄGER|draeger|lodz|kreisssaal|02-00-37-0A-11-01|0200.370a.1101|\
+                     0200370A1101|020037-0a1101|0200 370a 1101|2:0:37:a:11:1|0a-11-01 drager";
+        for vendor in ["Dräger", "Draeger", "Drager"] {
+            let text = searchable(&[vendor, "Łódź Kreißsaal"], "02-00-37-0A-11-01");
+            for typed in found.split('|') {
+                assert!(Search::new(typed).finds(&text), "{vendor}: {typed}");
+            }
+            for typed in ["0200.370a.1102", "02.00.37", "1101", "drager north"] {
+                assert!(!Search::new(typed).finds(&text), "{typed}");
+            }
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! Tables as people and spreadsheets save them, for every import and export (ADR 0073). No I/O.
+//!
+//! [`Sheet::read`] finds the table in a CSV file or a workbook. An import decides about each of its
+//! rows, and [`Sheet::account`] adds these decisions up against the rows that were read.
+
+mod account;
+pub mod cell;
+mod charset;
+pub mod conversions;
+mod delimited;
+mod layout;
+mod limits;
+mod row;
+mod sheet;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+mod workbook;
+pub mod write;
+
+pub use account::{Account, Assumed, Column, Entry, Outcome, line_list};
+pub use charset::Charset;
+pub use layout::Origin;
+pub use limits::FILE_BYTES_MAX;
+pub use row::Row;
+pub use sheet::{Options, Sheet};
