@@ -115,6 +115,15 @@ pub(crate) const WATCH_HEARTBEAT: Duration = Duration::from_secs(1);
 /// A call that waits for a containment to be complete waits no longer.
 pub(crate) const CONTAINMENT_WAIT_MAX: Duration = Duration::from_secs(5);
 
+/// How often a node tries its file seal, and looks for other generations in folders of backups.
+pub(crate) const SELF_CHECK_INTERVAL: Duration = Duration::from_secs(3);
+/// The same for a PKCS#11 token and an S3 store, which log or bill each request.
+pub(crate) const SELF_CHECK_REMOTE_INTERVAL: Duration = Duration::from_secs(30);
+/// An older result of those checks is no evidence.
+pub(crate) const SELF_CHECK_AGE_MAX: Duration = Duration::from_mins(2);
+/// How long a lease request or a new backup of another generation is reported.
+pub(crate) const OTHER_GENERATION_TTL: Duration = Duration::from_hours(1);
+
 /// A peer that does not report its status within this counts as unreachable.
 pub(crate) const PEER_STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long requests under way may take when the node stops.

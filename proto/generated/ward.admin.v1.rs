@@ -9917,7 +9917,7 @@ pub struct EntryStatus {
     /// The identity that changed it, a SPIFFE URI.
     #[prost(string, tag = "3")]
     pub changed_by: ::prost::alloc::string::String,
-    /// The gateways that have not reported that revision yet.
+    /// The gateways that have not reported that revision yet, have no lease, or start or stop.
     #[prost(string, repeated, tag = "4")]
     pub pending: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The gateways that cannot apply it.

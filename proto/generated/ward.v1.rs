@@ -4258,7 +4258,7 @@ pub mod join_service_server {
 #[prost(skip_debug)]
 pub struct GetClusterStatusRequest {}
 /// A node.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct NodeStatus {
     /// The N of `node-N`.
@@ -4312,6 +4312,43 @@ pub struct NodeStatus {
     /// The destructions and deletions that it postpones, each with what to do. For operators only.
     #[prost(string, repeated, tag = "19")]
     pub postponed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Its last attempt to open each file seal and PKCS#11 seal. For operators only.
+    #[prost(message, repeated, tag = "20")]
+    pub seal_trials: ::prost::alloc::vec::Vec<SealTrial>,
+    /// Whether it has seen another generation of this cluster. For operators only.
+    #[prost(message, optional, tag = "21")]
+    pub generation_status: ::core::option::Option<Assessment>,
+}
+/// A node's attempt to open a seal without a person.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SealTrial {
+    /// The seal's name.
+    #[prost(string, tag = "1")]
+    pub seal: ::prost::alloc::string::String,
+    /// Whether it opened.
+    #[prost(bool, tag = "2")]
+    pub opened: bool,
+    /// Milliseconds since the attempt.
+    #[prost(uint64, tag = "3")]
+    pub age_ms: u64,
+}
+/// Whether something works, and how that is known.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Assessment {
+    /// Good, bad or unknown.
+    #[prost(enumeration = "AssessmentState", tag = "1")]
+    pub state: i32,
+    /// For people: the evidence, the cause, or what is missing.
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+    /// For a bad state: what to do.
+    #[prost(string, tag = "3")]
+    pub remedy: ::prost::alloc::string::String,
+    /// For a good state: the age of the evidence in milliseconds.
+    #[prost(uint64, tag = "4")]
+    pub age_ms: u64,
 }
 /// A gateway.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4443,6 +4480,12 @@ pub struct GetClusterStatusResponse {
     /// The time that an operator last confirmed, milliseconds since 1970-01-01 UTC; 0 if unknown.
     #[prost(uint64, tag = "12")]
     pub confirmed_time_ms: u64,
+    /// Whether the nodes can unseal without people after a restart. For operators only.
+    #[prost(message, optional, tag = "13")]
+    pub seal_status: ::core::option::Option<Assessment>,
+    /// Whether this is the only generation of the cluster in use. For operators only.
+    #[prost(message, optional, tag = "14")]
+    pub generation_status: ::core::option::Option<Assessment>,
 }
 /// What the backups cover.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4621,6 +4664,39 @@ impl Ailment {
             "AILMENT_STOPPING" => Some(Self::Stopping),
             "AILMENT_LEAVING" => Some(Self::Leaving),
             "AILMENT_CLOCK_AHEAD" => Some(Self::ClockAhead),
+            _ => None,
+        }
+    }
+}
+/// Whether something works.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AssessmentState {
+    /// Neither success nor failure was seen.
+    Unspecified = 0,
+    /// It was recently seen to work.
+    Good = 1,
+    /// It was seen to fail.
+    Bad = 2,
+}
+impl AssessmentState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "ASSESSMENT_STATE_UNSPECIFIED",
+            Self::Good => "ASSESSMENT_STATE_GOOD",
+            Self::Bad => "ASSESSMENT_STATE_BAD",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "ASSESSMENT_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "ASSESSMENT_STATE_GOOD" => Some(Self::Good),
+            "ASSESSMENT_STATE_BAD" => Some(Self::Bad),
             _ => None,
         }
     }

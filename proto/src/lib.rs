@@ -3,6 +3,7 @@
 //! One file a service under `proto/`. Clients speak [`v1`], operators also [`admin::v1`], nodes
 //! among themselves [`peer::v1`]. No generated message has `Debug`: several carry secrets.
 
+mod assessment;
 mod routes;
 mod rpc;
 mod secrets;

@@ -9,6 +9,7 @@ use common::error::Error;
 use common::generation::Generation;
 use common::identity::NodeId;
 use common::reason::Reason;
+use common::status::Status;
 use envelope::id::ClusterId;
 use ward_proto::v1;
 
@@ -256,6 +257,46 @@ pub struct ClusterReport {
     pub confirmed_time_ms: u64,
     /// The nodes whose clock is far ahead of those of most voters.
     pub clocks_ahead: BTreeSet<NodeId>,
+    /// Whether the nodes can unseal without people after a restart. For operators only.
+    pub seal_status: Option<Status>,
+    /// Whether this is the only generation of the cluster in use. For operators only.
+    pub generation_status: Option<Status>,
+}
+
+impl ClusterReport {
+    /// What is wrong with one of its nodes, for people: a phrase for each problem.
+    #[must_use]
+    pub fn problems_of(&self, node: &NodeStatus) -> Vec<String> {
+        let text = |problem: &NodeProblem| {
+            if *problem == NodeProblem::Other && self.clocks_ahead.contains(&node.id) {
+                return "clock far ahead".to_owned();
+            }
+            problem_text(*problem, node.last_contact)
+        };
+        node.ailments.iter().map(text).collect()
+    }
+}
+
+fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String {
+    let text = match problem {
+        NodeProblem::Unreachable => "does not answer",
+        NodeProblem::Silent => {
+            return match last_contact {
+                Some(ago) => format!("no contact with the leader for {} s", ago.as_secs()),
+                None => "no contact with the leader yet".to_owned(),
+            };
+        }
+        NodeProblem::Behind => "behind",
+        NodeProblem::Sealed => "sealed",
+        NodeProblem::AuditUnavailable => "cannot write its audit log",
+        NodeProblem::StorageFull => "disk full",
+        NodeProblem::ClockBehind => "clock far behind",
+        NodeProblem::LogTorn => "log lost its end, catching up",
+        NodeProblem::Stopping => "stopping",
+        NodeProblem::Leaving => "being removed",
+        NodeProblem::Other => "a problem that this version does not know; a newer ward names it",
+    };
+    text.to_owned()
 }
 
 /// Who sealed the cluster by hand.
@@ -279,6 +320,8 @@ pub(crate) fn cluster_report_from_wire(
         .iter()
         .filter(|node| node.ailments.contains(&v1::Ailment::ClockAhead.into()));
     Ok(ClusterReport {
+        seal_status: status.seal_status.take().map(Status::from),
+        generation_status: status.generation_status.take().map(Status::from),
         clocks_ahead: ahead.map(|node| NodeId(node.node_id)).collect(),
         postponed: postponed.cloned().collect(),
         confirmed_time_ms: status.confirmed_time_ms,
@@ -380,4 +423,29 @@ fn gateway_from_wire(gateway: v1::GatewayStatus) -> Result<GatewayStatus, Error>
         pid: gateway.pid,
         announced_ms: gateway.announced_ms,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_problems_of_a_node_are_worded() {
+        let node = v1::NodeStatus {
+            role: v1::NodeRole::Follower.into(),
+            ailments: vec![v1::Ailment::Silent.into(), v1::Ailment::ClockAhead.into()],
+            last_contact_ms: Some(12_900),
+            ..v1::NodeStatus::default()
+        };
+        let report = cluster_report_from_wire(v1::GetClusterStatusResponse {
+            cluster_id: vec![1; 16].into(),
+            nodes: vec![node],
+            ..v1::GetClusterStatusResponse::default()
+        })
+        .unwrap();
+        assert_eq!(
+            report.problems_of(&report.status.nodes[0]),
+            ["no contact with the leader for 12 s", "clock far ahead"]
+        );
+    }
 }

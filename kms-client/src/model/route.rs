@@ -60,7 +60,7 @@ pub struct EntryStatus {
     pub changed_ms: u64,
     /// Who made it, a SPIFFE URI.
     pub changed_by: String,
-    /// The gateways that have not reported that revision yet.
+    /// The gateways that have not reported that revision yet, have no lease, or start or stop.
     pub pending: Vec<String>,
     /// The gateways that cannot apply it, each with the reason. The id is empty where no core
     /// gateway has announced itself.
@@ -81,7 +81,7 @@ pub struct GatewayRoutes {
 }
 
 impl EntryStatus {
-    /// Whether every gateway that is concerned has applied it.
+    /// Whether every gateway that is concerned has applied it, and still runs.
     #[must_use]
     pub fn is_in_force(&self) -> bool {
         self.pending.is_empty() && self.errors.is_empty()

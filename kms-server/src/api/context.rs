@@ -17,6 +17,7 @@ use ward_proto::v1::Ailment;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
 use crate::api::node_backups::NodeBackups;
+use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
@@ -89,6 +90,8 @@ pub(crate) struct NodeContext {
     pub(crate) waits: PendingContainments,
     /// The leases that it has granted.
     pub(crate) leases: Leases,
+    /// What it has found out about its seals and about other generations.
+    pub(crate) checks: NodeChecks,
     /// Limits watch streams by the caller's SPIFFE URI.
     pub(crate) watches: KeyedLimiter<String>,
     /// Limits streams of uses by the caller's SPIFFE URI.

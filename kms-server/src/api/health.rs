@@ -85,7 +85,7 @@ async fn serving(node: &NodeContext, served_by: ServedBy) -> ServingStatus {
 }
 
 /// Whether a leader that reaches a quorum answers this node. A known leader may be cut off.
-async fn has_quorum(node: &NodeContext) -> bool {
+pub(crate) async fn has_quorum(node: &NodeContext) -> bool {
     let barrier = tokio::time::timeout(HEALTH_BARRIER_MAX, node.replica.read_barrier());
     matches!(barrier.await, Ok(Ok(_)))
 }

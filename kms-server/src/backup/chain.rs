@@ -199,7 +199,7 @@ impl Backup {
     }
 
     fn mark_prefix(&self) -> String {
-        format!("{MARK}{}-generation-", self.full.header.cluster_id)
+        mark_prefix(&self.full.header.cluster_id)
     }
 
     fn others(&self) -> impl Iterator<Item = &(PathBuf, Header)> {
@@ -358,6 +358,11 @@ pub(crate) fn increment_name(name: &str, index: u64) -> String {
     format!("{name}.{index:016}{INCREMENT}")
 }
 
+/// The name of the file that a restore leaves, without the generation at its end.
+pub(super) fn mark_prefix(cluster_id: &str) -> String {
+    format!("{MARK}{cluster_id}-generation-")
+}
+
 /// A backup that was saved without a quorum has no location; it gets the one where it was found.
 fn record_of(header: &Header, path: &Path) -> Result<BackupRecord, BackupError> {
     let mut record = header.to_record()?;
@@ -377,6 +382,6 @@ fn reader(path: &Path) -> Result<FileReader<File>, BackupError> {
     FileReader::begin(File::open(path)?)
 }
 
-const FULL: &str = ".wbk";
-const INCREMENT: &str = ".wbi";
+pub(super) const FULL: &str = ".wbk";
+pub(super) const INCREMENT: &str = ".wbi";
 const MARK: &str = "restored-";

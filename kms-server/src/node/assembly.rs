@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
 use crate::api::node_backups::NodeBackups;
+use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
 use crate::api::node_keys::NodeKeys;
 use crate::api::recent_readers::RecentReaders;
@@ -107,6 +108,7 @@ pub(super) async fn assemble(
         writes: WriteTasks::new(),
         waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
+        checks: NodeChecks::default(),
         watches: KeyedLimiter::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
         use_streams: KeyedLimiter::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),
         rate: IdentityRate::new(IDENTITY_RATE),

@@ -27,6 +27,7 @@ mod removal;
 mod restore;
 pub(crate) mod run;
 mod running_servers;
+mod self_checks;
 mod submit_share;
 mod term_rotation;
 mod time_job;

@@ -23,7 +23,7 @@ use crate::node::pages::Ops;
 use crate::node::running_servers::RunningServers;
 use crate::node::{
     NodeError, audit_anchoring, backup_job, certificate_renewal, confirmed_time, destruction_job,
-    genesis_file, key_rotation, leadership, removal, term_rotation, time_job, unseal,
+    genesis_file, key_rotation, leadership, removal, self_checks, term_rotation, time_job, unseal,
 };
 
 /// Runs the node of `config.data_dir` until it is stopped, then drains and closes.
@@ -159,6 +159,8 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
         time_job::correction_loop(&node),
         unseal::unseal_loop(&node),
         unseal::erase_loop(&node),
+        Box::pin(self_checks::seal_loop(&node)),
+        Box::pin(self_checks::generation_loop(&node)),
         term_rotation::rotation_loop(&node),
         confirmed_time::clock_loop(&node),
         destruction_job::destruction_loop(&node),

@@ -232,14 +232,14 @@ impl RunningNode {
             .unwrap();
     }
 
-    /// Waits until `/ready` answers 200, or that the node is sealed and so far is ready; fails with
+    /// Waits until `/ready` says that the node has started, even if it cannot serve; fails with
     /// the node's own error once it has ended.
     async fn wait_ready(&mut self) {
         let address = self.file.listen.ops.clone();
         let task = self.task.as_mut().expect("a node that was not stopped");
         let ready = eventually("the node is ready", || async {
             let page = get(&address, "/ready").await;
-            page.is_some_and(|page| page.contains(" 200 ") || page.contains("sealed "))
+            page.is_some_and(|page| page.contains("ready") && !page.contains("starts or stops"))
         });
         tokio::select! {
             () = ready => {}

@@ -115,6 +115,7 @@ async fn report(gateway: &Client, errors: Vec<EntryError>) {
         errors,
     };
     gateway.report_routes(&report).await.unwrap();
+    gateway.renew_lease().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

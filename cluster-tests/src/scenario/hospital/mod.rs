@@ -17,7 +17,7 @@ use common::route::{CHANGE_ENTRIES_MAX, ROUTES_MAX, RouteReport, Service};
 pub use devices::Case;
 use futures::{StreamExt, stream};
 use kms_client::Client;
-use kms_client::model::{GatewayRole, RouteChanges};
+use kms_client::model::{GatewayCondition, GatewayRole, RouteChanges};
 use sys::task::AbortOnDrop;
 
 use self::catalogue::{CORES, SERVICES};
@@ -58,6 +58,13 @@ impl Hospital {
             let dir = data_dir.join("simulated").join(&id);
             gateways.push(SimulatedGateway::join(&operator, &dir, &id, role).await);
         }
+        let renew = |gateway: &SimulatedGateway| {
+            AbortOnDrop(sys::task::spawn(
+                "leases",
+                renew_leases(gateway.client.clone()),
+            ))
+        };
+        let leases: Vec<_> = gateways.iter().map(renew).collect();
         let now_ms = sys::clock::wall_ms();
         let period_ms = now_ms - size.days * DAY_MS..now_ms;
         let generate = || devices::generate(size.devices, edges, period_ms.start, now_ms);
@@ -82,6 +89,7 @@ impl Hospital {
         });
         let live = futures::future::try_join_all(tasks).await;
         let mut live = live.expect("every edge delivers its history");
+        live.extend(leases);
         for mut core in cores {
             history::of_core(&mut core, &devices, period_ms.clone()).await;
             let reporting = history::live(core, Vec::new(), now_ms);
@@ -99,6 +107,22 @@ impl Hospital {
     pub fn with_case(&self, case: Case) -> Vec<&str> {
         let devices = self.devices.iter().filter(|(_, own)| *own == case);
         devices.map(|(id, _)| id.as_str()).collect()
+    }
+}
+
+/// Routes are in force only at a gateway with a lease.
+async fn renew_leases(client: Client) {
+    let condition = GatewayCondition {
+        ready: true,
+        ..GatewayCondition::default()
+    };
+    loop {
+        // The next request follows a failure, too.
+        client
+            .renew_lease_with_condition(Some(&condition))
+            .await
+            .ok();
+        tokio::time::sleep(Duration::from_secs(2)).await;
     }
 }
 

@@ -20,6 +20,8 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         format_known: node.replica.format_known(),
         backup_failure: node.backups.failure(),
         postponed: node.retention.postponed(),
+        seal_trials: node.checks.seal_trials(),
+        generation_status: Some(node.checks.generation_status().into()),
         seal_hint: match (node.crypto.is_sealed(), node.check_manual_seal()) {
             (true, _) => unseal::hint(node),
             (false, Err(sealed)) => sealed.message,

@@ -3,17 +3,19 @@
 //! Each node reports its own status, and the leader also what it observes of the others. So every
 //! node that reaches the leader can report the cluster's health.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
+use futures::StreamExt;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
     ManualSeal, NodeRole, NodeStatus,
 };
 
-use super::{health, node_status};
+use super::{assess, health, node_status};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -22,7 +24,7 @@ use crate::containment::Leases;
 use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::raft::MemberStatus;
-use crate::state::Role;
+use crate::state::{Index, Role, SealKind};
 
 /// Serves GetClusterStatus. It has no secrets and must work when nothing else does, so it leaves no
 /// audit record.
@@ -41,8 +43,13 @@ pub(crate) async fn status(
     }
     let mut status = gather(&call.node).await;
     if call.caller.role != Role::Operator {
-        // They name keys and legal holds.
-        status.nodes.iter_mut().for_each(|it| it.postponed.clear());
+        // They name keys, legal holds, seals and files.
+        (status.seal_status, status.generation_status) = (None, None);
+        for node in &mut status.nodes {
+            node.postponed.clear();
+            node.seal_trials.clear();
+            node.generation_status = None;
+        }
     }
     if let Some(backups) = &mut status.backups {
         backups::unsaved::name_keys(call, backups).await;
@@ -73,6 +80,8 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     }
     GetClusterStatusResponse {
         cluster_id: Bytes::copy_from_slice(node.cluster_id.as_bytes()),
+        seal_status: Some(assess::seals(&automatic_seals(node), &nodes).into()),
+        generation_status: assess::generation(&nodes).map(Into::into),
         leader,
         nodes,
         backups: Some(backups),
@@ -89,6 +98,34 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
             Some(ManualSeal { by, sealed_ms })
         }),
     }
+}
+
+/// The gateways that no node knows to run. Other members are asked only until none is left.
+pub(crate) async fn absent_gateways(node: &NodeContext) -> BTreeSet<String> {
+    let mut reports = node.leases.gateway_health(sys::clock::monotonic());
+    let members = node.replica.status().members;
+    let others = members.iter().filter(|member| member.node_id != node.id);
+    let mut queries: FuturesUnordered<_> = others.map(|member| query(node, member)).collect();
+    loop {
+        let all = gateways(node, newest(reports.clone())).into_iter();
+        let absent = all.filter(|gateway| !assess::gateway_runs(gateway.health.as_ref()).is_good());
+        let absent: BTreeSet<_> = absent.map(|gateway| gateway.gateway_id).collect();
+        if absent.is_empty() {
+            return absent;
+        }
+        match queries.next().await {
+            Some(member) => reports.extend(member.gateways),
+            None => return absent,
+        }
+    }
+}
+
+/// The names of the seals that need no person.
+fn automatic_seals(node: &NodeContext) -> Vec<String> {
+    let ring = node.replica.read(Index::key_ring);
+    let seals = ring.into_iter().flat_map(|ring| ring.seals);
+    let automatic = seals.filter(|seal| !matches!(seal.kind, SealKind::Shares { .. }));
+    automatic.map(|seal| seal.name).collect()
 }
 
 /// What a member reports.

@@ -115,6 +115,10 @@ async fn grant(
     }
     let duration = call.node.waits.lease();
     let (gateway, now) = (call.caller.id.id(), sys::clock::monotonic());
+    let known = Generation::new(request.generation);
+    if known > call.node.generation() {
+        call.node.checks.record_later_generation(gateway, known);
+    }
     let leases = &call.node.leases;
     leases.granted(gateway, duration, request.condition, now);
     Ok(RenewLeaseResponse {

@@ -1,6 +1,6 @@
 //! ListRoutes: routes and services, each with the gateways at which it is not in force.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 use ward_proto::admin::v1::{
@@ -9,6 +9,7 @@ use ward_proto::admin::v1::{
 };
 use ward_proto::v1;
 
+use crate::api::cluster::status::absent_gateways;
 use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -25,12 +26,20 @@ pub(crate) async fn list(
     let action = Action::ReadRoutes;
     call.authorize_read(call.record(action.name(), "routes"), action)
         .await?;
+    let absent = Box::pin(absent_gateways(&call.node)).await;
     let applied = convert::applied(call.node.replica.applied_index());
-    let page = call.node.replica.read(|index| page(index, &request))?;
+    let page = call
+        .node
+        .replica
+        .read(|index| page(index, &absent, &request))?;
     Ok(ListRoutesResponse { applied, ..page })
 }
 
-fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse, ApiError> {
+fn page(
+    index: &Index,
+    absent: &BTreeSet<String>,
+    request: &ListRoutesRequest,
+) -> Result<ListRoutesResponse, ApiError> {
     let mut page = ListRoutesResponse::default();
     let mut services = BTreeMap::new();
     for (key, entry) in index.routes_of("") {
@@ -39,7 +48,7 @@ fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse
         if request.page_token.is_empty() {
             page.services.push(StoredService {
                 service: Some(service),
-                status: Some(status(index, entry, entry.revision, &[key], &cores)),
+                status: Some(status(index, absent, entry, entry.revision, &[key], &cores)),
             });
         }
         services.insert(key.service.as_str(), (key, entry.revision, cores));
@@ -72,7 +81,14 @@ fn page(index: &Index, request: &ListRoutesRequest) -> Result<ListRoutesResponse
         let revision = entry.revision.max(*revision);
         let route = StoredRoute {
             route: Some(decode(&entry.message)?),
-            status: Some(status(index, entry, revision, &[key, service], &concerned)),
+            status: Some(status(
+                index,
+                absent,
+                entry,
+                revision,
+                &[key, service],
+                &concerned,
+            )),
         };
         bytes += route.encoded_len();
         page.routes.push(route);
@@ -90,6 +106,8 @@ pub(super) fn changing_routes(
     let is_core = index
         .gateway(gateway_id)
         .is_some_and(|it| it.role == GatewayRole::Core);
+    // A handover follows the reports alone: a gateway without a lease may still forward.
+    let absent = BTreeSet::new();
     let (mut services, mut changing) = (BTreeMap::new(), Vec::new());
     for (key, entry) in index.route_entries(RouteKey::service("")) {
         if key.is_service() {
@@ -110,7 +128,7 @@ pub(super) fn changing_routes(
         let revision = entry.revision.max(*revision);
         let EntryStatus {
             pending, errors, ..
-        } = status(index, entry, revision, &[key, service], others);
+        } = status(index, &absent, entry, revision, &[key, service], others);
         let has_it =
             |id: &&String| !pending.contains(id) && errors.iter().all(|it| it.gateway_id != **id);
         if !pending.is_empty() || !errors.is_empty() || (is_core && revision > known_revision) {
@@ -138,9 +156,11 @@ fn cores_of(index: &Index, service: &v1::Service) -> Vec<String> {
     }
 }
 
-/// An entry is in force at a gateway that has reported `revision` and no error for any of `keys`.
+/// An entry is in force at a gateway that has reported `revision` and no error for any of `keys`,
+/// unless the gateway is `absent`.
 fn status(
     index: &Index,
+    absent: &BTreeSet<String>,
     entry: &EntryRecord,
     revision: u64,
     keys: &[&RouteKey],
@@ -164,7 +184,7 @@ fn status(
             (None, Some(report)) if report.bounds.is_empty() => {
                 "its gateway.toml has no `[bounds]`, so it takes no routes from the cluster"
             }
-            (None, Some(report)) if !report.more_errors => continue,
+            (None, Some(report)) if !report.more_errors && !absent.contains(gateway_id) => continue,
             (_, _) => {
                 status.pending.push(gateway_id.clone());
                 continue;

@@ -4,10 +4,11 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use common::page_server::{with_help, with_released_names};
+use common::status::Status;
 use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
-use ward_proto::v1::GetClusterStatusResponse;
+use ward_proto::v1::{Assessment, GetClusterStatusResponse};
 
 use super::role;
 use super::status_cache::StatusCache;
@@ -35,6 +36,9 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
     health(&status);
     backups(&status);
+    gateways(&status);
+    gauge!("ward_seals_healthy").set(assessed(status.seal_status.clone()));
+    gauge!("ward_generation_healthy").set(assessed(status.generation_status.clone()));
     let status = node.replica.status();
     for known in ROLES {
         gauge!("ward_raft_role", "role" => role(known)).set(flag(known == status.role));
@@ -73,6 +77,25 @@ fn health(status: &GetClusterStatusResponse) {
         gauge!("ward_node_lag_entries", "node" => id()).set(lag);
         let contact = node.last_contact_ms.map_or(f64::NAN, count) / 1_000.0;
         gauge!("ward_node_last_contact_seconds", "node" => id()).set(contact);
+    }
+}
+
+/// A gateway counts as healthy only with a lease, and with a report that has no fault.
+fn gateways(status: &GetClusterStatusResponse) {
+    let mut unhealthy = 0;
+    for gateway in &status.gateways {
+        let is_good = cluster::assess::gateway(gateway.health.as_ref()).is_good();
+        gauge!("ward_gateway_healthy", "gateway" => gateway.gateway_id.clone()).set(flag(is_good));
+        unhealthy += u64::from(!is_good);
+    }
+    gauge!("ward_gateways_unhealthy").set(count(unhealthy));
+}
+
+fn assessed(assessment: Option<Assessment>) -> f64 {
+    match assessment.map(Status::from) {
+        Some(Status::Good(_)) => 1.0,
+        Some(Status::Bad { .. }) => 0.0,
+        Some(Status::Unknown { .. }) | None => f64::NAN,
     }
 }
 

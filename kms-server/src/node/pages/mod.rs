@@ -1,5 +1,5 @@
 //! Health and metrics, plain HTTP on a port of their own: `/live`, `/ready`, `/health`,
-//! `/metrics`. Nothing here names a key, a device or a caller.
+//! `/metrics`. Nothing here names a key, a device or a person.
 
 mod listener;
 mod metrics;
@@ -16,11 +16,13 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use axum::routing::get;
 use common::page_server::LimitedListener;
+use common::status::Status;
 use tokio::net::TcpListener;
 
 use self::listener::PageListener;
 use self::status_cache::StatusCache;
 use crate::api::context::NodeContext;
+use crate::api::health::has_quorum;
 use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
 use crate::raft::ReplicaRole;
 use crate::time::rfc3339;
@@ -47,7 +49,7 @@ impl Ops {
         }
     }
 
-    /// Sets whether `/ready` answers 200.
+    /// Sets whether the node has started and does not stop.
     pub(crate) fn set_ready(&self, ready: bool) {
         self.ready.store(ready, Ordering::Release);
     }
@@ -56,6 +58,31 @@ impl Ops {
     fn sealed_since(&self) -> Option<String> {
         let sealed = self.node.is_sealed();
         sealed.then(|| rfc3339(self.began_ms).unwrap_or_default())
+    }
+
+    /// Whether this node can serve a use of a key now.
+    async fn readiness(&self) -> Status {
+        if !self.ready.load(Ordering::Acquire) || self.has_stopped() {
+            return Status::unknown("it starts or stops");
+        }
+        if let Err(sealed) = self.node.check_manual_seal() {
+            return Status::bad(sealed.to_string(), "");
+        }
+        if let Some(since) = self.sealed_since() {
+            return Status::bad(
+                format!("sealed since {since}: only the cluster's status is served"),
+                "the node unseals by itself when its seal file or its token is back; \
+                 `ward cluster status` says what is missing",
+            );
+        }
+        if !self.node.audit.is_available() {
+            return Status::bad("its audit log cannot be written", "check its disk");
+        }
+        if !has_quorum(&self.node).await {
+            let remedy = "start most of the nodes, and check the network between them";
+            return Status::bad("no leader with a quorum answers", remedy);
+        }
+        Status::observed_now("a leader with a quorum answered")
     }
 
     fn has_stopped(&self) -> bool {
@@ -95,27 +122,19 @@ async fn live(State(ops): State<Ops>) -> (StatusCode, &'static str) {
 
 /// Whether requests may be sent here. A sealed node refuses everything but requests for its status.
 async fn ready(State(ops): State<Ops>) -> (StatusCode, String) {
-    let unavailable = StatusCode::SERVICE_UNAVAILABLE;
-    if !ops.ready.load(Ordering::Acquire) || ops.has_stopped() {
-        return (unavailable, "not ready\n".to_owned());
+    let status = ops.readiness().await;
+    if status.is_good() {
+        (StatusCode::OK, "ready\n".to_owned())
+    } else {
+        (
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("not ready: {status}\n"),
+        )
     }
-    if let Err(sealed) = ops.node.check_manual_seal() {
-        return (unavailable, format!("not ready: {sealed}\n"));
-    }
-    match ops.sealed_since() {
-        Some(since) => (unavailable, format!("not ready: {}\n", sealed(&since))),
-        None => (StatusCode::OK, "ready\n".to_owned()),
-    }
-}
-
-fn sealed(since: &str) -> String {
-    format!(
-        "sealed since {since}: only the cluster's status is served; the node unseals by itself \
-         when its seal file or its token is back; `ward cluster status` says what is missing"
-    )
 }
 
 async fn health(State(ops): State<Ops>) -> ([(HeaderName, &'static str); 1], String) {
+    let is_ready = ops.readiness().await.is_good();
     let status = ops.node.replica.status();
     let health = serde_json::json!({
         "node": ops.node.id.0,
@@ -125,7 +144,7 @@ async fn health(State(ops): State<Ops>) -> ([(HeaderName, &'static str); 1], Str
         "sealed_since": ops.sealed_since(),
         "audit_available": ops.node.audit.is_available(),
         "applied_index": status.applied_index,
-        "ready": ops.ready.load(Ordering::Acquire),
+        "ready": is_ready,
     });
     ([(CONTENT_TYPE, "application/json")], health.to_string())
 }

@@ -1,0 +1,149 @@
+//! Derives the status of gateways, seals and the generation from what the nodes report. No I/O.
+
+use std::time::Duration;
+
+use common::status::Status;
+use ward_proto::v1::{GatewayHealth, NodeStatus, SealTrial};
+
+use crate::limits::SELF_CHECK_AGE_MAX;
+
+/// Whether a gateway runs: it has a lease, and neither starts nor stops.
+pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
+    let Some(health) = health else {
+        return Status::unknown("it has had no lease since the nodes started");
+    };
+    let condition = health.condition.as_ref();
+    if condition.is_some_and(|condition| !condition.ready && condition.faults.is_empty()) {
+        return Status::unknown("it starts or stops");
+    }
+    let [age, lease] = [health.heard_ms, health.lease_ms].map(Duration::from_millis);
+    Status::observed("it renewed its lease", Some(age), lease)
+}
+
+/// Whether a gateway runs and serves all its devices.
+pub(crate) fn gateway(health: Option<&GatewayHealth>) -> Status {
+    let Some(condition) = health.and_then(|health| health.condition.as_ref()) else {
+        return Status::unknown("it has not reported its condition");
+    };
+    match condition.faults.first() {
+        Some(fault) => Status::bad(&fault.reason, "see `ward gateway status` on its host"),
+        None => gateway_runs(health),
+    }
+}
+
+/// Whether each of the `automatic` seals opens at a node, and each node opens one of them.
+pub(super) fn seals(automatic: &[String], nodes: &[NodeStatus]) -> Status {
+    let of_seal = |seal: &String| {
+        let trials = nodes.iter().flat_map(|node| &node.seal_trials);
+        let cause = format!("no node can open the seal {seal}");
+        any_opened(trials.filter(|trial| trial.seal == *seal), &cause)
+    };
+    let of_node = |node: &NodeStatus| {
+        let cause = format!("the node at {} can open no seal", node.api_address);
+        any_opened(node.seal_trials.iter(), &cause)
+    };
+    let of_seals: Vec<_> = automatic.iter().map(of_seal).collect();
+    if automatic.is_empty() {
+        return Status::unknown("none is automatic: after a restart, people must enter shares");
+    }
+    if of_seals.iter().all(Status::is_bad) {
+        let cause = "no node can open any seal, so the cluster stays sealed after a restart";
+        return Status::bad(cause, SEAL_REMEDY);
+    }
+    let parts = of_seals.into_iter().chain(nodes.iter().map(of_node));
+    Status::worst(parts).unwrap_or_else(|| Status::unknown(NOT_TRIED))
+}
+
+fn any_opened<'a>(trials: impl Iterator<Item = &'a SealTrial>, cause: &str) -> Status {
+    match trials.min_by_key(|trial| (!trial.opened, trial.age_ms)) {
+        Some(trial) if trial.opened => {
+            let age = Some(Duration::from_millis(trial.age_ms));
+            Status::observed("every node opened a seal", age, SELF_CHECK_AGE_MAX)
+        }
+        Some(_) => Status::bad(cause, SEAL_REMEDY),
+        None => Status::unknown(NOT_TRIED),
+    }
+}
+
+/// Whether this is the only generation in use. One node that sees the backups is enough.
+pub(super) fn generation(nodes: &[NodeStatus]) -> Option<Status> {
+    let reported = nodes
+        .iter()
+        .filter_map(|node| node.generation_status.clone());
+    reported
+        .map(Status::from)
+        .max_by_key(|status| (status.is_bad(), status.is_good()))
+}
+
+const NOT_TRIED: &str = "not every node has reported whether it can open one";
+const SEAL_REMEDY: &str =
+    "bring the seal file or the token back, or replace the seal: see `ward seal status`";
+
+#[cfg(test)]
+mod tests {
+    use ward_proto::v1::{GatewayCondition, GatewayFault};
+
+    use super::*;
+
+    #[test]
+    fn a_gateway_is_good_only_with_a_lease_and_without_a_fault() {
+        let check = |heard_ms, ready, faults| {
+            let condition = Some(GatewayCondition {
+                ready,
+                faults: vec![GatewayFault::default(); faults],
+                ..GatewayCondition::default()
+            });
+            let health = GatewayHealth {
+                heard_ms,
+                lease_ms: 10_000,
+                condition,
+            };
+            [
+                gateway_runs(Some(&health)).is_good(),
+                gateway(Some(&health)).is_good(),
+            ]
+        };
+        assert_eq!(check(10_000, true, 0), [true, true]);
+        assert_eq!(check(10_001, true, 0), [false, false]);
+        assert_eq!(check(1, false, 0), [false, false]);
+        assert_eq!(check(1, true, 1), [true, false]);
+        assert!(!gateway_runs(None).is_good());
+    }
+
+    #[test]
+    fn seals_are_good_only_if_each_seal_and_each_node_has_opened_recently() {
+        let names = ["file", "hsm"].map(str::to_owned);
+        let check = |opened: [&[bool]; 2], age_ms, expected: &str| {
+            let trial = |(seal, &opened): (&String, &bool)| SealTrial {
+                seal: seal.clone(),
+                opened,
+                age_ms,
+            };
+            let nodes = opened.map(|opened| NodeStatus {
+                seal_trials: names.iter().zip(opened).map(trial).collect(),
+                ..NodeStatus::default()
+            });
+            let status = seals(&names, &nodes);
+            assert!(status.to_string().contains(expected), "{status}");
+            status.is_good()
+        };
+        assert!(check(
+            [&[true, false], &[false, true]],
+            0,
+            "every node opened"
+        ));
+        assert!(!check([&[true, true]; 2], 600_000, "and not since"));
+        assert!(!check([&[true, true], &[]], 0, "not every node"));
+        assert!(!check(
+            [&[true, true], &[false, false]],
+            0,
+            "can open no seal"
+        ));
+        assert!(!check(
+            [&[true, false]; 2],
+            0,
+            "no node can open the seal hsm"
+        ));
+        assert!(!check([&[false, false]; 2], 0, "no node can open any seal"));
+    }
+}

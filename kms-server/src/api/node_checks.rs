@@ -1,0 +1,95 @@
+//! The latest results of a node's checks of its seals and of other generations, in memory only.
+//! `node::self_checks` writes them, and the node's status has them.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use common::generation::Generation;
+use common::status::Status;
+use ward_proto::v1::SealTrial;
+
+use crate::backup::OtherGeneration;
+use crate::limits::{OTHER_GENERATION_TTL, SELF_CHECK_AGE_MAX};
+
+/// See the module.
+#[derive(Default)]
+pub(crate) struct NodeChecks(Mutex<Results>);
+
+#[derive(Default)]
+struct Results {
+    /// Whether each seal opened, by its name.
+    seals: Option<(Instant, Vec<(String, bool)>)>,
+    backups: Option<(Instant, Option<OtherGeneration>)>,
+    /// The last gateway that knew a later generation.
+    gateway: Option<(Instant, String, Generation)>,
+}
+
+impl NodeChecks {
+    pub(crate) fn record_seals(&self, trials: Vec<(String, bool)>) {
+        self.results().seals = Some((sys::clock::monotonic(), trials));
+    }
+
+    /// Records that the backups were searched, and what was found.
+    pub(crate) fn record_backups(&self, other: Option<OtherGeneration>) {
+        self.results().backups = Some((sys::clock::monotonic(), other));
+    }
+
+    /// Records that there are no backups to search.
+    pub(crate) fn forget_backups(&self) {
+        self.results().backups = None;
+    }
+
+    pub(crate) fn record_later_generation(&self, gateway_id: &str, later: Generation) {
+        self.results().gateway = Some((sys::clock::monotonic(), gateway_id.to_owned(), later));
+    }
+
+    pub(crate) fn seal_trials(&self) -> Vec<SealTrial> {
+        let Some((at, trials)) = self.results().seals.clone() else {
+            return Vec::new();
+        };
+        let age_ms = at.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
+        let trial = |(seal, opened)| SealTrial {
+            seal,
+            opened,
+            age_ms,
+        };
+        trials.into_iter().map(trial).collect()
+    }
+
+    /// Whether this is the only generation in use, as far as this node can see.
+    pub(crate) fn generation_status(&self) -> Status {
+        let results = self.results();
+        if let Some((at, gateway, later)) = &results.gateway
+            && at.elapsed() < OTHER_GENERATION_TTL
+        {
+            let cause =
+                format!("{FORMER}: gateway {gateway} knows the restored generation {later}");
+            return Status::bad(cause, STOP);
+        }
+        let searched = results.backups.as_ref();
+        match searched.and_then(|(_, other)| other.as_ref()) {
+            Some(OtherGeneration::Later { generation, file }) => Status::bad(
+                format!("{FORMER}: it was restored as generation {generation}, as {file} shows"),
+                format!("{STOP}. If that restore was a test, delete the file"),
+            ),
+            Some(OtherGeneration::Earlier { generation, file }) => Status::bad(
+                format!(
+                    "a former cluster (generation {generation}) has written {file} after the restore"
+                ),
+                "stop its nodes: what is written there does not reach this cluster",
+            ),
+            None => Status::observed(
+                "the backups showed no other generation",
+                searched.map(|(at, _)| at.elapsed()),
+                SELF_CHECK_AGE_MAX,
+            ),
+        }
+    }
+
+    fn results(&self) -> MutexGuard<'_, Results> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+const FORMER: &str = "this is a former cluster";
+const STOP: &str = "stop these nodes, and point clients at the new ones with `ward endpoints set`";
