@@ -7,8 +7,10 @@ use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use common::route::EntryError;
+use common::status::rounded;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -128,6 +130,43 @@ pub struct Status {
     /// Its reports, if its settings name a collector.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reporting: Option<ReportingStatus>,
+    /// The reason for `state`; `None` from an older process.
+    #[serde(default)]
+    pub readiness: Option<common::status::Status>,
+    /// Present while the KMS grants no lease, and devices are still served.
+    #[serde(default)]
+    pub time_left: Option<TimeLeft>,
+}
+
+/// How long devices are served without the KMS: until their offline allowance or their certificate
+/// ends.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct TimeLeft {
+    /// How many are still served.
+    pub devices: usize,
+    /// The one that is cut first.
+    pub first_device: String,
+    /// The seconds until then.
+    pub first_s: u64,
+    /// The seconds until the last one is cut.
+    pub last_s: u64,
+}
+
+impl TimeLeft {
+    /// A line for people. It names no device.
+    #[must_use]
+    pub fn line(&self) -> String {
+        let [first, last] = [self.first_s, self.last_s]
+            .map(Duration::from_secs)
+            .map(rounded);
+        match self.devices {
+            1 => format!("the KMS grants no lease: 1 device has at most {first} left"),
+            all => format!(
+                "the KMS grants no lease: {all} devices have at most {last} left, the first of \
+                 them {first}"
+            ),
+        }
+    }
 }
 
 /// The cluster's routes and services at a gateway.
@@ -201,6 +240,10 @@ pub fn send_request<T: DeserializeOwned>(
     request: &Request,
 ) -> io::Result<AdminResponse<T>> {
     let mut stream = UnixStream::connect(SocketPath::of(socket)?.path())?;
+    // A gateway that hangs must not hang the command that is to find that out.
+    if matches!(request, Request::Status | Request::Settings) {
+        stream.set_read_timeout(Some(QUERY_TIMEOUT))?;
+    }
     stream.write_all(&line(request)?)?;
     let mut answer = Vec::new();
     stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer)?;
@@ -231,6 +274,9 @@ pub fn predecessors(state_dir: &Path) -> io::Result<Vec<PathBuf>> {
 pub(crate) fn draining_socket(state_dir: &Path) -> PathBuf {
     state_dir.join(format!("{PREDECESSOR}{}.sock", std::process::id()))
 }
+
+/// How long a gateway may take to answer a request that changes nothing.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// One line.
 pub(crate) fn line(value: &impl Serialize) -> io::Result<Vec<u8>> {

@@ -102,6 +102,11 @@ pub(crate) fn lease_left(left: Duration) {
     gauge!("ward_lease_seconds").set(left.as_secs_f64());
 }
 
+/// How long it would take until the next device is cut, if the KMS answered no more.
+pub(crate) fn offline_time_left(seconds: u64) {
+    gauge!("ward_offline_time_left_seconds").set(seconds as f64);
+}
+
 /// What came of acknowledging an order.
 pub(crate) fn order_acknowledged(outcome: &'static str) {
     counter!("ward_containment_acknowledgements_total", "outcome" => outcome).increment(1);

@@ -10,12 +10,13 @@ use common::backoff::Backoff;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
+use common::status::Status;
 use kms_client::Client;
 use kms_client::model::{self, DeviceChange, WatchEventKind};
 use tokio::time::{sleep, sleep_until};
 
 use super::view::{Absences, ClusterView, Enrolled};
-use crate::limits::{DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
+use crate::limits::{CLUSTER_SILENCE_MAX, DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
 
 /// The latest view of the cluster.
 pub(crate) struct Directory {
@@ -30,6 +31,29 @@ struct Latest {
     view: Option<ClusterView>,
     /// Why the last reading failed.
     problem: Option<String>,
+    /// When the cluster last answered. Its watch sends a heartbeat every second.
+    answered: Option<Instant>,
+}
+
+impl Latest {
+    fn status(&self, now: Instant) -> Status {
+        if let Some(problem) = &self.problem {
+            return Status::bad(problem, "");
+        }
+        if self.view.is_none() {
+            return Status::unknown("the collector has not read the cluster's devices yet");
+        }
+        let age = self.answered.map(|at| now.saturating_duration_since(at));
+        let status = Status::observed("it answered", age, CLUSTER_SILENCE_MAX);
+        if status.is_good() {
+            return status;
+        }
+        Status::bad(
+            format!("the collector cannot reach the cluster: {status}"),
+            "check the nodes and the collector's log; if they have new addresses, run `ward \
+             endpoints set HOST:PORT --config collector.toml`",
+        )
+    }
 }
 
 /// The last reading, whether it succeeded or not.
@@ -54,6 +78,11 @@ impl Directory {
     /// `None` until the first reading has succeeded.
     pub(crate) fn view(&self) -> Option<ClusterView> {
         self.locked().view.clone()
+    }
+
+    /// Whether the view is current.
+    pub(crate) fn status(&self) -> Status {
+        self.locked().status(sys::clock::monotonic())
     }
 
     /// Why the last reading failed, for people.
@@ -89,7 +118,9 @@ impl Directory {
         let mut watch = self.client.watch();
         let mut routes_due = sys::clock::monotonic() + ROUTES_TTL;
         loop {
-            match watch.next().await.kind {
+            let event = watch.next().await;
+            self.locked().answered = Some(sys::clock::monotonic());
+            match event.kind {
                 WatchEventKind::Resync => self.resync().await,
                 WatchEventKind::DeviceChanged(change) => self.change(change).await,
                 WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
@@ -132,6 +163,7 @@ impl Directory {
         let devices = Arc::new(devices.collect());
         let mut latest = self.locked();
         let version = latest.view.as_ref().map_or(0, |view| view.version) + 1;
+        latest.answered = Some(sys::clock::monotonic());
         latest.view = Some(ClusterView {
             devices,
             routes,
@@ -172,5 +204,25 @@ impl Directory {
 
     fn locked(&self) -> MutexGuard<'_, Latest> {
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_view_is_current_only_while_the_cluster_answers() {
+        let at = sys::clock::monotonic();
+        let mut latest = Latest {
+            answered: Some(at),
+            ..Latest::default()
+        };
+        assert!(!latest.status(at).is_good());
+        latest.view = Some(ClusterView::default());
+        assert!(latest.status(at + CLUSTER_SILENCE_MAX).is_good());
+        assert!(latest.status(at + CLUSTER_SILENCE_MAX * 2).is_bad());
+        latest.problem = Some("denied".to_owned());
+        assert!(latest.status(at).is_bad());
     }
 }

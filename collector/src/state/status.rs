@@ -13,7 +13,6 @@ impl Collector {
     pub(crate) fn status(&self) -> v1::GetCollectorStatusResponse {
         let (now_ms, view) = (sys::clock::wall_ms(), self.directory.view());
         let mut warnings = self.faults();
-        warnings.extend(self.directory.problem().filter(|_| view.is_some()));
         warnings.extend(self.loss_warning(now_ms));
         warnings.extend(self.postponed());
         let siem = self.siem.status();
@@ -56,12 +55,12 @@ impl Collector {
         ))
     }
 
-    /// Why it cannot store reports now; empty if it is ready.
+    /// Why it cannot store reports or answer queries now; empty if it is ready.
     pub(crate) fn faults(&self) -> Vec<String> {
         let mut faults = Vec::from_iter(locked(&self.health).problem.clone());
-        if self.directory.view().is_none() {
-            let waiting = || "the collector has not read the cluster's devices yet".to_owned();
-            faults.push(self.directory.problem().unwrap_or_else(waiting));
+        let cluster = self.directory.status();
+        if !cluster.is_good() {
+            faults.push(cluster.to_string());
         }
         let clock = self.check_clock(sys::clock::wall_ms());
         faults.extend(clock.err().map(|error| error.to_string()));

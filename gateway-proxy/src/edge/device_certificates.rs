@@ -180,6 +180,15 @@ impl DeviceCertificates {
         found.is_ok_and(|at| self.0[at].is_valid() && !self.0[at].is_refused())
     }
 
+    /// How long the certificate of this device is still valid; `None` without one.
+    pub(crate) fn valid_for(&self, device: &DeviceId) -> Option<Duration> {
+        let found = self.0.binary_search_by(|store| store.device.cmp(device));
+        let end_ms = self.0[found.ok()?].facts()?.not_after_ms;
+        Some(Duration::from_millis(
+            end_ms.saturating_sub(sys::clock::wall_ms()),
+        ))
+    }
+
     /// Whether a core has refused the certificate of this device for its dates.
     pub(super) fn is_expired_at_a_core(&self, device: &DeviceId) -> bool {
         let found = self.0.binary_search_by(|store| store.device.cmp(device));

@@ -201,6 +201,8 @@ impl AdminState {
             memory: self.memory(),
             devices: now.devices,
             faults: now.faults,
+            readiness: Some(now.readiness),
+            time_left: now.time_left,
             cluster_routes: self.routes.borrow().state(),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }

@@ -203,7 +203,11 @@ impl SyncTasks {
             };
             self.lease_requested.notify_one();
             // A new generation ends the lease, so the next one is requested at once.
-            drop(timeout(pause, self.client.generation_after(generation)).await);
+            // A changed condition is reported at once, too.
+            tokio::select! {
+                _ = timeout(pause, self.client.generation_after(generation)) => {}
+                () = self.health.changed() => {}
+            }
         }
     }
 

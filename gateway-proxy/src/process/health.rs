@@ -4,8 +4,13 @@
 //! What an operator has ordered is no fault: a contained device counts for nothing here. Nor does
 //! one that the KMS does not know, except that it is named.
 
-use std::collections::{BTreeMap, HashSet};
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+mod addresses;
+mod progress;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -13,10 +18,13 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use archive::writer::{Lack, SegmentFolder};
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
+use common::status::Status;
 use kms_client::model::{GatewayCondition, GatewayFault};
 
+use self::addresses::{Extent, ListenAddresses};
+pub(crate) use self::progress::Progress;
 use super::host_names::HostNames;
-use crate::admin::Fault;
+use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, UnservedReason};
@@ -33,6 +41,11 @@ struct Shared {
     device_table: DeviceTable,
     /// The devices that the settings name.
     devices: ArcSwap<HashSet<DeviceId>>,
+    /// The devices with a route of the cluster that cannot be applied here.
+    unrouted: ArcSwap<HashSet<DeviceId>>,
+    addresses: ArcSwap<ListenAddresses>,
+    /// The devices that need an address which the host lacked at the last check.
+    lost_addresses: ArcSwap<HashMap<DeviceId, Extent>>,
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
     host_names: ArcSwap<HostNames>,
@@ -55,13 +68,15 @@ struct NoLease {
 /// How the gateway is.
 pub(crate) struct Condition {
     /// Whether it is ready: see [`Health::check`].
-    pub(crate) is_ready: bool,
+    pub(crate) readiness: Status,
     /// `starting`, `ready`, `not_ready` or `stopping`.
     pub(crate) state: &'static str,
-    /// How many devices its settings name.
+    /// How many devices it should serve.
     pub(crate) devices: usize,
     /// What is wrong.
     pub(crate) faults: Vec<Fault>,
+    /// Present while the KMS grants no lease, and devices are still served.
+    pub(crate) time_left: Option<TimeLeft>,
 }
 
 /// Why something is not done for a device.
@@ -74,6 +89,8 @@ enum Cause {
     CertificateExpired,
     NoCore,
     SomeCores,
+    NoRoute(Extent),
+    NoAddress(Extent),
     /// Of the archive, and whether the device is blocked for that.
     Archive(Lack, bool),
     StaleAddress,
@@ -86,6 +103,9 @@ impl Health {
             progress: Progress::default(),
             device_table,
             devices: ArcSwap::from_pointee(devices),
+            unrouted: ArcSwap::default(),
+            addresses: ArcSwap::default(),
+            lost_addresses: ArcSwap::default(),
             edge_routes: ArcSwap::default(),
             host_names: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
@@ -106,9 +126,25 @@ impl Health {
         self.0.devices.store(Arc::new(devices));
     }
 
-    /// The devices depend on the host names of this configuration now.
+    /// These devices have a route that cannot be applied.
+    pub(crate) fn set_unrouted(&self, devices: HashSet<DeviceId>) {
+        if **self.0.unrouted.load() != devices {
+            self.0.unrouted.store(Arc::new(devices));
+            self.0.progress.changed.notify_one();
+        }
+    }
+
+    /// Returns when the condition has changed. For one task only.
+    pub(crate) async fn changed(&self) {
+        self.0.progress.changed.notified().await;
+    }
+
+    /// The devices depend on the host names and addresses of this configuration now.
     pub(crate) fn set_host_names(&self, config: &Config) {
         self.0.host_names.store(Arc::new(HostNames::of(config)));
+        self.0
+            .addresses
+            .store(Arc::new(ListenAddresses::of(config)));
     }
 
     /// Looks those names up from time to time. Never ends.
@@ -156,7 +192,8 @@ impl Health {
 
     /// The `stale` devices depend on the last known addresses of a name.
     fn check_with(&self, stale: &HashSet<&DeviceId>) -> Condition {
-        let devices = self.0.devices.load();
+        let (routed, unrouted) = (self.0.devices.load(), self.0.unrouted.load());
+        let devices: Vec<_> = routed.union(&unrouted).collect();
         let (mut expected, mut unserved, mut unarchived) = (0, 0, 0);
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
         let unserved_devices = self
@@ -166,7 +203,7 @@ impl Health {
             .unserved_devices(&self.0.device_table);
         let no_lease = self.0.no_lease.load();
         let is_revoked = no_lease.as_ref().is_some_and(|it| it.is_revoked);
-        for device in devices.iter() {
+        for &device in &devices {
             let cause = match self.0.device_table.leave(device) {
                 Leave::Forbidden => continue,
                 Leave::Unknown => {
@@ -183,11 +220,15 @@ impl Health {
                     None => self.archive_lacks(device),
                 },
             };
-            let cause = cause.or(stale.contains(device).then_some(Cause::StaleAddress));
+            let stale = stale.contains(device).then_some(Cause::StaleAddress);
+            unarchived += usize::from(matches!(cause, Some(Cause::Archive(..))));
+            let causes = [cause, self.listener_fault(device), stale]
+                .into_iter()
+                .flatten();
+            let cause = causes.min_by_key(|cause| cause.effect() != NOT_SERVED);
             expected += 1;
             if let Some(cause) = cause {
                 unserved += usize::from(cause.effect() == NOT_SERVED);
-                unarchived += usize::from(matches!(cause, Cause::Archive(..)));
                 concerned.entry(cause).or_default().push(device);
             }
         }
@@ -196,12 +237,49 @@ impl Health {
             "ready" if !works => "not_ready",
             name => name,
         };
+        let faults = self.faults(concerned);
+        let lease_end = self.0.device_table.lease().until();
+        let is_offline = no_lease.is_some() || lease_end < Some(sys::clock::boottime());
         Condition {
-            is_ready: state == "ready",
+            readiness: readiness(state, expected - unserved, &faults),
+            time_left: is_offline.then(|| self.time_left()).flatten(),
             state,
             devices: devices.len(),
-            faults: self.faults(concerned),
+            faults,
         }
+    }
+
+    fn listener_fault(&self, device: &DeviceId) -> Option<Cause> {
+        if !self.0.devices.load().contains(device) {
+            return Some(Cause::NoRoute(Extent::All));
+        }
+        let lost = self.0.lost_addresses.load().get(device).copied();
+        let is_unrouted = self.0.unrouted.load().contains(device);
+        lost.map(Cause::NoAddress)
+            .or(is_unrouted.then_some(Cause::NoRoute(Extent::Some)))
+    }
+
+    /// How long the devices that are served can connect without another answer of the KMS.
+    fn time_left(&self) -> Option<TimeLeft> {
+        let (table, now) = (&self.0.device_table, sys::clock::boottime());
+        let lease_end = table.lease().until()?;
+        let (devices, edge) = (self.0.devices.load(), self.0.edge_routes.load());
+        let served = devices
+            .iter()
+            .filter(|device| matches!(table.leave(device), Leave::Given));
+        let left = served.filter_map(|device| {
+            let end = lease_end.saturating_add(table.containment(device)?.allowance);
+            let certified = edge.devices.valid_for(device).unwrap_or(Duration::MAX);
+            Some((end.saturating_sub(now).min(certified).as_secs(), device))
+        });
+        let left: Vec<_> = left.collect();
+        let (first, last) = (left.iter().min()?, left.iter().max()?);
+        Some(TimeLeft {
+            devices: left.len(),
+            first_device: first.1.to_string(),
+            first_s: first.0,
+            last_s: last.0,
+        })
     }
 
     /// Why a device that has a route here cannot connect yet, and what to do.
@@ -236,7 +314,7 @@ impl Health {
         };
         GatewayCondition {
             archive_without_store: self.0.archive_without_store.load(Ordering::Relaxed),
-            ready: now.is_ready,
+            ready: now.readiness.is_good(),
             devices: count(now.devices),
             faults: now.faults.into_iter().map(fault).collect(),
         }
@@ -247,8 +325,11 @@ impl Health {
     pub(crate) async fn watch(&self) {
         let mut known = Vec::new();
         loop {
+            let lost = self.0.addresses.load().lost();
+            self.0.lost_addresses.store(Arc::new(lost));
             let now = self.check();
-            telemetry::ready(now.is_ready);
+            telemetry::ready(now.readiness.is_good());
+            telemetry::offline_time_left(self.time_left().map_or(0, |left| left.first_s));
             for cause in Cause::ALL {
                 let (reason, effect) = (cause.reason(), cause.effect());
                 let is_it = |fault: &&Fault| fault.reason == reason && fault.effect == effect;
@@ -257,7 +338,11 @@ impl Health {
             }
             // What is wrong while it starts is in the log by other lines.
             if now.state != "starting" {
-                known = log_changes(known, &now);
+                let current = log_changes(&known, &now);
+                if current != known {
+                    self.0.progress.changed.notify_one();
+                }
+                known = current;
             }
             tokio::time::sleep(HEALTH_INTERVAL).await;
         }
@@ -308,8 +393,18 @@ impl Health {
     }
 }
 
+/// The reason for a `state`, of a gateway that can serve so many devices.
+fn readiness(state: &str, served: usize, faults: &[Fault]) -> Status {
+    match (state, faults.iter().max_by_key(|fault| fault.devices)) {
+        ("ready", _) if served == 0 => Status::observed_now("it runs, and has no device to serve"),
+        ("ready", _) => Status::observed_now(format!("it can serve {served} of its devices")),
+        ("not_ready", Some(fault)) => Status::bad(&fault.reason, &fault.sentence),
+        _ => Status::unknown(format!("it is {state}")),
+    }
+}
+
 /// Logs what has begun and what has ended. Returns what is known by now.
-fn log_changes(known: Vec<[String; 2]>, now: &Condition) -> Vec<[String; 2]> {
+fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
     let key = |fault: &Fault| [fault.reason.clone(), fault.effect.clone()];
     for fault in now.faults.iter().filter(|it| !known.contains(&key(it))) {
         let (reason, effect, devices) = (&fault.reason, &fault.effect, fault.devices);
@@ -324,7 +419,7 @@ fn log_changes(known: Vec<[String; 2]>, now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 18] = [
         Self::Revoked,
         Self::NoLease,
         Self::Unknown,
@@ -333,6 +428,10 @@ impl Cause {
         Self::StaleAddress,
         Self::NoCore,
         Self::SomeCores,
+        Self::NoRoute(Extent::All),
+        Self::NoRoute(Extent::Some),
+        Self::NoAddress(Extent::All),
+        Self::NoAddress(Extent::Some),
         Self::Archive(Lack::Disk, false),
         Self::Archive(Lack::Disk, true),
         Self::Archive(Lack::Space, false),
@@ -350,8 +449,12 @@ impl Cause {
             | Self::NoCertificate
             | Self::CertificateExpired
             | Self::NoCore
+            | Self::NoRoute(Extent::All)
+            | Self::NoAddress(Extent::All)
             | Self::Archive(_, true) => NOT_SERVED,
-            Self::SomeCores => "partly_served",
+            Self::SomeCores | Self::NoRoute(Extent::Some) | Self::NoAddress(Extent::Some) => {
+                "partly_served"
+            }
             Self::Archive(_, false) => "not_archived",
             Self::StaleAddress => "at_risk",
         }
@@ -367,6 +470,8 @@ impl Cause {
             Self::CertificateExpired => "CERTIFICATE_EXPIRED",
             Self::StaleAddress => "NAME_SERVER_FAILED",
             Self::NoCore | Self::SomeCores => "CORE_UNREACHABLE",
+            Self::NoRoute(_) => "ROUTE_NOT_APPLIED",
+            Self::NoAddress(_) => "ADDRESS_LOST",
             Self::Archive(Lack::Disk, _) => "ARCHIVE_STALLED",
             Self::Archive(Lack::Space, _) => "ARCHIVE_FULL",
             Self::Archive(Lack::DataKey, _) => "NO_DATA_KEY",
@@ -400,6 +505,10 @@ impl Cause {
                 "no core gateway of their route answers; start one, or check the network between \
                     them"
             }
+            Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
+            Self::NoAddress(_) => {
+                "this host no longer has the address that it listens on for them; see `ip address`"
+            }
             Self::Archive(Lack::Disk, _) => {
                 "the archive's disk is not writable; check the disk, and the log"
             }
@@ -416,137 +525,3 @@ impl Cause {
 const NOT_SERVED: &str = "not_served";
 /// Devices that are named of each fault.
 const NAMES_MAX: usize = 10;
-
-#[cfg(test)]
-mod tests {
-    use common::reason::Reason;
-    use kms_client::model::ContainLevel;
-
-    use super::*;
-    use crate::admission::ContainmentState;
-
-    fn device(id: &str) -> DeviceId {
-        id.parse().unwrap()
-    }
-
-    fn health(containments: &[(&str, ContainLevel, u64)]) -> (Health, DeviceTable) {
-        let device_table = DeviceTable::default();
-        for (id, level, allowance_s) in containments {
-            let containment = ContainmentState {
-                level: *level,
-                allowance: Duration::from_secs(*allowance_s),
-                ..ContainmentState::default()
-            };
-            device_table.apply(&device(id), containment);
-        }
-        let devices = containments.iter().map(|(id, ..)| device(id));
-        let health = Health::new(device_table.clone(), devices.collect());
-        health.progress().ready();
-        (health, device_table)
-    }
-
-    fn check(health: &Health, state: &str, faults: &[(&str, usize)]) {
-        let now = health.check();
-        let reported = now.faults.iter().map(|it| (it.reason.as_str(), it.devices));
-        assert_eq!(
-            (now.state, reported.collect::<Vec<_>>()),
-            (state, faults.to_vec())
-        );
-        assert_eq!(now.is_ready, state == "ready");
-    }
-
-    /// Mutation: `/ready` that checks the process alone.
-    #[test]
-    fn a_gateway_is_ready_while_it_serves_one_device_and_names_the_others() {
-        let (health, device_table) = health(&[
-            ("mon-1", ContainLevel::None, 0),
-            ("mon-2", ContainLevel::None, 3_600),
-            ("pump-7", ContainLevel::Isolate, 0),
-        ]);
-        device_table.lease().extend(sys::clock::boottime());
-        check(&health, "ready", &[("NO_LEASE", 1)]);
-        assert_eq!(health.check().faults[0].names, ["mon-1"]);
-        let containment = ContainmentState {
-            revision: 1,
-            ..ContainmentState::default()
-        };
-        device_table.apply(&device("mon-2"), containment);
-        let silent = common::error::Error::new(Reason::Unavailable, "no node answers");
-        health.record_lease_request(Some(&silent));
-        // The contained one is as it was ordered.
-        check(&health, "not_ready", &[("NO_LEASE", 2)]);
-        assert!(health.check().faults[0].sentence.contains("no node"));
-        device_table.lease().extend(Duration::MAX);
-        check(&health, "ready", &[]);
-        let denied = |why| {
-            let denied = common::error::Error::new(Reason::Denied, "the identity has ended");
-            health.record_lease_request(Some(&denied.with_identity_refusal(why)));
-        };
-        // Its peers continue with one that is replaced, or that a policy refuses, for as long as it
-        // may serve. Mutation: a gateway that is denied a lease serves nobody.
-        for why in [None, Some(IdentityRefusal::Replaced)] {
-            denied(why);
-            check(&health, "ready", &[]);
-        }
-        // They refuse one that is revoked at once, whatever is left of its lease.
-        denied(Some(IdentityRefusal::Revoked));
-        check(&health, "not_ready", &[("DENIED", 2)]);
-        health.record_lease_request(None);
-        health.progress().stopping();
-        check(&health, "stopping", &[]);
-    }
-
-    #[test]
-    fn a_failed_name_server_is_a_risk_and_does_not_affect_readiness() {
-        let (health, device_table) = health(&[("mon-1", ContainLevel::None, 3_600)]);
-        device_table.lease().extend(Duration::MAX);
-        let now = health.check_with(&HashSet::from([&device("mon-1")]));
-        let faults = Vec::from_iter(now.faults.iter().map(|it| (&*it.reason, &*it.effect)));
-        assert_eq!(faults, [("NAME_SERVER_FAILED", "at_risk")]);
-        assert!(now.is_ready);
-    }
-
-    #[test]
-    fn a_device_unknown_to_the_kms_is_named_and_does_not_affect_readiness() {
-        let (health, device_table) = health(&[]);
-        device_table.lease().extend(Duration::MAX);
-        health.serve([device("mom-1")].into());
-        check(&health, "ready", &[("DEVICE_NOT_FOUND", 1)]);
-    }
-}
-
-/// How far the process is.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Progress(Arc<AtomicU8>);
-
-impl Progress {
-    /// Every listener is bound and every certificate is there.
-    pub(crate) fn ready(&self) {
-        self.0.store(READY, Ordering::Release);
-    }
-
-    /// Nothing new is accepted.
-    pub(crate) fn stopping(&self) {
-        self.0.store(STOPPING, Ordering::Release);
-    }
-
-    /// Whether nothing new is accepted.
-    pub(crate) fn is_stopping(&self) -> bool {
-        self.0.load(Ordering::Acquire) == STOPPING
-    }
-
-    /// The name of the state.
-    pub(crate) fn name(&self) -> &'static str {
-        match self.0.load(Ordering::Acquire) {
-            STARTING => "starting",
-            READY => "ready",
-            _ => "stopping",
-        }
-    }
-}
-
-pub(crate) const READY: u8 = 1;
-
-pub(crate) const STARTING: u8 = 0;
-
-pub(crate) const STOPPING: u8 = 2;

@@ -136,7 +136,7 @@ impl GatewayProcess {
         self.gateway.acknowledge_orders(&state_dir);
         self.accept().await?;
         self.routes
-            .save_and_report(&state_dir, &self.desk.device_table);
+            .save_and_report(&state_dir, &self.desk.device_table, &self.desk.health);
         self.gateway
             .follow_routes(&state_dir, self.desk.orders.clone(), self.routes.outcome());
         match admin_server::serve(&state_dir, self.desk.clone()) {

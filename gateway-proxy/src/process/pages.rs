@@ -21,15 +21,17 @@ use crate::socket::listener::Listener;
 /// `/ready`: the state, and a line for each thing that is wrong. It names no device.
 pub(crate) fn ready(health: &Health) -> (StatusCode, String) {
     let now = health.check();
-    let status = match now.is_ready {
-        true => StatusCode::OK,
-        false => StatusCode::SERVICE_UNAVAILABLE,
+    let status = if now.readiness.is_good() {
+        StatusCode::OK
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
     };
     let faults = now.faults.iter();
     let faults = faults.map(|fault| fault.line(now.devices) + "\n");
+    let lines = faults.chain(now.time_left.iter().map(|left| left.line() + "\n"));
     (
         status,
-        format!("{}\n{}", now.state, faults.collect::<String>()),
+        format!("{}\n{}", now.state, lines.collect::<String>()),
     )
 }
 

@@ -81,8 +81,11 @@ impl GatewayProcess {
         next.meant.log_unmatchable_sources();
         self.file.store(Arc::new(next));
         self.routes.commit(plan);
-        self.routes
-            .save_and_report(&self.state_dir(), &self.gateway.device_table());
+        self.routes.save_and_report(
+            &self.state_dir(),
+            &self.gateway.device_table(),
+            self.gateway.health(),
+        );
         Ok(changes)
     }
 
@@ -128,8 +131,11 @@ impl GatewayProcess {
                 Err(error) => self.routes.abandon(plan, error.message()),
             }
         }
-        self.routes
-            .save_and_report(&file.state_dir, &self.gateway.device_table());
+        self.routes.save_and_report(
+            &file.state_dir,
+            &self.gateway.device_table(),
+            self.gateway.health(),
+        );
     }
 
     /// Waits for no certificate: one device would delay all others. The report does.

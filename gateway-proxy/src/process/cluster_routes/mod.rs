@@ -27,6 +27,7 @@ use self::handover::Handovers;
 use self::host::{HostChecks, UsableTls};
 use self::lookups::{FoundAddresses, Lookups};
 pub(super) use self::report::{Outcome, report_loop};
+use super::health::Health;
 use super::listeners::NewListeners;
 use crate::admission::DeviceTable;
 use crate::config::merge::{Entries, Merged, Refusal, merge};
@@ -208,7 +209,12 @@ impl ClusterRoutes {
     }
 
     /// Saves what has changed, and then has it reported. Only one process of a gateway may.
-    pub(super) fn save_and_report(&mut self, state_dir: &Path, devices: &DeviceTable) {
+    pub(super) fn save_and_report(
+        &mut self,
+        state_dir: &Path,
+        devices: &DeviceTable,
+        health: &Health,
+    ) {
         let mut refusals = self.refusals.clone();
         if let Err(why) = self.save(state_dir) {
             for name in self.current.in_force.differing_from(&self.on_disk.in_force) {
@@ -227,6 +233,7 @@ impl ClusterRoutes {
             errors: errors(&refusals),
             progress,
         };
+        health.set_unrouted(outcome.unrouted());
         telemetry::cluster_routes(
             outcome.routes.len() + outcome.services,
             refusals.len() - outcome.progress.waiting.len(),

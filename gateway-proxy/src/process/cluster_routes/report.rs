@@ -1,10 +1,11 @@
 //! Tells the KMS what this gateway has made of a table, once the devices of its routes can connect.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use common::generation::Generation;
+use common::ids::DeviceId;
 use common::route::{EntryError, EntryName, RouteProgress, RouteReport};
 use kms_client::Client;
 use tokio::sync::watch;
@@ -45,6 +46,20 @@ impl Outcome {
             services: self.services,
             errors: self.errors.clone(),
         }
+    }
+
+    /// The devices with a route that has failed, and of which no former version is in force.
+    pub(super) fn unrouted(&self) -> HashSet<DeviceId> {
+        let usable: BTreeSet<_> = self.routes.iter().chain(&self.progress.waiting).collect();
+        let failed = self
+            .errors
+            .iter()
+            .filter(|error| !usable.contains(&error.entry));
+        let device = |error: &EntryError| match &error.entry {
+            EntryName::Route { device, .. } => device.parse().ok(),
+            EntryName::Service(_) => None,
+        };
+        failed.filter_map(device).collect()
     }
 
     /// `waited` is the time since the waiting routes have last changed.
