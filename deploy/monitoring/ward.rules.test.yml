@@ -13,6 +13,12 @@ tests:
       - {series: 'ward_cluster_voters{instance="bad"}', values: 3+0x120}
       - {series: 'ward_cluster_healthy{instance="good"}', values: 1+0x120}
       - {series: 'ward_cluster_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_gateway_healthy{instance="good"}', values: 1+0x120}
+      - {series: 'ward_gateway_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_seals_healthy{instance="good"}', values: 1+0x120}
+      - {series: 'ward_seals_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_generation_healthy{instance="good"}', values: 1+0x120}
+      - {series: 'ward_generation_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_audit_available{instance="good"}', values: 1+0x120}
       - {series: 'ward_audit_available{instance="bad"}', values: 0+0x120}
       - {series: 'ward_audit_unanchored_lines{instance="good"}', values: 5+0x120}
@@ -49,6 +55,8 @@ tests:
       - {series: 'ward_core_up{instance="bad"}', values: 0+0x120}
       - {series: 'ward_lease_seconds{instance="good"}', values: 5+0x120}
       - {series: 'ward_lease_seconds{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_offline_time_left_seconds{instance="good"}', values: 600+0x120}
+      - {series: 'ward_offline_time_left_seconds{instance="bad"}', values: 600+0x120}
       - {series: 'ward_flows_refused_total{instance="good"}', values: 3+0x120}
       - {series: 'ward_flows_refused_total{instance="bad"}', values: 0+1x120}
       - {series: 'ward_plain_flows{instance="good"}', values: 0+0x120}
@@ -140,6 +148,9 @@ tests:
           - {labels: '{alertname="WardProcessDown",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterToleratesNoFailure",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardGatewayUnhealthy",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSealDoesNotOpen",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardFormerClusterRuns",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditUnavailable",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditNotAnchored",instance="bad"}', value: 1}
           - {labels: '{alertname="WardKeyRotationsOverdue",instance="bad"}', value: 1}
@@ -157,6 +168,7 @@ tests:
           - {labels: '{alertname="WardDevicesWithFault",instance="bad"}', value: 1}
           - {labels: '{alertname="WardCoreGatewayDown",instance="bad"}', value: 1}
           - {labels: '{alertname="WardLeaseExpired",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardOfflineTimeEnding",instance="bad"}', value: 1}
           - {labels: '{alertname="WardFlowsRefused",instance="bad"}', value: 1}
           - {labels: '{alertname="WardPlaintextFlows",instance="bad"}', value: 1}
           - {labels: '{alertname="WardCertificateExpiring",instance="bad"}', value: 1}

@@ -30,6 +30,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node has a problem; `ward cluster status` names it."
+      - alert: WardGatewayUnhealthy
+        expr: ward_gateway_healthy == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateway {{ $labels.gateway }} is off, cut off or has a fault; see `ward cluster status`."
+      - alert: WardSealDoesNotOpen
+        expr: ward_seals_healthy == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A seal does not open, so nodes may stay sealed after a restart; see `ward seal status`."
+      - alert: WardFormerClusterRuns
+        expr: ward_generation_healthy == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A former cluster runs beside a restored one; `ward cluster status` says which this is."
       - alert: WardAuditUnavailable
         expr: ward_audit_available == 0
         for: 1m
@@ -142,6 +160,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The gateway does not reach the KMS. Devices are served for their offline allowance."
+      - alert: WardOfflineTimeEnding
+        expr: ward_offline_time_left_seconds < 1200 and ward_lease_seconds == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Without the KMS, the gateway cuts a device in {{ $value | humanizeDuration }}."
       - alert: WardFlowsRefused
         expr: |
           increase(ward_flows_refused_total[10m]) > 0

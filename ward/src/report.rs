@@ -3,6 +3,7 @@
 //! All checks run before anything is printed, so that a user can fix everything at once. A failed
 //! check makes the command exit with 1, a warning does not.
 
+use common::status::Status;
 use serde::Serialize;
 
 use crate::error::{Failure, Reason};
@@ -63,6 +64,16 @@ impl Report {
     ) {
         let remedy = Some(remedy.into());
         self.push(Level::Fail, subject.into(), finding.into(), remedy);
+    }
+
+    /// Adds a status. What is unknown is a warning.
+    pub(crate) fn status(&mut self, subject: &str, status: Status) {
+        let level = match status {
+            Status::Good(_) => Level::Ok,
+            Status::Unknown { .. } => Level::Warn,
+            Status::Bad { .. } => Level::Fail,
+        };
+        self.push(level, subject.to_owned(), status.to_string(), None);
     }
 
     /// Adds an error whose own sentence has the remedy.

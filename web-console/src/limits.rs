@@ -71,6 +71,12 @@ pub(crate) const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 /// How often the identity's privileges are checked.
 pub(crate) const PRIVILEGES_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The pause between requests for the cluster's status.
+pub(crate) const CLUSTER_STATUS_PAUSE: Duration = Duration::from_secs(2);
+
+/// One such request.
+pub(crate) const CLUSTER_STATUS_WAIT: Duration = Duration::from_secs(8);
+
 /// Nothing is read while no page has made a request for this long.
 pub(crate) const UNUSED_AFTER: Duration = Duration::from_secs(150);
 

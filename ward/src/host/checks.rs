@@ -4,6 +4,7 @@ use std::io;
 use std::net::TcpListener;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::time::Duration;
 
 use common::identity::IdentityDir;
 
@@ -79,19 +80,70 @@ pub(crate) fn identity(report: &mut Report, dir: &Path) {
     }
 }
 
-/// Binds a port for a moment. Of a process that runs, one that is taken is taken by itself.
-/// `holder` says who else may have it rightly.
+/// Whether a process runs by a settings file, and so may have its ports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Process {
+    Stopped,
+    /// It runs by the file as it is now.
+    Current,
+    /// It runs, and the file may name a port that it has not bound.
+    Outdated,
+}
+
+impl Process {
+    /// Of the process that holds `lock`, and read `settings` at its start.
+    pub(crate) fn of(lock: &Path, settings: &Path) -> Self {
+        if !sys::file::Lock::is_held(lock) {
+            return Self::Stopped;
+        }
+        let modified = std::fs::metadata(settings).and_then(|file| file.modified());
+        let unchanged = modified.ok().and_then(|time| time.elapsed().ok());
+        match unchanged.zip(holder_age(lock)) {
+            // The start of a process is rounded down to a clock tick.
+            Some((unchanged, age)) if unchanged + Duration::from_millis(100) >= age => {
+                Self::Current
+            }
+            Some(_) | None => Self::Outdated,
+        }
+    }
+}
+
+/// For how long the process that has locked a file has run; see proc(5).
+fn holder_age(lock: &Path) -> Option<Duration> {
+    let inode = format!(":{}", std::fs::metadata(lock).ok()?.ino());
+    let locks = std::fs::read_to_string("/proc/locks").ok()?;
+    let pid = locks.lines().find_map(|line| {
+        let mut fields = line.split_whitespace().skip(4);
+        let pid = fields.next()?;
+        fields.next()?.ends_with(&inode).then_some(pid)
+    })?;
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let start_ticks: u64 = stat.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()?;
+    let start_ms = start_ticks * 1_000 / rustix::param::clock_ticks_per_second();
+    sys::clock::boottime().checked_sub(Duration::from_millis(start_ms))
+}
+
+/// Binds a port for a moment. `holder` says who else than the `process` may have it rightly.
 pub(crate) fn port(
     report: &mut Report,
     subject: &str,
     address: &str,
-    runs: bool,
+    process: Process,
     holder: &str,
     bind: impl FnOnce() -> io::Result<TcpListener>,
 ) {
     let error = match bind() {
         Ok(_listener) => return report.ok(subject, format!("{address} can be bound")),
-        Err(error) if runs && error.kind() == io::ErrorKind::AddrInUse => {
+        Err(error) if process == Process::Outdated && error.kind() == io::ErrorKind::AddrInUse => {
+            let finding =
+                format!("{address} is in use, and this process may run by other settings");
+            return report.warn(
+                subject,
+                finding,
+                "if the port is new, see who has it: `ss -ltnp`",
+            );
+        }
+        Err(error) if process == Process::Current && error.kind() == io::ErrorKind::AddrInUse => {
             return report.ok(
                 subject,
                 format!("{address} is in use, and this process runs"),

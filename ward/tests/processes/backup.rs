@@ -92,6 +92,11 @@ fn a_stale_backup_needs_no_quorum_and_is_verified_without_a_cluster() {
         Some(nodes.ward(&save)).filter(|output| output.status.success())
     });
     assert_prints(saved, &["it may lack the newest writes"]);
+    let page = nodes.ready_page(1).unwrap();
+    assert!(
+        page.contains(" 503 ") && page.contains("no leader"),
+        "{page}"
+    );
     nodes.kill(1);
     let offline = nodes.ward(&["backup", "verify", &file, "--seal", &seal]);
     assert_prints(offline, &["whole", "not recorded"]);

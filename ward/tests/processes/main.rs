@@ -52,6 +52,7 @@ mod nodes;
 mod policies;
 mod quotas;
 mod readers;
+mod readiness;
 mod refusals;
 mod released;
 mod replace;

@@ -117,7 +117,7 @@ impl Nodes {
         number
     }
 
-    /// Runs a node with this build and waits until it is ready.
+    /// Runs a node with this build and waits until it is ready, or lacks only a quorum.
     pub(crate) fn start(&mut self, number: u64, program: &Path) {
         let mut process = self.spawn(number, program);
         let ops = self.nodes[&number].ops;
@@ -126,7 +126,7 @@ impl Nodes {
                 panic!("node {number} ended ({status}):\n{}", self.log(number));
             }
             let page = page(ops, "/ready")?;
-            page.starts_with("HTTP/1.1 200").then_some(())
+            (page.starts_with("HTTP/1.1 200") || page.contains("no leader")).then_some(())
         });
         self.node(number).process = Some(process);
     }
@@ -167,6 +167,11 @@ impl Nodes {
     pub(crate) fn status(&self) -> Option<Value> {
         let output = self.ward(&["--output", "json", "cluster", "status"]);
         serde_json::from_slice(&output.stdout).ok()
+    }
+
+    /// The response of a node's `/ready`.
+    pub(crate) fn ready_page(&self, number: u64) -> Option<String> {
+        page(self.nodes[&number].ops, "/ready")
     }
 
     /// Waits for this many voters, all healthy, and this failure tolerance.

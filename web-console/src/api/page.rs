@@ -25,7 +25,7 @@ struct Status<'a> {
     now_ms: u64,
     is_observed: bool,
     is_read_only: bool,
-    notices: &'a [String],
+    notices: Vec<String>,
     /// Since when the observations are out of date, and the collector's error if there is one.
     stale: Option<(u64, Option<&'a str>)>,
     /// Since when the cluster has not answered, and the error.
@@ -88,11 +88,13 @@ pub(super) fn page(
     current: &Current,
     data: impl Serialize,
 ) -> Result<Response, Error> {
+    let mut notices = state.cache.cluster.notices();
+    notices.extend_from_slice(&current.snapshot.notices);
     let status = Status {
         now_ms: current.snapshot.now_ms,
         is_observed: current.snapshot.is_observed,
         is_read_only: state.privileges.is_read_only(),
-        notices: &current.snapshot.notices,
+        notices,
         stale: current.staleness(),
         cluster_outage: state.privileges.outage(),
     };

@@ -3,6 +3,7 @@
 //! Its halves are read independently, and only while a page is open: the collector's every few
 //! seconds, the cluster's when `schedule` says so. A half that cannot be read stays as it was.
 
+mod cluster;
 mod findings;
 mod progress;
 mod schedule;
@@ -22,12 +23,13 @@ use sys::clock::{boottime, wall_ms};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::time::{sleep, timeout};
 
+use self::cluster::ClusterCache;
 use self::findings::FindingCache;
 use self::progress::Progress;
 use self::schedule::Schedule;
 use crate::limits::{
-    OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX, OBSERVED_PAUSE_MIN, REFUSALS_MAX,
-    UNUSED_AFTER,
+    CLUSTER_STATUS_PAUSE, OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX,
+    OBSERVED_PAUSE_MIN, REFUSALS_MAX, UNUSED_AFTER,
 };
 use crate::overview::Overview;
 
@@ -44,6 +46,7 @@ pub(crate) struct Cache {
     changed: Notify,
     pub(crate) progress: Progress,
     pub(crate) findings: FindingCache,
+    pub(crate) cluster: ClusterCache,
 }
 
 /// Both halves and what is made of them. Cheap to clone.
@@ -75,7 +78,9 @@ impl Cache {
             changed: Notify::new(),
             progress: Progress::default(),
             findings: FindingCache::default(),
+            cluster: ClusterCache::default(),
         };
+        cache.cluster.read(&cache.client).await;
         cache.read_declared().await?;
         let findings = cache.read_findings(COLLECTOR_STATUS_WAIT);
         tokio::join!(Box::pin(cache.read_observed()), findings);
@@ -117,6 +122,7 @@ impl Cache {
     pub(crate) async fn refresh_loop(&self) -> Infallible {
         tokio::select! {
             never = Box::pin(self.watch_loop()) => never,
+            never = Box::pin(self.cluster_loop()) => never,
             never = Box::pin(self.declared_loop()) => never,
             never = Box::pin(self.observed_loop()) => never,
             never = Box::pin(self.findings_loop()) => never,
@@ -129,6 +135,16 @@ impl Cache {
             match watch.next().await.kind {
                 WatchEventKind::DeviceChanged(_) | WatchEventKind::Resync => self.invalidate(),
                 WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
+            }
+        }
+    }
+
+    async fn cluster_loop(&self) -> Infallible {
+        loop {
+            sleep(CLUSTER_STATUS_PAUSE).await;
+            self.until_used().await;
+            if self.cluster.read(&self.client).await {
+                self.invalidate();
             }
         }
     }

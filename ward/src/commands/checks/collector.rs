@@ -6,7 +6,7 @@ use std::path::Path;
 use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
 use common::identity::{IdentityDir, Role};
 
-use crate::host::checks;
+use crate::host::checks::{self, Process};
 use crate::report::Report;
 use crate::text::size;
 
@@ -39,7 +39,7 @@ pub(crate) fn report(path: &Path) -> Report {
             Err(error) => report.error(subject, &error),
         }
     }
-    let runs = sys::file::Lock::is_held(&config.data_dir.join(LOCK_FILE));
+    let runs = Process::of(&config.data_dir.join(LOCK_FILE), path);
     for (name, address) in [("listen", Some(config.listen)), ("ops.listen", config.ops)] {
         if let Some(address) = address {
             let bind = || TcpListener::bind(address);

@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::status::Status;
 use rustix::process::{Resource, getrlimit};
 
-use super::{collector, gateway, node};
+use super::{collector, gateway, node, running};
 use crate::commands::DoctorArguments;
 use crate::report::Report;
 use crate::text::time;
@@ -27,11 +28,15 @@ pub(crate) fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report
             .unwrap_or(Path::new(".")),
     );
     if let Some(config) = &arguments.config {
-        report.append(match is_gateway(config) {
-            true => gateway::report(config),
-            false if is_collector(config) => collector::report(config),
-            false => node::report(config),
-        });
+        let (settings, process) = if is_gateway(config) {
+            (gateway::report(config), running::gateway(config))
+        } else if is_collector(config) {
+            (collector::report(config), running::collector(config))
+        } else {
+            (node::report(config), running::node(config))
+        };
+        report.append(settings);
+        report.status("process", process);
     }
     report
 }
@@ -42,21 +47,23 @@ fn clock(report: &mut Report) {
     if now_ms < BEFORE_WARD_MS {
         let remedy = "set it: certificate validity and the times of records depend on it";
         report.fail("clock", format!("it is {now} here"), remedy);
-    } else if ["/run/systemd/timesync/synchronized", "/run/chrony"]
-        .iter()
-        .any(|sign| Path::new(sign).exists())
-    {
-        report.ok(
-            "clock",
-            format!("it is {now} here, synchronised by a time service"),
-        );
+        return;
+    }
+    let ages = SYNC_FILES.iter().filter_map(|file| {
+        std::fs::metadata(file)
+            .ok()?
+            .modified()
+            .ok()?
+            .elapsed()
+            .ok()
+    });
+    let status = Status::observed("a time service set it", ages.min(), SYNC_AGE_MAX);
+    let finding = format!("it is {now} here; {status}");
+    if status.is_good() {
+        report.ok("clock", finding);
     } else {
         let remedy = "run systemd-timesyncd or chrony; `timedatectl` says whether one does";
-        report.warn(
-            "clock",
-            format!("it is {now} here; no time service is seen"),
-            remedy,
-        );
+        report.warn("clock", finding, remedy);
     }
 }
 
@@ -148,6 +155,13 @@ pub(crate) fn is_collector(config: &Path) -> bool {
 const FOLDER: &str = "/var/lib/ward";
 /// 2026-01-01: no certificate of Ward is older.
 const BEFORE_WARD_MS: u64 = 1_767_225_600_000;
+/// What systemd-timesyncd and chrony write about once an hour while they reach a time server.
+const SYNC_FILES: [&str; 3] = [
+    "/run/systemd/timesync/synchronized",
+    "/var/lib/chrony/chrony.drift",
+    "/var/lib/chrony/drift",
+];
+const SYNC_AGE_MAX: Duration = Duration::from_hours(3);
 const OPEN_FILES_RECOMMENDED: u64 = 65_536;
 const FREE_MIB_MIN: u64 = 256;
 const FREE_MIB_RECOMMENDED: u64 = 4_096;

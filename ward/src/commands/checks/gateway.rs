@@ -6,11 +6,12 @@ use std::path::Path;
 use archive::reader::S3Store;
 use common::identity::{IdentityDir, Role as SpiffeRole};
 use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
-use gateway_proxy::config::{Config, SavedRoutes};
+use gateway_proxy::config::{Config, ConfigDiff, LoadedConfig, SavedRoutes};
 use gateway_proxy::socket::{self, SocketKind};
 
 use super::tls;
-use crate::host::checks;
+use crate::commands::gateway_socket::Running;
+use crate::host::checks::{self, Process};
 use crate::report::Report;
 
 /// Checks the settings, and everything they name. Binds each port and writes to the archive's
@@ -29,7 +30,7 @@ pub(crate) fn report(path: &Path) -> Report {
     if written.state_dir.exists() {
         checks::folder(&mut report, "state_dir", &written.state_dir);
     }
-    listeners(&mut report, &written);
+    listeners(&mut report, &written, process(path, &written));
     match written.role {
         Role::Edge => devices(&mut report, &written),
         Role::Core => servers(&mut report, &written),
@@ -70,13 +71,31 @@ fn identity(report: &mut Report, written: &ConfigFile) {
         );
     }
     match IdentityDir::new(dir).load_endpoints() {
-        Ok(nodes) => report.ok("KMS", format!("{} node(s) are known", nodes.len())),
+        Ok(nodes) => report.ok(
+            "KMS",
+            format!("{} node(s) are known; none was contacted", nodes.len()),
+        ),
         Err(error) => report.error("KMS", &error),
     }
 }
 
-fn listeners(report: &mut Report, written: &ConfigFile) {
-    let running = gateway_proxy::is_running(&written.state_dir);
+/// A gateway reloads its settings, so it is asked for them.
+fn process(path: &Path, written: &ConfigFile) -> Process {
+    if !gateway_proxy::is_running(&written.state_dir) {
+        return Process::Stopped;
+    }
+    let is_current = || {
+        let running = Running::of(path).ok()?.settings().ok()?;
+        Some(ConfigDiff::between(&running, LoadedConfig::load(path).ok()?.raw()).is_empty())
+    };
+    if is_current() == Some(true) {
+        Process::Current
+    } else {
+        Process::Outdated
+    }
+}
+
+fn listeners(report: &mut Report, written: &ConfigFile, running: Process) {
     let mut port = |name: &str, address: SocketAddr, purpose: SocketKind| {
         let bind = || socket::listen(address, purpose);
         checks::port(report, name, &address.to_string(), running, SYSTEMD, bind);
@@ -262,7 +281,9 @@ fn try_store(report: &mut Report, written: &ArchiveStore) {
 /// Resolves a name, as each connection will; a name server may be down temporarily.
 fn name(report: &mut Report, subject: &str, address: &str) {
     match address.to_socket_addrs() {
-        Ok(found) if found.len() > 0 => report.ok(subject, format!("{address} is known")),
+        Ok(found) if found.len() > 0 => {
+            report.ok(subject, format!("{address} is known; it was not contacted"))
+        }
         Ok(_) => report.warn(subject, format!("{address} has no address"), NAME),
         // The check of the settings reports what is not HOST:PORT.
         Err(error) if error.kind() == std::io::ErrorKind::InvalidInput => {}

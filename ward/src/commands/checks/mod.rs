@@ -3,4 +3,5 @@ pub(crate) mod collector;
 pub(crate) mod doctor;
 pub(crate) mod gateway;
 pub(crate) mod node;
-pub(crate) mod tls;
+pub(crate) mod running;
+mod tls;

@@ -9,7 +9,7 @@ use kms_server::Config;
 use kms_server::config::{ConfigFile, SealSection};
 use kms_server::seal::{FileSeal, TokenSettings};
 
-use crate::host::checks;
+use crate::host::checks::{self, Process};
 use crate::report::Report;
 
 /// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
@@ -43,7 +43,7 @@ pub(crate) fn report(path: &Path) -> Report {
         ("listen.join", &file.listen.join),
         ("listen.ops", &file.listen.ops),
     ];
-    let running = is_running(&file.data_dir);
+    let running = Process::of(&file.data_dir.join(LOCK_FILE), path);
     for (name, address) in listeners {
         checks::port(&mut report, name, address, running, "", || {
             TcpListener::bind(address)
@@ -170,6 +170,8 @@ fn seal_file(report: &mut Report, path: &Path) {
 }
 
 /// Whether a process holds the node's directory.
-fn is_running(dir: &Path) -> bool {
-    sys::file::Lock::is_held(&dir.join("node.lock"))
+pub(super) fn is_running(dir: &Path) -> bool {
+    sys::file::Lock::is_held(&dir.join(LOCK_FILE))
 }
+
+const LOCK_FILE: &str = "node.lock";

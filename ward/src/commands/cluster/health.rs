@@ -3,13 +3,15 @@
 use std::fmt;
 use std::time::Duration;
 
-use kms_client::model::{ClusterHealth, NodeProblem, NodeStatus};
+use kms_client::model::{ClusterHealth, NodeStatus};
 
 /// The health of one node.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// Nothing is wrong.
     Healthy,
+    /// It reports no problem of its own, and no leader confirms that it takes part.
+    NoLeader,
     /// It catches up.
     CatchingUp,
     /// It has caught up for the first time, and votes after the second.
@@ -19,11 +21,16 @@ pub(super) enum State {
 }
 
 impl State {
-    pub(super) fn of(node: &NodeStatus, health: Option<&ClusterHealth>) -> Self {
-        if !node.ailments.is_empty() {
-            let problems = node.ailments.iter();
-            let problems = problems.map(|it| problem_text(*it, node.last_contact));
-            return Self::Failing(problems.collect());
+    pub(super) fn of(
+        node: &NodeStatus,
+        problems: Vec<String>,
+        health: Option<&ClusterHealth>,
+    ) -> Self {
+        if !problems.is_empty() {
+            return Self::Failing(problems);
+        }
+        if health.is_some_and(|health| health.told_by.is_none()) {
+            return Self::NoLeader;
         }
         match (node.voter, node.steady, health) {
             (true, _, _) | (_, _, None) => Self::Healthy,
@@ -31,24 +38,13 @@ impl State {
             (false, Some(elapsed), Some(health)) => Self::CaughtUp(elapsed, health.steady_needed),
         }
     }
-
-    /// Names the problem of a clock that is ahead, for which `NodeProblem` has only `Other`.
-    pub(super) fn with_clock_ahead(mut self, is_ahead: bool) -> Self {
-        let other = problem_text(NodeProblem::Other, None);
-        if is_ahead
-            && let Self::Failing(problems) = &mut self
-            && let Some(problem) = problems.iter_mut().find(|text| **text == other)
-        {
-            "clock far ahead".clone_into(problem);
-        }
-        self
-    }
 }
 
 impl fmt::Display for State {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Healthy => out.write_str("healthy"),
+            Self::NoLeader => out.write_str("without a leader"),
             Self::CatchingUp => out.write_str("catching up"),
             Self::CaughtUp(caught_up, needed) => {
                 let (caught_up, needed) = (caught_up.as_secs(), needed.as_secs());
@@ -57,28 +53,6 @@ impl fmt::Display for State {
             Self::Failing(problems) => out.write_str(&problems.join(", ")),
         }
     }
-}
-
-fn problem_text(problem: NodeProblem, last_contact: Option<Duration>) -> String {
-    let text = match problem {
-        NodeProblem::Unreachable => "does not answer",
-        NodeProblem::Silent => {
-            return match last_contact {
-                Some(ago) => format!("no contact with the leader for {} s", ago.as_secs()),
-                None => "no contact with the leader yet".to_owned(),
-            };
-        }
-        NodeProblem::Behind => "behind",
-        NodeProblem::Sealed => "sealed",
-        NodeProblem::AuditUnavailable => "cannot write its audit log",
-        NodeProblem::StorageFull => "disk full",
-        NodeProblem::ClockBehind => "clock far behind",
-        NodeProblem::LogTorn => "log lost its end, catching up",
-        NodeProblem::Stopping => "stopping",
-        NodeProblem::Leaving => "being removed",
-        NodeProblem::Other => "a problem that this version does not know; a newer ward names it",
-    };
-    text.to_owned()
 }
 
 /// The cluster as a whole, in a line: how many voters may fail, and which nodes have problems.
@@ -114,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    fn node(voter: bool, ailments: &[NodeProblem], caught_up_ms: Option<u64>) -> NodeStatus {
+    fn node(voter: bool, caught_up_ms: Option<u64>) -> NodeStatus {
         NodeStatus {
             id: NodeId(2),
             api_address: String::new(),
@@ -124,7 +98,7 @@ mod tests {
             pid: None,
             join_address: String::new(),
             voter,
-            ailments: ailments.to_vec(),
+            ailments: Vec::new(),
             last_contact: Some(Duration::from_millis(12_900)),
             lag_entries: None,
             steady: caught_up_ms.map(Duration::from_millis),
@@ -142,26 +116,22 @@ mod tests {
     }
 
     #[test]
-    fn the_problems_of_a_node_are_named() {
+    fn a_node_is_healthy_only_if_a_leader_confirms_it() {
         let check = |node: &NodeStatus, expected: &str| {
-            let state = State::of(node, Some(&health(true, 1, Some(NodeId(1)))));
+            let state = State::of(node, Vec::new(), Some(&health(true, 1, Some(NodeId(1)))));
             assert_eq!(state.to_string(), expected);
         };
-        check(&node(true, &[], Some(60_000)), "healthy");
-        check(&node(false, &[], None), "catching up");
-        check(&node(false, &[], Some(3_999)), "caught up for 3 of 5 s");
-        check(
-            &node(true, &[NodeProblem::Silent, NodeProblem::Sealed], None),
-            "no contact with the leader for 12 s, sealed",
-        );
+        check(&node(true, Some(60_000)), "healthy");
+        check(&node(false, None), "catching up");
+        check(&node(false, Some(3_999)), "caught up for 3 of 5 s");
+        let alone = State::of(&node(true, None), Vec::new(), Some(&health(false, 0, None)));
+        assert_eq!(alone, State::NoLeader);
     }
 
     #[test]
     fn the_summary_names_failing_nodes_and_how_many_more_may_fail() {
-        let state = |ailments: &[NodeProblem]| State::of(&node(true, ailments, None), None);
-        let ahead = state(&[NodeProblem::Other]).with_clock_ahead(true);
-        assert_eq!(ahead.to_string(), "clock far ahead");
-        let states = [state(&[]), state(&[NodeProblem::Unreachable])];
+        let state = |problems| State::of(&node(true, None), problems, None);
+        let states = [state(Vec::new()), state(vec!["does not answer".to_owned()])];
         let names = ["node-1", "node-2"].map(str::to_owned);
         let text = |health: &ClusterHealth| {
             let nodes = names.iter().cloned().zip(&states);

@@ -1,5 +1,6 @@
 //! `ward cluster status`.
 
+use common::status::Status;
 use kms_client::model::{
     BackupStatus, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal, NodeStatus,
 };
@@ -49,6 +50,13 @@ struct StatusView {
     postponed: Vec<String>,
     /// The member ids of the nodes whose clock is far ahead; their `ailments` have `other`.
     clocks_ahead: Vec<u64>,
+    /// The gateways as a whole; `healthy` is about the nodes alone.
+    gateway_status: Status,
+    /// Whether the nodes can unseal without people. Null from an older node, and for others than
+    /// operators.
+    seal_status: Option<Status>,
+    /// Whether this is the only generation in use. Null as `seal_status`.
+    generation_status: Option<Status>,
     #[serde(skip)]
     summary: String,
 }
@@ -116,17 +124,13 @@ struct FaultView {
 
 impl StatusView {
     fn new(report: ClusterReport, names: &NodeNames) -> Self {
+        let health = report.status.health;
+        let state = |node| State::of(node, report.problems_of(node), health.as_ref());
+        let states: Vec<_> = report.status.nodes.iter().map(state).collect();
         let (status, mut seal_hints) = (report.status, report.seal_hints);
-        let health = status.health;
         let name = |node: &NodeStatus| name(names.number_of(node.id.0), node.id.0);
-        let states: Vec<_> = status
-            .nodes
-            .iter()
-            .map(|node| {
-                State::of(node, health.as_ref())
-                    .with_clock_ahead(report.clocks_ahead.contains(&node.id))
-            })
-            .collect();
+        let ids = status.gateways.iter().map(|gateway| gateway.id.as_str());
+        let gateway_status = gateway_health::summary(ids, &report.gateways);
         let named = status.nodes.iter().map(name).zip(&states);
         let summary = health::summary(health.as_ref(), named);
         let nodes = status.nodes.into_iter().zip(states);
@@ -150,6 +154,9 @@ impl StatusView {
             manual_seal: report.manual_seal,
             clocks_ahead: report.clocks_ahead.iter().map(|id| id.0).collect(),
             postponed: report.postponed.into_iter().collect(),
+            gateway_status,
+            seal_status: report.seal_status,
+            generation_status: report.generation_status,
             summary,
         }
     }
@@ -231,9 +238,10 @@ impl StatusView {
         }
     }
 
-    /// A line for each thing that is sealed.
+    /// A line for the seals, and one for each thing that is sealed.
     fn seals(&self) -> String {
         let mut text = String::new();
+        text.extend(self.seal_status.iter().map(|status| line("seals", status)));
         if let Some(seal) = &self.manual_seal {
             let (by, at) = (&seal.by, time(seal.sealed_ms));
             text +=
@@ -245,6 +253,14 @@ impl StatusView {
             }
         }
         text
+    }
+}
+
+fn line(subject: &str, status: &Status) -> String {
+    match status {
+        Status::Good(_) => format!("{subject}: {status}\n"),
+        Status::Bad { .. } => format!("{subject}: not healthy: {status}\n"),
+        Status::Unknown { .. } => format!("{subject}: unconfirmed: {status}\n"),
     }
 }
 
@@ -278,7 +294,18 @@ impl Output for StatusView {
             ]);
         }
         let (id, nodes, gateways) = (&self.cluster_id, nodes.text(), gateways.text());
-        let (summary, format) = (&self.summary, self.upgrade());
+        let other_generation = self
+            .generation_status
+            .iter()
+            .filter(|status| status.is_bad());
+        let mut summary: String = other_generation
+            .map(|status| format!("warning: {status}\n"))
+            .collect();
+        summary += &self.summary;
+        if !self.gateways.is_empty() {
+            summary += &line("gateways", &self.gateway_status);
+        }
+        let format = self.upgrade();
         let generation = match self.generation {
             1 => String::new(),
             later => format!(", generation {later}"),

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use collector_api::{CollectorClient, v1};
+use common::status::{Status, age_of};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
+use crate::client::client;
 use crate::duration::approximate;
 use crate::error::Failure;
 use crate::output::{Output, print};
@@ -21,7 +23,23 @@ pub(super) async fn run(
         .get_collector_status(v1::GetCollectorStatusRequest {})
         .await?;
     let address = collector.address();
-    print(global.format(), &StatusView { address, status })
+    let cluster = Box::pin(client(global)?.cluster_status()).await?;
+    let has_reported = |id: &String| {
+        status
+            .reporters
+            .iter()
+            .any(|reporter| reporter.gateway == *id)
+    };
+    let ids = cluster.gateways.into_iter().map(|gateway| gateway.id);
+    let never_reported = ids.filter(|id| !has_reported(id)).collect();
+    print(
+        global.format(),
+        &StatusView {
+            address,
+            status,
+            never_reported,
+        },
+    )
 }
 
 #[derive(Serialize)]
@@ -29,6 +47,8 @@ struct StatusView<'a> {
     address: &'a str,
     #[serde(flatten)]
     status: v1::GetCollectorStatusResponse,
+    /// The cluster's gateways that the collector has no report of.
+    never_reported: Vec<String>,
 }
 
 impl Output for StatusView<'_> {
@@ -66,6 +86,11 @@ impl Output for StatusView<'_> {
             true => "No gateway has reported; each needs [collector] in its gateway.toml.\n".into(),
             false => table.text(),
         };
+        if !status.reporters.is_empty() {
+            for id in &self.never_reported {
+                text += &format!("{id} has never reported; see [collector] in its gateway.toml.\n");
+            }
+        }
         if !status.siem.is_empty() {
             text += &siem_table(status);
         }
@@ -90,16 +115,11 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
     let mut table = Table::new(&heading);
     for siem in &status.siem {
         let age = Duration::from_millis(status.now_ms.saturating_sub(siem.last_delivery_ms));
-        let state = if siem.error.is_empty() {
-            "ok"
-        } else {
-            "failing"
-        };
         table.row([
             siem.name.clone(),
             siem.address.clone(),
             siem.format.clone(),
-            state.to_owned(),
+            siem_state(siem, status.now_ms).to_owned(),
             match siem.last_delivery_ms {
                 0 => "never".to_owned(),
                 _ => format!("{} ago", approximate(age)),
@@ -110,4 +130,41 @@ fn siem_table(status: &v1::GetCollectorStatusResponse) -> String {
         ]);
     }
     format!("\n{}", table.text())
+}
+
+/// A destination that was sent nothing lately may have failed unnoticed.
+fn siem_state(siem: &v1::SiemDestination, now_ms: u64) -> &'static str {
+    let age = age_of(siem.last_delivery_ms, now_ms);
+    if !siem.error.is_empty() {
+        "failing"
+    } else if Status::observed("records were delivered", age, DELIVERY_AGE_MAX).is_good() {
+        "ok"
+    } else if siem.backlog > 0 {
+        "waiting"
+    } else {
+        "idle"
+    }
+}
+
+const DELIVERY_AGE_MAX: Duration = Duration::from_mins(1);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_siem_is_ok_only_after_a_recent_delivery() {
+        let state = |last_delivery_ms, backlog| {
+            let siem = v1::SiemDestination {
+                last_delivery_ms,
+                backlog,
+                ..v1::SiemDestination::default()
+            };
+            siem_state(&siem, 100_000)
+        };
+        assert_eq!(
+            [state(99_000, 3), state(1_000, 3), state(0, 0)],
+            ["ok", "waiting", "idle"]
+        );
+    }
 }

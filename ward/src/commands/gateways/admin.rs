@@ -182,6 +182,9 @@ impl Output for StatusView {
         for fault in faults {
             text += &fault_line(fault, *devices);
         }
+        if let Some(left) = &self.now.time_left {
+            text += &format!("{} ({})\n", left.line(), left.first_device);
+        }
         text += &routes_lines(&self.now.cluster_routes);
         text.extend(self.now.reporting.as_ref().map(reporting_lines));
         for core in cores {

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use common::status::Status;
 use kms_client::model::{GatewayCondition, GatewayHealth};
 
 /// The health of one gateway, as far as the nodes know.
@@ -11,7 +12,7 @@ pub(crate) enum State<'a> {
     /// No node has granted it a lease since the nodes started.
     Unknown,
     /// It has had no lease for so long.
-    NoLease(Duration, Option<&'a GatewayCondition>),
+    NoLease(Duration),
     /// It gets leases; its condition, where it reports one.
     Leased(Option<&'a GatewayCondition>),
 }
@@ -23,7 +24,7 @@ impl<'a> State<'a> {
         };
         let condition = health.condition.as_ref();
         match health.without_lease() {
-            Some(over) => Self::NoLease(over, condition),
+            Some(over) => Self::NoLease(over),
             None => Self::Leased(condition),
         }
     }
@@ -42,22 +43,41 @@ impl<'a> State<'a> {
 impl fmt::Display for State<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown => out.write_str("not known"),
-            Self::NoLease(over, condition) => {
-                write!(out, "no lease for {} s", over.as_secs())?;
-                match condition.map_or(0, |condition| condition.devices) {
-                    0 => Ok(()),
-                    1 => out.write_str(": its device is served for its offline allowance at most"),
-                    devices => write!(
-                        out,
-                        ": its {devices} devices are served for their offline allowance at most"
-                    ),
-                }
-            }
+            Self::Unknown => out.write_str("no lease since the nodes started"),
+            Self::NoLease(over) => write!(
+                out,
+                "no lease for {} s: it is off, or cannot reach the nodes",
+                over.as_secs()
+            ),
             Self::Leased(None) => out.write_str("has a lease"),
             Self::Leased(Some(condition)) => write_condition(condition, out),
         }
     }
+}
+
+/// The gateways as a whole. It names those that are not known to be healthy.
+pub(crate) fn summary<'a>(ids: impl Iterator<Item = &'a str>, all: &[GatewayHealth]) -> Status {
+    let (mut good, mut others, mut has_failed) = (Vec::new(), Vec::new(), false);
+    for id in ids {
+        let health = all.iter().find(|health| health.gateway_id == id);
+        let state = State::of(health);
+        has_failed |= state.is_healthy() == Some(false);
+        match health.filter(|_| state.is_healthy() == Some(true)) {
+            Some(health) => good.push(Status::observed(
+                "each reported that it serves its devices",
+                Some(health.last_contact),
+                health.lease,
+            )),
+            None => others.push(format!("{id} ({state})")),
+        }
+    }
+    if has_failed {
+        return Status::bad(others.join(", "), "run `ward gateway status` there");
+    }
+    if !others.is_empty() {
+        return Status::unknown(others.join(", "));
+    }
+    Status::worst(good).unwrap_or_else(|| Status::unknown("none has announced itself"))
 }
 
 fn write_condition(condition: &GatewayCondition, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -107,13 +127,18 @@ mod tests {
             lasts: Duration::from_secs(12),
         };
         let check = |health: Option<&GatewayHealth>, healthy: Option<bool>, text: &str| {
+            let all = Vec::from_iter(health.cloned());
+            let whole = summary(["edge"].into_iter(), &all);
+            assert_eq!(whole.is_good(), healthy == Some(true));
+            assert_eq!(whole.is_bad(), healthy == Some(false));
+            assert!(!summary(["edge", "unheard"].into_iter(), &all).is_good());
             let state = State::of(health);
             assert_eq!(
                 (state.is_healthy(), state.to_string()),
                 (healthy, text.to_owned())
             );
         };
-        check(None, None, "not known");
+        check(None, None, "no lease since the nodes started");
         check(Some(&report(false, 3, &[])), None, "starting or stopping");
         check(Some(&ready(3, &[])), Some(true), "healthy");
         check(
@@ -124,7 +149,7 @@ mod tests {
         check(
             Some(&ready(45, &[])),
             Some(false),
-            "no lease for 35 s: its 40 devices are served for their offline allowance at most",
+            "no lease for 35 s: it is off, or cannot reach the nodes",
         );
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::edit::RouteName;
 use super::fields::Field;
-use super::status::{Shown, State};
+use super::status::{Shown, State, explain_pending};
 use super::{lookup, values};
 use crate::error::Failure;
 use crate::listing::{self, count_line, is_in_location};
@@ -67,6 +67,7 @@ pub(super) async fn list(
 ) -> Result<(), Failure> {
     let list = client.list_routes(arguments.device.as_deref()).await?;
     let routes = select(client, &list, arguments).await?;
+    explain_pending(client, &list.routes).await;
     let all = list.routes.len();
     print(format, &RouteTable { routes, all })
 }
@@ -98,6 +99,7 @@ pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> R
             vec![Shown::new(route)]
         }
     };
+    explain_pending(client, &list.routes).await;
     let list = &list;
     print(format, &Descriptions { routes, list })
 }

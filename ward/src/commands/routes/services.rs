@@ -10,7 +10,7 @@ use super::lookup::{self, invalid};
 use super::outcome::{Edit, Editor, Entry};
 use super::outdated::has_connections_to;
 use super::rollout::WaitArgument;
-use super::status::Shown;
+use super::status::{Shown, explain_pending};
 use super::{fields, values};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -130,6 +130,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
     let editor = Editor { client, format };
     let (edit, wait) = match verb {
         ServiceVerb::List => {
+            explain_pending(client, &list.services).await;
             let views = list.services.iter().map(|it| ServiceView::new(&list, it));
             return print(format, &views.collect::<Vec<_>>());
         }

@@ -1,12 +1,17 @@
 //! How a route or service is shown with its state at the gateways.
 
+use std::collections::BTreeSet;
+
 use clap::ValueEnum;
+use kms_client::Client;
 use kms_client::model::EntryStatus;
 use serde::{Serialize, Serializer};
 use sys::talk::visible_value;
 
 use super::fields::Fields;
 use super::rollout::problem;
+use crate::commands::gateways::health;
+use crate::output::print_note;
 use crate::text::{identity, time};
 
 /// The state of a route or service.
@@ -15,9 +20,9 @@ use crate::text::{identity, time};
 pub(crate) enum State {
     /// A gateway cannot apply it.
     Failed,
-    /// A gateway has not applied it yet, as when it is offline.
+    /// A gateway has not applied it yet, or is offline.
     Pending,
-    /// All its gateways have applied it.
+    /// All its gateways run and have applied it.
     InForce,
 }
 
@@ -73,6 +78,20 @@ impl<'a, T: Fields> Shown<'a, T> {
         rows.filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!("{name:<13} {}\n", visible_value(&value)))
             .collect()
+    }
+}
+
+/// Prints what the nodes know of the gateways at which these entries are pending.
+pub(super) async fn explain_pending<T>(client: &Client, entries: &[(T, EntryStatus)]) {
+    let pending = entries.iter().flat_map(|(_, status)| &status.pending);
+    let pending: BTreeSet<_> = pending.map(String::as_str).collect();
+    if !pending.is_empty()
+        && let Ok(report) = Box::pin(client.cluster_report()).await
+    {
+        let status = health::summary(pending.into_iter(), &report.gateways);
+        if !status.is_good() {
+            print_note(format!("not confirmed by {status}"));
+        }
     }
 }
 

@@ -194,6 +194,14 @@ async function pollsAreNotAudited({ page }) {
   });
 }
 
+async function pageNamesANodeWithAProblem({ page }) {
+  const notice = page.getByRole("alert").getByText(/not healthy: node-1 .* sealed/);
+  await ward("seal");
+  await notice.waitFor();
+  await ward("unseal");
+  await notice.waitFor({ state: "detached" });
+}
+
 async function pageSaysWhenItIsOutOfDateAndRecovers({ page, running }) {
   await page.getByRole("link", { name: "Devices", exact: true }).click();
   await page.getByRole("rowheader", { name: "ct-2" }).waitFor();
@@ -236,6 +244,7 @@ support.run(
   editByKeyboardSurvivesLiveUpdates,
   containByClickEndsTheConnection,
   pollsAreNotAudited,
+  pageNamesANodeWithAProblem,
   pageSaysWhenItIsOutOfDateAndRecovers,
   noPatientIsNamed,
 );

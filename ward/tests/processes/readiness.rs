@@ -1,0 +1,102 @@
+//! Faults that no request shows: `/ready`, `cluster status`, `route list` and metrics name them.
+
+use std::net::{SocketAddr, TcpListener};
+
+use rustix::process::{Signal, kill_process};
+
+use crate::collector::page;
+use crate::harness::{Stack, wait_for};
+use crate::nodes::Nodes;
+use crate::routes::{run, with_lab};
+
+fn until_printed(stack: &Stack, line: &str, expected: &str) {
+    wait_for(&format!("`{line}` to print {expected}"), || {
+        let stdout = run(stack, line).stdout;
+        String::from_utf8_lossy(&stdout)
+            .contains(expected)
+            .then_some(())
+    });
+}
+
+fn until_served(address: SocketAddr, path: &str, expected: &[&str]) {
+    wait_for(&format!("{path} to have {expected:?}"), || {
+        page(address, path).filter(|page| expected.iter().all(|part| page.contains(part)))
+    });
+}
+
+fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
+    let text = std::fs::read_to_string(stack.dir().join(file)).unwrap();
+    let settings: toml::Table = text.parse().unwrap();
+    settings[table][key].as_str().unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_process_that_cannot_do_its_job_is_named() {
+    let (stack, _server) = with_lab();
+    let node = address(&stack, "node-1/node.toml", ["listen", "ops"]);
+    let edge = address(&stack, "edge/gateway.toml", ["ops", "listen"]);
+    let collector = address(&stack, "collector/collector.toml", ["ops", "listen"]);
+    let config = format!(
+        "--config {}",
+        stack.dir().join("edge/gateway.toml").display()
+    );
+    let signal = |name, signal| kill_process(stack.pid(name).unwrap(), signal).unwrap();
+
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let listen = taken.local_addr().unwrap();
+    run(
+        &stack,
+        &format!("route add mon-1 --service lab --listen {listen} --from 127.0.0.1"),
+    );
+    until_served(edge, "/ready", &[" 503 ", "ROUTE_NOT_APPLIED: 1 of 1"]);
+    until_printed(&stack, "cluster status", "gateways: not healthy: edge (");
+    until_printed(&stack, &format!("doctor {config}"), "fail  process");
+    drop(taken);
+    until_printed(&stack, "route list", "in force");
+    until_served(node, "/metrics", &["\nward_gateways_unhealthy 0"]);
+
+    signal("node-1", Signal::STOP);
+    until_served(collector, "/ready", &[" 503 ", "the cluster"]);
+    until_served(edge, "/ready", &[" 200 ", "1 device has at most"]);
+    until_printed(
+        &stack,
+        &format!("gateway status {config}"),
+        "min left (mon-1)",
+    );
+
+    signal("edge", Signal::STOP);
+    signal("node-1", Signal::CONT);
+    until_printed(&stack, "route list", "pending at edge");
+    until_printed(&stack, "cluster status", "edge (no lease for");
+    let metrics = [
+        "ward_gateway_healthy{gateway=\"edge\"} 0",
+        "\nward_cluster_healthy 1",
+    ];
+    until_served(node, "/metrics", &metrics);
+    signal("edge", Signal::CONT);
+    until_printed(&stack, "route list", "in force");
+    until_served(collector, "/ready", &[" 200 "]);
+}
+
+#[test]
+fn a_lost_seal_and_a_restore_elsewhere_are_named() {
+    let nodes = Nodes::of(1);
+    let until = |expected: &str, metric: &str, value: &str| {
+        wait_for(expected, || {
+            let stdout = nodes.ward(&["cluster", "status"]).stdout;
+            let is_named = String::from_utf8_lossy(&stdout).contains(expected);
+            (is_named && nodes.metric(1, metric)? == value).then_some(())
+        });
+    };
+    until("seals: every node opened", "ward_seals_healthy", "1");
+    let backup = nodes.text("a.wbk");
+    nodes.json(&["backup", "save", &backup]);
+
+    let mut new = Nodes::unfounded();
+    new.plan(101);
+    std::fs::rename(nodes.text("seal"), new.text("seal")).unwrap();
+    new.json(&["init", "--restore", &backup, "--out", &new.text("node-101")]);
+    until("no node can open any seal", "ward_seals_healthy", "0");
+    until("this is a former cluster", "ward_generation_healthy", "0");
+    assert_eq!(nodes.metric(1, "ward_cluster_healthy").unwrap(), "1");
+}
