@@ -70,7 +70,7 @@ impl NodeChecks {
         match searched.and_then(|(_, other)| other.as_ref()) {
             Some(OtherGeneration::Later { generation, file }) => Status::bad(
                 format!("{FORMER}: it was restored as generation {generation}, as {file} shows"),
-                format!("{STOP}. If that restore was a test, delete the file"),
+                format!("{STOP}. If that restore was a test, move its files away"),
             ),
             Some(OtherGeneration::Earlier { generation, file }) => Status::bad(
                 format!(
