@@ -1,9 +1,13 @@
 //! Finds the known name that was probably meant by one that is not known.
 
 /// The known name that differs least from `typed`, if one is close: ignoring case, at most one
-/// letter in four is wrong, missing, added or swapped.
+/// letter in four is wrong, missing, added or swapped. None if `typed` itself is known.
 #[must_use]
 pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let known: Vec<_> = known.into_iter().collect();
+    if known.contains(&typed) {
+        return None;
+    }
     let typed = typed.to_lowercase();
     let far = (typed.chars().count() / 4).max(1);
     let known = known.into_iter().map(|name| {
@@ -26,6 +30,7 @@ mod tests {
             ("Mon-2", Some("mon-2")),
             ("pmup-7", Some("pump-7")),
             ("ct1", Some("ct-1")),
+            ("mon-1", None),
             ("device", None),
             ("", None),
         ] {
