@@ -94,6 +94,7 @@ fn must_pause(backups: &[BackupRecord]) -> bool {
 
 /// Writes what is due. An increment comes first, since it may fit where a full backup does not.
 async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<(), ApiError> {
+    mark_missing(node).await?;
     let changes = node.replica.read(Index::changes);
     match base(node) {
         Some(base) if base.through.changes >= changes => {}
@@ -109,12 +110,49 @@ async fn save_due(node: &Arc<NodeContext>, schedule: &BackupSchedule) -> Result<
     }
 }
 
+/// Withdraws the verification of backups whose files the target lacks; increments are checked only
+/// for the newest. They stay listed: the files may be elsewhere, and destructions wait for them.
+async fn mark_missing(node: &Arc<NodeContext>) -> Result<(), ApiError> {
+    let own = Arc::clone(node);
+    let missing = blocking(move || -> Result<Vec<BackupId>, BackupError> {
+        let mut listed = in_target(&own);
+        listed.retain(BackupRecord::is_usable);
+        let target = own.backups.open_target()?;
+        let names = target.names()?;
+        let newest = listed.pop();
+        listed
+            .retain(|older| !names.contains(&full_name(older.name.as_deref().unwrap_or_default())));
+        let mut continuity = own.backups.continuity();
+        listed.extend(newest.filter(|newest| !continuity.is_whole(&target, &names, newest)));
+        Ok(listed.iter().map(|backup| backup.backup_id).collect())
+    });
+    for backup_id in missing.await? {
+        // An operator may have deleted it meanwhile.
+        let bytes = node
+            .replica
+            .read(|index| Some(index.backup(&backup_id)?.bytes));
+        let Some(bytes @ 1..) = bytes else { continue };
+        tracing::error!(
+            backup = hex::encode(backup_id),
+            "files of a backup are missing in the target"
+        );
+        let change = ChangeBackups::Complete {
+            backup_id,
+            bytes,
+            verified: false,
+        };
+        node.propose(Command::ChangeBackups(change)).await?;
+    }
+    Ok(())
+}
+
 /// The newest backup in the target, if increments can follow it.
 fn base(node: &NodeContext) -> Option<BackupRecord> {
     let revision = node.replica.read(Index::key_ring_revision);
     let newest = in_target(node).into_iter().rfind(|backup| backup.bytes > 0);
     newest.filter(|base| {
-        base.key_ring_revision == revision
+        base.is_usable()
+            && base.key_ring_revision == revision
             && Generation::of_index(base.snapshot.index) == node.generation()
     })
 }

@@ -46,13 +46,15 @@ impl Removals {
 }
 
 /// Marks those of `backups`, which has the oldest first, that are past their retention by confirmed
-/// time; never the newest.
+/// time; never the newest usable one.
 pub(super) async fn expire(
     node: &NodeContext,
     mut backups: Vec<BackupRecord>,
     retention: Duration,
 ) -> Result<(), ApiError> {
     backups.retain(|backup| backup.bytes > 0);
+    let newest = backups.iter().rposition(BackupRecord::is_usable);
+    backups.truncate(newest.map_or(0, |at| at + 1));
     let now_ms = sys::clock::wall_ms();
     let mut dates: Vec<_> = backups.iter().map(|it| it.through.time_ms).collect();
     correct_future_dates(&mut dates, now_ms);

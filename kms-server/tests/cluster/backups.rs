@@ -84,15 +84,24 @@ async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
     let backup = Backup::inspect(&folder).unwrap();
     assert_eq!(backup.verify(&secret()).unwrap().sample_keys, 3);
 
-    std::fs::remove_file(&backup.increments[1].0).unwrap();
-    let gap = Backup::inspect(&folder).unwrap().verify(&secret());
+    // In a copy, since the leader replaces a backup with a gap.
+    let copy = folder.with_extension("copy");
+    std::fs::create_dir(&copy).unwrap();
+    for file in [
+        &backup.path,
+        &backup.increments[0].0,
+        &backup.increments[2].0,
+    ] {
+        std::fs::copy(file, copy.join(file.file_name().unwrap())).unwrap();
+    }
+    let gap = Backup::inspect(&copy).unwrap().verify(&secret());
     assert!(matches!(gap, Err(BackupError::Gap { .. })), "{gap:?}");
-    let refused = NewHost::restore(&folder, secret(), false)
+    let refused = NewHost::restore(&copy, secret(), false)
         .await
         .err()
         .unwrap();
     assert_eq!(refused.reason(), Reason::Conflict);
-    let mut host = NewHost::restore(&folder, secret(), true).await.unwrap();
+    let mut host = NewHost::restore(&copy, secret(), true).await.unwrap();
     assert_eq!(opens(&host.operator(), &blobs[0]).await, Ok(()));
     assert!(opens(&host.operator(), &blobs[1]).await.is_err());
     host.node.stop().await;
@@ -104,6 +113,7 @@ async fn a_new_leader_continues_the_increments_and_a_missing_one_is_found() {
     let surplus = last.to_str().unwrap();
     let surplus = surplus.replace(&format!("{index:016}"), &format!("{:016}", index - 1));
     std::fs::copy(last, surplus).unwrap();
+    std::fs::remove_file(&backup.increments[1].0).unwrap();
     client.create_key("d").await.unwrap();
     saved(&client).await;
     assert_eq!(

@@ -296,6 +296,38 @@ fn scheduled_backups_are_downloaded_and_restored_with_their_increments() {
     save_download_and_restore(&format!("folder = \"{}\"", target.path().display()));
 }
 
+#[test]
+fn neither_a_shorter_copy_nor_a_removed_backup_counts_as_verified() {
+    let (mut nodes, target) = (Nodes::of(1), tempfile::tempdir().unwrap());
+    nodes.stop(1);
+    let settings = std::fs::read_to_string(nodes.config(1)).unwrap();
+    let folder = target.path().display();
+    let backup = format!("[backup]\nincrement_seconds = 1\nfolder = \"{folder}\"\n");
+    std::fs::write(nodes.config(1), settings + &backup).unwrap();
+    nodes.start(1, Path::new(WARD));
+    let until_saved = || {
+        wait_for("every change to be in a backup", || {
+            (nodes.status()?["backups"]["unsaved_changes"] == 0).then_some(())
+        });
+    };
+    until_saved();
+    nodes.json(&["key", "create", "in-an-increment"]);
+    until_saved();
+    let list = || nodes.json(&["backup", "list"]);
+    let (file, copy) = (list()[0]["location"].take(), nodes.text("copy.wbk"));
+    let (file, seal) = (file.as_str().unwrap(), nodes.text("seal"));
+    std::fs::copy(file, &copy).unwrap();
+    for (path, is_recorded) in [(&*copy, false), (file, true)] {
+        let verified = nodes.json(&["backup", "verify", path, "--seal", &seal]);
+        assert_eq!(verified["recorded"], is_recorded, "{verified}");
+    }
+    std::fs::remove_file(file).unwrap();
+    wait_for("another backup", || {
+        list()[1]["verified"].is_string().then_some(())
+    });
+    assert!(list()[0]["verified"].is_null());
+}
+
 /// `target` is the lines of `[backup]` that name it.
 pub(crate) fn save_download_and_restore(target: &str) {
     let mut former = Nodes::of(1);

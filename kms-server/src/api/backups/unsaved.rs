@@ -31,7 +31,7 @@ pub(crate) async fn is_target_ready(node: &Arc<NodeContext>) -> bool {
     if node.backups.schedule.is_none() {
         return true;
     }
-    // Without changes the job writes nothing, and so does not notice that the target is away.
+    // The target may have failed since the job's last round.
     let own = Arc::clone(node);
     let listed = blocking(move || own.backups.open_target()?.names()).await;
     if listed.is_err() || !save_now(node).await {

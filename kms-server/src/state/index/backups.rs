@@ -15,7 +15,7 @@ impl Index {
 
     /// How many of them no complete backup has.
     pub fn unsaved_changes(&self) -> u64 {
-        let complete = self.backups().filter(|backup| backup.bytes > 0);
+        let complete = self.backups().filter(|backup| backup.is_usable());
         let saved = complete.map(|backup| backup.through.changes).max();
         // The count began at 0 in a cluster that had keys before it was upgraded.
         saved.map_or(self.changes().max(1), |saved| {
@@ -25,7 +25,7 @@ impl Index {
 
     /// The latest point that a complete backup has.
     pub(crate) fn saved_through(&self) -> Option<BackupPoint> {
-        let complete = self.backups().filter(|backup| backup.bytes > 0);
+        let complete = self.backups().filter(|backup| backup.is_usable());
         complete
             .map(|backup| backup.through)
             .max_by_key(|point| point.index)

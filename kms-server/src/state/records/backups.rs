@@ -33,6 +33,14 @@ pub struct BackupRecord {
     pub verified_ms: u64,
 }
 
+impl BackupRecord {
+    /// Whether it is complete, and not known to lack files. A scheduled backup is verified when it
+    /// is completed, and loses that when the leader misses its files.
+    pub(crate) fn is_usable(&self) -> bool {
+        self.bytes > 0 && (self.name.is_none() || self.verified_ms > 0)
+    }
+}
+
 /// A point in the history of the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupPoint {

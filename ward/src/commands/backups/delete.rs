@@ -12,7 +12,7 @@ use super::save::path_of;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 
 /// Which backup.
 #[derive(Args, Debug)]
@@ -51,7 +51,14 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: DeleteArguments) -> R
 pub(crate) async fn delete(client: &Client, backup: &Backup) -> Result<(), Failure> {
     let Backup { id, location, .. } = backup;
     if backup.scheduled {
-        return Ok(client.delete_backup(id).await?);
+        client.delete_backup(id).await?;
+        if backup.bytes.is_some() && backup.verified_ms.is_none() {
+            print_note(format_args!(
+                "warning: files of backup {id} may have been missing before; if they were moved, \
+                 delete them there"
+            ));
+        }
+        return Ok(());
     }
     let is_this_backup = |path: &&Path| backup_id(path).is_some_and(|found| found == *id);
     let Some(path) = path_of(location).filter(is_this_backup) else {

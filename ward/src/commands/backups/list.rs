@@ -32,13 +32,19 @@ impl Output for Vec<Backup> {
             } else {
                 "by hand"
             };
+            let verified = match backup.verified_ms {
+                Some(verified_ms) => time(verified_ms),
+                // It was once, but the leader has missed its files, or a restore has found it.
+                None if backup.scheduled && backup.bytes.is_some() => "no longer".to_owned(),
+                None => "never".to_owned(),
+            };
             table.row([
                 backup.id.clone(),
                 time(backup.created_ms),
                 backup.through_index.to_string(),
                 backup.increments.to_string(),
                 backup.bytes.map_or_else(|| "incomplete".to_owned(), size),
-                backup.verified_ms.map_or_else(|| "never".to_owned(), time),
+                verified,
                 made.to_owned(),
                 backup.seals.join(" "),
                 backup.location.clone(),

@@ -14,7 +14,7 @@ use super::inspect::{FileView, foreign, is_same_cluster, read};
 use crate::arguments::GlobalOptions;
 use crate::client::identity_dir;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 use crate::{runtime, shares};
 
 /// Which backup, and with which seal.
@@ -51,18 +51,21 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
     }
     let secret = match (arguments.seal.seal, arguments.seal.config) {
         (None, None) => secret_of_shares(&backup)?,
-        (_, Some(config)) => {
-            backup.secret(&Config::load(&config).map_err(NodeError::from)?.seals)?
-        }
+        (_, Some(config)) => secret_of_node(
+            &backup,
+            Config::load(&config).map_err(NodeError::from)?.seals,
+        )?,
         (file, None) => backup.secret(&SealSettings { file, pkcs11: None })?,
     };
     let sample_keys = backup.verify(&secret)?.sample_keys;
+    let seal = secret.name();
     drop(secret);
     let file = FileView::of(&backup)?;
-    let recorded = runtime::block_on(record(global, &file.backup_id));
+    let recorded = runtime::block_on(record(global, &backup));
     let view = VerifiedView {
         file,
         same_cluster,
+        seal,
         sample_keys,
         recorded: recorded.is_ok(),
         not_recorded: recorded.err().map(|failure| match same_cluster {
@@ -71,6 +74,32 @@ pub(crate) fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<
         }),
     };
     print(global.format(), &view)
+}
+
+/// Tries both the token and the file of a node, and names the one that fails while the other opens.
+fn secret_of_node(backup: &Backup, seals: SealSettings) -> Result<SealSecret, Failure> {
+    if seals.file.is_none() || seals.pkcs11.is_none() {
+        return Ok(backup.secret(&seals)?);
+    }
+    let SealSettings { file, pkcs11 } = seals;
+    let token = backup.secret(&SealSettings { file: None, pkcs11 });
+    let file = backup.secret(&SealSettings { file, pkcs11: None });
+    let (secret, failed, error) = match (token, file) {
+        (Ok(secret), Ok(_)) => return Ok(secret),
+        (Ok(secret), Err(error)) => (secret, "seal file", error),
+        (Err(error), Ok(secret)) => (secret, "PKCS#11 token", error),
+        (Err(token), Err(file)) => {
+            let file = Failure::from(file).of("the seal file");
+            return Err(Failure::from(token)
+                .of("the PKCS#11 token")
+                .and(file.sentence()));
+        }
+    };
+    let why = sys::talk::chain(&error);
+    print_note(format_args!(
+        "warning: the {failed} does not open this backup: {why}"
+    ));
+    Ok(secret)
 }
 
 /// Reads shares until they yield the secret of one of the backup's seals.
@@ -85,9 +114,21 @@ pub(super) fn secret_of_shares(backup: &Backup) -> Result<SealSecret, Failure> {
     Ok(shares::read_set(header.cluster()?, &seals, None)?.combine()?)
 }
 
-async fn record(global: &GlobalOptions, backup_id: &str) -> Result<(), Failure> {
+/// A record covers all listed increments, so a shorter copy makes none.
+async fn record(global: &GlobalOptions, backup: &Backup) -> Result<(), Failure> {
     let builder = Client::builder().dir(identity_dir(global)?.path());
     let client = builder.deadline(RECORD_DEADLINE).open()?;
+    let (backup_id, reaches) = (&backup.full.header.backup_id, backup.last().index);
+    let mut listed = client.list_backups().await?.into_iter();
+    if let Some(longer) =
+        listed.find(|listed| listed.id == *backup_id && listed.through_index > reaches)
+    {
+        let sentence = format!(
+            "this copy ends at index {reaches}, and the listed backup at {}; download it again",
+            longer.through_index
+        );
+        return Err(Failure::new(Reason::CONFLICT, sentence));
+    }
     Ok(client.confirm_backup(backup_id).await?)
 }
 
@@ -98,6 +139,8 @@ struct VerifiedView {
     file: FileView,
     /// Null without an identity to compare with.
     same_cluster: Option<bool>,
+    /// The name of the seal that has opened it.
+    seal: String,
     /// How many key versions were tried; all of them have opened.
     sample_keys: usize,
     /// Whether the cluster has recorded the verification.
@@ -111,6 +154,7 @@ impl Output for VerifiedView {
         let (signer, keys) = (self.file.signer(self.same_cluster), self.sample_keys);
         let mut text = format!("{signer}, whole; {keys} of {keys} sample keys open\n");
         text += &self.file.increments();
+        text += &format!("opened with the seal {}\n", self.seal);
         if let Some(why) = &self.not_recorded {
             text += &format!("The verification is not recorded in the cluster: {why}\n");
         }

@@ -9,6 +9,11 @@ use crate::text::counted;
 pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
     let unsaved = counted(status.unsaved_changes, "change");
     let mut text = match status.verified_age(now_ms) {
+        Some(age) if status.failure.is_some() && status.unsaved_changes == 0 => format!(
+            "backup: the newest verified one is {} old; whether its files still exist is \
+             not known\n",
+            approximate(age)
+        ),
         Some(age) => format!(
             "backup: the newest verified one is {} old; {unsaved} in no backup\n",
             approximate(age)
@@ -18,6 +23,10 @@ pub(super) fn summary(status: &BackupStatus, now_ms: u64) -> String {
              `ward backup save FILE` and `ward backup verify FILE --shares`\n"
         ),
     };
+    if status.target.is_none() && status.verified_through_ms.is_some() {
+        text +=
+            "backup: without [backup] in node.toml, nothing checks that its file still exists\n";
+    }
     if !status.unsaved_keys.is_empty() {
         let names = status.unsaved_keys.join(", ");
         let more = match status
