@@ -162,6 +162,10 @@ impl Checker {
             if report.findings_count == 0 {
                 self.removed.extend(&report.removed);
             }
+            if report.lines == 0 && report.findings_count == 0 {
+                let why = broken("its log has no record; check the folder, or find a copy");
+                return self.verdict.missing.push((report.node, why));
+            }
             self.verdict.logs.push(report);
         }
     }

@@ -232,6 +232,11 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
     assert_eq!(stack.reason(&export), "ALREADY_INITIALISED");
     let stats = stack.json(&["--archive-dir", out, "archive", "stats"]);
     assert_eq!(counted(&stats), both[..1]);
+    let emptied = tempfile::tempdir().unwrap();
+    std::fs::write(emptied.path().join("lock"), "").unwrap();
+    let emptied = emptied.path().to_str().unwrap();
+    let nothing = stack.ward(&["--archive-dir", emptied, "archive", "verify"]);
+    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was verified"));
     let verified = stack.json(&["--archive-dir", out, "archive", "verify"]);
     assert_eq!(
         (&verified["sound"], &verified["objects"]),

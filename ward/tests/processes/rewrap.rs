@@ -144,6 +144,8 @@ fn a_rewrap_is_blocked_while_its_key_is_disabled_and_can_be_cancelled() {
     });
     let cancelled = stack.json(&["key", "rewrap", KEY, "--cancel"]);
     assert_eq!(cancelled["state"], "cancelled");
+    let watched = stack.ward(&["key", "rewrap", KEY, "--status", "--watch"]);
+    assert_eq!(watched.status.code(), Some(1));
     assert!(under(&stack, 1).unwrap() > 0, "nothing was lost");
     stack.json(&["key", "enable", KEY, "--version", "1"]);
     let again = stack.json(&["key", "rewrap", KEY, "--watch"]);

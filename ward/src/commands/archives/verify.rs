@@ -1,7 +1,7 @@
 //! `ward archive verify`: checks that the archive is whole and that every object in it opens.
 
 use archive::reader::{
-    Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
+    Archive, Filter, SignatureReport, StructureReport, VerifyFailure as Finding, VerifyReport,
 };
 use common::archive_read::Purpose;
 use envelope::segment::segment_name;
@@ -53,7 +53,12 @@ pub(crate) async fn run(
         found.intact &= signatures.are_sound();
         found.signatures = Some(SignaturesView::from(&signatures));
     }
+    let is_empty = found.intact && found.is_empty(&archive)?;
+    found.intact &= !is_empty;
     print(global.format(), &found)?;
+    if is_empty {
+        return Err(nothing_verified());
+    }
     if found.is_damaged() {
         return Err(damage(&found));
     }
@@ -124,7 +129,16 @@ pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
     if found.is_damaged() {
         return Err(damage(&found));
     }
+    if found.is_empty(&archive)? {
+        return Err(nothing_verified());
+    }
     found.ledger.map_or(Ok(()), |ledger| ledger.refuse())
+}
+
+fn nothing_verified() -> Failure {
+    let sentence = "nothing was verified: there is neither an object nor a ledger here; check the \
+                    folder, or compare it with the cluster's anchor by --gateway ID";
+    Failure::new(Reason::CHECK_FAILED, sentence)
 }
 
 fn damage(found: &ReportView) -> Failure {
@@ -260,6 +274,13 @@ impl ReportView {
         self.intact &= ledger.as_ref().is_none_or(LedgerView::is_intact);
         self.finished &= ledger.as_ref().is_none_or(|it| it.not_compared.is_none());
         self.ledger = ledger;
+    }
+
+    /// Whether there was nothing to check, as in a folder whose files were all removed.
+    fn is_empty(&self, archive: &Archive) -> Result<bool, Failure> {
+        Ok(self.ledger.is_none()
+            && self.gaps == 0
+            && archive.list(Filter::default())?.next().is_none())
     }
 
     fn is_damaged(&self) -> bool {

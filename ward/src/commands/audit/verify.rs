@@ -10,7 +10,7 @@ use crate::audit_logs::verify::{Checker, Scope, Trust, VerifyResult};
 use crate::audit_logs::{LogSource, LogVisitor};
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 
 /// Checks everything; what is found is shown, and a finding is a failure.
 pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> Result<(), Failure> {
@@ -26,6 +26,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
         (LogSource::Export(_), Some(node)) => Scope::Node(names.id_of(node)?),
         (LogSource::Cluster | LogSource::Folders(..), _) => Scope::Named,
     };
+    let has_authority = !trust.ca_sha256.is_empty();
     let mut checker = Checker::new(trust, scope);
     // Before the evidence: what these say of the cluster and its authority is what it must fit.
     for path in &arguments.anchors {
@@ -39,10 +40,16 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: VerifyArguments) -> R
     let verdict = checker.finish();
     let view = VerdictView::new(&verdict, &names);
     print(global.format(), &view)?;
-    match failure(verdict, &view, &names) {
-        Some(failure) => Err(failure),
-        None => Ok(()),
+    if let Some(failure) = failure(verdict, &view, &names) {
+        return Err(failure);
     }
+    if !has_authority {
+        print_note(
+            "warning: the logs were checked against the authority that they name themselves; \
+             compare it with your cluster's, or give --ca-sha256",
+        );
+    }
+    Ok(())
 }
 
 /// The authority named, or that of the identity in the data directory, if there is one.

@@ -62,7 +62,14 @@ pub(super) async fn run(
         name: name.to_owned(),
         rewrap,
     };
-    print(format, &view)
+    print(format, &view)?;
+    if arguments.watch && view.rewrap.state != RewrapState::Complete {
+        let state = view.rewrap.state.as_str();
+        let sentence =
+            format!("the rewrap is {state}, not complete; `ward key rewrap {name}` begins another");
+        return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+    }
+    Ok(())
 }
 
 /// The last job of a key.
