@@ -6,6 +6,7 @@ mod graph;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -198,6 +199,16 @@ impl fmt::Display for EntryError {
 
 /// The value of `from` for a device that may have any address.
 pub const FROM_ANY: &str = "any";
+
+/// How a gateway's error for an entry without firewall rules begins. Nodes and tools of other
+/// versions recognize the error by this text, so it never changes.
+pub const RULES_NOT_LOADED: &str = "its firewall rules are not loaded";
+
+/// The reason of the same fault in a gateway's health.
+pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
+
+/// The time that a containment order has left to wait for such an edge. It means no limit.
+pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 
 /// The keys of [`Route::allow`].
 pub const ALLOW_RULES: [&str; 7] = [

@@ -8,6 +8,7 @@ pub mod config;
 pub mod core;
 pub mod drain;
 pub mod edge;
+pub mod firewall;
 pub mod flow;
 pub mod limits;
 pub mod memory;

@@ -31,6 +31,12 @@ pub const ROUTE_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Routes whose devices cannot connect yet count as pending for so long, and then as failed.
 pub const ROUTE_PENDING_MAX: Duration = Duration::from_secs(60);
 
+/// How long a check of `firewall-rules --follow` shows that rules are loaded.
+pub const FIREWALL_CHECK_AGE_MAX: Duration = Duration::from_secs(10);
+
+/// How long a new route counts as pending while that process runs and has not loaded its rules.
+pub const FIREWALL_PENDING_MAX: Duration = Duration::from_secs(5);
+
 /// How long a core still serves a replaced route after its edge has left it: a connection that was
 /// accepted before may have two handshakes to make.
 pub const ROUTE_HANDOVER_GRACE: Duration = Duration::from_secs(2 * HANDSHAKE_TIMEOUT.as_secs());

@@ -6,6 +6,7 @@
 
 mod attention;
 mod class;
+pub mod containment;
 mod declared;
 mod declared_mac;
 mod detail;

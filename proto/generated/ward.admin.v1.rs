@@ -1798,7 +1798,7 @@ pub struct ContainmentProgress {
     #[prost(message, repeated, tag = "2")]
     pub pending: ::prost::alloc::vec::Vec<PendingGateway>,
 }
-/// A gateway that has not yet acknowledged an order.
+/// A gateway that has not yet acknowledged an order, or cannot enforce it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct PendingGateway {
@@ -1806,7 +1806,8 @@ pub struct PendingGateway {
     #[prost(string, tag = "1")]
     pub gateway_id: ::prost::alloc::string::String,
     /// Milliseconds until it can no longer forward in violation of the order, even if it never
-    /// contacts the cluster again.
+    /// contacts the cluster again. 4 294 967 295 means no limit: the edge reports a transparent route
+    /// of the device without firewall rules, so its host forwards the device's packets.
     #[prost(uint64, tag = "2")]
     pub remaining_ms: u64,
 }
@@ -1952,6 +1953,23 @@ pub struct DescribeContainmentResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "3")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// The latest 32 orders and releases of this id, the oldest first.
+    #[prost(message, repeated, tag = "4")]
+    pub history: ::prost::alloc::vec::Vec<super::super::v1::Containment>,
+    /// The routes on which the device passes its edge, whether or not it is contained.
+    #[prost(message, repeated, tag = "5")]
+    pub bypassed_routes: ::prost::alloc::vec::Vec<BypassedRoute>,
+}
+/// A transparent route, of the cluster or of a gateway.toml, whose firewall rules are not loaded.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct BypassedRoute {
+    /// The edge gateway that reports it.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// Its service; empty if the edge has more such routes than one report can name.
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
 }
 /// Replaces a device's inventory data.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -148,5 +148,8 @@ pub(crate) const FEED_REMARKS_MAX: usize = 3;
 /// How long a device's page waits for the progress of its containment order.
 pub(crate) const PROGRESS_WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// The longest pause between two such queries while firewall rules may be missing.
+pub(crate) const PROGRESS_BYPASS_INTERVAL: Duration = Duration::from_secs(15);
+
 /// Orders whose progress is remembered.
 pub(crate) const PROGRESS_ORDERS_MAX: usize = 256;

@@ -230,6 +230,30 @@ impl Lab {
         String::from_utf8(output.stdout).expect("text")
     }
 
+    /// Runs a verb of `ward gateway` on the gateway's host.
+    fn manage(&self, id: &str, verb: &str) -> String {
+        let config = self.config(id);
+        self.sh(
+            id,
+            &format!("'{WARD}' gateway {verb} --config '{}'", config.display()),
+        )
+    }
+
+    fn lacks_rules(&self, id: &str) -> bool {
+        self.manage(id, "status").contains("NO_FIREWALL_RULES")
+    }
+
+    /// Starts the process that loads a gateway's rules, and waits for its first check.
+    fn follow(&mut self, id: &str) {
+        let mut follower = self.network.on(id, WARD);
+        follower.args(["gateway", "firewall-rules", "--follow", "--config"]);
+        let script = self.home(id).join("boot.sh");
+        follower.arg(self.config(id)).arg("--save").arg(&script);
+        self.running
+            .push(follower.spawn().expect("it can be started"));
+        wait::until("the script is saved", || script.exists().then_some(()));
+    }
+
     /// Sends a text from a device to the server's own address.
     fn send(&self, device: &str, text: &str, timeout: Duration) -> Output {
         let mut client = self.network.on(device, "python3");
@@ -320,6 +344,61 @@ fn nothing_is_served_in_clear(lab: &Lab, rules: &str) {
     }
 }
 
+/// Begins with rules that were loaded by hand with `--closed`.
+fn missing_rules_are_loaded_and_none_is_removed(lab: &mut Lab) {
+    lab.follow("edge");
+    lab.follow("core");
+    let [former, new] = [8, 9].map(|number| lab.family.ip(3, number));
+    let kernel = |host| {
+        let all = "nft list ruleset; ip -4 rule; ip -6 rule; ip route show table all";
+        lab.sh(host, all)
+    };
+    let repaired = |host, damage: &str, part: &str| {
+        lab.sh(host, damage);
+        let began = sys::clock::monotonic();
+        wait::until(damage, || kernel(host).contains(part).then_some(()));
+        eprintln!("loaded {:?} after: {damage}", began.elapsed());
+    };
+    let ip = match lab.family {
+        Family::V4 => "ip -4",
+        Family::V6 => "ip -6",
+    };
+    let config = lab.config("edge").display().to_string();
+    repaired(
+        "edge",
+        &format!("sed -i 's/{former}/{new}/' '{config}'"),
+        &new,
+    );
+    repaired("edge", "nft flush ruleset", &former);
+    repaired("edge", &format!("{ip} rule del fwmark 0x57"), "fwmark 0x57");
+    repaired("core", &format!("{ip} route flush table 157"), "table 157");
+    repaired("core", "nft flush table inet ward_core", "mark set");
+    lab.assert_answered("mon-1", 2);
+    let refused = lab.refusal("mon-2");
+    assert!(refused.contains("ConnectionResetError"), "{refused}");
+    wait::until("the rules count", || {
+        (!lab.lacks_rules("edge")).then_some(())
+    });
+
+    assert!(
+        lab.manage("edge", "firewall-rules --prune")
+            .contains(&former)
+    );
+    let saved = wait::until("the saved script is pruned", || {
+        let saved = std::fs::read_to_string(lab.home("edge").join("boot.sh")).ok();
+        saved.filter(|saved| !saved.contains(&former))
+    });
+    assert!(!kernel("edge").contains(&former));
+    // It has not reloaded, and so still has the route to the former server.
+    assert!(lab.lacks_rules("edge"));
+    for mut follower in lab.running.split_off(lab.running.len() - 2) {
+        follower.kill().expect("our own child");
+        follower.wait().expect("our own child");
+    }
+    lab.sh("edge", &format!("nft flush ruleset\n{saved}"));
+    lab.assert_answered("mon-1", 2);
+}
+
 /// Nobody waits so long where all is well.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -372,6 +451,7 @@ fn nobody_notices(family: Family) {
     lab.start("edge");
     // Without the rules there is no route.
     lab.refusal("mon-1");
+    assert!(lab.lacks_rules("edge") && lab.lacks_rules("core"));
     let (edge, core) = (lab.rules("edge", &[]), lab.rules("core", &[]));
     for _ in 0..2 {
         // Again, as at the next start of the host.
@@ -381,6 +461,7 @@ fn nobody_notices(family: Family) {
     for _ in 0..3 {
         lab.assert_answered("mon-1", 2);
     }
+    assert!(!lab.lacks_rules("edge") && !lab.lacks_rules("core"));
     long_answers_pass_a_narrow_network(&lab);
     nothing_is_served_in_clear(&lab, &edge);
     // mon-2 is not mistaken for mon-1, and has no route to that server.
@@ -395,6 +476,7 @@ fn nobody_notices(family: Family) {
     });
     assert!(line.contains(&family.ip(1, 3)), "{line}");
     lab.assert_answered("mon-1", 2);
+    missing_rules_are_loaded_and_none_is_removed(&mut lab);
     // After the undo commands nothing is left.
     lab.sh("edge", &undo(&edge));
     lab.sh("core", &undo(&core));
@@ -407,6 +489,7 @@ fn nobody_notices(family: Family) {
         }
     }
     lab.refusal("mon-1");
+    assert!(lab.lacks_rules("edge"));
 }
 
 #[test]

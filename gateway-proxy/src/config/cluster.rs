@@ -60,6 +60,15 @@ impl ClusterSettings {
         self.cores.iter()
     }
 
+    /// Whether the profile of a route makes it transparent.
+    pub(crate) fn is_transparent(&self, route: &route::Route) -> bool {
+        let profile = route
+            .profile
+            .as_ref()
+            .and_then(|name| self.route_profiles.get(name));
+        profile.is_some_and(|profile| profile.transparent)
+    }
+
     /// A route at an edge. `cores` are those of its service; all when empty.
     pub(super) fn route(&self, route: &route::Route, cores: &[String]) -> Result<Route, String> {
         let profile = profile(&self.route_profiles, "route", route.profile.as_ref())?;

@@ -95,6 +95,7 @@ impl ContainmentSync {
             follower,
         };
         containment.health().set_host_names(config);
+        containment.health().set_required_rules(config);
         containment.load_saved();
         containment
     }
@@ -125,6 +126,7 @@ impl ContainmentSync {
     pub(super) fn serve(&self, config: &Config) {
         self.health().serve(served(config));
         self.health().set_host_names(config);
+        self.health().set_required_rules(config);
         self.state_writer.served.store(Arc::new(served(config)));
         self.state_writer.changed.notify_one();
     }

@@ -28,6 +28,7 @@ use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, UnservedReason};
+use crate::firewall::RequiredRules;
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -49,6 +50,7 @@ struct Shared {
     /// How an edge reaches its cores.
     edge_routes: ArcSwap<EdgeRoutes>,
     host_names: ArcSwap<HostNames>,
+    required_rules: ArcSwap<RequiredRules>,
     archive: ArcSwapOption<SegmentFolder>,
     archive_without_store: AtomicBool,
     data_keys: ArcSwapOption<KmsDataKeys>,
@@ -83,6 +85,7 @@ pub(crate) struct Condition {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Cause {
     Revoked,
+    NoFirewallRules,
     NoLease,
     Unknown,
     NoCertificate,
@@ -108,6 +111,7 @@ impl Health {
             lost_addresses: ArcSwap::default(),
             edge_routes: ArcSwap::default(),
             host_names: ArcSwap::default(),
+            required_rules: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
             data_keys: ArcSwapOption::empty(),
@@ -145,6 +149,12 @@ impl Health {
         self.0
             .addresses
             .store(Arc::new(ListenAddresses::of(config)));
+    }
+
+    /// The devices depend on the firewall rules of this configuration now.
+    pub(crate) fn set_required_rules(&self, config: &Config) {
+        let required = RequiredRules::of(config);
+        self.0.required_rules.store(Arc::new(required));
     }
 
     /// Looks those names up from time to time. Never ends.
@@ -195,6 +205,7 @@ impl Health {
         let (routed, unrouted) = (self.0.devices.load(), self.0.unrouted.load());
         let devices: Vec<_> = routed.union(&unrouted).collect();
         let (mut expected, mut unserved, mut unarchived) = (0, 0, 0);
+        let without_rules = self.0.required_rules.load().devices_without_rules();
         let mut concerned = BTreeMap::<Cause, Vec<&DeviceId>>::new();
         let unserved_devices = self
             .0
@@ -205,6 +216,8 @@ impl Health {
         let is_revoked = no_lease.as_ref().is_some_and(|it| it.is_revoked);
         for &device in &devices {
             let cause = match self.0.device_table.leave(device) {
+                // Also if it is contained: the order does not reach it.
+                _ if without_rules.contains(device) => Some(Cause::NoFirewallRules),
                 Leave::Forbidden => continue,
                 Leave::Unknown => {
                     concerned.entry(Cause::Unknown).or_default().push(device);
@@ -419,7 +432,8 @@ fn log_changes(known: &[[String; 2]], now: &Condition) -> Vec<[String; 2]> {
 }
 
 impl Cause {
-    const ALL: [Self; 18] = [
+    const ALL: [Self; 19] = [
+        Self::NoFirewallRules,
         Self::Revoked,
         Self::NoLease,
         Self::Unknown,
@@ -444,6 +458,7 @@ impl Cause {
     fn effect(self) -> &'static str {
         match self {
             Self::Revoked
+            | Self::NoFirewallRules
             | Self::NoLease
             | Self::Unknown
             | Self::NoCertificate
@@ -464,6 +479,7 @@ impl Cause {
     fn reason(self) -> &'static str {
         match self {
             Self::Revoked => "DENIED",
+            Self::NoFirewallRules => common::route::NO_FIREWALL_RULES,
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -482,6 +498,10 @@ impl Cause {
     fn explanation(self) -> &'static str {
         match self {
             Self::Revoked => "the KMS has revoked this gateway; enrol it again",
+            Self::NoFirewallRules => {
+                "their firewall rules are not loaded, so their packets pass this gateway \
+                    unencrypted; enable ward-gateway-rules-follow"
+            }
             Self::NoLease => {
                 "the KMS was unreachable for longer than their offline allowance; check that its \
                     nodes run, and the network to them"

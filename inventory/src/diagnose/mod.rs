@@ -220,7 +220,7 @@ fn contained(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     };
     let effect = match order.level == ContainLevel::Restrict {
         true => format!("it may reach only {}", order.services.join(", ")),
-        false => "all its connections are cut".to_owned(),
+        false => "gateways refuse the connections that reach them under its id".to_owned(),
     };
     Some(Diagnosis::new(
         Cause::Contained,

@@ -10,8 +10,8 @@ use ward_proto::v1;
 use super::Client;
 use crate::limits::{CONTAINMENT_WAIT_MAX, PAGE_SIZE};
 use crate::model::{
-    ContainOrder, ContainmentReport, Device, Inventory, NewDevice, device_from_wire,
-    inventory_to_wire, level_to_wire, report_from_wire,
+    ContainOrder, ContainmentDetail, ContainmentReport, Device, Inventory, NewDevice,
+    detail_from_wire, device_from_wire, inventory_to_wire, level_to_wire, report_from_wire,
 };
 
 impl Client {
@@ -112,6 +112,19 @@ impl Client {
             read: None,
         };
         device_from_wire(self.call(request).await?.device)
+    }
+
+    /// As [`Client::describe_containment`] without waiting, with former orders and bypassed routes.
+    ///
+    /// # Errors
+    ///
+    /// `DEVICE_NOT_FOUND`.
+    pub async fn containment_detail(&self, device_id: &str) -> Result<ContainmentDetail, Error> {
+        let request = admin::DescribeContainmentRequest {
+            device_id: device_id.to_owned(),
+            wait_ms: 0,
+        };
+        detail_from_wire(self.call(request).await?)
     }
 
     /// Lists all devices, by id.

@@ -8,6 +8,7 @@ mod archive_report;
 mod audit;
 mod backup;
 mod cluster;
+mod containment_detail;
 mod data_key;
 mod decision;
 mod destruction;
@@ -69,6 +70,8 @@ pub use common::route::{
 };
 pub use common::secret::{CharacterClass, PasswordRules, SECRET_BYTES_MAX};
 pub use common::signature::{KeyType, PublicKey, Signature};
+pub(crate) use containment_detail::detail_from_wire;
+pub use containment_detail::{BypassedRoute, ContainmentDetail};
 pub use data_key::{
     CacheLimits, DataKey, DataKeyKind, DataKeys, UnwrappedDataKey, WrappedDataKey, WrappedDataKeys,
 };

@@ -186,6 +186,16 @@ impl Index {
         }
     }
 
+    /// The latest orders and releases of a device, ending with the present one.
+    pub fn containment_history(&self, device_id: &str) -> Vec<ContainmentRecord> {
+        let mut orders = match self.get(&RecordId::FormerOrders(device_id.to_owned())) {
+            Some(Record::FormerOrders(former)) => former.clone(),
+            Some(_) | None => Vec::new(),
+        };
+        orders.extend(Some(self.containment(device_id)).filter(|order| order.ordered_ms > 0));
+        orders
+    }
+
     /// All orders and allowances that were ever given, by device.
     pub fn containments(&self) -> impl Iterator<Item = &ContainmentRecord> {
         self.records

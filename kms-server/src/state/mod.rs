@@ -73,7 +73,7 @@ pub(crate) use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 11;
+const NEWEST: u32 = 12;
 /// The version that brought seals, backups and destruction.
 pub(crate) const FORMAT_BACKUPS: u32 = 7;
 

@@ -30,6 +30,7 @@ fn record_ids_keep_their_bytes() {
         RecordId::Idempotency([1; 32]),
         RecordId::IdempotencyExpiry(1, [2; 32]),
         RecordId::Containment(text("mon-1")),
+        RecordId::FormerOrders(text("mon-1")),
         RecordId::Acknowledgement(text("mon-1"), text("edge")),
         RecordId::FormerGateway(text("edge")),
         RecordId::AuditTrail(NodeId(1)),
@@ -298,6 +299,7 @@ fn policies() -> Vec<Record> {
 
 fn containment() -> Vec<Record> {
     vec![
+        Record::FormerOrders(vec![ContainmentRecord::initial("mon-1", 1)]),
         Record::Containment(Box::new(ContainmentRecord {
             device_id: text("mon-1"),
             level: ContainLevel::Restrict,

@@ -416,7 +416,7 @@ fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
         GatewayVerb::Reload(which) => gateways::admin::reload(&which.config, format),
         GatewayVerb::Drain(arguments) => gateways::admin::drain(arguments),
         GatewayVerb::Upgrade(arguments) => gateways::admin::upgrade(arguments),
-        GatewayVerb::FirewallRules(arguments) => gateways::serve::rules(arguments),
+        GatewayVerb::FirewallRules(arguments) => gateways::firewall_rules::run(arguments, format),
     }
 }
 

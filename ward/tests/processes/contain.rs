@@ -154,6 +154,93 @@ fn a_contained_device_is_cut_refused_and_released() {
     site.release();
     drop(site.flow());
     checks_find_no_fault_in_what_runs(&site.stack);
+    no_order_is_complete_without_firewall_rules(&site);
+}
+
+fn check_text(site: &Site, line: &str, succeeds: bool, parts: &[&str]) {
+    let line = format!("--output text {line}");
+    let output = site.stack.ward(&line.split(' ').collect::<Vec<_>>());
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.success(), succeeds, "{line}: {text}");
+    for part in parts {
+        assert!(text.contains(part), "{line}: no `{part}` in {text}");
+    }
+}
+
+/// Without root the edge cannot apply the route at all, and its device passes just the same.
+fn no_order_is_complete_without_firewall_rules(site: &Site) {
+    let check = |line: &str, succeeds, parts: &[&str]| check_text(site, line, succeeds, parts);
+    let config = site.stack.dir().join("edge/gateway.toml");
+    let settings = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(
+        &config,
+        settings + "\n[route_profile.on-path]\ntransparent = true\n",
+    )
+    .unwrap();
+    check(
+        &format!("gateway reload --config {}", config.display()),
+        true,
+        &[],
+    );
+    let (server, listen) = (site.server.local_addr().unwrap(), free_address());
+    check(
+        &format!("service add lis --protocol tcp --upstream {server}"),
+        true,
+        &[],
+    );
+    let add = format!(
+        "route add pump-1 --service lis --listen {listen} --from 127.0.0.9 --profile on-path"
+    );
+    check(&add, false, &["rules are not loaded, so pump-1 passes"]);
+
+    let wide = "route add pump-2 --service lis --from 127.0.0.0/24 --listen";
+    check(&format!("{wide} {}", free_address()), true, &[]);
+    let contain = "device contain pump-1 --level isolate --case INC-7";
+    let named = "route pump-1 → lis is not in force at edge";
+    check(
+        &format!("{contain} --wait=1"),
+        false,
+        &["is NOT isolated", named],
+    );
+    let covered = "127.0.0.9 of pump-1 is also covered by route pump-2";
+    check(
+        "device describe pump-1",
+        true,
+        &["not enforced", named, covered],
+    );
+    check(
+        "device contain pump-2 --level isolate --wait",
+        true,
+        &["pump-2 is isolated"],
+    );
+
+    progress_follows_the_loaded_rules(site, listen);
+    check("device diagnose pump-1", true, &[named, covered]);
+    check("device release pump-1", true, &["pump-1 is released"]);
+    check(
+        "device describe pump-1",
+        true,
+        &["isolated", "released", "INC-7", named],
+    );
+}
+
+fn progress_follows_the_loaded_rules(site: &Site, listen: SocketAddr) {
+    let config = site.stack.dir().join("edge/gateway.toml");
+    let loaded = serde_json::json!({"boot_id": sys::clock::boot_id(),
+        "intercepted": [format!("127.0.0.9/32 to {listen}")]});
+    let state_dir = gateway_proxy::config::Config::load(&config)
+        .unwrap()
+        .state_dir;
+    std::fs::write(state_dir.join("firewall.json"), loaded.to_string()).unwrap();
+    let until_complete = |complete: bool| {
+        wait_for("the order's progress to change", || {
+            let device = site.stack.json(&["device", "describe", "pump-1"]);
+            (device["complete"] == complete).then_some(())
+        });
+    };
+    until_complete(true);
+    std::fs::remove_file(state_dir.join("firewall.json")).unwrap();
+    until_complete(false);
 }
 
 /// docs/install.md says that settings can be checked at any time: the ports of a process that runs

@@ -95,6 +95,7 @@ export function devicePage(id, refresh) {
           { class: "stack" },
           findings(data),
           conversations(data),
+          containment(data),
           hasHistory && events(data),
           hasHistory && certificates(data),
         ),
@@ -149,7 +150,7 @@ function heading({ row, buttons, now_ms: nowMs }) {
 }
 
 /** @param {DeviceData} data */
-function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
+function diagnosis({ row, diagnosis: { cause, why, advice }, pending, warnings }) {
   const isFine = cause === "none";
   const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
   const twins = row.observed?.same_hardware_as ?? [];
@@ -176,6 +177,7 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending }) {
       ),
     pending === null &&
       note("warn", "The order is recorded; how far it is carried out is not known."),
+    warnings.map((text) => note("warn", sentence(`${text}.`))),
     twins.length > 0 &&
       note(
         "warn",
@@ -323,6 +325,14 @@ function path(id, peer, it) {
     middle,
     stop(it.server || peer.name),
   );
+}
+
+/** @param {DeviceData} data */
+function containment({ orders }) {
+  if (!orders) return card("Containment", "brief", none("Not known."));
+  const rows = orders.map((order) => [dateTime(order.time_ms), order.action, order.by, order.case]);
+  const table = simpleTable("Containment orders", ["When", "Order", "By", "Case"], rows);
+  return rows.length > 0 && card("Containment", "orders", table);
 }
 
 /** @param {DeviceData} data */

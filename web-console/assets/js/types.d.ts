@@ -238,6 +238,8 @@ interface DeviceData {
   diagnosis: Diagnosis;
   history: { hours: Series[]; days: Series[]; gaps: WardEvent[] } | null;
   pending: { gateway: string; remaining_ms: number }[] | null;
+  orders: { time_ms: number; action: string; by: string; case: string }[] | null;
+  warnings: string[];
   findings: Finding[] | null;
   buttons: Buttons;
   siblings: number;

@@ -6,12 +6,12 @@ use common::error::Error;
 use common::reason::Reason;
 use inventory::limits::{COLLECTOR_WAIT, DAY_MS};
 use inventory::{Detail, Query, Row};
-use kms_client::model::PendingGateway;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::page::{Rows, page, record_download, record_view};
 use crate::cache::Current;
+use crate::cache::progress::Orders;
 use crate::exchange::{self, Request, Response};
 use crate::limits::GAPS_MAX;
 use crate::overview::{DiagnosedRow, FilterValues, Overview, area};
@@ -51,8 +51,8 @@ struct Device {
     detail: Detail,
     /// `None` if the collector did not answer.
     history: Option<History>,
-    /// The gateways that have not carried out its order; `None` if that is not known.
-    pending: Option<Vec<PendingGateway>>,
+    #[serde(flatten)]
+    orders: Orders,
     /// Those that are not resolved; `None` if the collector did not answer.
     findings: Option<Vec<v1::Finding>>,
     buttons: Buttons,
@@ -119,10 +119,15 @@ pub(super) async fn device(
     })?;
     record_view(state, session, row.is_enrolled().then_some(&id)).await?;
     let collector = current.answering_collector();
-    let (detail, history, pending, findings) = tokio::join!(
+    let (detail, history, orders, findings) = tokio::join!(
         Box::pin(Detail::observe(&current.declared, collector, &id)),
         Box::pin(History::read(collector, row, current.snapshot.now_ms)),
-        Box::pin(state.cache.progress.pending(&state.client, row)),
+        Box::pin(
+            state
+                .cache
+                .progress
+                .orders(&state.client, &current.declared, row)
+        ),
         Box::pin(findings_of(collector, row)),
     );
     let detail = match detail {
@@ -134,7 +139,7 @@ pub(super) async fn device(
     let device = Device {
         detail,
         history,
-        pending,
+        orders,
         findings,
         buttons: state.privileges.buttons(),
         siblings: rows.filter(is_sibling).count(),

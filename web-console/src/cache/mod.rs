@@ -5,7 +5,7 @@
 
 mod cluster;
 mod findings;
-mod progress;
+pub(crate) mod progress;
 mod schedule;
 
 use std::convert::Infallible;

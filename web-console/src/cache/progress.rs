@@ -1,45 +1,101 @@
-//! How far containment orders are carried out. Each query is audited, so the older an order is, the
-//! less often it is queried.
+//! A device's containment orders, and how far the present one is carried out. Each query is
+//! audited, so it is repeated only while its answer can change, and less often as an order ages.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use inventory::Row;
+use common::route::NO_FIREWALL_RULES;
+use inventory::containment::{OrderLine, address_notes, bypass_notes, order_lines};
+use inventory::{Declared, Row, State};
 use kms_client::Client;
-use kms_client::model::{ContainLevel, PendingGateway};
+use kms_client::model::{ContainLevel, ContainmentDetail, PendingGateway};
+use serde::Serialize;
 use sys::clock::boottime;
 use tokio::time::timeout;
 
-use crate::limits::{PROGRESS_ORDERS_MAX, PROGRESS_WAIT_MAX};
+use crate::limits::{PROGRESS_BYPASS_INTERVAL, PROGRESS_ORDERS_MAX, PROGRESS_WAIT_MAX};
 
 /// By device and epoch.
 #[derive(Default)]
 pub(crate) struct Progress(Mutex<HashMap<(String, u64), Entry>>);
 
+/// What a device's page shows of its containment.
+#[derive(Serialize)]
+pub(crate) struct Orders {
+    /// The gateways that have not carried out its order; `None` if that is not known.
+    pending: Option<Vec<PendingGateway>>,
+    /// The newest first; `None` if they are not known.
+    orders: Option<Vec<OrderLine>>,
+    /// Where it can communicate whatever is ordered.
+    warnings: Vec<String>,
+}
+
 #[derive(Clone)]
 struct Entry {
     first_at: Duration,
     read_at: Duration,
-    pending: Option<Vec<PendingGateway>>,
+    /// Whether the cached device was settled then.
+    is_settled: bool,
+    detail: Option<ContainmentDetail>,
 }
 
 impl Progress {
-    /// The gateways that have not carried out a device's order; `None` if that is not known.
-    pub(crate) async fn pending(&self, client: &Client, row: &Row) -> Option<Vec<PendingGateway>> {
-        let order = row.containment.as_ref();
-        let Some(order) = order.filter(|it| !it.settled && it.level != ContainLevel::None) else {
-            return Some(Vec::new());
+    /// Those of a row.
+    pub(crate) async fn orders(&self, client: &Client, declared: &Declared, row: &Row) -> Orders {
+        let mut shown = Orders {
+            pending: Some(Vec::new()),
+            orders: Some(Vec::new()),
+            warnings: Vec::new(),
         };
-        let (key, now) = ((row.id.clone(), order.epoch), boottime());
-        let known = self.entries().get(&key).cloned();
-        let first_at = known.as_ref().map_or(now, |entry| entry.first_at);
-        if let Some(entry) = known.filter(|entry| entry.is_current(now)) {
-            return entry.pending;
+        let mut faults = declared.gateways.iter().flat_map(|gateway| &gateway.faults);
+        let may_bypass = faults.any(|fault| fault == NO_FIREWALL_RULES)
+            || row.routes.iter().any(|route| !route.errors.is_empty());
+        let device = declared.devices.iter().find(|device| device.id == row.id);
+        let order = device.map(|device| &device.containment);
+        let Some(order) = order.filter(|order| order.ordered_ms > 0 || may_bypass) else {
+            return shown;
+        };
+        if order.level >= ContainLevel::Restrict && row.state != State::Retired {
+            shown.warnings = address_notes(&declared.routes, std::slice::from_ref(&row.id));
         }
-        let report = Box::pin(client.describe_containment(&row.id, Duration::ZERO));
-        let report = timeout(PROGRESS_WAIT_MAX, report).await;
-        let pending = report.ok().and_then(Result::ok).map(|it| it.pending);
+        let key = (row.id.clone(), order.epoch);
+        match self.detail(client, key, order.settled, may_bypass).await {
+            Some(detail) => {
+                shown
+                    .warnings
+                    .extend(bypass_notes(&row.id, &detail.bypassed_routes));
+                shown.orders = Some(order_lines(&detail.history));
+                shown.pending = Some(detail.report.pending);
+            }
+            None => {
+                shown.orders = None;
+                shown.pending = (order.level == ContainLevel::None).then(Vec::new);
+            }
+        }
+        shown
+    }
+
+    async fn detail(
+        &self,
+        client: &Client,
+        key: (String, u64),
+        is_settled: bool,
+        may_bypass: bool,
+    ) -> Option<ContainmentDetail> {
+        let now = boottime();
+        let known = self.entries().get(&key).cloned();
+        let known = known.filter(|entry| entry.is_settled == is_settled);
+        let first_at = known.as_ref().map_or(now, |entry| entry.first_at);
+        if let Some(entry) = known.filter(|entry| entry.is_current(now, may_bypass)) {
+            return entry.detail;
+        }
+        let detail = timeout(
+            PROGRESS_WAIT_MAX,
+            Box::pin(client.containment_detail(&key.0)),
+        )
+        .await;
+        let detail = detail.ok().and_then(Result::ok);
         let mut entries = self.entries();
         if entries.len() >= PROGRESS_ORDERS_MAX {
             entries.clear();
@@ -47,10 +103,11 @@ impl Progress {
         let entry = Entry {
             first_at,
             read_at: now,
-            pending: pending.clone(),
+            is_settled,
+            detail: detail.clone(),
         };
         entries.insert(key, entry);
-        pending
+        detail
     }
 
     fn entries(&self) -> MutexGuard<'_, HashMap<(String, u64), Entry>> {
@@ -59,8 +116,12 @@ impl Progress {
 }
 
 impl Entry {
-    fn is_current(&self, now: Duration) -> bool {
-        let is_complete = self.pending.as_ref().is_some_and(Vec::is_empty);
-        is_complete || now < self.read_at + self.read_at.saturating_sub(self.first_at) / 4
+    fn is_current(&self, now: Duration, may_bypass: bool) -> bool {
+        let pause = self.read_at.saturating_sub(self.first_at) / 4;
+        let detail = self.detail.as_ref();
+        if may_bypass || detail.is_some_and(|detail| !detail.bypassed_routes.is_empty()) {
+            return now < self.read_at + pause.min(PROGRESS_BYPASS_INTERVAL);
+        }
+        detail.is_some_and(|detail| detail.report.is_complete()) || now < self.read_at + pause
     }
 }

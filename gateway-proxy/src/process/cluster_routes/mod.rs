@@ -16,6 +16,7 @@ mod report;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use common::generation::Generation;
 use common::route::{EntryError, EntryName, RouteProgress, RouteUpdate};
@@ -32,6 +33,7 @@ use super::listeners::NewListeners;
 use crate::admission::DeviceTable;
 use crate::config::merge::{Entries, Merged, Refusal, merge};
 use crate::config::{Bounds, Config, CoresState, OwnAddress, SavedRoutes};
+use crate::firewall::RequiredRules;
 use crate::socket::InheritedListeners;
 use crate::{telemetry, undone};
 
@@ -71,6 +73,9 @@ pub(super) struct ClusterRoutes {
     handovers: Handovers,
     /// The entries whose outdated flows are ended once the requested table is applied.
     end_flows: BTreeSet<EntryName>,
+    required_rules: Arc<RequiredRules>,
+    /// When they last changed, on `CLOCK_BOOTTIME`.
+    required_since: Duration,
     outcome: watch::Sender<Arc<Outcome>>,
 }
 
@@ -102,6 +107,8 @@ impl ClusterRoutes {
             lookups: Lookups::default(),
             handovers: Handovers::default(),
             end_flows: BTreeSet::new(),
+            required_rules: Arc::default(),
+            required_since: Duration::ZERO,
             outcome: watch::Sender::default(),
         }
     }
@@ -188,6 +195,11 @@ impl ClusterRoutes {
     /// Records that a plan is in force.
     pub(super) fn commit(&mut self, plan: RoutePlan) {
         log_changes(&self.current.in_force, &plan.merged.in_force);
+        let required = RequiredRules::with_requested(plan.config(), &self.current.requested);
+        if *self.required_rules != required {
+            self.required_rules = Arc::new(required);
+            self.required_since = sys::clock::boottime();
+        }
         self.current.in_force = plan.merged.in_force;
         self.bounds = plan.bounds;
         self.usable_tls = plan.usable_tls;
@@ -223,20 +235,20 @@ impl ClusterRoutes {
         }
         let progress = self.progress(devices);
         let bounds = self.bounds.as_ref().map(|bounds| bounds.written().to_vec());
-        let in_force = &self.current.in_force;
-        let routes = in_force.routes.iter().map(|entry| entry.route.name());
         let outcome = Outcome {
             revision: self.revision,
             bounds: bounds.unwrap_or_default(),
-            routes: routes.collect(),
-            services: in_force.services.len(),
+            applied: self.current.in_force.names().collect(),
             errors: errors(&refusals),
             progress,
+            required_rules: Arc::clone(&self.required_rules),
+            required_since: self.required_since,
         };
         health.set_unrouted(outcome.unrouted());
+        let checked = outcome.with_firewall_errors();
         telemetry::cluster_routes(
-            outcome.routes.len() + outcome.services,
-            refusals.len() - outcome.progress.waiting.len(),
+            checked.applied.len(),
+            checked.errors.len() - checked.progress.waiting.len(),
         );
         if **self.outcome.borrow() != outcome {
             self.outcome.send_replace(Arc::new(outcome));

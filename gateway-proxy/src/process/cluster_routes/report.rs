@@ -12,25 +12,28 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::admin::RoutesState;
+use crate::firewall::{REMEDY, RequiredRules};
 use crate::limits::{
-    KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PENDING_MAX, ROUTE_REPORT_TIMEOUT,
+    FIREWALL_PENDING_MAX, KMS_RETRY_INTERVAL, ROUTE_CHECK_INTERVAL, ROUTE_PENDING_MAX,
+    ROUTE_REPORT_TIMEOUT,
 };
 use crate::process::health::Health;
 use crate::process::kms_fault;
 
 /// What came of the cluster's routes and services.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::process) struct Outcome {
     /// Of the table; `None` for the saved one, which is not reported: it may be of another
     /// generation.
     pub(super) revision: Option<(Generation, u64)>,
     pub(super) bounds: Vec<String>,
-    /// Those in force.
-    pub(super) routes: Vec<EntryName>,
-    /// How many are in force.
-    pub(super) services: usize,
+    /// The routes and services that the gateway runs by.
+    pub(super) applied: Vec<EntryName>,
     pub(super) errors: Vec<EntryError>,
     pub(super) progress: RouteProgress,
+    pub(super) required_rules: Arc<RequiredRules>,
+    /// When they last changed, on `CLOCK_BOOTTIME`.
+    pub(super) required_since: Duration,
 }
 
 /// Routes in force whose devices cannot connect yet, and why.
@@ -39,18 +42,21 @@ type Waiting = BTreeMap<EntryName, &'static str>;
 impl Outcome {
     /// For `ward gateway status`.
     pub(in crate::process) fn state(&self) -> RoutesState {
+        let checked = self.with_firewall_errors();
+        let is_service = |name: &&EntryName| matches!(name, EntryName::Service(_));
+        let services = checked.applied.iter().filter(is_service).count();
         RoutesState {
             revision: self.revision.map(|(_, revision)| revision),
-            bounds: self.bounds.clone(),
-            routes: self.routes.len(),
-            services: self.services,
-            errors: self.errors.clone(),
+            bounds: checked.bounds,
+            routes: checked.applied.len() - services,
+            services,
+            errors: checked.errors,
         }
     }
 
     /// The devices with a route that has failed, and of which no former version is in force.
     pub(super) fn unrouted(&self) -> HashSet<DeviceId> {
-        let usable: BTreeSet<_> = self.routes.iter().chain(&self.progress.waiting).collect();
+        let usable: BTreeSet<_> = self.applied.iter().chain(&self.progress.waiting).collect();
         let failed = self
             .errors
             .iter()
@@ -60,6 +66,35 @@ impl Outcome {
             EntryName::Service(_) => None,
         };
         failed.filter_map(device).collect()
+    }
+
+    /// With an error for each entry that lacks its firewall rules now. Those of the settings file
+    /// are among them, so that the cluster knows which containment orders cannot be enforced.
+    pub(super) fn with_firewall_errors(&self) -> Self {
+        let (mut checked, missing) = (self.clone(), self.required_rules.missing());
+        let is_pending = missing.is_followed
+            && sys::clock::boottime() < self.required_since + FIREWALL_PENDING_MAX;
+        checked
+            .applied
+            .retain(|name| missing.entries.binary_search(&name).is_err());
+        for name in missing.entries {
+            let cause = self.required_rules.cause(name);
+            if let Ok(at) = self.errors.binary_search_by(|error| error.entry.cmp(name)) {
+                checked.errors[at]
+                    .message
+                    .insert_str(0, &format!("{cause}; "));
+                continue;
+            }
+            checked.errors.push(EntryError {
+                entry: name.clone(),
+                message: format!("{cause}; {REMEDY}"),
+            });
+            checked
+                .progress
+                .waiting
+                .extend(is_pending.then(|| name.clone()));
+        }
+        checked
     }
 
     /// `waited` is the time since the waiting routes have last changed.
@@ -104,14 +139,16 @@ pub(in crate::process) async fn report_loop(
     let (mut last, mut since) = (Waiting::new(), sys::clock::monotonic());
     loop {
         let outcome = Arc::clone(&outcomes.borrow_and_update());
-        let mut waiting = waiting_of(&health, &outcome.routes);
+        let mut waiting = waiting_of(&health, &outcome.applied);
         wait_while_progressing(&health, &mut waiting, &given_up).await;
         given_up = waiting;
         loop {
             if last != given_up {
                 (last, since) = (given_up.clone(), sys::clock::monotonic());
             }
-            let report = outcome.report(&given_up, since.elapsed());
+            let report = outcome
+                .with_firewall_errors()
+                .report(&given_up, since.elapsed());
             if let Some((generation, new, progress)) =
                 report.as_ref().filter(|_| report != accepted)
                 && *generation == client.generation()

@@ -17,8 +17,8 @@ use ward_proto::admin::v1::{
 };
 use ward_proto::v1::{self as proto, Device};
 
-use super::reads;
 use super::resource::{self, DeviceResource};
+use super::{bypass, reads};
 use crate::api::context::NodeContext;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
@@ -340,7 +340,13 @@ pub(crate) async fn describe(
     );
     let _authorized = finish_public(&call.node, record, permitted).await?;
     let (device, progress) = wait(call, &request.device_id, request.wait_ms).await?;
+    let (history, bypassed_routes) = call.node.replica.read(|index| {
+        let id = &request.device_id;
+        (index.containment_history(id), bypass::routes(index, id))
+    });
     Ok(DescribeContainmentResponse {
+        history: history.into_iter().map(reads::containment).collect(),
+        bypassed_routes,
         device: Some(device),
         progress: Some(progress),
         applied: convert::applied(call.node.replica.applied_index()),
@@ -420,7 +426,11 @@ fn observe(node: &NodeContext, device_id: &str) -> ObservedContainment {
             ContainLevel::Observe
             | ContainLevel::Restrict
             | ContainLevel::Isolate
-            | ContainLevel::Revoke => node.pending(index, term, device_id),
+            | ContainLevel::Revoke => {
+                let mut pending = node.pending(index, term, device_id);
+                bypass::add_edges(index, device_id, &mut pending);
+                pending
+            }
         };
         ObservedContainment {
             known: resource::within(index, device_id),

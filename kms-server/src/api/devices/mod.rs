@@ -1,5 +1,6 @@
 //! Devices: their inventory, enrolment and containment.
 
+mod bypass;
 pub(crate) mod changes;
 pub(crate) mod containment;
 pub(crate) mod lifecycle;

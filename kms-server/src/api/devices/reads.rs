@@ -206,7 +206,8 @@ fn device_state(record: &DeviceRecord) -> proto::DeviceState {
     }
 }
 
-fn containment(order: ContainmentRecord) -> proto::Containment {
+/// An order, for a response.
+pub(super) fn containment(order: ContainmentRecord) -> proto::Containment {
     let level = match order.level {
         ContainLevel::None => proto::ContainLevel::None,
         ContainLevel::Observe => proto::ContainLevel::Observe,

@@ -219,6 +219,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::RouteEntry(_)
         | RecordId::RouteProgress(_)
         | RecordId::FlowEndOrders
+        | RecordId::FormerOrders(_)
         | RecordId::Document(_)
         | RecordId::DocumentBytes
         | RecordId::Secret(_)

@@ -75,14 +75,19 @@ impl OrderContainment {
             return Err(Refusal::DeviceRevoked);
         }
         if revoked && self.replaces_retirement(context, &former) {
+            let has_history = context.index.format_version() >= FORMAT_FORMER_ORDERS;
             let order = ContainmentRecord {
+                ordered_ms: if has_history {
+                    context.now_ms
+                } else {
+                    former.ordered_ms
+                },
                 by: self.by.clone(),
                 case_id: self.case_id.clone(),
                 revision: former.revision + 1,
                 ..former.clone()
             };
-            let id = RecordId::Containment(self.device_id.clone());
-            context.writes.put(id, Record::Containment(Box::new(order)));
+            replace_order(context, order);
         }
         // The same order again changes nothing, so that waiting for gateways does not start again.
         if !revoked && !self.is_same_order(&former) {
@@ -99,8 +104,7 @@ impl OrderContainment {
                 revision: former.revision + 1,
                 ..former
             };
-            let id = RecordId::Containment(self.device_id.clone());
-            context.writes.put(id, Record::Containment(Box::new(order)));
+            replace_order(context, order);
         }
         Ok(Outcome::ContainmentOrdered)
     }
@@ -130,6 +134,23 @@ impl OrderContainment {
         self.level == former.level && self.services == former.services && same_case
     }
 }
+
+/// Stores an order or a release, and adds the one that it replaces to the device's history.
+pub(super) fn replace_order(context: &mut ApplyContext<'_>, order: ContainmentRecord) {
+    let mut former = context.index.containment_history(&order.device_id);
+    if !former.is_empty() && context.index.format_version() >= FORMAT_FORMER_ORDERS {
+        former.drain(..former.len().saturating_sub(FORMER_ORDERS_MAX));
+        let id = RecordId::FormerOrders(order.device_id.clone());
+        context.writes.put(id, Record::FormerOrders(former));
+    }
+    let id = RecordId::Containment(order.device_id.clone());
+    context.writes.put(id, Record::Containment(Box::new(order)));
+}
+
+/// From this format on, replaced orders are stored.
+const FORMAT_FORMER_ORDERS: u32 = 12;
+/// For each device. The audit log has the older ones.
+const FORMER_ORDERS_MAX: usize = 31;
 
 /// Revokes a device's identity and its right to new data keys. What was sealed under its key
 /// remains readable for those who may use the key.

@@ -175,8 +175,7 @@ impl ReenrollDevice {
             revision: former.revision + 1,
             ..former
         };
-        let id = RecordId::Containment(self.device_id.clone());
-        context.writes.put(id, Record::Containment(Box::new(order)));
+        super::containment::replace_order(context, order);
     }
 }
 

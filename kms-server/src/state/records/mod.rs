@@ -179,6 +179,8 @@ pub enum RecordId {
     RouteProgress(String),
     /// The latest orders to end outdated flows.
     FlowEndOrders,
+    /// The containment orders of a device before its present one.
+    FormerOrders(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -319,6 +321,8 @@ pub enum Record {
     RouteProgress(Box<routes::RouteProgressRecord>),
     /// Entries, each with the revision of its order; the oldest first.
     FlowEndOrders(Vec<(RouteKey, u64)>),
+    /// Containment orders and releases, the oldest first.
+    FormerOrders(Vec<ContainmentRecord>),
 }
 
 impl RecordId {
@@ -372,7 +376,7 @@ macro_rules! sealed_field {
             | Record::Backup(_) | Record::Destruction(_) | Record::DestructionDue
             | Record::UncertifiedDestruction | Record::LastUse(_) | Record::AwaitedOrders
             | Record::RoutesRevision(_) | Record::RouteEntry(_) | Record::RouteReport(_)
-            | Record::RouteProgress(_) | Record::FlowEndOrders(_)
+            | Record::RouteProgress(_) | Record::FlowEndOrders(_) | Record::FormerOrders(_)
             | Record::OperatorRoles(_) | Record::DocumentBytes(_) | Record::Secret(_)
             | Record::SecretBytes(_) | Record::LatestDate(_) | Record::VersionFloor(_) => None,
         }

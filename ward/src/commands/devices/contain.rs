@@ -5,8 +5,12 @@ mod route_checks;
 use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
+use inventory::containment::bypass_notes;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder, ContainmentReport, Device};
+use kms_client::model::{
+    ContainLevel, ContainOrder, Containment, ContainmentReport, Device, PendingGateway,
+};
+use serde::Serialize;
 
 use super::each::{self, Outcome};
 use super::{RetireArguments, impact};
@@ -52,13 +56,28 @@ pub(super) async fn contain(
     let wait = Wait::of(arguments.order.wait);
     let order_one = async |id: &str| Ok(client.contain_device(id, &order).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
-    let follow = async |report| wait.follow(&query, report).await;
+    let follow = async |report| {
+        note_bypasses(client, &report).await;
+        wait.follow(&query, report).await
+    };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     if arguments.yes {
         // The order has not waited for the check, which only warns now.
         drop(check_services().await);
     }
     note_addresses(client, ids, order.level, ordered).await
+}
+
+/// Names the routes that the order does not reach. The answer names their edges in any case.
+async fn note_bypasses(client: &Client, report: &ContainmentReport) {
+    let id = &report.device.id;
+    if report.pending.iter().any(PendingGateway::is_bypassed)
+        && let Ok(detail) = client.containment_detail(id).await
+    {
+        bypass_notes(id, &detail.bypassed_routes)
+            .into_iter()
+            .for_each(print_note);
+    }
 }
 
 /// After the order, since a route may be stored until then.
@@ -91,7 +110,10 @@ pub(super) async fn revoke(
     let (case, wait) = (case(&arguments.order), Wait::of(arguments.order.wait));
     let order_one = async |id: &str| Ok(client.revoke_device(id, case.as_deref()).await?);
     let query = async |id: String, left| client.describe_containment(&id, left).await;
-    let follow = async |report| wait.follow(&query, report).await;
+    let follow = async |report| {
+        note_bypasses(client, &report).await;
+        wait.follow(&query, report).await
+    };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     note_addresses(client, ids, ContainLevel::Revoke, ordered).await
 }
@@ -142,22 +164,43 @@ pub(super) async fn release(
     each::run(global, client, ids, order_one, follow).await
 }
 
-/// Describes a device, and how far its order is carried out where the leader can be asked.
-pub(super) async fn describe(client: &Client, device_id: &str) -> Result<ReportView, Failure> {
-    let device = client.describe_device(device_id).await?;
-    if device.containment.settled || device.containment.level == ContainLevel::None {
-        return Ok(ReportView::new(device, Some(true), Vec::new()));
+/// What `describe` shows of a device's containment.
+#[derive(Serialize)]
+pub(super) struct ContainmentView {
+    #[serde(flatten)]
+    pub(super) report: ReportView,
+    /// The oldest first; null if the leader was not reached.
+    pub(super) containment_history: Option<Vec<Containment>>,
+    /// Where the device can communicate whatever is ordered.
+    pub(super) warnings: Vec<String>,
+}
+
+/// Describes a device, and its orders where the leader can be asked.
+pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentView, Failure> {
+    let (device, detail) =
+        futures::join!(client.describe_device(id), client.containment_detail(id));
+    let (device, mut warnings) = (device?, Vec::new());
+    if device.containment.level >= ContainLevel::Restrict && !device.is_retired() {
+        warnings = route_checks::notes(client, &[id.to_owned()]).await;
     }
-    let containment = client.describe_containment(device_id, Duration::ZERO);
-    match containment.await {
-        Ok(report) => Ok(ReportView::from(report)),
-        Err(error) => {
-            print_note(format!(
-                "only the leader reports the order's progress: {error}"
-            ));
-            Ok(ReportView::new(device, None, Vec::new()))
+    let (report, containment_history) = match detail {
+        Ok(mut detail) => {
+            warnings.extend(bypass_notes(id, &detail.bypassed_routes));
+            detail.report.device.inventory = device.inventory;
+            (detail.report.into(), Some(detail.history))
         }
-    }
+        Err(error) => {
+            print_note(format_args!(
+                "without containment orders and their progress: {error}"
+            ));
+            (ReportView::new(device, None, Vec::new()), None)
+        }
+    };
+    Ok(ContainmentView {
+        report,
+        containment_history,
+        warnings,
+    })
 }
 
 /// The case as it is stored; prints a note if that differs from what was typed.
@@ -218,6 +261,15 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
     let gateways = report.pending.iter().map(|gateway| &*gateway.gateway_id);
     let gateways = gateways.collect::<Vec<_>>().join(", ");
     let id = &report.device.id;
+    if let Some(edge) = report.pending.iter().find(|gateway| gateway.is_bypassed()) {
+        let sentence = format!(
+            "the order is recorded, and after {seconds} s {id} still passes {}, whose firewall \
+             rules are not loaded; enable ward-gateway-rules-follow there, or block the device in \
+             the network",
+            edge.gateway_id
+        );
+        return Failure::new(Reason::DEADLINE, sentence);
+    }
     let sentence = format!(
         "the order is recorded, and after {seconds} s {gateways} had not enforced it; check with \
          `ward device describe {id}`. For a host that is lost or was replaced, see \

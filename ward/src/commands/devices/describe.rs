@@ -1,34 +1,35 @@
 //! `ward device describe` and `diagnose`.
 
+use inventory::containment::order_lines;
 use inventory::{Detail, Diagnosis, Peer, phrases};
 use kms_client::Client;
 use serde::Serialize;
 use sys::talk::visible_value;
 
+use super::contain::ContainmentView;
 use super::known::known;
 use super::notices::print_notices;
 use super::observed::ObservedView;
-use super::view::ReportView;
 use super::{contain, plaintext};
 use crate::error::Failure;
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, print, print_note};
 use crate::text::{Table, counted, size};
 use crate::time::{formatted, local};
 
 /// Prints all that is known of a device.
 pub(super) async fn run(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
-    let (report, detail, plain) = futures::join!(
-        known(client, id, contain::describe(client, id)),
+    let (view, detail, plain) = futures::join!(
+        known(client, id, Box::pin(contain::describe(client, id))),
         Detail::load(client, id),
         plaintext::orders(client)
     );
-    let (report, detail) = (report?, detail?);
+    let (mut view, detail) = (view?, detail?);
     print_notices(&detail.notices, format);
-    let report = report.map(|device| {
+    view.report = view.report.map(|device| {
         let device = device.with_observed(&detail.row, ObservedView::detailed(&detail));
         device.in_plain(plain.as_ref())
     });
-    print(format, &Description { report, detail })
+    print(format, &Description { view, detail })
 }
 
 /// Prints why a device does not get through, and what to do.
@@ -39,7 +40,12 @@ pub(super) async fn diagnose(client: &Client, format: Format, id: &str) -> Resul
         device_id: id,
         diagnosis: detail.diagnosis,
     };
-    print(format, &view)
+    print(format, &view)?;
+    // A host that is not enrolled has none.
+    if let Ok(orders) = Box::pin(contain::describe(client, id)).await {
+        orders.warnings.into_iter().for_each(print_note);
+    }
+    Ok(())
 }
 
 #[derive(Serialize)]
@@ -59,7 +65,7 @@ impl Output for DiagnosisView<'_> {
 #[derive(Serialize)]
 #[serde(transparent)]
 struct Description {
-    report: ReportView,
+    view: ContainmentView,
     #[serde(skip)]
     detail: Detail,
 }
@@ -68,10 +74,10 @@ impl Output for Description {
     fn text(&self) -> String {
         let detail = &self.detail;
         if !detail.is_observed {
-            return self.report.text();
+            return declared(&self.view);
         }
         let sections = [
-            self.report.text(),
+            declared(&self.view),
             summary(detail),
             comparison(detail),
             conversations(detail),
@@ -82,6 +88,21 @@ impl Output for Description {
         let sections: Vec<_> = sections.into_iter().filter(|it| !it.is_empty()).collect();
         sections.join("\n")
     }
+}
+
+/// What the cluster knows.
+fn declared(view: &ContainmentView) -> String {
+    let mut text = view.report.text();
+    for warning in &view.warnings {
+        text += &format!("{}\n", visible_value(warning));
+    }
+    let orders = order_lines(view.containment_history.as_deref().unwrap_or_default());
+    if !orders.is_empty() {
+        let orders = orders.into_iter();
+        let rows = orders.map(|order| [local(order.time_ms), order.action, order.by, order.case]);
+        text += &format!("\n{}", table(["CONTAINMENT", "ORDER", "BY", "CASE"], rows));
+    }
+    text
 }
 
 fn summary(detail: &Detail) -> String {

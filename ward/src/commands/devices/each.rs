@@ -7,7 +7,7 @@ use kms_client::Client;
 use serde::Serialize;
 
 use super::known;
-use super::view::ReportView;
+use super::view::{AnswerView, ReportView};
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print};
@@ -62,7 +62,7 @@ pub(super) async fn run<T>(
     match outcomes.pop() {
         Some((_, Outcome { report, failure })) => {
             if let Some(report) = report {
-                print(global.format(), &report)?;
+                print(global.format(), &AnswerView(report))?;
             }
             failure.map_or(Ok(()), Err)
         }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use common::flow_policy::plain_order_id;
+use common::status::Status;
+use inventory::containment::action;
 use inventory::{Field, Fields, Row};
 use kms_client::model::{
     Absence, ContainLevel, Containment, ContainmentReport, Device, Inventory, PendingGateway,
@@ -46,9 +48,10 @@ impl ReportView {
         let order = self.progress.as_ref().map(|progress| {
             let pending = progress.pending.iter().map(|gateway| &*gateway.gateway_id);
             let pending: Vec<_> = pending.collect();
-            match pending.is_empty() {
-                true => "complete".to_owned(),
-                false => format!("waits for {}", pending.join(", ")),
+            match progress.complete {
+                Some(true) => "complete".to_owned(),
+                Some(false) => format!("waits for {}", pending.join(", ")),
+                None => "progress not known".to_owned(),
             }
         });
         let (id, level) = self.device.id_and_level();
@@ -73,26 +76,43 @@ impl From<ContainmentReport> for ReportView {
 
 impl Output for ReportView {
     fn text(&self) -> String {
-        let mut text = self.device.text();
-        let Some(progress) = &self.progress else {
-            return text;
-        };
-        text.push_str(match progress.complete {
-            Some(true) => "order             complete: no gateway forwards what it forbids\n",
-            Some(false) => "order             pending\n",
-            None => "order             recorded; its progress is not known\n",
-        });
-        for gateway in &progress.pending {
-            let (id, seconds) = (
-                &gateway.gateway_id,
-                gateway.remaining.as_millis().div_ceil(1000),
-            );
-            text.push_str(&format!(
-                "waits for         {id}, at most {seconds} s more\n"
-            ));
-        }
-        text
+        self.device.text() + &lines(self.progress.iter().flat_map(ProgressView::rows))
     }
+}
+
+/// The answer to an order or a release: what has happened, without the rest of the device.
+#[derive(Serialize)]
+#[serde(transparent)]
+pub(super) struct AnswerView(pub(super) ReportView);
+
+impl Output for AnswerView {
+    fn text(&self) -> String {
+        let ReportView { device, progress } = &self.0;
+        let (id, order) = (&device.device_id, &device.containment);
+        let action = action(order);
+        let headline = match progress.as_ref().map(ProgressView::status) {
+            None if order.ordered_ms == 0 => format!("{id} was not contained; nothing has changed"),
+            None => format!("{id} is released since {}", local(order.ordered_ms)),
+            Some(Status::Good(_)) => format!("{id} is {action}"),
+            Some(Status::Bad { .. }) => {
+                format!("{id} is NOT {action}, although the order is recorded")
+            }
+            Some(Status::Unknown { .. }) => {
+                format!("{id} is to be {action}; that is not confirmed yet")
+            }
+        };
+        let progress = progress.iter().flat_map(ProgressView::rows);
+        let rows = lines(device.order_rows().into_iter().chain(progress));
+        format!("{}\n{rows}", visible_value(&headline))
+    }
+}
+
+/// A line for each row that has a value.
+fn lines(rows: impl Iterator<Item = (&'static str, String)>) -> String {
+    let known = rows.filter(|(_, value)| !value.is_empty());
+    known
+        .map(|(name, value)| format!("{name:<17} {}\n", visible_value(&value)))
+        .collect()
 }
 
 /// A device, as shown.
@@ -199,9 +219,20 @@ impl From<Device> for DeviceView {
 
 impl DeviceView {
     fn rows(&self) -> Vec<(&'static str, &str)> {
+        let is_blocked = matches!(
+            self.containment.level,
+            ContainLevel::Restrict | ContainLevel::Isolate
+        );
         let mut rows: Vec<(&str, &str)> = vec![
             ("device", &self.device_id),
-            ("state", self.state_text),
+            (
+                "state",
+                if is_blocked {
+                    "contained"
+                } else {
+                    self.state_text
+                },
+            ),
             ("key", &self.key),
             ("key id", &self.key_id),
             ("gateway", &self.gateway),
@@ -273,17 +304,7 @@ impl DeviceView {
     }
 
     fn order_rows(&self) -> Vec<(&'static str, String)> {
-        let mut rows = vec![
-            ("enrolled", local(self.enrolled_ms)),
-            (
-                "offline allowance",
-                format!("{} s", self.offline_allowance_s),
-            ),
-        ];
-        rows.push((
-            "PLAIN TEXT until",
-            self.plain_until_ms.map(local).unwrap_or_default(),
-        ));
+        let mut rows = Vec::new();
         let order = &self.containment;
         if self.retired {
             rows.push(("retired", local(order.ordered_ms)));
@@ -303,12 +324,18 @@ impl Output for DeviceView {
     fn text(&self) -> String {
         let rows = self.rows().into_iter();
         let rows = rows.map(|(name, value)| (name, value.to_owned()));
-        let known = rows
-            .chain(self.order_rows())
-            .filter(|(_, value)| !value.is_empty());
-        known
-            .map(|(name, value)| format!("{name:<17} {}\n", visible_value(&value)))
-            .collect()
+        let settings = [
+            ("enrolled", local(self.enrolled_ms)),
+            (
+                "offline allowance",
+                format!("{} s", self.offline_allowance_s),
+            ),
+            (
+                "PLAIN TEXT until",
+                self.plain_until_ms.map(local).unwrap_or_default(),
+            ),
+        ];
+        lines(rows.chain(settings).chain(self.order_rows()))
     }
 }
 
@@ -319,4 +346,34 @@ pub(crate) struct ProgressView {
     /// was not reached.
     pub(crate) complete: Option<bool>,
     pub(crate) pending: Vec<PendingGateway>,
+}
+
+impl ProgressView {
+    fn status(&self) -> Status {
+        match self.complete {
+            Some(true) => Status::observed_now("complete: no gateway forwards what it forbids"),
+            Some(false) if self.pending.iter().any(PendingGateway::is_bypassed) => Status::bad(
+                "not enforced: the device passes its gateway",
+                "enable ward-gateway-rules-follow there",
+            ),
+            Some(false) => Status::unknown("pending"),
+            None => Status::unknown("recorded; its progress is not known"),
+        }
+    }
+
+    fn rows(&self) -> Vec<(&'static str, String)> {
+        let mut rows = vec![("order", self.status().to_string())];
+        for gateway in &self.pending {
+            let limit = if gateway.is_bypassed() {
+                "until its firewall rules are loaded".to_owned()
+            } else {
+                format!(
+                    "at most {} s more",
+                    gateway.remaining.as_millis().div_ceil(1000)
+                )
+            };
+            rows.push(("waits for", format!("{}, {limit}", gateway.gateway_id)));
+        }
+        rows
+    }
 }

@@ -1,6 +1,7 @@
 //! `ward gateway …`: what there is to do about a gateway that runs, and about its host.
 
 pub(crate) mod admin;
+pub(crate) mod firewall_rules;
 pub(crate) mod health;
 pub(crate) mod revoke;
 pub(crate) mod serve;
@@ -30,7 +31,7 @@ pub(crate) enum GatewayVerb {
     /// At a core with an archive they have the `drain_seconds` of its settings to end.
     Upgrade(UpgradeArguments),
     /// Print the commands that make this host's kernel let the gateway intercept connections, or
-    /// connect from devices' addresses. Changes nothing.
+    /// connect from devices' addresses. Only --follow and --prune change the kernel.
     #[command(alias = "rules")]
     FirewallRules(RulesArguments),
 }
@@ -90,6 +91,17 @@ pub(crate) struct RulesArguments {
     /// refuses it; without this option that traffic passes as before, in plain text.
     #[arg(long)]
     pub(crate) closed: bool,
+    /// Load the rules, and each second those that are missing, until stopped. Removes none: the
+    /// device of a removed route stays refused. Needs root.
+    #[arg(long, group = "load")]
+    pub(crate) follow: bool,
+    /// Remove the rules that no route needs any more: their devices then pass in plain text. Add
+    /// --closed if servers are to stay closed. Needs root.
+    #[arg(long, group = "load")]
+    pub(crate) prune: bool,
+    /// With --follow or --prune: save the loaded rules as this script, for the next boot.
+    #[arg(long, value_name = "FILE", requires = "load")]
+    pub(crate) save: Option<PathBuf>,
 }
 
 fn drain_time(text: &str) -> Result<Duration, String> {

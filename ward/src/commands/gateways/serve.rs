@@ -1,13 +1,11 @@
-//! `ward gateway`: one gateway, the same as the program `gateway-proxy`; or the rules of its host.
+//! `ward gateway`: one gateway, the same as the program `gateway-proxy`.
 
 use std::path::Path;
 
-use gateway_proxy::config::{LoadedConfig, SavedRoutes};
+use gateway_proxy::config::LoadedConfig;
 
-use crate::commands::{RulesArguments, ServeGatewayArguments};
+use crate::commands::ServeGatewayArguments;
 use crate::error::Failure;
-use crate::host::firewall;
-use crate::output::line;
 
 /// Runs until it is stopped.
 pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Result<(), Failure> {
@@ -23,24 +21,6 @@ pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Res
         take_over: arguments.take_over,
         machine: arguments.machine.clone(),
     })?)
-}
-
-/// Prints the firewall rules of the gateway's host.
-pub(crate) fn rules(arguments: &RulesArguments) -> Result<(), Failure> {
-    let file = load(&arguments.config)?.meant;
-    let saved = SavedRoutes::load(&file.state_dir).map_err(|error| {
-        let path = SavedRoutes::path(&file.state_dir);
-        Failure::io(
-            format!("cannot read the cluster's routes in {}", path.display()),
-            &error,
-        )
-    });
-    // Without bounds there are none, and whoever may read the settings may print the rules.
-    let config = match file.cluster.bounds {
-        Some(_) => saved?.merged_with(&file).0,
-        None => file,
-    };
-    line(firewall::script(&config, arguments.closed).trim_end())
 }
 
 /// The error lists all problems, so that they can be fixed at once.

@@ -180,6 +180,9 @@ async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   await page.getByRole("button", { name: "Release" }).click();
   await dialog.getByRole("button", { name: "Release mon-1" }).click();
   await page.getByRole("button", { name: "Release…" }).waitFor({ state: "detached" });
+  for (const action of ["isolated", "released"]) {
+    await page.locator(".orders tr", { hasText: action }).getByText("operator:").first().waitFor();
+  }
   const gets = () => send(listeners["mon-1"], "MINDRAY_N_SERIES").catch(() => false);
   await waitFor("the device to get through", gets);
 }

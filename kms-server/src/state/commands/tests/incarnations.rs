@@ -266,3 +266,28 @@ fn members_of_an_older_format_keep_a_revoked_id_out() {
         .filter(|(id, _)| matches!(id, RecordId::Incarnation(..) | RecordId::HeldKeys(_)));
     assert_eq!(unknown.count(), 0);
 }
+
+#[test]
+fn the_latest_orders_are_stored_once_every_node_knows_their_format() {
+    for (format, first_case) in [(11, 39), (12, 8)] {
+        let mut state = State::begun_in(format);
+        state.run(enroll("mon-1", "device/mon-1", 1)).unwrap();
+        assert_eq!(state.index.containment_history("mon-1"), []);
+        // Each is given twice, which is one order.
+        for case in (0..80).map(|number| number / 2) {
+            let order = OrderContainment {
+                device_id: "mon-1".to_owned(),
+                level: ContainLevel::Isolate,
+                services: Vec::new(),
+                case_id: case.to_string(),
+                by: String::new(),
+            };
+            state.run(Command::OrderContainment(order)).unwrap();
+        }
+        let history = state.index.containment_history("mon-1").into_iter();
+        let cases: Vec<u32> = history
+            .map(|order| order.case_id.parse().unwrap())
+            .collect();
+        assert_eq!(cases, Vec::from_iter(first_case..40));
+    }
+}

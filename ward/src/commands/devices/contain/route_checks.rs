@@ -1,10 +1,7 @@
 //! What the routes say of a containment order: whether its services exist, and whether a device
 //! could connect under another id.
 
-use std::collections::BTreeSet;
-
-use common::route::Route;
-use inventory::phrases::first_of;
+use inventory::containment::address_notes;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, RouteList};
 
@@ -44,11 +41,17 @@ pub(super) async fn addresses(client: &Client, ids: &[String], level: ContainLev
     if level < ContainLevel::Restrict {
         return;
     }
-    let Some(list) = routes(client).await else {
-        return print_note("whether routes of other ids accept the same address could not be read");
-    };
-    let routes: Vec<_> = list.routes.into_iter().map(|it| it.0).collect();
-    address_notes(&routes, ids).into_iter().for_each(print_note);
+    notes(client, ids).await.into_iter().for_each(print_note);
+}
+
+/// The sentences of [`addresses`].
+pub(super) async fn notes(client: &Client, ids: &[String]) -> Vec<String> {
+    match routes(client).await {
+        Some(list) => address_notes(&list.routes, ids),
+        None => {
+            vec!["whether routes of other ids accept the same address could not be read".into()]
+        }
+    }
 }
 
 async fn routes(client: &Client) -> Option<RouteList> {
@@ -56,37 +59,4 @@ async fn routes(client: &Client) -> Option<RouteList> {
         .await
         .ok()?
         .ok()
-}
-
-fn address_notes(routes: &[Route], ids: &[String]) -> Vec<String> {
-    let ids: BTreeSet<_> = ids.iter().collect();
-    let (own, others): (Vec<_>, Vec<_>) = routes.iter().partition(|it| ids.contains(&it.device));
-    let others: Vec<_> = others.iter().map(|it| (it.name(), it.sources())).collect();
-    let (mut notes, mut without) = (Vec::new(), Vec::new());
-    for id in ids {
-        let own = own.iter().filter(|it| it.device == *id);
-        let addresses: BTreeSet<_> = own.flat_map(|it| it.single_sources()).collect();
-        if addresses.is_empty() {
-            without.push(id);
-        }
-        for address in addresses {
-            let covering = others.iter().filter(|(_, from)| from.contains(address));
-            let covering: Vec<_> = covering.map(|(name, _)| name.to_string()).collect();
-            if !covering.is_empty() {
-                notes.push(format!(
-                    "warning: the address {address} of {id} is also covered by {}, which this \
-                     order does not cut; narrow that `from`, or block the address in the network",
-                    first_of(&covering, 3)
-                ));
-            }
-        }
-    }
-    if !without.is_empty() {
-        notes.push(format!(
-            "note: the cluster's routes have no single `from` address for {}, so a route of \
-             another id could accept the same host; block it in the network too",
-            first_of(&without, 5)
-        ));
-    }
-    notes
 }

@@ -1,25 +1,62 @@
 //! The firewall rules and routes of a gateway's host, so that the gateway can take devices'
 //! connections on their way to their servers, and connect to servers in the devices' names: a shell
-//! script. It is printed and never run here: a host's packet filter is its administrator's.
+//! script.
 //!
 //! Packets get a mark, and what has the mark is for this host, whatever address it is sent to. No
 //! address is translated, so that there is no table of connections that could forget one. What has
 //! the mark is never forwarded: where something else takes the routing rule away, devices wait.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::path::Path;
 
 use common::ids::GatewayId;
-use gateway_proxy::config::{AllowedSources, Config, CoreConfig, EdgeConfig, RoleConfig};
+use gateway_proxy::firewall::{LoadedRules, RuleSet};
 
-/// The script for this gateway. `closed`: nobody else gets past it to the same servers.
-pub(crate) fn script(config: &Config, closed: bool) -> String {
-    let id = &config.id;
-    let table = table(id);
-    let rules = match &config.role {
-        RoleConfig::Edge(edge) => FAMILIES.map(|it| requests(edge, it, closed)),
-        RoleConfig::Core(core) => FAMILIES.map(|it| answers(core, it)),
+use crate::error::{Failure, Reason};
+use crate::output::shell_quoted;
+
+/// As [`script`], for those who load rules by hand: it also writes `firewall.json`.
+pub(crate) fn recording_script(
+    id: &GatewayId,
+    rules: &RuleSet,
+    state_dir: &Path,
+) -> Result<String, Failure> {
+    let file = std::path::absolute(LoadedRules::path(state_dir)).ok();
+    let file = file.map(|file| shell_quoted(&file));
+    let Some(file) = file.filter(|file| !file.contains(char::is_control)) else {
+        let sentence =
+            "a script cannot name this state_dir; choose a path without control characters";
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
+    let entries: Vec<_> = rules.iter().map(|rule| format!("\"{rule}\"")).collect();
+    let (script, entries) = (script(id, rules), entries.join(",\n"));
+    // Root writes into a folder of the gateway's user: `conv=excl` and `-T` follow no link there.
+    Ok(format!(
+        r#"{script}
+# By this file the gateway counts the rules as loaded, until the next boot. When you undo them:
+#   rm -f {file}
+file={file}
+dir=$(dirname "$file")
+if [ ! -d "$dir" ]; then
+    mkdir -m 700 "$dir"
+    chown -h --reference="$(dirname "$dir")" "$dir"
+fi
+umask 022
+rm -f "$file" "$file.new"
+dd of="$file.new" conv=excl status=none <<END
+{{"boot_id": "$(cat /proc/sys/kernel/random/boot_id)", "intercepted": [
+{entries}
+]}}
+END
+mv -T "$file.new" "$file"
+"#
+    ))
+}
+
+/// The script that replaces a gateway's rules by these.
+pub(super) fn script(id: &GatewayId, rules: &RuleSet) -> String {
+    let table = table(id);
+    let rules = FAMILIES.map(|family| requests(rules, family).or_else(|| answers(rules, family)));
     let families = FAMILIES.iter().zip(&rules);
     let families: Vec<_> = families
         .filter_map(|(family, rule)| rule.is_some().then_some(family))
@@ -87,57 +124,52 @@ fn table(id: &GatewayId) -> String {
 }
 
 /// Marks what devices send to their servers.
-fn requests(edge: &EdgeConfig, family: Family, closed: bool) -> Option<String> {
-    let transparent = edge.routes.iter().filter(|route| route.transparent);
-    let elements: BTreeSet<_> = transparent
-        .filter(|route| family.has(route.listen.ip()))
-        .flat_map(|route| {
-            let to = format!("{} . {}", route.listen.ip(), route.listen.port());
-            let networks = route.from.iter();
-            let networks = networks.filter(move |from| family.has(from.addr()));
-            networks.map(move |from| match closed {
-                true => to.clone(),
-                false => format!("{from} . {to}"),
-            })
-        })
-        .collect();
-    let ip = family.nft;
-    let (comment, fields) = match closed {
-        true => (
+fn requests(rules: &RuleSet, family: Family) -> Option<String> {
+    let (mut closed, mut open) = (Vec::new(), Vec::new());
+    for rule in rules.iter() {
+        let Some(server) = rule.server.filter(|server| family.has(server.ip())) else {
+            continue;
+        };
+        let to = format!("{} . {}", server.ip(), server.port());
+        if rule.devices.prefix_len() == 0 {
+            closed.push(to);
+        } else {
+            open.push(format!("{} . {to}", rule.devices));
+        }
+    }
+    let (ip, icmp) = (family.nft, family.icmp);
+    let sets = [
+        (
             "server . port: all connections to these are intercepted",
             format!("{ip} daddr . tcp dport"),
+            closed,
         ),
-        false => (
+        (
             "device . server . port: connections of other hosts are routed as before",
             format!("{ip} saddr . {ip} daddr . tcp dport"),
+            open,
         ),
-    };
-    let elements = elements.into_iter().collect::<Vec<_>>();
-    (!elements.is_empty()).then(|| {
+    ];
+    let mut text = String::new();
+    for (comment, fields, elements) in sets.iter().filter(|(.., elements)| !elements.is_empty()) {
         let elements = elements.join(",\n            ");
-        let icmp = family.icmp;
-        format!(
+        text += &format!(
             "        # {comment}\n        {fields} {{\n            {elements}\n        }} \
-             meta mark set {MARK}\n\
-             \x20       # what routers say of these connections: a packet is too long, for one\n\
+             meta mark set {MARK}\n"
+        );
+    }
+    (!text.is_empty()).then(|| {
+        format!(
+            "{text}        # what routers say of these connections: a packet is too long, for one\n\
              \x20       meta l4proto {icmp} socket transparent 1 meta mark set {MARK}\n"
         )
     })
 }
 
 /// Marks what servers answer to connections that were made in a device's name.
-fn answers(core: &CoreConfig, family: Family) -> Option<String> {
-    let keeping = core
-        .services
-        .iter()
-        .filter(|service| service.preserve_source);
-    let sources = keeping.flat_map(|it| it.from_by_device.values().chain([&it.from]));
-    let networks = sources.flat_map(AllowedSources::iter);
-    let devices: BTreeSet<_> = networks.filter(|from| family.has(from.addr())).collect();
-    let mut devices: Vec<_> = devices.into_iter().collect();
-    // Services may name a network and a subnet of it, which nft refuses; the subnet sorts later.
-    devices.dedup_by(|part, whole| whole.contains(&part.addr()));
-    let devices: Vec<_> = devices.iter().map(ToString::to_string).collect();
+fn answers(rules: &RuleSet, family: Family) -> Option<String> {
+    let rules = rules.iter().filter(|rule| family.has(rule.devices.addr()));
+    let devices: Vec<_> = rules.map(|rule| rule.devices.to_string()).collect();
     (!devices.is_empty()).then(|| {
         let (ip, icmp) = (family.nft, family.icmp);
         let devices = devices.join(",\n            ");
@@ -148,6 +180,22 @@ fn answers(core: &CoreConfig, family: Family) -> Option<String> {
              meta l4proto {{ tcp, {icmp} }} socket transparent 1 meta mark set {MARK}\n"
         )
     })
+}
+
+/// A script that lists the gateway's table, and fails if the routing that `rules` need is missing.
+pub(super) fn check_script(id: &GatewayId, rules: &RuleSet) -> String {
+    let is_used = |family: &&Family| rules.iter().any(|rule| family.has(rule.devices.addr()));
+    let routing: String = FAMILIES
+        .iter()
+        .filter(is_used)
+        .map(|family| family.check())
+        .collect();
+    let table = table(id);
+    format!(
+        "set -eu\ntables=$(nft list tables inet)\n\
+         if echo \"$tables\" | grep -qx 'table inet {table}'; then\n\
+         nft -n list table inet {table}\nfi\n{routing}"
+    )
 }
 
 /// How the tools name a family of addresses.
@@ -167,9 +215,17 @@ impl Family {
     fn deliver(self) -> String {
         let ip = self.ip;
         format!(
-            "{ip} rule show | grep -q 'fwmark {MARK} lookup {TABLE}' ||\n    \
+            "{ip} rule show fwmark {MARK} table {TABLE} | grep -q . ||\n    \
              {ip} rule add fwmark {MARK} lookup {TABLE} protocol kernel\n\
              {ip} route replace local default dev lo table {TABLE} protocol kernel\n"
+        )
+    }
+
+    fn check(self) -> String {
+        let ip = self.ip;
+        format!(
+            "{ip} rule show fwmark {MARK} table {TABLE} | grep -q .\n\
+             {ip} route show table {TABLE} | grep -q '^local default dev lo'\n"
         )
     }
 
@@ -203,6 +259,9 @@ const TABLE: u32 = 157;
 
 #[cfg(test)]
 mod tests {
+    use gateway_proxy::config::Config;
+    use gateway_proxy::firewall::rules_of;
+
     use super::*;
 
     const EDGE: &str = r#"
@@ -224,7 +283,7 @@ listen = "127.0.0.1:7203"
 
     fn printed(text: &str, closed: bool) -> String {
         let config = Config::check(toml::from_str(text).unwrap()).unwrap();
-        let script = script(&config, closed);
+        let script = script(&config.id, &rules_of(&config, closed));
         assert!(script.starts_with("#!/bin/sh\n# "), "{script}");
         for line in script.lines() {
             assert!(line.chars().count() <= 100, "{line}");
@@ -306,7 +365,7 @@ devices = ["mon-1"]
             requested: serde_json::from_value(requested).unwrap(),
             ..Default::default()
         };
-        let script = script(&saved.merged_with(&file).0, false);
+        let script = script(&file.id, &rules_of(&saved.merged_with(&file).0, false));
         assert!(script.contains("10.1.0.2/32 . 10.3.0.7 . 2575"), "{script}");
         assert!(!script.contains("10.3.0.8"), "{script}");
     }

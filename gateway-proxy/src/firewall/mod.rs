@@ -1,0 +1,12 @@
+//! The firewall rules that `transparent` routes and `keep_source` services need, and the evidence
+//! that they are loaded (ADR 0030). The gateway only reads that; `ward gateway firewall-rules`
+//! loads the rules and writes it.
+
+mod loaded;
+mod required;
+mod rules;
+
+pub use loaded::{LoadedRules, read_json};
+pub use required::rules_of;
+pub(crate) use required::{REMEDY, RequiredRules};
+pub use rules::{Rule, RuleSet};

@@ -1,0 +1,155 @@
+//! What commands and pages say of a device's containment orders, and of what they do not cut.
+
+use std::collections::BTreeSet;
+
+use common::case_id::RETIRED;
+use common::route::RULES_NOT_LOADED;
+use kms_client::model::{BypassedRoute, ContainLevel, Containment, EntryStatus, Route};
+use serde::Serialize;
+
+use crate::phrases::first_of;
+
+/// An order or a release, for people.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct OrderLine {
+    /// When it was given.
+    pub time_ms: u64,
+    /// Such as `isolated` or `released`.
+    pub action: String,
+    /// Who gave it.
+    pub by: String,
+    /// Its case; for a release, that of the order that it ended.
+    pub case: String,
+}
+
+/// The lines of a history that begins with its oldest order, the newest first.
+#[must_use]
+pub fn order_lines(history: &[Containment]) -> Vec<OrderLine> {
+    let line = |(at, order): (usize, &Containment)| {
+        let ended = history[..at]
+            .last()
+            .filter(|_| order.level == ContainLevel::None);
+        let case = &ended.unwrap_or(order).case_id;
+        let was_revoked = ended.is_some_and(|ended| ended.level == ContainLevel::Revoke);
+        OrderLine {
+            time_ms: order.ordered_ms,
+            action: if was_revoked {
+                "enrolled again".to_owned()
+            } else {
+                action(order)
+            },
+            // `spiffe://DOMAIN/ROLE/ID` as `ROLE:ID`.
+            by: order
+                .by
+                .splitn(4, '/')
+                .last()
+                .unwrap_or_default()
+                .replace('/', ":"),
+            case: if case == RETIRED {
+                String::new()
+            } else {
+                case.clone()
+            },
+        }
+    };
+    history.iter().enumerate().rev().map(line).collect()
+}
+
+/// What an order does to a device, to follow "it is".
+#[must_use]
+pub fn action(order: &Containment) -> String {
+    match order.level {
+        ContainLevel::None => "released".to_owned(),
+        ContainLevel::Observe => "put under observation".to_owned(),
+        ContainLevel::Restrict => format!("restricted to {}", order.services.join(", ")),
+        ContainLevel::Isolate => "isolated".to_owned(),
+        ContainLevel::Revoke if order.case_id == RETIRED => "retired".to_owned(),
+        ContainLevel::Revoke => "revoked".to_owned(),
+    }
+}
+
+/// Names the routes on which a device passes its edge, and what to do.
+#[must_use]
+pub fn bypass_notes(id: &str, routes: &[BypassedRoute]) -> Vec<String> {
+    let note = |route: &BypassedRoute| {
+        let edge = &route.gateway_id;
+        let cause = match &route.service {
+            Some(service) => format!(
+                "route {id} → {service} is not in force at {edge}: {RULES_NOT_LOADED}, so {id} \
+                 passes"
+            ),
+            None => format!("{edge} lacks the firewall rules of many routes, so {id} may pass"),
+        };
+        format!(
+            "warning: {cause} unencrypted, and no order stops it; enable ward-gateway-rules-follow \
+             there, or block the device in the network"
+        )
+    };
+    routes.iter().map(note).collect()
+}
+
+/// Says where the orders for `ids` do not hold for the devices' addresses. `routes` are all routes.
+#[must_use]
+pub fn address_notes(routes: &[(Route, EntryStatus)], ids: &[String]) -> Vec<String> {
+    let ids: BTreeSet<_> = ids.iter().collect();
+    let routes = routes.iter().map(|(route, _)| route);
+    let (own, others): (Vec<_>, Vec<_>) = routes.partition(|route| ids.contains(&route.device));
+    let others: Vec<_> = others.iter().map(|it| (it.name(), it.sources())).collect();
+    let (mut notes, mut without) = (Vec::new(), Vec::new());
+    for id in ids {
+        let own = own.iter().filter(|it| it.device == *id);
+        let addresses: BTreeSet<_> = own.flat_map(|it| it.single_sources()).collect();
+        if addresses.is_empty() {
+            without.push(id);
+        }
+        for address in addresses {
+            let covering = others.iter().filter(|(_, from)| from.contains(address));
+            let covering: Vec<_> = covering.map(|(name, _)| name.to_string()).collect();
+            if !covering.is_empty() {
+                notes.push(format!(
+                    "warning: the address {address} of {id} is also covered by {}, which this \
+                     order does not cut; narrow that `from`, or block the address in the network",
+                    first_of(&covering, 3)
+                ));
+            }
+        }
+    }
+    if !without.is_empty() {
+        notes.push(format!(
+            "note: the cluster's routes have no single `from` address for {}, so a route of \
+             another id could accept the same host; block it in the network too",
+            first_of(&without, 5)
+        ));
+    }
+    notes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_release_names_the_case_that_it_ends() {
+        let history = [
+            (ContainLevel::Isolate, "ann", "INC-1"),
+            (ContainLevel::None, "bob", ""),
+            (ContainLevel::Revoke, "ann", RETIRED),
+            (ContainLevel::None, "bob", ""),
+        ];
+        let history = history.map(|(level, by, case)| Containment {
+            level,
+            by: format!("spiffe://ward.test/operator/{by}"),
+            case_id: case.to_owned(),
+            ..Containment::default()
+        });
+        let lines = order_lines(&history).into_iter();
+        let lines = lines.map(|line| [line.action, line.by, line.case].join("|"));
+        let expected = [
+            "enrolled again|operator:bob|",
+            "retired|operator:ann|",
+            "released|operator:bob|INC-1",
+            "isolated|operator:ann|INC-1",
+        ];
+        assert_eq!(Vec::from_iter(lines), expected);
+    }
+}

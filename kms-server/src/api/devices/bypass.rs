@@ -1,0 +1,58 @@
+//! The transparent routes on which a device passes its edge, as the edges report them. No
+//! containment order reaches those connections (ADR 0030).
+
+use common::route::{BYPASSED_WAIT, RULES_NOT_LOADED};
+use ward_proto::admin::v1::BypassedRoute;
+
+use crate::containment::Pending;
+use crate::state::{GatewayRole, IdentityState, Index, Role, RouteReportRecord};
+
+/// Those of the edges that may serve the device.
+pub(super) fn routes(index: &Index, device_id: &str) -> Vec<BypassedRoute> {
+    let assigned = index.device(device_id).map_or("", |device| &device.gateway);
+    let mut routes = Vec::new();
+    for gateway in index.gateways() {
+        let id = &gateway.gateway_id;
+        if gateway.role == GatewayRole::Edge
+            && (assigned.is_empty() || assigned == id)
+            && let Some(identity) = index.identity(Role::Gateway, id)
+            && identity.state == IdentityState::Active
+            && let Some(report) = index.route_report(id)
+        {
+            routes.extend(
+                services(report, device_id)
+                    .into_iter()
+                    .map(|service| BypassedRoute {
+                        gateway_id: id.clone(),
+                        service,
+                    }),
+            );
+        }
+    }
+    routes
+}
+
+/// Adds the edges of such routes to the gateways that an order waits for.
+pub(super) fn add_edges(index: &Index, device_id: &str, pending: &mut Vec<Pending>) {
+    for route in routes(index, device_id) {
+        pending.retain(|gateway| gateway.gateway_id != route.gateway_id);
+        pending.push(Pending {
+            gateway_id: route.gateway_id,
+            remaining: BYPASSED_WAIT,
+        });
+    }
+}
+
+/// An empty name if the report was cut, and may have left out a route of the device.
+fn services(report: &RouteReportRecord, device_id: &str) -> Vec<String> {
+    let errors = report.errors.iter();
+    let mut bypassed = errors.filter(|error| error.message.starts_with(RULES_NOT_LOADED));
+    let own = bypassed
+        .clone()
+        .filter(|error| error.entry.device_id == device_id);
+    let own: Vec<_> = own.map(|error| error.entry.service.clone()).collect();
+    if own.is_empty() && report.more_errors && bypassed.next().is_some() {
+        return vec![String::new()];
+    }
+    own
+}

@@ -1,0 +1,102 @@
+//! `ward gateway firewall-rules`: prints, follows or prunes the rules of a gateway's host.
+
+use std::time::Duration;
+
+use gateway_proxy::config::{Config, SavedRoutes};
+use gateway_proxy::firewall::{Rule, RuleSet, rules_of};
+use serde::Serialize;
+
+use super::serve::load;
+use crate::commands::RulesArguments;
+use crate::error::Failure;
+use crate::host::firewall::{Loader, recording_script};
+use crate::output::{Format, Output, line, print};
+
+/// Does what was typed.
+pub(crate) fn run(arguments: &RulesArguments, format: Format) -> Result<(), Failure> {
+    let file = load(&arguments.config)?.meant;
+    let mut loader = Loader::new(&file, arguments.save.clone());
+    if arguments.follow {
+        return follow(arguments, file, loader);
+    }
+    if arguments.prune {
+        let _lock = loader.lock();
+        let removed = loader.prune(&required(&file, arguments.closed)?)?;
+        return print(format, &PrunedView { removed });
+    }
+    let rules = required(&file, arguments.closed)?;
+    line(recording_script(&file.id, &rules, &file.state_dir)?.trim_end())
+}
+
+/// Fails only if its first load does. A signal may end it at any moment: the rules stay.
+fn follow(arguments: &RulesArguments, mut file: Config, mut loader: Loader) -> Result<(), Failure> {
+    let _log = sys::log::start(sys::log::FILTER, &[]);
+    let mut logged = Vec::new();
+    loop {
+        let (began, lock) = (sys::clock::monotonic(), loader.lock());
+        let mut failures = Vec::new();
+        // As in the gateway, the former settings stay while the file has an error.
+        match load(&arguments.config) {
+            Ok(loaded) => file = loaded.meant,
+            Err(failure) => failures.push(failure.to_string()),
+        }
+        let rules = required(&file, arguments.closed).unwrap_or_else(|failure| {
+            failures.push(failure.to_string());
+            rules_of(&file, arguments.closed)
+        });
+        match loader.add(&rules) {
+            Ok(()) => {}
+            Err(failure) if loader.has_loaded() => failures.push(failure.to_string()),
+            Err(failure) => return Err(failure),
+        }
+        drop(lock);
+        for failure in failures.iter().filter(|failure| !logged.contains(*failure)) {
+            tracing::error!("{failure}");
+        }
+        logged = failures;
+        std::thread::sleep(
+            CHECK_INTERVAL
+                .saturating_sub(began.elapsed())
+                .max(PAUSE_MIN),
+        );
+    }
+}
+
+/// The rules for the settings `file`, and for the cluster's routes within its bounds.
+fn required(file: &Config, closed: bool) -> Result<RuleSet, Failure> {
+    // Without bounds there are none, and whoever may read the settings may print the rules.
+    if file.cluster.bounds.is_none() {
+        return Ok(rules_of(file, closed));
+    }
+    let mut saved = SavedRoutes::load(&file.state_dir).map_err(|error| {
+        let path = SavedRoutes::path(&file.state_dir);
+        Failure::io(
+            format!("cannot read the cluster's routes in {}", path.display()),
+            &error,
+        )
+    })?;
+    let requested = rules_of(&saved.merged_with(file).0, closed);
+    // A former version stays in force where the gateway's host refuses a change.
+    saved.requested = saved.in_force.clone();
+    let in_force = rules_of(&saved.merged_with(file).0, closed);
+    Ok(requested.iter().chain(in_force.iter()).collect())
+}
+
+#[derive(Serialize)]
+struct PrunedView {
+    removed: Vec<Rule>,
+}
+
+impl Output for PrunedView {
+    fn text(&self) -> String {
+        if self.removed.is_empty() {
+            return "nothing was removed: every rule is needed\n".to_owned();
+        }
+        let line = |rule| format!("removed {rule}: without a route, this now passes the gateway\n");
+        self.removed.iter().map(line).collect()
+    }
+}
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Lets a prune take the lock on a slow host.
+const PAUSE_MIN: Duration = Duration::from_millis(200);

@@ -1,0 +1,138 @@
+//! Loads a gateway's rules whenever the kernel lacks them, and records that in `firewall.json`.
+//!
+//! Only [`Loader::prune`] removes a rule: without its rule, the device of a removed route would
+//! pass in clear. `firewall-retained.json` has all rules since the last prune.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use common::ids::GatewayId;
+use gateway_proxy::config::Config;
+use gateway_proxy::firewall::{LoadedRules, Rule, RuleSet, read_json};
+use gateway_proxy::limits::FIREWALL_CHECK_AGE_MAX;
+use serde::Serialize;
+
+use super::kernel::{self, Listing};
+use super::script::script;
+use crate::error::Failure;
+use crate::output::json;
+
+/// For one gateway.
+pub(crate) struct Loader {
+    id: GatewayId,
+    state_dir: PathBuf,
+    /// Where the script for the next boot is saved.
+    boot_script: Option<PathBuf>,
+    /// What this process has loaded last, and what the kernel had then.
+    loaded: Option<(RuleSet, Listing)>,
+}
+
+impl Loader {
+    pub(crate) fn new(config: &Config, boot_script: Option<PathBuf>) -> Self {
+        Self {
+            id: config.id.clone(),
+            state_dir: config.state_dir.clone(),
+            boot_script,
+            loaded: None,
+        }
+    }
+
+    /// Whether it has loaded rules before.
+    pub(crate) fn has_loaded(&self) -> bool {
+        self.loaded.is_some()
+    }
+
+    /// Excludes other loaders until it is dropped. `None` before the gateway has made its folder.
+    pub(crate) fn lock(&self) -> Option<File> {
+        File::open(&self.state_dir)
+            .ok()
+            .filter(|folder| folder.lock().is_ok())
+    }
+
+    /// Makes sure that the kernel has the `required` rules, and all former ones.
+    pub(crate) fn add(&mut self, required: &RuleSet) -> Result<(), Failure> {
+        let (rules, listing) = self.with_former(required)?;
+        let loaded = self.loaded.as_ref();
+        if loaded.is_none_or(|loaded| (&loaded.0, &loaded.1) != (&rules, &listing)) {
+            self.load(&rules)?;
+        }
+        self.save(&rules)
+    }
+
+    /// Loads only the `required` rules, and returns those that it has removed.
+    pub(crate) fn prune(&mut self, required: &RuleSet) -> Result<Vec<Rule>, Failure> {
+        let (former, _) = self.with_former(required)?;
+        self.load(required)?;
+        self.save(required)?;
+        Ok(former
+            .iter()
+            .filter(|rule| !required.covers(rule))
+            .collect())
+    }
+
+    fn with_former(&self, required: &RuleSet) -> Result<(RuleSet, Listing), Failure> {
+        let retained = read_json::<RuleSet>(&self.retained_path()).ok();
+        let retained = retained
+            .as_ref()
+            .or(self.loaded.as_ref().map(|(rules, _)| rules));
+        let retained = retained.into_iter().flat_map(RuleSet::iter);
+        let known: RuleSet = retained.chain(required.iter()).collect();
+        let listing = Listing::read(&self.id, &known)?;
+        let all = known.iter().chain(listing.edge_rules().iter()).collect();
+        Ok((all, listing))
+    }
+
+    fn load(&mut self, rules: &RuleSet) -> Result<(), Failure> {
+        let listing = kernel::load(&self.id, rules).inspect_err(|_| {
+            // Where this fails too, the last check expires.
+            if self.has_loaded() {
+                drop(std::fs::remove_file(LoadedRules::path(&self.state_dir)));
+            }
+        })?;
+        tracing::info!(rules = rules.iter().count(), "firewall rules loaded");
+        self.loaded = Some((rules.clone(), listing));
+        Ok(())
+    }
+
+    /// Writes each file, also if another one fails.
+    fn save(&self, rules: &RuleSet) -> Result<(), Failure> {
+        let retained = write_json(&self.retained_path(), rules);
+        let boot_script = self.boot_script.as_ref();
+        let saved = boot_script.map_or(Ok(()), |path| write(path, &script(&self.id, rules)));
+        // Rounded down, so that the file changes less often than the kernel is checked.
+        let now_s = sys::clock::boottime().as_secs();
+        let loaded = LoadedRules {
+            boot_id: sys::clock::boot_id(),
+            checked_ms: Some((now_s - now_s % RECORD_INTERVAL.as_secs()) * 1_000),
+            intercepted: rules.clone(),
+        };
+        write_json(&LoadedRules::path(&self.state_dir), &loaded)
+            .and(retained)
+            .and(saved)
+    }
+
+    fn retained_path(&self) -> PathBuf {
+        self.state_dir.join("firewall-retained.json")
+    }
+}
+
+fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
+    write(path, &json(value)?)
+}
+
+/// Replaces a file that has another text. The gateway's user must be able to read it.
+fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    let is_as_long = path
+        .metadata()
+        .is_ok_and(|file| file.len() == text.len() as u64);
+    if is_as_long && std::fs::read(path).is_ok_and(|stored| stored == text.as_bytes()) {
+        return Ok(());
+    }
+    let failed = |error: io::Error| Failure::io("the rules are loaded, and not recorded", &error);
+    sys::file::write_atomic(path, text.as_bytes(), 0o644).map_err(failed)
+}
+
+const RECORD_INTERVAL: Duration = Duration::from_secs(2);
+const _: () = assert!(4 * RECORD_INTERVAL.as_secs() < FIREWALL_CHECK_AGE_MAX.as_secs());
