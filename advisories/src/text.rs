@@ -30,7 +30,7 @@ pub(crate) fn plain(text: &str) -> String {
         return text.to_owned();
     }
     // Publishers save UTF-8 that was read as Latin-1: `Ã¼` for `ü`.
-    let bytes: Option<Vec<u8>> = text.chars().map(|letter| letter.try_into().ok()).collect();
+    let bytes: Option<Vec<u8>> = text.chars().map(windows_1252).collect();
     let repaired = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     let text = repaired.as_deref().unwrap_or(text);
     let spaced = text.replace(['™', '®', '©'], " ");
@@ -45,6 +45,16 @@ pub(crate) fn plain(text: &str) -> String {
         other => other,
     };
     letters.map(ascii).collect()
+}
+
+/// The byte of a character in the encoding that Windows uses for Latin-1.
+fn windows_1252(letter: char) -> Option<u8> {
+    const FROM_128: &str = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
+    let mut high = FROM_128.chars().zip(128..160);
+    letter
+        .try_into()
+        .ok()
+        .or_else(|| Some(high.find(|(own, _)| *own == letter)?.1))
 }
 
 /// As [`plain`], in lower case.

@@ -9,9 +9,9 @@ use super::compared::{Compared, Relation, has_one_product};
 use super::outcome::{Outcome, Strength, of_entry};
 use super::proof::Proof;
 use crate::device::Device;
-use crate::entry::Entry;
+use crate::entry::{Entry, Source};
 use crate::model::Content;
-use crate::name::{Fit, Level, Term, split};
+use crate::name::{Fit, Level, Term, compare, split};
 use crate::version::Versions;
 
 /// An entry that may be about the device.
@@ -44,6 +44,13 @@ impl<'a> Compared<'a> {
                 fit.level
             }
             Relation::Unknown | Relation::Mentioned if is_named => Level::Possible,
+            Relation::Unknown
+                if fit.is_specific
+                    && fit.keys != 0
+                    && (fit.level <= Level::Shortened || fit.weight >= NO_VENDOR_WEIGHT_MIN) =>
+            {
+                Level::Possible
+            }
             Relation::Mentioned if is_rare && fit.is_specific => Level::Possible,
             Relation::Other
                 if is_rare && is_named && (fit.is_specific || fit.level == Level::Exact) =>
@@ -118,6 +125,33 @@ impl<'a> Candidate<'a> {
             .collect()
     }
 
+    /// The entries of an advisory about one product, if its title is exactly the model.
+    pub(super) fn by_title(content: &'a Content, device: &Device) -> Vec<Self> {
+        let model = &device.model;
+        let titles = content
+            .mentions
+            .near(model)
+            .filter(|mention| mention.source == Source::Title);
+        let is_named = titles
+            .filter_map(|title| compare(&title.name, model, &[]))
+            .any(|fit| fit.level == Level::Exact && fit.is_specific);
+        if !is_named || !has_one_product(&content.entries) {
+            return Vec::new();
+        }
+        let unlisted = content
+            .entries
+            .iter()
+            .filter(|entry| entry.subject.models.is_none());
+        unlisted
+            .map(|entry| Self {
+                entry,
+                level: Level::Covered,
+                fit: None,
+                is_excepted: false,
+            })
+            .collect()
+    }
+
     fn outcome(&self, device: &'a Device) -> Outcome<'a> {
         if self.is_excepted {
             Outcome::cleared(Proof::Excepted(self.entry))
@@ -140,7 +174,12 @@ impl<'a> Candidate<'a> {
         let is_partial =
             self.fit.is_some_and(|fit| !fit.is_complete) && best.level <= Level::Shortened;
         if self.is_outdone_by(best) {
-            return is_partial || self.is_variant_of(best);
+            // "Orbis Central Manager" has its own versions, but "Orbis SP" may be an "Orbis".
+            let is_listed = |at| best.entry.vulnerabilities.binary_search(at).is_ok();
+            let is_own_product = best.level == Level::Exact
+                && (best.terms() & !self.terms()).count_ones() >= 2
+                && self.entry.vulnerabilities.iter().all(is_listed);
+            return is_partial || is_own_product || self.is_variant_of(best);
         }
         let (own, shorter) = (&self.entry.subject.name, &best.entry.subject.name);
         is_partial && best.level == Level::Exact && own != shorter && own.starts_with(shorter)
@@ -233,7 +272,8 @@ fn is_ambiguous<'a>(
         .collect();
     variants().any(|(other, _)| other.is_variant_of(best))
         && variants().any(|(other, outcome)| {
-            outcome.is_cleared() && !inside.contains(&other.entry.subject.remarks)
+            (outcome.is_cleared() || (!inside.is_empty() && device.version.versions.is_empty()))
+                && !inside.contains(&other.entry.subject.remarks)
         })
 }
 

@@ -3,6 +3,7 @@
 use crate::device::Device;
 use crate::entry::Entry;
 use crate::name::{Fit, Level, Name, Term, compare};
+use crate::text::has_digit;
 
 /// What the vendor of a device has to do with an advisory or an entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -46,6 +47,14 @@ impl<'a> Compared<'a> {
         let mut fit = best(&subject.names).or(exception)?;
         fit.keys |= exception.map_or(0, |exception| exception.keys);
         if !fit.is_possible() && fit.is_specific && subject.is_open_list() {
+            fit.level = Level::Possible;
+        }
+        // The name of the line alone is none of the models that the entry lists.
+        if fit.level == Level::Shortened
+            && !fit.is_complete
+            && subject.models.as_deref().is_some_and(has_digit)
+            && device.model.keys(Term::is_number) == 0
+        {
             fit.level = Level::Possible;
         }
         let is_brand = || {

@@ -63,6 +63,11 @@ pub(crate) fn assess(
     }
     let mut candidates = Candidate::among(&compared);
     if candidates.is_empty() && relation == Relation::Same {
+        // The versions may be those of a component, so they clear nothing.
+        let titled = by_entries(advisory, &Candidate::by_title(content, device), device);
+        if let Some(found) = titled.filter(|found| found.verdict == Verdict::Affected) {
+            return Some(found);
+        }
         candidates = Candidate::by_vendor(content, device);
     }
     let is_identified = candidates

@@ -192,7 +192,12 @@ fn of_versions<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
             return false;
         };
         let is_cut = entry.subject.field.ends_with('…');
-        is_own && !is_cut && range.versions().all(|named| fix.reaches(named))
+        // The text that was not read may be a patch level of these numbers.
+        let is_at_bound = range.has_unread_suffix
+            && range
+                .versions()
+                .any(|named| typed.iter().any(|own| own.has_numbers_of(named)));
+        is_own && !is_cut && !is_at_bound && range.versions().all(|named| fix.reaches(named))
     };
     match outcomes.into_iter().next() {
         Some(outcome)
@@ -294,6 +299,16 @@ fn after_range<'a>(
     let is_above = position == Position::Above;
     match (reached, pending) {
         (Some(fix), _) if is_above || !version.is_series() => fixed(version, fix),
+        // A fix within 3.8 shows that "3.8 and prior" means all of 3.8 before it.
+        (None, Some(fix))
+            if position == Position::Unclear && version.extends(anchor) && fix.extends(anchor) =>
+        {
+            let name = &entry.subject.name;
+            Outcome::new(
+                Strength::Implied,
+                format!("{name} {version} is part of {anchor}, and the fix is {fix}"),
+            )
+        }
         (None, Some(fix)) => {
             let reason = format!("{}, and the fix is {fix}", unsettled(range, version));
             Outcome::new(Strength::Open, reason)

@@ -6,7 +6,7 @@ use super::compared::{Compared, Relation, has_one_product};
 use crate::device::Device;
 use crate::entry::{Mention, Source};
 use crate::model::Content;
-use crate::name::{Difference, Fit, Level, Term, compare};
+use crate::name::{Difference, Fit, Form, Level, Name, Role, Term, compare};
 
 /// Nothing in an advisory resembles a device, but for entries that are settled. Only [`search`]
 /// makes one.
@@ -28,16 +28,13 @@ pub(super) fn search(
     }
     let model = &device.model;
     let all_keys = model.keys(|_| true);
-    if all_keys == 0 && relation == Relation::Same {
-        let mut names = content
-            .entries
-            .iter()
-            .flat_map(|entry| &entry.subject.names);
-        if model.describes(&content.title) || names.any(|name| model.describes(&name.terms)) {
-            return Err(
-                "the advisory names such devices, and the inventory has no model".to_owned(),
-            );
-        }
+    if all_keys == 0 && relation == Relation::Same && is_described(content, device) {
+        return Err("the advisory names such devices, and the inventory has no model".to_owned());
+    }
+    if let Some(name) = name_within(content, device, relation, entries) {
+        return Err(format!(
+            "the advisory names {name}, which may be this model"
+        ));
     }
     // A name such as "cobas" has no capital to mark it.
     let is_single = all_keys.count_ones() == 1 && relation == Relation::Same && entries.is_empty();
@@ -85,6 +82,53 @@ pub(super) fn search(
     }
 }
 
+/// Whether the model only describes what the title or an entry names.
+fn is_described(content: &Content, device: &Device) -> bool {
+    let mut names = content
+        .entries
+        .iter()
+        .flat_map(|entry| &entry.subject.names);
+    device.model.describes(&content.title) || names.any(|name| device.model.describes(&name.terms))
+}
+
+/// The name of an entry that the model has, although their terms differ: `OrbisCT50` and `CT50`.
+fn name_within<'a>(
+    content: &'a Content,
+    device: &Device,
+    relation: Relation,
+    compared: &[Compared<'_>],
+) -> Option<&'a str> {
+    if relation != Relation::Same || compared.iter().any(|entry| entry.fit.is_possible()) {
+        return None;
+    }
+    let is_spelt = |name: &Name| {
+        name.form == Form::Full
+            && device.model.spells(&name.terms)
+            && compare(name, &device.model, &[])
+                .is_none_or(|fit| fit.level != Level::Sibling(Difference::Kind))
+    };
+    let mut subjects = content.entries.iter().map(|entry| &entry.subject);
+    subjects
+        .find(|subject| subject.names.iter().any(is_spelt))
+        .map(|subject| subject.name.as_str())
+}
+
+/// Whether an entry is the title's list without its commas: "Orbis Tessel" under "Orbis, Tessel".
+fn is_listed_in_title(content: &Content, entries: &[Compared<'_>], mention: &Mention) -> bool {
+    let titles = content
+        .mentions
+        .all
+        .iter()
+        .take_while(|other| other.source == Source::Title);
+    let mut others = titles.filter(|other| other.text != mention.text);
+    others.any(|other| {
+        let item = format!(" {}", other.text);
+        entries
+            .iter()
+            .any(|compared| compared.entry.subject.name.contains(&item))
+    })
+}
+
 /// Whether a mention is only the name of a line whose affected members the entries list.
 fn is_settled(
     content: &Content,
@@ -109,6 +153,14 @@ fn is_settled(
         && !entries.iter().any(|entry| entry.fit.is_possible())
         && has_one_product(&content.entries)
         && !are_numbered()
+        && !is_other_unit(device, entries)
+    {
+        return false;
+    }
+    if source == Source::Title
+        && fit.level <= Level::Covered
+        && !entries.iter().any(|entry| entry.fit.is_possible())
+        && is_listed_in_title(content, entries, mention)
     {
         return false;
     }
@@ -126,6 +178,16 @@ fn is_settled(
     let numbers = device.model.keys(Term::is_number);
     entries.iter().any(|entry| fit.keys & !entry.fit.keys == 0)
         || (source == Source::Title && numbers != 0 && fit.keys & numbers == 0 && are_numbered())
+}
+
+/// Whether the model is a numbered unit of a line, and an entry another unit, such as its server.
+/// An entry that names no kind of unit may be the firmware of the whole line.
+fn is_other_unit(device: &Device, entries: &[Compared<'_>]) -> bool {
+    let names = entries.iter().flat_map(|other| &other.entry.subject.names);
+    device.model.keys(Term::is_number) != 0
+        && names
+            .flat_map(|name| &name.terms)
+            .any(|term| term.role == Role::Kind)
 }
 
 impl fmt::Display for NoResemblance {

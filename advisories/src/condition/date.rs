@@ -42,10 +42,9 @@ impl Period {
             .collect();
         let verb = all.iter().position(|token| is_among(token, VERBS));
         // Without a verb, a date can stand in place of the version.
-        let is_version = !folded.contains('.')
-            && all
-                .iter()
-                .any(|token| MONTHS.contains(token) && *token != "may");
+        let is_month =
+            |pair: &[&str]| MONTHS.contains(&pair[0]) && pair[1].starts_with(char::is_numeric);
+        let is_version = !folded.contains('.') && all.windows(2).any(is_month);
         let rest = &all[verb.or(is_version.then_some(0))?..];
         let is_included = rest
             .windows(2)

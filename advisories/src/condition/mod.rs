@@ -22,6 +22,8 @@ pub(crate) enum Condition {
     Shipped(Period),
     /// Serial numbers, both ends included.
     Serial(u64, u64),
+    /// What follows "only when" or "only if". No field of a device states it.
+    Unread(String),
 }
 
 /// What the fields of a device state about those.
@@ -34,7 +36,8 @@ pub(crate) struct Circumstances {
 }
 
 /// In an option, these name nothing.
-const UNSPECIFIC: &str = "option options installed enabled battery windows server plus";
+const UNSPECIFIC: &str = "option options installed enabled battery windows server plus \
+                          revision revisions release releases";
 
 impl Condition {
     /// The conditions in the name and text of an entry.
@@ -68,6 +71,13 @@ impl Condition {
             });
         }
         found.extend(option_text(text).and_then(Self::option));
+        if found.is_empty() {
+            let spaced = text.replace('_', " ");
+            let rest = ["only when ", "only if "]
+                .iter()
+                .find_map(|cue| split_once(&spaced, cue));
+            found.extend(rest.map(|(_, rest)| Self::Unread(rest.trim_end_matches(')').to_owned())));
+        }
         found
     }
 
@@ -102,6 +112,7 @@ impl Condition {
                 let before = device.terms[..at].last();
                 Some(!before.is_some_and(|it| is_among(&it.text, "no non without")))
             }
+            Self::Unread(_) => None,
             Self::Shipped(period) => period.contains(device.shipped?),
             Self::Serial(low, high) => {
                 // Numbers of different lengths may be of different schemes.
@@ -131,6 +142,7 @@ impl fmt::Display for Condition {
         match self {
             Self::System { edition, .. } => write!(out, "on Windows {}", edition.to_uppercase()),
             Self::Option { text, .. } => write!(out, "with {text}"),
+            Self::Unread(text) => write!(out, "if {text}"),
             Self::Shipped(period) => write!(out, "if shipped {period}"),
             Self::Serial(0, high) => write!(out, "up to serial number {high}"),
             Self::Serial(low, _) => write!(out, "from serial number {low}"),

@@ -49,6 +49,13 @@ const REMAINING: [&str; 9] = [
     "not fixed",
     "does not address",
 ];
+/// After these, the version alone does not show that a device has the fix.
+const FURTHER_STEPS: [&str; 4] = [
+    "and apply patch",
+    "and apply the patch",
+    "and install the patch",
+    "then apply",
+];
 /// A number after one of these is not the version of a fix.
 const NO_VERSION_AFTER: &str = "section chapter score from than before ios android windows tls ssl \
                                 cvss fips ieee rev supporting";
@@ -63,7 +70,9 @@ pub(crate) fn statements(text: &str, is_fix: bool, vulnerability_count: usize) -
         let named = cve_numbers(&lower).len() + lower.matches("cwe-").count();
         let effect = if let Some(at) = REMAINING.iter().find_map(|cue| lower.find(cue)) {
             Effect::Remaining(cve_numbers(&lower[at..]))
-        } else if (1..vulnerability_count).contains(&named) {
+        } else if (1..vulnerability_count).contains(&named)
+            || FURTHER_STEPS.iter().any(|cue| lower.contains(cue))
+        {
             Effect::Partial
         } else {
             Effect::Fixed

@@ -45,7 +45,11 @@ const NO_MODELS: &str = "unknown unspecified latest various multiple some certai
 impl Listing {
     /// The name without its versions, and the versions.
     pub(super) fn name_and_versions(&self, title: &[Term]) -> (String, Versions) {
-        let name = without_system(&self.name, true);
+        let name = if is_among(&self.name, VERSION_KEYWORDS) {
+            name_in_title(title)
+        } else {
+            without_system(&self.name, true)
+        };
         if self.field.is_empty() {
             return split_at_versions(&name);
         }
@@ -184,9 +188,24 @@ impl Listing {
         }) {
             rest = after;
         }
+        if let Some((verb, after)) = rest.split_once(' ')
+            && is_among(verb, "with running")
+            && tokens(after).next().is_some_and(|next| {
+                is_among(next, "software firmware") || is_among(next, VERSION_KEYWORDS)
+            })
+        {
+            rest = after;
+        }
         let is_symbolic = rest.starts_with(['<', '>', '=', '*']) || rest.starts_with("all/");
         (!is_symbolic && !rest.is_empty() && !rest.contains("vers:")).then_some(rest)
     }
+}
+
+/// The product of an entry that has only versions.
+fn name_in_title(title: &[Term]) -> String {
+    let texts = title.iter().map(|term| term.text.as_str());
+    let name = texts.take_while(|text| !is_among(text, "vulnerability vulnerabilities update"));
+    name.collect::<Vec<_>>().join(" ")
 }
 
 fn is_version_token(token: &Token) -> bool {
@@ -196,7 +215,7 @@ fn is_version_token(token: &Token) -> bool {
     }
 }
 
-/// A name, or a number of three digits that is neither a year nor padded.
+/// A name, a long code, or a number of three digits that is neither a year nor padded.
 fn is_model_token(token: &Token) -> bool {
     match token {
         Token::Version(version) => {
@@ -209,7 +228,13 @@ fn is_model_token(token: &Token) -> bool {
             let first = numbers
                 .find(|number| !number.is_empty())
                 .unwrap_or_default();
-            (3..8).contains(&first.len()) && !first.starts_with('0') && !is_year(first)
+            let is_code = text.len() >= 7
+                && !text.contains(' ')
+                && text.starts_with(|letter: char| {
+                    letter.is_uppercase() && !matches!(letter, 'V' | 'R')
+                })
+                && text.matches(char::is_uppercase).count() >= 3;
+            is_code || ((3..8).contains(&first.len()) && !first.starts_with('0') && !is_year(first))
         }
         Token::Other(text) => text.len() >= 3 && !is_grammar(text),
     }
@@ -269,15 +294,28 @@ fn with_versions_of_name(name: String, versions: Versions) -> (String, Versions)
 /// "Portal V8" before V8.2 is "Portal" from V8 to before V8.2.
 fn with_train_of_name(name: &str, versions: &Versions) -> Option<(String, Versions)> {
     let (rest, last) = name.trim_end().rsplit_once(' ')?;
+    let labelled = rest
+        .rsplit_once(' ')
+        .filter(|(_, label)| is_among(label, VERSION_KEYWORDS));
+    let rest = labelled.map_or(rest, |(name, _)| name);
     // V60 is a model.
     let major = last
         .strip_prefix(['V', 'v'])
+        .or(labelled.map(|_| last))
         .and_then(|number| number.parse::<u8>().ok());
-    let train = Version::parse(last)
+    // The range tells which updates of `4.4u2` are meant.
+    let numbers = last
+        .split_once('u')
+        .filter(|_| matches!(versions, Versions::Some(_)));
+    let train = Version::parse(numbers.map_or(last, |(numbers, _)| numbers))
         .filter(|_| is_dotted(last) || major.is_some_and(|major| major <= 20))?;
     let mut range = match versions {
         Versions::All => return Some((rest.to_owned(), Versions::parse(last))),
-        Versions::Some(range) if range.versions().all(|named| named.extends(&train)) => {
+        Versions::Some(range)
+            if range.versions().all(|named| {
+                named.extends(&train) || (named.has_numbers_of(&train) && !named.is(&train))
+            }) =>
+        {
             range.clone()
         }
         Versions::Some(_) | Versions::Unreadable => return None,

@@ -64,6 +64,8 @@ fn uses(tokens: &[Token]) -> Vec<(usize, Use)> {
                 Use::Target
             }
             "to" if !before.is_empty() => Use::Installed,
+            // "Update 6 with patch 6.2"
+            "patch" if before == "with" && is_moving => Use::Target,
             "in" | "with" if is_among(before, SOLVED) || (is_solved && is_first) => Use::Object,
             "of" if !is_among(before, "users owners operators customers installations") => current,
             "use" | "using" if is_among(before, "recommends should to please") => Use::Object,

@@ -6,7 +6,7 @@ use super::listing::Listing;
 use crate::condition::Condition;
 use crate::limits::NAMES_MAX;
 use crate::name::{Form, Name, Role, Term, Vendor, expand, split};
-use crate::text::{is_among, split_once, split_parentheses, tokens};
+use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
 use crate::version::{Typed, Versions};
 
 /// A product of an advisory, whatever its status.
@@ -133,6 +133,11 @@ fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     // The last word of a name that was cut is incomplete.
     let cut = name.rsplit_once(' ').filter(|_| name.ends_with('…'));
     let name = cut.map_or(name, |(complete, _)| complete);
+    if let Some((host, system)) = split_once(name, " running ")
+        .filter(|(host, system)| has_digit(host) && !host.contains('(') && !has_digit(system))
+    {
+        return expand(host, &format!("{system} {context}"), vendor);
+    }
     let is_outside =
         |(before, _): &(&str, &str)| before.matches('(').count() <= before.matches(')').count();
     let Some((host, module)) = split_once(name, " with ").filter(is_outside) else {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::pattern::{continues, rounds_to};
+use super::pattern::{Pattern, continues, rounds_to};
 use super::terms::Term;
 use crate::limits::TERMS_MAX;
 
@@ -28,6 +28,8 @@ pub(super) struct Tolerance {
 
 /// Most terms that are written as one.
 const RUN_MAX: usize = 4;
+/// Fewer characters are the same by chance: `1 20` and `120`.
+const RESPACED_CHARS_MIN: usize = 4;
 
 impl Alignment {
     /// A bit for each term of the model that corresponds to one of these of the name.
@@ -38,7 +40,7 @@ impl Alignment {
     }
 
     fn pair(&mut self, name: Range<usize>, model: Range<usize>) {
-        let bits = ((1 << name.len()) - 1) << name.start;
+        let bits = name.fold(0, |bits, at| bits | 1 << at);
         self.name |= bits;
         self.model_end = self.model_end.max(model.end);
         self.partners[model]
@@ -67,7 +69,9 @@ pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alig
             if named.first != typed.first && named.pattern.is_none() {
                 continue;
             }
-            let counts = if named.is_number() {
+            let counts = if let Some(counts) = respaced(&name[in_name..], &model[in_model..]) {
+                Some(counts)
+            } else if named.is_number() {
                 let (name, model) = (&name[..=in_name], &model[..=in_model]);
                 if !typed.is_number() || !covers_number(name, model, tolerance) {
                     continue;
@@ -170,6 +174,12 @@ fn has_longer_letters(name: &[Term], model: &[Term], tolerance: Tolerance) -> bo
     let is_member = (tolerance.is_family || !named.is_joined)
         && named.text != typed.text
         && other.text.starts_with(&own.text);
+    // Before placeholders, an X may be one too: `HX2XXX`.
+    let fixed = own
+        .text
+        .strip_suffix('x')
+        .filter(|_| matches!(named.pattern, Some(Pattern::Placeholders(_))));
+    let is_member = is_member || fixed.is_some_and(|fixed| other.text.starts_with(fixed));
     named.is_long_number()
         && typed.is_attached
         && !own.is_number()
@@ -208,6 +218,23 @@ fn is_misspelt(one: &str, other: &str) -> bool {
         && one.len().abs_diff(other.len()) <= 1
         && one.as_bytes().get(..3) == other.as_bytes().get(..3)
         && strsim::osa_distance(one, other) == 1
+}
+
+/// How many terms of each have the same characters with other gaps: `S7-1200` and `S71200`.
+fn respaced(name: &[Term], model: &[Term]) -> Option<(usize, usize)> {
+    let (mut own, mut other) = (name.first()?.text.as_str(), model.first()?.text.as_str());
+    let (mut counts, mut length) = ((1, 1), 0);
+    while own != other {
+        length += own.len().min(other.len());
+        if let Some(rest) = own.strip_prefix(other) {
+            (own, other) = (rest, &model.get(counts.1)?.text);
+            counts.1 += 1;
+        } else {
+            (own, other) = (&name.get(counts.0)?.text, other.strip_prefix(own)?);
+            counts.0 += 1;
+        }
+    }
+    (length > 0 && length + own.len() >= RESPACED_CHARS_MIN).then_some(counts)
 }
 
 /// How many of `pieces` spell `whole`: `Supply Roller`, or by their initials, `PC Unit` as `PCU`.

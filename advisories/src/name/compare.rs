@@ -231,9 +231,9 @@ impl Comparison<'_> {
             }
             Form::Generic | Form::Alias | Form::Package | Form::Family => Level::Possible,
         };
-        let has_pattern = overlap.keys().any(|term| {
-            term.pattern.is_some() || (self.name.is_family && term.text.ends_with("00"))
-        });
+        let has_pattern = overlap
+            .keys()
+            .any(|term| term.pattern.is_some() || (self.name.is_family && term.is_long_number()));
         let lacks_variant =
             overlap.name.continuations().any(|term| term.is_variant) && level == Level::Possible;
         if overlap.name.has_own_suffix()
@@ -273,7 +273,18 @@ impl Comparison<'_> {
             overlap.model.has_own_kind(),
         ) {
             (false, false, _) if overlap.model.own(Role::Kind).next().is_none() => Level::Exact,
+            // Tools of one vendor differ in one word: "Controller Configuration Tool".
+            (false, true, true)
+                if !has_number
+                    && overlap.keys().count() >= 2
+                    && overlap
+                        .keys()
+                        .all(|term| term.has_letters(1) && !term.is_proper(1)) =>
+            {
+                Level::Possible
+            }
             (false, _, _) => Level::Covered,
+            (true, false, false) if has_number && self.name.is_family => Level::Exact,
             (true, false, false) => Level::Shortened,
             _ if has_number || self.only_adds_number() => Level::Covered,
             (true, true, false)

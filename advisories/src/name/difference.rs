@@ -24,12 +24,20 @@ pub(crate) enum Difference {
 /// A name with so many words of its own may be a list or a sentence.
 const LIST_TERMS_MIN: usize = 5;
 
+/// Shorter codes are the names of models.
+const ORDER_CODE_CHARS_MIN: usize = 10;
+
 const GROUPS: &str = "series family devices products models firmware cameras switches routers";
 
 impl Difference {
     pub(super) fn find(overlap: &Overlap<'_>) -> Option<Self> {
         if differs_in_kind(overlap) {
             Some(Self::Kind)
+        } else if overlap
+            .forks()
+            .any(|(named, typed)| is_order_code(overlap, named, typed))
+        {
+            None
         } else if differs_in_number(overlap) {
             Some(Self::Number)
         } else if overlap
@@ -41,6 +49,32 @@ impl Difference {
             differs_in_line(overlap).then_some(Self::Line)
         }
     }
+}
+
+/// Whether one has an order code where the other has a name or a short code. The text cannot show
+/// whether "Orbis QSXP572" is an "Orbis Premium" or an "Orbis M340".
+fn is_order_code(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
+    starts_order_code(overlap.name.terms, named) != starts_order_code(overlap.model.terms, typed)
+        && !named.is_attached
+        && !typed.is_attached
+        && !overlap.has_model_number()
+}
+
+/// Whether the code that begins with `first` is longer, or has more letters, than those of models.
+fn starts_order_code(terms: &[Term], first: &Term) -> bool {
+    let after = terms
+        .iter()
+        .skip_while(|term| !std::ptr::eq(*term, first))
+        .skip(1);
+    let mut rest = after.take_while(|term| term.is_attached);
+    let length: usize = rest
+        .clone()
+        .chain([first])
+        .map(|term| term.text.len())
+        .sum();
+    let has_many_letters =
+        first.has_letters(4) && rest.clone().next().is_some_and(|next| next.is_joined);
+    (has_many_letters || length >= ORDER_CODE_CHARS_MIN) && rest.any(Term::is_number)
 }
 
 fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
@@ -56,7 +90,19 @@ fn differs_in_kind(overlap: &Overlap<'_>) -> bool {
     let is_device_of_line = overlap.keys().count() == 1
         && overlap.model.continuations().any(|term| !term.is_attached)
         && overlap.extra().any(Term::is_long_number);
-    kinds.any(|named| is_excluded(named) || (is_device_of_line && is_program(&named.text)))
+    let is_client_of_server = overlap
+        .model
+        .own(Role::Kind)
+        .any(|term| term.text == "client")
+        && overlap.name.shared().all(|term| term.role != Role::Kind)
+        && overlap
+            .name
+            .terms
+            .iter()
+            .rfind(|term| term.role != Role::Optional)
+            .is_some_and(|last| is_among(&last.text, "server service"));
+    is_client_of_server
+        || kinds.any(|named| is_excluded(named) || (is_device_of_line && is_program(&named.text)))
 }
 
 fn differs_in_number(overlap: &Overlap<'_>) -> bool {
@@ -122,6 +168,7 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
         (false, false) => {
             !is_list
                 && !may_describe(overlap, named, typed)
+                && !starts_description(overlap, named)
                 && (are_attached || !overlap.has_model_number() || is_code())
         }
         (false, true) => {
@@ -150,6 +197,18 @@ fn may_describe(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
         .chain(overlap.extra())
         .any(Term::is_number);
     is_before_kind && typed.is_proper(5) && !named.is_proper(5) && !has_number
+}
+
+/// "Lumera Diabetes Management Software" may be all that is called "Lumera".
+fn starts_description(overlap: &Overlap<'_>, named: &Term) -> bool {
+    let after = overlap
+        .name
+        .terms
+        .iter()
+        .skip_while(|term| !std::ptr::eq(*term, named))
+        .skip(1);
+    let mut after = after.filter(|term| term.role != Role::Optional);
+    named.is_proper(7) && after.clone().count() >= 2 && after.all(|term| term.role == Role::Filler)
 }
 
 fn differs_in_line(overlap: &Overlap<'_>) -> bool {

@@ -31,6 +31,8 @@ pub(crate) enum Form {
     Family,
 }
 
+/// So many acronyms in a row are a list.
+const ACRONYMS_MIN: usize = 6;
 const FAMILIES: &str = "series family families range line";
 
 impl Name {
@@ -161,10 +163,12 @@ fn with_commas(text: &str) -> String {
         };
         is_alike && ((is_code(one) && is_code(other)) || (one.contains('-') && other.contains('-')))
     };
+    let is_acronym = |token: &&str| token.len() <= 4 && token.chars().all(char::is_uppercase);
+    let is_list = text.split_whitespace().take_while(is_acronym).count() >= ACRONYMS_MIN;
     let (mut listed, mut previous) = (String::new(), "");
     for token in text.split_whitespace() {
         listed.extend([
-            if are_items(previous, token) {
+            if is_list || are_items(previous, token) {
                 ", "
             } else {
                 " "
@@ -184,8 +188,20 @@ fn initials(name: &str) -> Option<String> {
     ((3..=5).contains(&initials.len()) && !has_digit(name)).then_some(initials)
 }
 
-/// The abbreviation or the part numbers in a remark.
+/// The abbreviation, the part numbers or the included models in a remark.
 fn aliases(remark: &str) -> Vec<&str> {
+    if let Some(included) = ["including", "incl."]
+        .iter()
+        .find_map(|cue| remark.strip_prefix(cue))
+        .filter(|included| has_digit(included))
+    {
+        let is_code = |code: &&str| {
+            has_digit(code)
+                && !code.contains('.')
+                && (code.len() >= 5 || code.starts_with(char::is_uppercase))
+        };
+        return included.split([' ', '/', ',']).filter(is_code).collect();
+    }
     let capitals = remark.chars().filter(char::is_ascii_uppercase).count();
     let is_short = remark.replace(" - ", "-").split([' ', '/', ',']).count() <= 2;
     if !split(remark).iter().any(Term::is_distinctive) {

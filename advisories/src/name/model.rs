@@ -6,6 +6,9 @@ use super::vendor::Vendor;
 use super::vocabulary::{Role, implied_by};
 use crate::text::has_digit;
 
+/// A shorter name is within a model by chance.
+const SPELT_CHARS_MIN: usize = 4;
+
 /// The terms of the model field, then those that it implies, those of the version field, and
 /// those of the vendor field. All but the first are optional.
 #[derive(Debug)]
@@ -17,6 +20,8 @@ pub(crate) struct Model {
     pub(super) implied_end: usize,
     /// The keys under which the names that may resemble it are indexed.
     pub(crate) stems: Vec<u64>,
+    /// The model field without gaps.
+    joined: String,
 }
 
 impl Model {
@@ -42,6 +47,10 @@ impl Model {
         );
         append_optional(&mut terms, vendor_field);
         Self {
+            joined: terms[..implied_start]
+                .iter()
+                .map(|term| term.text.as_str())
+                .collect(),
             terms,
             implied_start,
             implied_end,
@@ -63,6 +72,28 @@ impl Model {
     /// A bit for each of its distinctive keys that passes the test.
     pub(crate) fn keys(&self, test: impl Fn(&Term) -> bool) -> u64 {
         mask(&self.terms, |term| term.is_distinctive() && test(term))
+    }
+
+    /// Whether it has all keys of `name` in a row, wherever its gaps are.
+    pub(crate) fn spells(&self, name: &[Term]) -> bool {
+        let Some(last) = name.iter().rposition(Term::is_distinctive) else {
+            return false;
+        };
+        let mut keys = name[..=last]
+            .iter()
+            .skip_while(|term| !term.is_distinctive());
+        let first = keys.next().map_or("", |term| &term.text);
+        self.joined.match_indices(first).any(|(at, _)| {
+            let rest = keys
+                .clone()
+                .try_fold(&self.joined[at + first.len()..], |rest, key| {
+                    rest.strip_prefix(key.text.as_str())
+                });
+            rest.is_some_and(|rest| {
+                self.joined.len() - at - rest.len() >= SPELT_CHARS_MIN
+                    && !(name[last].is_number() && rest.starts_with(char::is_numeric))
+            })
+        })
     }
 
     /// Whether it only describes the device, as "Patient monitor" does, with words of `name`.

@@ -18,6 +18,13 @@ impl Pattern {
             Self::Placeholders(pattern) => {
                 // Placeholders at the end may stand for letters, which are a term of their own.
                 let fixed = pattern.trim_end_matches('x').len();
+                // The X of the model `7213X` is a letter.
+                let is_suffixed = text.len() > pattern.len() && text.starts_with(char::is_numeric);
+                let text = if is_suffixed {
+                    text.trim_end_matches(char::is_alphabetic)
+                } else {
+                    text
+                };
                 let fits_length = text.len() == pattern.len()
                     || text.len() == fixed
                     || (fixed >= 2 && text.len() > fixed);

@@ -107,7 +107,24 @@ impl Vendor {
 
     /// Whether products of one may be listed under the other.
     pub(crate) fn is_related(&self, other: &Self) -> bool {
-        self.lines & other.lines != 0 || other.keys.iter().any(|key| self.resembles(key))
+        self.lines & other.lines != 0
+            || other.keys.iter().any(|key| self.resembles(key))
+            || self.is_within(other)
+            || other.is_within(self)
+    }
+
+    /// Whether the other has this name after its city or owner, or joined to its legal form.
+    fn is_within(&self, other: &Self) -> bool {
+        let Some(name) = self.keys.last() else {
+            return false;
+        };
+        let mut rests = other
+            .tokens
+            .iter()
+            .filter_map(|token| token.strip_prefix(name.as_str()));
+        name.len() >= 4
+            && rests.any(|rest| rest.is_empty() || NOISE_SET.contains(rest))
+            && !is_common(name)
     }
 
     /// Makes optional the terms at the start of a name that are this vendor, or a related one.

@@ -15,6 +15,7 @@ use self::scope::{Names, Scope};
 use crate::entry::{Entry, Status};
 use crate::limits::COMPARED_MAX;
 use crate::model::{Advisory, Assessment, RemediationKind, Verdict};
+use crate::text::sentences;
 
 /// What an advisory offers for one product.
 #[derive(Debug, Clone, Default)]
@@ -98,6 +99,7 @@ impl Assessment {
 
 fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evidence> {
     let (mut all, mut is_list_of_plans) = (Vec::new(), false);
+    let mut heading = Scope::NoProduct;
     for &at in positions {
         let remediation = &advisory.content.remediations[at].0;
         let mut found = match remediation.kind {
@@ -117,9 +119,26 @@ fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evid
         } else if is_list_of_plans {
             found.retain(|clause| !clause.claim.is_fix());
         }
+        // A text that names no product is about that of its heading or its first sentence.
+        let start = terms(sentences(&remediation.details).first().unwrap_or(&""));
+        let opening = names.scope(at, &start);
+        if remediation.details.ends_with(':') {
+            heading = opening;
+        }
+        let is_foreign = opening == Scope::OtherProduct
+            || (opening == Scope::NoProduct && heading == Scope::OtherProduct);
         all.extend(found.into_iter().map(|clause| Evidence {
             remediation: at,
-            scope: names.scope(at, &clause.terms),
+            scope: match names.scope(at, &clause.terms) {
+                Scope::NoProduct
+                    if is_foreign
+                        && clause.claim.is_fix()
+                        && !has(&clause.terms, "all other others") =>
+                {
+                    Scope::OtherProduct
+                }
+                scope @ (Scope::NoProduct | Scope::OtherProduct | Scope::ThisProduct) => scope,
+            },
             clause,
         }));
     }

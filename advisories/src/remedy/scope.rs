@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::claim::terms;
+use super::claim::{terms, versions};
 use crate::entry::Entry;
 use crate::limits::COMPARED_MAX;
 use crate::name::split;
 use crate::text::has_digit;
+use crate::version::{Range, Version, Versions};
 
 /// Whom a clause names, the most relevant last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +22,8 @@ pub(super) struct Names {
     own: BTreeSet<String>,
     /// Each with the positions of its remediations.
     others: Vec<(BTreeSet<String>, BTreeSet<usize>)>,
+    /// The versions at which the ranges of the others end, if it has no range itself.
+    other_ends: Vec<Version>,
 }
 
 impl Names {
@@ -33,7 +36,20 @@ impl Names {
                 .extend(&entry.remediations);
         }
         let others = others.into_iter().take(COMPARED_MAX);
+        let is_unbounded = entries
+            .iter()
+            .filter(|entry| entry.subject.name == own)
+            .all(|entry| matches!(*entry.versions, Versions::All));
+        let ranges = entries.iter().filter_map(|entry| match &*entry.versions {
+            Versions::Some(range) => is_unbounded.then_some(range),
+            Versions::All | Versions::Unreadable => None,
+        });
         Self {
+            other_ends: ranges
+                .flat_map(Range::ends)
+                .take(COMPARED_MAX)
+                .cloned()
+                .collect(),
             own: keys(own),
             others: others
                 .map(|(name, positions)| (keys(name), positions))
@@ -45,6 +61,10 @@ impl Names {
     pub(super) fn scope(&self, remediation: usize, clause: &[String]) -> Scope {
         let is_named = |term: &String| clause.contains(term);
         let is_whole = !self.own.is_empty() && self.own.iter().all(is_named);
+        let is_shared = self
+            .others
+            .iter()
+            .any(|(_, listed)| listed.contains(&remediation));
         let mut scope = Scope::NoProduct;
         for (other, _) in self
             .others
@@ -60,6 +80,16 @@ impl Names {
             } else if has_other {
                 return Scope::OtherProduct;
             }
+        }
+        let is_other_end = |version: Version| self.other_ends.iter().any(|end| version.is(end));
+        if scope == Scope::NoProduct
+            && is_shared
+            && !is_whole
+            && versions(clause)
+                .filter_map(Version::parse)
+                .any(is_other_end)
+        {
+            return Scope::OtherProduct;
         }
         scope
     }

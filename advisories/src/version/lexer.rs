@@ -51,7 +51,7 @@ pub(crate) fn lex(text: &str) -> Vec<Token> {
 }
 
 fn pieces(text: &str) -> Vec<String> {
-    let mut spaced = without_inner_parentheses(&plain(text))
+    let mut spaced = without_inner_parentheses(&without_file_names(&plain(text)))
         .replace(". x", ".x")
         .replace("N/A", "unknown");
     for sign in ["<", ">", "!", "|"] {
@@ -80,8 +80,26 @@ fn pieces(text: &str) -> Vec<String> {
     pieces.into_iter().map(str::to_owned).collect()
 }
 
-/// `1.1-1.3.2` is an interval, but `2.4.6-97.1` is one version of a package.
+/// In the name of a firmware file, `QRN4000_v2.16`, the model is no version.
+fn without_file_names(text: &str) -> String {
+    let is_model = |start: &str| {
+        start.len() >= 5
+            && has_digit(start)
+            && start.starts_with(char::is_uppercase)
+            && start.chars().all(char::is_alphanumeric)
+    };
+    let pieces = text.split(' ').map(|piece| match piece.split_once('_') {
+        Some((start, rest)) if is_model(start) && rest.starts_with(['v', 'V']) => rest,
+        Some(_) | None => piece,
+    });
+    pieces.collect::<Vec<_>>().join(" ")
+}
+
+/// `1.1-1.3.2` and `B-M` are intervals, but `2.4.6-97.1` is one version of a package.
 fn is_interval(low: &str, high: &str) -> bool {
+    if let ([low @ b'A'..=b'W'], [high @ b'A'..=b'W']) = (low.as_bytes(), high.as_bytes()) {
+        return low < high;
+    }
     let end = |text: &str| {
         Version::parse(text).filter(|_| text.contains('.') || text.starts_with(['v', 'V']))
     };
@@ -157,6 +175,14 @@ fn addition(pieces: &[String], version: &Version) -> Option<(String, usize)> {
         [name, number, ..] if is_numbered(name) && is_number(number) => {
             Some((format!("{name} {number}"), 2))
         }
+        [name, number, ..]
+            if is_among(name, "release")
+                && is_number(number)
+                && number.len() >= 3
+                && version.depth() > 1 =>
+        {
+            Some((format!("build {number}"), 2))
+        }
         [kind, name, number, ..]
             if is_among(kind, "security cumulative") && is_numbered(name) && is_number(number) =>
         {
@@ -183,7 +209,38 @@ fn addition(pieces: &[String], version: &Version) -> Option<(String, usize)> {
         [last] if is_letter(last) && !has_digit(last) && version.depth() > 1 => {
             Some((last.clone(), 1))
         }
-        _ => None,
+        _ => unknown_addition(pieces).filter(|_| version.depth() > 1),
+    }
+}
+
+/// A counter that only its vendor uses: `QU1`, `GMA 3`, `Hotfix Rev 9`. If it were dropped, the
+/// version without it would count as the fix.
+fn unknown_addition(pieces: &[String]) -> Option<(String, usize)> {
+    let is_count = |piece: &str| piece.len() <= 2 && piece.parse::<u8>().is_ok();
+    let is_name = |piece: &str| {
+        !piece.is_empty()
+            && piece.chars().all(char::is_alphabetic)
+            && (is_among(piece, "rev") || !is_among(piece, NO_LABELS))
+    };
+    match pieces {
+        [name, rev, count, ..] if is_numbered(name) && is_among(rev, "rev") && is_count(count) => {
+            Some((format!("{name}{rev}{count}"), 3))
+        }
+        [name, count, ..]
+            if is_name(name)
+                && is_count(count)
+                && (is_among(name, "rev")
+                    || (name.len() <= 3 && !name.contains(char::is_lowercase))) =>
+        {
+            Some((format!("{name} {count}"), 2))
+        }
+        [joined, ..] => {
+            let (name, count) =
+                joined.split_at(joined.find(|letter: char| letter.is_ascii_digit())?);
+            (is_name(name) && is_count(count) && !is_among(name, "x r win"))
+                .then(|| (joined.clone(), 1))
+        }
+        [] => None,
     }
 }
 

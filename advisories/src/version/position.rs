@@ -126,6 +126,7 @@ impl Range {
             (Ordering::Less, Inclusion::Excluded) if version.lacks_build_of(bound) => {
                 Position::Unclear
             }
+            (Ordering::Less, _) if version.is_truncation_of(bound) => Position::Unclear,
             (Ordering::Less, _) => Position::Inside,
             (Ordering::Equal, _) if is_coarse => Position::Unclear,
             (Ordering::Equal, Inclusion::Included) => Position::Inside,
@@ -155,6 +156,7 @@ impl Range {
             Ordering::Less if may_be_bound || version.has_numbers_of(&low.version) => {
                 Position::Unclear
             }
+            Ordering::Less if low.version.is_smaller_fraction(version) => Position::Unclear,
             Ordering::Less => Position::Below,
             Ordering::Equal if is_coarse => Position::Unclear,
             Ordering::Equal if low.inclusion == Inclusion::Excluded => Position::Below,

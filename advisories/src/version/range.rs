@@ -31,6 +31,8 @@ pub(crate) struct Range {
     pub(crate) is_train: bool,
     /// Part of its text was not understood: nothing is outside for certain.
     pub(crate) is_approximate: bool,
+    /// Such a part directly follows a version.
+    pub(crate) has_unread_suffix: bool,
 }
 
 /// The versions between two bounds; a missing bound is open.
@@ -165,6 +167,8 @@ impl Versions {
         };
         let mut range = Range {
             is_approximate: !tokens.iter().enumerate().all(is_known),
+            has_unread_suffix: (1..tokens.len())
+                .any(|at| is_version(&tokens[at - 1]) && !is_known((at, &tokens[at]))),
             ..Range::default()
         };
         // In "Version B, Firmware A.01" the first is that of the hardware.

@@ -15,7 +15,7 @@ pub(super) enum Part {
 const PRERELEASES: &str = "~ dev snapshot alpha beta milestone pre preview rc";
 /// Tails of versions that come after it.
 const UPDATES: &str = "sp sr build patch hotfix hf update upd cu tcu fp mr mp su kit post deb \
-                       ubuntu el";
+                       ubuntu el qu";
 
 /// Whether a number after this word counts something within one version.
 pub(super) fn is_numbered(token: &str) -> bool {
@@ -39,7 +39,7 @@ pub(super) fn parts(mut rest: &str) -> Option<Vec<Part>> {
         parts.push(match run {
             "final" | "release" | "lts" | "ga" if rest.is_empty() => continue,
             "upd" | "u" if !rest.is_empty() => Part::Letters("update".to_owned()),
-            "hf" => Part::Letters("hotfix".to_owned()),
+            "hf" | "hotfixrev" => Part::Letters("hotfix".to_owned()),
             _ if run.as_bytes()[0].is_ascii_digit() => Part::Number(run.parse().ok()?),
             _ => Part::Letters(run.to_owned()),
         });

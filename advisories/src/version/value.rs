@@ -36,13 +36,19 @@ enum Prefix {
 
 /// A last number from this one on counts builds.
 const BUILD_MIN: u64 = 100;
+/// A second number from this one on may be hundredths. Below it, 2.10 usually follows 2.9.
+const HUNDREDTHS_MIN: u64 = 20;
 /// A spreadsheet turns `2.1` into `2-Jan`.
 const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 
 impl Version {
     /// Reads one token; `None` if it is no version.
     pub(crate) fn parse(written: &str) -> Option<Self> {
-        let lower = written.to_ascii_lowercase();
+        // The `v` of `vD25` is no part of a label, as that of `VD25` is.
+        let bare = written
+            .strip_prefix('v')
+            .filter(|rest| rest.starts_with(char::is_uppercase));
+        let lower = bare.unwrap_or(written).to_ascii_lowercase();
         let (epoch, rest) = match lower.split_once(':') {
             Some((epoch, rest)) => (Some(epoch.parse().ok()?), rest),
             None => (None, lower.as_str()),
@@ -150,11 +156,27 @@ impl Version {
 
     /// Whether `other` is one build of it.
     pub(super) fn lacks_build_of(&self, other: &Self) -> bool {
-        self.tail.is_empty() && self.has_numbers_of(other) && tail::build(&other.tail).is_some()
+        (self.tail.is_empty() && self.has_numbers_of(other) && tail::build(&other.tail).is_some())
+            || (self.is_start_of(other) && other.number(self.depth()) >= BUILD_MIN)
+    }
+
+    /// Whether it is the start of `bound`, and too short to be a release before it: `6` for `6.3`,
+    /// and `6.3` for `6.3.5.11`.
+    pub(super) fn is_truncation_of(&self, bound: &Self) -> bool {
+        let lacking = bound.depth().saturating_sub(self.depth());
+        self.is_start_of(bound) && (self.depth() == 1 || lacking + bound.tail.len() >= 2)
+    }
+
+    /// Whether `other` has its numbers, and then more that are not all zero.
+    fn is_start_of(&self, other: &Self) -> bool {
+        self.tail.is_empty()
+            && self.depth() < other.depth()
+            && !self.has_numbers_of(other)
+            && self.shared_depth(other) >= self.depth().max(1)
     }
 
     /// Whether they differ in their tails at most.
-    pub(super) fn has_numbers_of(&self, other: &Self) -> bool {
+    pub(crate) fn has_numbers_of(&self, other: &Self) -> bool {
         self.shared_depth(other) == self.depth().max(other.depth())
     }
 
@@ -178,25 +200,31 @@ impl Version {
             .clone()
             .filter(|fix| self.compare(fix).is_some_and(Ordering::is_lt));
         let nearest_pending = pending.map(|fix| self.shared_depth(fix)).max();
-        let reached = fixes.filter(|fix| self.reaches(fix));
+        let reached = fixes.filter(|fix| self.reaches(fix) && !self.is_smaller_fraction(fix));
         let nearest = reached.max_by_key(|fix| self.shared_depth(fix));
         nearest.filter(|fix| Some(self.shared_depth(fix)) > nearest_pending)
     }
 
-    /// Whether it is earlier than `other` if both are decimal fractions: `4.02` and `4.1`.
+    /// Whether it is earlier than `other` only as a decimal fraction: `4.02` or `4.52`, and `4.6`.
     pub(super) fn is_smaller_fraction(&self, other: &Self) -> bool {
-        let is_padded = |version: &Self| {
-            version
-                .text
-                .split('.')
-                .nth(1)
-                .is_some_and(|minor| minor.starts_with('0'))
-        };
-        self.number(0) == other.number(0)
+        let (own, named) = (self.minor_digits(), other.minor_digits());
+        let is_fraction =
+            own.starts_with('0') || (own.len() == 2 && self.number(1) >= HUNDREDTHS_MIN);
+        self.shared_depth(other) >= 1
             && self.depth() == 2
-            && (1..10).contains(&other.number(1))
-            && is_padded(self)
-            && !is_padded(other)
+            && is_fraction
+            && own.len() > named.len()
+            && own < named
+            && !named.starts_with('0')
+    }
+
+    /// The second number as it was written.
+    fn minor_digits(&self) -> &str {
+        let minor = self.text.split('.').nth(1).unwrap_or_default();
+        minor
+            .split(|letter: char| !letter.is_ascii_digit())
+            .next()
+            .unwrap_or_default()
     }
 
     /// Whether it could be `other` with a zero that a spreadsheet added: `2.70` for `2.7`.
@@ -232,7 +260,11 @@ impl Version {
     /// Whether it has a dot or the letter of a market, which numbers in prose have not.
     pub(crate) fn is_unmistakable(&self) -> bool {
         let has_code = without_product_code(&self.text).len() < self.text.len();
-        self.text.contains('.') || has_code
+        // A step of a list: `3.Restart`.
+        let is_step = self.prefix == Prefix::None
+            && self.depth() == 1
+            && matches!(self.tail.as_slice(), [Part::Letters(text)] if text.len() > 1);
+        (self.text.contains('.') && !is_step) || has_code
     }
 
     fn is_lettered(&self) -> bool {

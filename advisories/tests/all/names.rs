@@ -104,6 +104,7 @@ fn vendors_that_were_renamed_bought_or_misspelt() {
         B. Braun Melsungen AG              | BBraun; B Braun Medical                | | BD
         Hillrom                            | Hill-Rom; Welch Allyn; Baxter; Mortara | | Stryker
         General Electric (GE)              | GE MEDICAL SYSTEMS; Datex-Ohmeda       | | Getinge
+        Quintara                           | Hangzhou Quintara; QuintaraGmbH        | | Quint
         Norvane Oy and Quintara GmbH       | Quintara; Nrovane; _; unknown          | | Tessaly
     ";
     check_table(table, |listed, typed| {
@@ -295,4 +296,51 @@ fn a_model_at_the_end_of_a_long_list_is_not_cleared() {
     let models: Vec<String> = (101..300).map(|number| format!("QB-{number}1")).collect();
     let catalog = catalog(&[&advisory(VENDOR, &[(&models.join(", "), "*")], "")]);
     assert_eq!(answer(&catalog, "QB-2991", "").verdict, Verdict::Ask);
+}
+
+#[test]
+fn gaps_and_order_codes_hide_no_model() {
+    check(
+        "
+        Lumera V-QFT   | LumeraV-QFT   |                  |
+        Orbis Q7-1200  | Orbis Q71200  |                  | Orbis Q7-1500
+        QT50           |               | OrbisQT50        | OrbisQT500
+        Qâ€¢TRACE      | Q-Trace       |                  |
+        Orbis Premium  |               | Orbis QSXP57     | Orbis K20
+        Orbis M340     |               | Orbis QMXP342020 | Orbis M580
+        QSI7XXX        | QSI7213X      |                  | QSI8213X
+        QPC-HX2XXX     |               | QPC-HFW2431      | QPC-HFW5431
+        Orbis K-300 family (incl. K408) | Orbis K408 |    | Orbis K508
+        Orbis cameras: Q4W2PER3 | Q4W2PER3 | Orbis        |
+        Lumera Diabetes Management Software | | Lumera Neo |
+    ",
+    );
+}
+
+#[test]
+fn products_of_one_line_have_their_own_versions() {
+    check(
+        "
+        Orbis: <1.4 & Orbis Central Manager: <1.1 | Orbis @ 1.2 | | Orbis Central Manager @ 1.2
+        Orbis version 4: <4.2 & Orbis version 5: <5.3 | Orbis @ 5.1 | | Orbis @ 4.2
+        Orbis Web Service | | Orbis Web Client | Orbis Client
+    ",
+    );
+}
+
+#[test]
+fn the_title_names_a_product_and_clears_none() {
+    let table = "
+        Norvane Dormia: Microserve        | Dormia @ 1.0 | Dormia @ 3.0    |
+        Norvane Dormia: Version           | Dormia @ 1.0 |                 | Dormia @ 3.0
+        Orbis, Tessel: Orbis Tessel & QB4 |              | Orbis Neo @ 1.0 |
+    ";
+    check_table(table, |input, case| {
+        let (title, names) = input.split_once(": ").unwrap();
+        let (model, version) = case.split_once(" @ ").unwrap();
+        let entries: Vec<_> = names.split(" & ").map(|name| (name, "<2.0")).collect();
+        let mut file = advisory(VENDOR, &entries, "");
+        file["document"]["title"] = json!(title);
+        answer(&catalog(&[&file]), model, version)
+    });
 }

@@ -33,6 +33,7 @@ fn a_fix_that_exists_is_available() {
         A firmware update is available that will close the port.
         Norvane has released new firmware.|If you cannot update, isolate the unit.
         Lumera 2.0 fixes this, but Orbis will not be patched.
+        For Orbis:|Close port 23.|For Lumera:|Update to 2.0.
         Aktualisieren Sie auf Version 2.0.",
     );
     assert_eq!(remedy("mitigation", "Update to 2.0.").fixable.len(), 2);
@@ -56,6 +57,8 @@ fn advice_plans_and_fixes_of_other_products_are_no_fix() {
         Update to 2.0.|Version 2.0 is expected in May.
         Norvane is planning these releases:|Lumera: 2.0
         Updates are available:|Orbis: update to 3.1.
+        For Orbis:|Update to 3.1.
+        Orbis needs new firmware. Update to 3.1.
         Patches are available for all models except Lumera.
         Norvane has released patches. There is no patch for Lumera.",
     );
@@ -80,4 +83,12 @@ fn advice_has_whole_sentences_and_the_fix_first() {
         "Update to 2.0 from: https://norvane.example/2. Lock the room. Norvane recommends this: \
          Close port 23."
     );
+}
+
+#[test]
+fn the_version_that_ends_the_range_of_a_sibling_is_its_fix() {
+    let entries = [("Lumera", "*"), ("Orbis", "<3.1")];
+    let catalog = catalog(&[&advisory(VENDOR, &entries, "Update to 3.1.")]);
+    let fixable = |model| answer(&catalog, model, "1.0").remedy().fixable.len();
+    assert_eq!((fixable("Lumera"), fixable("Orbis")), (0, 2));
 }

@@ -18,7 +18,7 @@ fn ranges_in_symbols() {
         vers:all/*                          | 1; _; unknown      |            |
         <= 1.11                             | 1.8; 1.11; 1.11.0  | _; 1.11.2  | 1.12; 2
         <2024.2                             | 2024.1; 3.8        | latest     | 2024.2
-        >= 4.0 | <= 4.6                     | 4; 4.6             |            | 3.9; 4.7
+        >= 4.0 | <= 4.6                     | 4.0; 4.6           | 4          | 3.9; 4.7
         <=2023.3_Build_93                   | 2023.3 (Build 93)  | Build 9342 | 2023.3 build 94
         vers:generic/>=1.0|<2.0|>=3.0|<=3.4 | 1.9; 3.4           |            | 2.0; 3.4.1; 0.9
         vers:semver/>=1.0.0|!=1.2.0|<2.0.0  | 1.1.0; 2.0.0-rc1   |            | 1.2.0; 2.0.0
@@ -228,6 +228,36 @@ fn dates_and_serial_numbers_in_place_of_versions() {
         November 11 2017 and prior           | 2017-11-11     | 2.0     | 2018-01-05
         serial number 24031 and prior        | SN 22000       | 3.0     | SN 25000
         all versions on Windows XP or Vista  | Windows XP     | Windows Vista |
+    ",
+    );
+}
+
+#[test]
+fn versions_that_may_be_decimals_or_cut_short_are_questions() {
+    check(
+        "
+        1.6 and prior         | 1.5  | 1.52   | 1.7; 1.12; 1.71
+        <1.6 ~ Update to 1.6. | 1.5  | 1.52   | 1.6
+        1.52 through 1.80     | 1.60 | 1.6    | 1.4
+        <=6.3.5.11            | 5    | 6; 6.3 | 7
+        <6.00.204             | 5.10 | 6.00   | 6.10
+    ",
+    );
+}
+
+#[test]
+fn a_version_without_the_patch_level_is_not_the_fix() {
+    check(
+        "
+        <5.0 ZK2 ~ Update to 5.0 ZK2.           | 5.0 ZK1; 5.0 ZK 1 | 5.0 | 5.0 ZK2; 5.1
+        <5.0 HotfixRev12                        | 5.0; 5.0 Hotfix Rev 9 | | 5.0 HotfixRev12
+        <5.0 Autumn ~ Update to 5.0 Autumn.     | 4.0    | 5.0 | 5.1
+        4.0 ~ Update to 4.2 and apply patch 77. | 4.0    | 4.2 |
+        11 ~ Update 11 with patch 11.0.2.       | 11.0.1 |     | 11.0.2
+        <=3.8 ~ Update to 3.8.401.              | 3.8.11 |     | 3.8.401
+        Rev B-M                                 | G.01   |     | P.01
+        prior to QRN4000_v2.16                  | 2.15   |     | 2.16
+        <3.0 only when paired                   |        | 2.0 | 3.0
     ",
     );
 }
