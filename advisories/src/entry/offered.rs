@@ -33,14 +33,14 @@ fn uses(tokens: &[Token]) -> Vec<(usize, Use)> {
     let (mut current, mut is_moving, mut is_solved) = (Use::Subject, false, false);
     let mut has_source = false;
     let mut found: Vec<(usize, Use)> = Vec::new();
-    for at in 0..tokens.len() {
+    for (at, token) in tokens.iter().enumerate() {
         let before = text(at.wrapping_sub(1));
         is_moving |= MOVES.split(' ').any(|stem| text(at).starts_with(stem));
         has_source |= text(at) == "from";
         is_solved |= is_among(text(at), SOLVED);
         let is_first = found.iter().all(|(_, used)| *used == Use::Installed);
         current = match text(at) {
-            "" if is_year(&tokens[at]) && before != "version" => current,
+            "" if is_year(token) && before != "version" => current,
             "" => {
                 found.push((at, current));
                 is_moving &= current != Use::Target;

@@ -99,7 +99,7 @@ impl Assessment {
 
 fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evidence> {
     let (mut all, mut is_list_of_plans) = (Vec::new(), false);
-    let mut heading = Scope::NoProduct;
+    let mut heading = Scope::Unnamed;
     for &at in positions {
         let remediation = &advisory.content.remediations[at].0;
         let mut found = match remediation.kind {
@@ -126,18 +126,18 @@ fn evidence(advisory: &Advisory, positions: &[usize], names: &Names) -> Vec<Evid
             heading = opening;
         }
         let is_foreign = opening == Scope::OtherProduct
-            || (opening == Scope::NoProduct && heading == Scope::OtherProduct);
+            || (opening == Scope::Unnamed && heading == Scope::OtherProduct);
         all.extend(found.into_iter().map(|clause| Evidence {
             remediation: at,
             scope: match names.scope(at, &clause.terms) {
-                Scope::NoProduct
+                Scope::Unnamed
                     if is_foreign
                         && clause.claim.is_fix()
                         && !has(&clause.terms, "all other others") =>
                 {
                     Scope::OtherProduct
                 }
-                scope @ (Scope::NoProduct | Scope::OtherProduct | Scope::ThisProduct) => scope,
+                scope @ (Scope::Unnamed | Scope::OtherProduct | Scope::ThisProduct) => scope,
             },
             clause,
         }));
@@ -179,7 +179,7 @@ fn strongest(advisory: &Advisory, all: &[Evidence], vulnerability: usize) -> Opt
         .any(|found| found.scope == Scope::OtherProduct && found.clause.claim.is_fix());
     let applying = relevant.filter(|found| match found.scope {
         Scope::OtherProduct => false,
-        Scope::NoProduct => !is_by_product || found.clause.claim != Claim::Offered,
+        Scope::Unnamed => !is_by_product || found.clause.claim != Claim::Offered,
         Scope::ThisProduct => true,
     });
     let best = applying.max_by_key(|found| (found.scope, names_it(found), found.clause.claim));

@@ -13,7 +13,7 @@ use crate::version::{Range, Version, Versions};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Scope {
     OtherProduct,
-    NoProduct,
+    Unnamed,
     ThisProduct,
 }
 
@@ -65,7 +65,7 @@ impl Names {
             .others
             .iter()
             .any(|(_, listed)| listed.contains(&remediation));
-        let mut scope = Scope::NoProduct;
+        let mut scope = Scope::Unnamed;
         for (other, _) in self
             .others
             .iter()
@@ -82,7 +82,7 @@ impl Names {
             }
         }
         let is_other_end = |version: Version| self.other_ends.iter().any(|end| version.is(end));
-        if scope == Scope::NoProduct
+        if scope == Scope::Unnamed
             && is_shared
             && !is_whole
             && versions(clause)
