@@ -42,6 +42,42 @@ pub struct Activity {
     /// How long before `now_ms`.
     #[prost(uint64, tag = "2")]
     pub age_ms: u64,
+    /// Absent if the gateway is too old to read answers.
+    #[prost(message, optional, tag = "3")]
+    pub answers: ::core::option::Option<AnswerAges>,
+}
+/// What an edge has seen of a conversation since its start. Each age is how long before `now_ms`
+/// something last happened, and is absent for never.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AnswerAges {
+    /// Bytes came from the device.
+    #[prost(uint64, optional, tag = "1")]
+    pub sent_age_ms: ::core::option::Option<u64>,
+    /// Bytes went to the device.
+    #[prost(uint64, optional, tag = "2")]
+    pub received_age_ms: ::core::option::Option<u64>,
+    /// The server gave a positive answer. Where the server connects, the device's answers count too.
+    #[prost(uint64, optional, tag = "3")]
+    pub accepted_age_ms: ::core::option::Option<u64>,
+    /// It gave a negative answer.
+    #[prost(uint64, optional, tag = "4")]
+    pub rejected_age_ms: ::core::option::Option<u64>,
+    /// The first request was sent that no answer has followed.
+    #[prost(uint64, optional, tag = "5")]
+    pub waiting_age_ms: ::core::option::Option<u64>,
+    /// The code of the last negative answer, such as `HTTP 503`; never text of the server.
+    #[prost(string, tag = "6")]
+    pub rejection: ::prost::alloc::string::String,
+    /// Whether the last result was negative, or negative and positive ones alternate.
+    #[prost(bool, tag = "7")]
+    pub rejecting: bool,
+    /// The median of the latest pauses of its traffic; 0 if there was none.
+    #[prost(uint64, tag = "8")]
+    pub usual_pause_ms: u64,
+    /// Whether its latest flow came by a route of the cluster, not by one of the gateway's file.
+    #[prost(bool, tag = "9")]
+    pub cluster_route: bool,
 }
 /// One entry of an event log. Its identity is the SHA-256 of its encoding: a gateway that was
 /// restored from a copy sends old records again, and other records under old numbers.
@@ -64,7 +100,7 @@ pub struct Record {
     #[prost(string, tag = "5")]
     pub device_id: ::prost::alloc::string::String,
     /// Absent if the gateway is newer than the reader.
-    #[prost(oneof = "record::Event", tags = "6, 7, 8, 9, 10, 11, 12, 13, 14")]
+    #[prost(oneof = "record::Event", tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
     pub event: ::core::option::Option<record::Event>,
 }
 /// Nested message and enum types in `Record`.
@@ -100,6 +136,9 @@ pub mod record {
         /// The gateway has started.
         #[prost(message, tag = "14")]
         Started(super::GatewayStarted),
+        /// A server has rejected messages or sessions; from edge gateways only.
+        #[prost(message, tag = "15")]
+        Rejected(super::Rejected),
     }
 }
 /// Names a conversation: a device, its peer and the protocol.
@@ -211,6 +250,20 @@ pub struct Refused {
     /// The MAC address of the source, if it is on a network of the gateway.
     #[prost(string, tag = "9")]
     pub source_mac: ::prost::alloc::string::String,
+}
+/// Negative answers of a server.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Rejected {
+    /// The conversation.
+    #[prost(message, optional, tag = "1")]
+    pub conversation: ::core::option::Option<ConversationId>,
+    /// As in `AnswerAges`.
+    #[prost(string, tag = "2")]
+    pub rejection: ::prost::alloc::string::String,
+    /// How many since the last such record.
+    #[prost(uint64, tag = "3")]
+    pub count: u64,
 }
 /// Flows that a gateway has ended.
 #[derive(serde::Serialize)]
@@ -814,6 +867,47 @@ pub struct Conversation {
     /// How passwords are sent, with or without TLS. One that is no longer used is left out.
     #[prost(message, repeated, tag = "14")]
     pub passwords: ::prost::alloc::vec::Vec<ObservedPassword>,
+    /// The `IP:PORT` that the device last connected to, or empty.
+    #[prost(string, tag = "15")]
+    pub listen: ::prost::alloc::string::String,
+    /// Absent if no edge that reads answers has reported it.
+    #[prost(message, optional, tag = "16")]
+    pub answers: ::core::option::Option<Answers>,
+}
+/// Whether a conversation gets through. The fields are those of `AnswerAges`, as times.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Answers {
+    /// When bytes last came from the device.
+    #[prost(uint64, tag = "1")]
+    pub sent_ms: u64,
+    /// When bytes last went to the device.
+    #[prost(uint64, tag = "2")]
+    pub received_ms: u64,
+    /// The last positive answer.
+    #[prost(uint64, tag = "3")]
+    pub accepted_ms: u64,
+    /// The last negative answer.
+    #[prost(uint64, tag = "4")]
+    pub rejected_ms: u64,
+    /// The first request that no answer has followed.
+    #[prost(uint64, tag = "5")]
+    pub waiting_since_ms: u64,
+    /// As in `AnswerAges`.
+    #[prost(string, tag = "6")]
+    pub rejection: ::prost::alloc::string::String,
+    /// As in `AnswerAges`.
+    #[prost(bool, tag = "7")]
+    pub rejecting: bool,
+    /// As in `AnswerAges`.
+    #[prost(uint64, tag = "8")]
+    pub usual_pause_ms: u64,
+    /// As in `AnswerAges`.
+    #[prost(bool, tag = "9")]
+    pub cluster_route: bool,
+    /// Negative answers since the conversation was first seen. Edges report them within 5 minutes.
+    #[prost(uint64, tag = "10")]
+    pub rejections: u64,
 }
 /// That a conversation has passwords, never which.
 #[derive(serde::Serialize)]

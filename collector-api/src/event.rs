@@ -20,6 +20,8 @@ pub const DUPLICATE_HARDWARE: &str = "duplicate_hardware";
 pub const DUPLICATE_AE_TITLE: &str = "duplicate_ae_title";
 /// Connections or messages were refused; the event has `refused`.
 pub const REFUSED: &str = "refused";
+/// The server of the service `subject` has rejected messages or sessions; `after` is the code.
+pub const REJECTED: &str = "rejected";
 /// A gateway has ended flows; `subject` is the reason.
 pub const FLOWS_CUT: &str = "flows_cut";
 /// The archive lacks bytes of a device; `subject` is the reason.
@@ -64,6 +66,7 @@ pub const ALL: &[&str] = &[
     DUPLICATE_HARDWARE,
     DUPLICATE_AE_TITLE,
     REFUSED,
+    REJECTED,
     FLOWS_CUT,
     ARCHIVE_GAP,
     SILENT,

@@ -133,6 +133,8 @@ pub(crate) const CLOCK_TOLERANCE_MS: u64 = 5_000;
 pub(crate) const CLOCK_WRONG_MS: u64 = MINUTE_MS;
 /// A gateway without a report for this long does not report.
 pub(crate) const REPORT_OVERDUE_MS: u64 = MINUTE_MS;
+/// A loop that is not reported again within this time of traffic has ended.
+pub(crate) const LOOP_ENDED_MS: u64 = 6 * MINUTE_MS;
 /// After a longer time without reports, pauses of the gateway's devices are measured anew.
 pub(crate) const OUTAGE_MS: u64 = 10 * MINUTE_MS;
 /// Flows at the former edge end within this time after a move.

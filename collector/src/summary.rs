@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use collector_api::{fact, v1};
 
 use crate::cluster::view::ClusterView;
-use crate::limits::{DUPLICATES_SHOWN_MAX, UNUSED_MS};
+use crate::limits::{DUPLICATES_SHOWN_MAX, LOOP_ENDED_MS, UNUSED_MS};
 use crate::model::{Conversation, Device, Observations};
 use crate::vendors::Vendors;
 use crate::{equipment, fingerprint, silent};
@@ -159,6 +159,8 @@ impl<'a> Summaries<'a> {
             bytes_24h: recent.bytes_sent + recent.bytes_received,
             server_facts: Vec::new(),
             passwords: stored.passwords.to_wire(),
+            listen: stored.listen.clone(),
+            answers: stored.answers.clone(),
         }
     }
 
@@ -186,9 +188,16 @@ fn open_refusal(device: &Device) -> Option<&v1::Event> {
         true => event.time_ms + crate::limits::CLOCK_TOLERANCE_MS,
         false => event.time_ms,
     };
+    // In a loop each round is a flow that reaches its "server", and nothing comes back.
+    let passed_ms = |conversation: &Conversation| match &conversation.answers {
+        Some(answers) if reason == collector_api::refusal::ROUTE_LOOP => answers
+            .received_ms
+            .max(conversation.last_seen_ms.saturating_sub(LOOP_ENDED_MS)),
+        _ => conversation.last_seen_ms,
+    };
     let mut conversations = device.conversations.iter();
     let has_passed = conversations
-        .any(|it| (service.is_empty() || it.service == *service) && it.last_seen_ms > since_ms);
+        .any(|it| (service.is_empty() || it.service == *service) && passed_ms(it) > since_ms);
     (!has_passed).then_some(event)
 }
 

@@ -32,6 +32,8 @@ pub enum AttentionKind {
     Collector,
     /// Connections are refused.
     Refused,
+    /// Servers reject or do not answer devices, or their routes fail.
+    Failing,
     /// Devices are silent.
     Silent,
     /// Traffic goes past the tunnel in plain text.
@@ -40,6 +42,10 @@ pub enum AttentionKind {
     SameHardware,
     /// Devices are restricted or isolated.
     Contained,
+    /// Devices have no recent traffic.
+    Idle,
+    /// Devices have traffic, and no answers that show its arrival.
+    Unconfirmed,
     /// Archives have recent gaps.
     ArchiveGap,
     /// Certificates expire soon.
@@ -133,6 +139,9 @@ impl AttentionKind {
         match self {
             Self::Gateway | Self::Collector | Self::Unknown => false,
             Self::Refused => row.state == State::Refused,
+            Self::Failing => row.state == State::Failing,
+            Self::Idle => row.state == State::Idle,
+            Self::Unconfirmed => row.state == State::Unconfirmed,
             Self::Silent => row.state == State::Silent,
             Self::Plaintext => row.protection == Protection::Plaintext,
             Self::SameHardware => observed.is_some_and(|it| !it.same_hardware_as.is_empty()),
@@ -152,12 +161,15 @@ impl AttentionKind {
 }
 
 /// Each problem of rows, whether it is urgent, and its title.
-const OF_ROWS: [(AttentionKind, bool, &str); 12] = [
+const OF_ROWS: [(AttentionKind, bool, &str); 15] = [
     (AttentionKind::Refused, true, "Refused"),
+    (AttentionKind::Failing, true, "Failing"),
     (AttentionKind::Silent, true, "Silent"),
     (AttentionKind::Plaintext, true, "In plain text"),
     (AttentionKind::SameHardware, true, "Same hardware number"),
     (AttentionKind::Contained, false, "Contained"),
+    (AttentionKind::Idle, false, "No recent traffic"),
+    (AttentionKind::Unconfirmed, false, "Arrival not confirmed"),
     (AttentionKind::ArchiveGap, false, "Gaps in the archive"),
     (AttentionKind::Certificate, false, "Certificate ends soon"),
     (AttentionKind::PastWard, false, "Traffic past Ward"),

@@ -38,6 +38,8 @@ pub struct Declared {
     pub notices: Vec<String>,
     /// Whether `documents` could not be read, so that contacts and asset numbers are missing.
     pub lacks_documents: bool,
+    /// Whether `routes` could not be read, so that a missing one may exist.
+    pub lacks_routes: bool,
 }
 
 /// The body of a document, and its last write.
@@ -111,11 +113,13 @@ impl Declared {
         );
         let mut notices = Notices::default();
         let routes = routes.map(|list| (list.routes, list.services));
+        let lacks_routes = routes.is_err();
         let (routes, services) = notices.or_empty("routes", routes);
         let registered = collector.as_ref().map(Option::is_some).ok();
         let mut declared = Self {
             devices: devices?,
             lacks_documents: documents.is_err(),
+            lacks_routes,
             routes,
             services,
             gateways: notices.or_empty("gateways", gateways),
@@ -153,6 +157,7 @@ impl Declared {
             collector: self.collector.clone(),
             notices: self.notices.clone(),
             lacks_documents: self.lacks_documents,
+            lacks_routes: self.lacks_routes,
         }
     }
 

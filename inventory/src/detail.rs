@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::declared::Declared;
 use crate::diagnose::Diagnosis;
-use crate::limits::{COLLECTOR_WAIT, DAY_MS, EVENTS_MAX};
+use crate::limits::{COLLECTOR_WAIT, EVENTS_MAX};
 use crate::observed::{Observed, within};
 use crate::row::{Compared, Row};
 use crate::snapshot::{Snapshot, read_both};
@@ -42,7 +42,7 @@ struct Answers {
     observed: Observed,
     described: v1::DescribeObservedDeviceResponse,
     events: Vec<v1::Event>,
-    /// Recent refusals that name no device.
+    /// The latest refusals that name no device.
     unattributed: Vec<v1::Event>,
 }
 
@@ -124,15 +124,14 @@ impl Answers {
             }
             let device_id = id.to_owned();
             let request = v1::DescribeObservedDeviceRequest { device_id };
-            let since_ms = sys::clock::wall_ms().saturating_sub(DAY_MS);
             (answers.described, answers.events, answers.unattributed) = futures::try_join!(
                 within(
                     collector,
                     COLLECTOR_WAIT,
                     collector.describe_observed_device(request)
                 ),
-                events(collector, id, &[], 0),
-                events(collector, "", &[event::REFUSED], since_ms)
+                events(collector, id, &[]),
+                events(collector, "", &[event::REFUSED])
             )?;
             answers.unattributed.retain(|it| it.device_id.is_empty());
             Ok(answers.described.device.take().into_iter().collect())
@@ -146,12 +145,10 @@ async fn events(
     collector: &CollectorClient,
     device_id: &str,
     kinds: &[&str],
-    since_ms: u64,
 ) -> Result<Vec<v1::Event>, Error> {
     let request = v1::ListEventsRequest {
         device_id: device_id.to_owned(),
         kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
-        since_ms,
         limit: EVENTS_MAX,
         ..v1::ListEventsRequest::default()
     };

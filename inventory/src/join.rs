@@ -4,10 +4,13 @@ use std::cmp::Reverse;
 
 use collector_api::{fact, refusal, v1};
 use common::confirmed_time::TOLERANCE_MS;
+use common::status::Status;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
 use crate::declared::Declared;
 use crate::field::{Field, criticality_rank};
+use crate::diagnose::{Cause, Diagnoser};
+use crate::gateway_row::GatewayRow;
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;
 use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
@@ -15,8 +18,10 @@ use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
 /// What all rows are made from.
 pub(crate) struct Join<'a> {
     pub(crate) declared: &'a Declared,
+    pub(crate) gateways: &'a [GatewayRow],
     /// Whether the collector has answered.
     pub(crate) is_observed: bool,
+    pub(crate) is_outdated: bool,
     pub(crate) now_ms: u64,
 }
 
@@ -32,8 +37,10 @@ impl Join<'_> {
     pub(crate) fn device(&self, device: &Device, parts: &Parts<'_>) -> Row {
         let since_ms = history_start_ms(device, self.now_ms);
         let mut observed = parts.observed.and_then(|it| observed_since(it, since_ms));
-        let conversations = observed.as_mut().map(|it| it.conversations.drain(..));
-        let mut peers: Vec<_> = conversations.into_iter().flatten().map(peer).collect();
+        let conversations = observed
+            .as_mut()
+            .map(|it| std::mem::take(&mut it.conversations));
+        let mut peers = peers(conversations.unwrap_or_default());
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
         let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
         let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= since_ms);
@@ -99,6 +106,7 @@ impl Join<'_> {
             from: route.from.clone(),
             server: service.map_or(String::new(), |(it, _)| it.upstream.clone()),
             changed_ms: status.changed_ms,
+            service_changed_ms: service.map_or(0, |(_, status)| status.changed_ms),
             pending,
             errors: both().flat_map(|it| it.errors.clone()).collect(),
         }
@@ -121,6 +129,11 @@ impl Join<'_> {
         let current = row.peers.partition_point(|it| it.last_seen_ms >= oldest_ms);
         let current = &row.peers[..current];
         let protection = current.iter().map(|peer| peer.protection).min();
+        // Traffic of the past shows an exposure, but no protection of today.
+        let is_current = row.last_seen_ms + PEER_CURRENT_MS >= self.now_ms
+            && !row.routes.iter().any(RowRoute::fails_at_edge);
+        let protection =
+            protection.filter(|weakest| is_current || *weakest <= Protection::PastWard);
         row.protection = protection.unwrap_or_default();
         row.talks_to = phrases::talks_to(current);
         row.seen_by = seen_by(row);
@@ -147,10 +160,29 @@ impl Join<'_> {
             (!self.is_observed, State::Enrolled),
             (!has_connected, State::NeverSeen),
             (is_silent, State::Silent),
-            (row.is_new, State::New),
         ];
         let first = states.into_iter().find(|(applies, _)| *applies);
-        first.map_or(State::Active, |(_, state)| state)
+        first.map_or_else(|| self.state_by_evidence(row), |(_, state)| state)
+    }
+
+    /// Lists say what the diagnosis says.
+    fn state_by_evidence(&self, row: &Row) -> State {
+        let diagnoser = Diagnoser {
+            gateways: self.gateways,
+            is_observed: self.is_observed && !self.is_outdated,
+            lacks_routes: self.declared.lacks_routes,
+            now_ms: self.now_ms,
+        };
+        let diagnosis = diagnoser.diagnose(row, &[]);
+        match diagnosis.status {
+            Status::Good(_) if row.is_new => State::New,
+            Status::Good(_) => State::Active,
+            Status::Bad { .. } => State::Failing,
+            Status::Unknown { .. } if matches!(diagnosis.cause, Cause::Idle | Cause::NeverSeen) => {
+                State::Idle
+            }
+            Status::Unknown { .. } => State::Unconfirmed,
+        }
     }
 }
 
@@ -204,19 +236,20 @@ fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
     (!is_released && !is_other_host).then_some(event)
 }
 
-fn peer(conversation: v1::Conversation) -> Peer {
+fn peers(conversations: Vec<v1::Conversation>) -> Vec<Peer> {
+    let protections: Vec<_> = conversations
+        .iter()
+        .map(|one| crate::protection::of(one, &conversations))
+        .collect();
+    conversations
+        .into_iter()
+        .zip(protections)
+        .map(peer)
+        .collect()
+}
+
+fn peer((conversation, protection): (v1::Conversation, Protection)) -> Peer {
     let id = conversation.id.clone().unwrap_or_default();
-    let has_tls = |version: &str| version.starts_with("TLS");
-    let both_have_tls = has_tls(&conversation.device_tls) && has_tls(&conversation.server_tls);
-    let protection = if id.protocol == "tls" {
-        Protection::EndToEnd
-    } else if conversation.plaintext_fallback {
-        Protection::Plaintext
-    } else if both_have_tls {
-        Protection::EndToEnd
-    } else {
-        Protection::AllButLastMetre
-    };
     Peer {
         name: id.service,
         protocol: id.protocol,

@@ -11,6 +11,27 @@ pub const NEW_MS: u64 = 7 * DAY_MS;
 /// A peer counts for a device's protection until the device has been active so long without it.
 pub const PEER_CURRENT_MS: u64 = 30 * DAY_MS;
 
+/// An answer is evidence for three usual pauses of its conversation, and at least for this time.
+pub(crate) const LATELY_MIN: Duration = Duration::from_secs(30);
+
+/// See [`LATELY_MIN`].
+pub(crate) const LATELY_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// The same while no pause is known.
+pub(crate) const LATELY_WITHOUT_PAUSE: Duration = Duration::from_secs(5 * 60);
+
+/// A server that takes longer does not answer.
+pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(20);
+
+/// Traffic is known to the collector within this time.
+pub(crate) const REPORT_DELAY_MS: u64 = 5_000;
+
+/// Gateways report every 2 s. After this time, what one has last reported may be out of date.
+pub(crate) const REPORT_AGE_MAX_MS: u64 = 20_000;
+
+/// Traffic that ends so soon after a change of its route may have been ended by it.
+pub(crate) const CHANGE_OVER_MS: u64 = 5_000;
+
 /// A certificate needs attention so long before it expires.
 pub const CERTIFICATE_WARNING_MS: u64 = 30 * DAY_MS;
 

@@ -15,6 +15,8 @@ use crate::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
 pub struct Observed {
     /// The collector's clock when it answered; `None` if it did not, or there is none.
     pub now_ms: Option<u64>,
+    /// Whether it is a former answer, which shows nothing good of the present.
+    pub is_outdated: bool,
     /// By id.
     pub devices: Vec<v1::ObservedDevice>,
     /// What was seen outside of Ward's routes.
@@ -70,6 +72,7 @@ impl Observed {
         };
         Self {
             now_ms: Some(status.now_ms),
+            is_outdated: false,
             devices,
             hosts,
             status,

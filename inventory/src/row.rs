@@ -123,6 +123,8 @@ pub enum Source {
 pub enum State {
     /// A gateway refuses its connections.
     Refused,
+    /// Its server rejects or does not answer it, or its route, gateway or archive fails.
+    Failing,
     /// It has always sent, and does not.
     Silent,
     /// It is restricted or isolated.
@@ -131,11 +133,15 @@ pub enum State {
     Unknown,
     /// No gateway has carried a connection of it.
     NeverSeen,
-    /// It was first seen in the last 7 days.
+    /// It has no recent traffic.
+    Idle,
+    /// It has traffic without a positive answer that Ward can read, or its gateway does not report.
+    Unconfirmed,
+    /// It gets through, and was first seen in the last 7 days.
     New,
     /// It is absent as planned.
     Absent,
-    /// It was seen, and nothing is wrong.
+    /// It gets through: a server has lately answered it positively.
     Active,
     /// It is enrolled, and the collector was not read.
     #[default]
@@ -161,7 +167,7 @@ pub enum Protection {
     /// TLS from the device to the server.
     #[serde(rename = "all_the_way")]
     EndToEnd,
-    /// No traffic was seen.
+    /// No traffic was seen in the last 30 days, or since its route has failed.
     #[default]
     NotKnown,
 }
@@ -202,6 +208,8 @@ pub struct RowRoute {
     pub server: String,
     /// When it was last changed.
     pub changed_ms: u64,
+    /// When its service was last changed.
+    pub service_changed_ms: u64,
     /// The gateways that have not applied the route or its service yet.
     pub pending: Vec<String>,
     /// Why gateways cannot apply them, each with its id.
@@ -233,6 +241,15 @@ impl Row {
     #[must_use]
     pub fn is_in_service(&self) -> bool {
         !matches!(self.state, State::Unknown | State::Revoked | State::Retired)
+    }
+
+    /// Its state for programs, to which `new` was released as "first seen lately, no fault known".
+    #[must_use]
+    pub fn exported_state(&self) -> State {
+        if self.is_new && matches!(self.state, State::Idle | State::Unconfirmed) {
+            return State::New;
+        }
+        self.state
     }
 
     /// Its fingerprint, or empty.
@@ -412,6 +429,13 @@ pub(crate) fn is_same(field: Field, a: &str, b: &str) -> bool {
     a == b || normal(a) == normal(b)
 }
 
+impl RowRoute {
+    /// Whether its edge cannot apply it, so that the device's traffic may take another path.
+    pub(crate) fn fails_at_edge(&self) -> bool {
+        self.errors.iter().any(|(gateway, _)| *gateway == self.edge)
+    }
+}
+
 impl Source {
     /// Its name in JSON and CSV; empty for none.
     #[must_use]
@@ -431,6 +455,9 @@ impl State {
     pub fn label(self) -> &'static str {
         match self {
             Self::Refused => "refused",
+            Self::Failing => "failing",
+            Self::Idle => "idle",
+            Self::Unconfirmed => "unconfirmed",
             Self::Silent => "silent",
             Self::Contained => "contained",
             Self::Unknown => "unknown",

@@ -8,7 +8,9 @@ use futures::channel::oneshot;
 use kms_client::Client;
 use serde::Serialize;
 
-use crate::declared::{Declared, Gateway};
+use crate::declared::Declared;
+use crate::diagnose::{Diagnoser, Diagnosis};
+use crate::gateway_row::GatewayRow;
 use crate::join::{Join, Parts};
 use crate::observed::{Observed, collector_client};
 use crate::row::Row;
@@ -31,24 +33,12 @@ pub struct Snapshot {
     pub warnings: Vec<String>,
     /// How many observed devices the declared half lacks. If it grows, that half is out of date.
     pub unlisted: usize,
-}
-
-/// A gateway as the cluster and the collector know it.
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct GatewayRow {
-    /// What the cluster knows.
-    #[serde(flatten)]
-    pub gateway: Gateway,
-    /// What the collector knows; `None` if it never reported.
-    pub reporter: Option<v1::Reporter>,
-}
-
-impl GatewayRow {
-    /// Whether its reports arrive.
-    #[must_use]
-    pub fn is_reporting(&self) -> bool {
-        self.reporter.as_ref().is_some_and(|it| it.reporting)
-    }
+    /// As in [`Declared`].
+    #[serde(skip)]
+    pub lacks_routes: bool,
+    /// As in [`Observed`].
+    #[serde(skip)]
+    pub is_outdated: bool,
 }
 
 impl Snapshot {
@@ -77,7 +67,10 @@ impl Snapshot {
     /// Makes the rows. No I/O; either half may be older than the other.
     #[must_use]
     pub fn join(declared: &Declared, observed: &Observed) -> Self {
+        let gateways = gateways(declared, observed);
         let join = Join {
+            gateways: &gateways,
+            is_outdated: observed.is_outdated,
             declared,
             is_observed: observed.now_ms.is_some(),
             now_ms: observed.now_ms.unwrap_or_else(sys::clock::wall_ms),
@@ -110,7 +103,9 @@ impl Snapshot {
             now_ms: join.now_ms,
             is_observed: join.is_observed,
             rows: devices.chain(unknown).collect(),
-            gateways: gateways(declared, observed),
+            gateways,
+            lacks_routes: declared.lacks_routes,
+            is_outdated: observed.is_outdated,
             notices: [&declared.notices[..], &observed.notices].concat(),
             warnings: observed.status.warnings.clone(),
             unlisted,
@@ -124,6 +119,19 @@ impl Snapshot {
         let is_loss = |it: &&String| it.starts_with(collector_api::STORE_LOST);
         let loss = self.warnings.iter().filter(is_loss);
         self.notices.iter().chain(loss).cloned().collect()
+    }
+
+    /// Diagnoses a row. `events` may be empty. With the device's events it counts all its recent
+    /// refusals, and with refusals that name no device it finds those at the device's listeners.
+    #[must_use]
+    pub fn diagnose(&self, row: &Row, events: &[v1::Event]) -> Diagnosis {
+        let diagnoser = Diagnoser {
+            gateways: &self.gateways,
+            is_observed: self.is_observed && !self.is_outdated,
+            lacks_routes: self.lacks_routes,
+            now_ms: self.now_ms,
+        };
+        diagnoser.diagnose(row, events)
     }
 
     /// The row with this id.

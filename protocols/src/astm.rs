@@ -25,10 +25,10 @@ use crate::framer::{Completeness, Framer, FramerState, FramerStep, IDLE_TIMEOUT}
 
 pub(crate) const STX: u8 = 0x02;
 pub(crate) const ETX: u8 = 0x03;
-const EOT: u8 = 0x04;
+pub(crate) const EOT: u8 = 0x04;
 pub(crate) const ENQ: u8 = 0x05;
-const ACK: u8 = 0x06;
-const NAK: u8 = 0x15;
+pub(crate) const ACK: u8 = 0x06;
+pub(crate) const NAK: u8 = 0x15;
 pub(crate) const ETB: u8 = 0x17;
 
 /// What some senders write behind a session, or between two: another EOT, to be sure, and line

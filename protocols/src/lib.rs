@@ -4,7 +4,9 @@
 
 pub mod astm;
 pub mod charset;
+mod cursor;
 pub mod dicom;
+pub mod exchange;
 pub mod filter;
 pub mod filters;
 pub mod framer;

@@ -422,14 +422,15 @@ const FTP: &str = "AUTH TLS\r\nFEAT\r\nUSER smith\r\nPASS secret\r\nPWD\r\n";
 #[test]
 fn ftp_has_a_password_only_in_a_login_at_the_start_of_a_tcp_flow() {
     let login = "USER smith\r\nPASS secret\r\n";
-    check(Protocol::Tcp, FTP, &["Ftp"]);
-    check(Protocol::Tcp, "user smith\npass a b\n", &["Ftp"]);
+    check(Protocol::Tcp, FTP, &["FTP", "FTP", "Ftp"]);
+    check(Protocol::Tcp, "user smith\npass a b\n", &["FTP", "Ftp"]);
     let second_attempt = format!("USER anonymous\r\nPASS a@b\r\n{login}");
-    check(Protocol::Tcp, second_attempt, &["Ftp"]);
+    check(Protocol::Tcp, second_attempt, &["FTP", "FTP", "Ftp"]);
+    check(Protocol::Tcp, "USER smith\r\nPASS \r\n", &["FTP"]);
+    let protected = format!("AUTH TLS\r\n\x16\x03\x01\n{login}");
+    check(Protocol::Tcp, protected, &["FTP"]);
     for stream in [
-        "USER smith\r\nPASS \r\n".to_owned(),
         "PASS secret\r\n".to_owned(),
-        format!("AUTH TLS\r\n\x16\x03\x01\n{login}"),
         format!("QC RESULT\r\n{login}"),
         hl7("MON", &format!("OBX|1|TX|||\n{login}")),
         post("text/plain", login),

@@ -19,6 +19,7 @@ pub mod keys;
 pub mod kills;
 pub mod mqtt;
 pub mod operator_week;
+pub mod outages;
 pub mod recovery;
 pub mod reporting;
 pub mod routes;

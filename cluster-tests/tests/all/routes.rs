@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::{operator_week, routes};
+use cluster_tests::scenario::{operator_week, outages, routes};
 use common::reason::Reason;
 use testkit::skip;
 
@@ -43,4 +43,20 @@ fn every_job_of_an_operator_takes_one_command() {
     }
     assert_eq!(report.objects, 2 * size.messages);
     assert!(report.replay_is_equal);
+}
+
+/// `just scenario outages` has all faults, also those that take half a minute to notice.
+#[test]
+fn nothing_calls_a_device_well_that_is_cut_off_and_its_diagnosis_names_the_cause() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let faults = [
+        "answer-ar",
+        "route-rule",
+        "certificate-of-server",
+        "collector-frozen",
+    ];
+    let check = |outcome: outages::Outcome| assert!(outcome.noticed_after.is_some(), "{outcome:?}");
+    if outages::run(Path::new(WARD), dir.path(), &faults, check).is_none() {
+        skip("outages of a device (install faketime)");
+    }
 }

@@ -1,13 +1,15 @@
 //! Records of conversations and of their traffic.
 
-use collector_api::v1::{ConversationCounter, ConversationId, ConversationSeen, Counters, Fact};
+use collector_api::v1::{
+    ConversationCounter, ConversationId, ConversationSeen, Counters, Fact, Rejected,
+};
 use collector_api::{event, fact, password};
 use kms_client::model::GatewayRole;
 
 use super::scope::Relation;
 use super::{Ignored, Ingest, validate};
 use crate::limits::{CONVERSATIONS_MAX, COUNTERS_MAX, FACT_NAMES_MAX, MESSAGE_KINDS_MAX};
-use crate::model::{Conversation, Device, Traffic};
+use crate::model::{Conversation, Device, Traffic, answers};
 
 impl Ingest<'_> {
     /// Applies what an edge or a core knows of a conversation.
@@ -47,6 +49,26 @@ impl Ingest<'_> {
                 );
             },
         )
+    }
+
+    /// Counts the negative answers of a server.
+    pub(super) fn rejected(&mut self, rejected: Rejected) -> Result<(), Ignored> {
+        let is_edge = self.scope.role == GatewayRole::Edge;
+        let id = rejected
+            .conversation
+            .filter(|id| is_edge && validate::is_conversation(id));
+        let (id, time_ms) = (id.ok_or(Ignored::Malformed)?, self.time.ms);
+        let (device_id, service) = (&id.device_id, &id.service);
+        let (code, count) = (validate::text(&rejected.rejection), rejected.count.max(1));
+        self.with_device((device_id, service), time_ms, |ingest, device, _| {
+            let index = ingest.find_or_add(device, &id, time_ms);
+            let stored = device.conversations[index].answers.get_or_insert_default();
+            answers::add_rejections(stored, &code, count, time_ms);
+            let rejections = inventory::phrases::counted(count as usize, "rejection");
+            let message = format!("{rejections} between {device_id} and {service}: {code}.");
+            let event = ingest.event(event::REJECTED, device_id, message);
+            ingest.push(event, [service, "", &code]);
+        })
     }
 
     /// Adds the traffic of an hour.

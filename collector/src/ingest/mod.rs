@@ -30,7 +30,7 @@ use crate::cluster::declarations::Declarations;
 use crate::cluster::view::ClusterView;
 use crate::discovery::scope::ForeignHosts;
 use crate::limits::{CLOCK_WRONG_MS, COUNT_MAX, OUTAGE_MS, REPEATED_EVENT_MS, SEQUENCE_MAX};
-use crate::model::{Changes, Device, Observations, Reporter, duration_text};
+use crate::model::{Changes, Device, Observations, Reporter, answers, duration_text};
 use crate::store::Store;
 
 /// A report, and who sent it when.
@@ -131,6 +131,7 @@ pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, repo
     for Activity {
         conversation,
         age_ms,
+        answers: seen,
     } in &report.request.activity
     {
         let Some(id) = conversation else {
@@ -144,6 +145,11 @@ pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, repo
             device.replace_future_times(report.received_ms);
             device.mark_active(index, time_ms);
             device.set_edge(index, &report.gateway);
+            if let Some(mut seen) = seen.clone() {
+                seen.rejection = validate::text(&seen.rejection);
+                let stored = device.conversations[index].answers.get_or_insert_default();
+                answers::update(stored, seen, |age_ms| clock.before_now(age_ms));
+            }
             if !observations.unsaved.contains(&id.device_id) {
                 observations.unsaved.insert(id.device_id.clone());
             }
@@ -167,6 +173,7 @@ impl Ingest<'_> {
             Some(Content::Facts(seen)) => self.facts(device_id, seen),
             Some(Content::Certificate(seen)) => self.certificate(device_id, seen),
             Some(Content::Refused(refused)) => self.refused(device_id, refused),
+            Some(Content::Rejected(rejected)) => self.rejected(rejected),
             Some(Content::FlowsCut(cut)) => self.flows_cut(device_id, &cut),
             Some(Content::ArchiveGap(gap)) => self.archive_gap(device_id, &gap),
             Some(Content::EventsLost(lost)) => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use collector_api::v1::{ConversationId, Event, ObservedCertificate, ObservedFact};
+use collector_api::v1::{Answers, ConversationId, Event, ObservedCertificate, ObservedFact};
 use common::dates::is_future;
 
 use super::active_hours::ActiveHours;
@@ -49,6 +49,7 @@ pub(crate) struct Conversation {
     pub(crate) message_kinds: Vec<String>,
     pub(crate) server_facts: BTreeMap<String, String>,
     pub(crate) passwords: Passwords,
+    pub(crate) answers: Option<Answers>,
     /// Its traffic of the last day by hour since 1970, so that the list needs no query.
     pub(crate) recent: Vec<(u64, Traffic)>,
 }

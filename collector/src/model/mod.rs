@@ -5,6 +5,7 @@
 
 mod active_hours;
 mod alert;
+pub(crate) mod answers;
 mod device;
 mod feed;
 mod host;

@@ -180,6 +180,7 @@ fn event_severity(kind: &str) -> Severity {
         | event::ACTIVE_AGAIN
         | event::GATEWAY_STARTED => Severity::Informational,
         event::REFUSED
+        | event::REJECTED
         | event::FLOWS_CUT
         | event::SILENT
         | event::DUPLICATE_HARDWARE

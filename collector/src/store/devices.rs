@@ -109,6 +109,7 @@ fn add_conversation(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> 
         server_facts: from_json(row, 14)?,
         listen: row.get(15)?,
         passwords: from_json(row, 16)?,
+        answers: message(row, 17)?,
         recent: Vec::new(),
     });
     Ok(())
@@ -120,7 +121,7 @@ fn save_conversation(
     conversation: &Conversation,
 ) -> rusqlite::Result<()> {
     let replace =
-        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        "REPLACE INTO conversations VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     transaction.prepare_cached(replace)?.execute(params![
         device_id,
         int(conversation.number),
@@ -139,6 +140,7 @@ fn save_conversation(
         json(&conversation.server_facts)?,
         conversation.listen,
         json(&conversation.passwords)?,
+        conversation.answers.as_ref().map(Message::encode_to_vec),
     ])?;
     Ok(())
 }

@@ -20,7 +20,17 @@ pub(super) fn migrate(connection: &mut Connection, version: usize) -> rusqlite::
 pub(super) const APPLICATION_ID: i64 = 0x5761_7264;
 
 /// Each entry raises the version by one. A released entry never changes.
-pub(super) const MIGRATIONS: &[&str] = &[OBSERVATIONS, FINDINGS, FEEDS, SIEM_CURSORS, HYGIENE];
+pub(super) const MIGRATIONS: &[&str] = &[
+    OBSERVATIONS,
+    FINDINGS,
+    FEEDS,
+    SIEM_CURSORS,
+    HYGIENE,
+    ANSWERS,
+];
+
+/// A `ward.collector.v1.Answers`, or NULL.
+const ANSWERS: &str = "ALTER TABLE conversations ADD COLUMN answers BLOB;";
 
 /// The mechanisms of a conversation's passwords, as JSON; and since when a gateway reports.
 const HYGIENE: &str = "

@@ -1,6 +1,8 @@
-//! Names are bounded text. They and passwords are found alike in whatever pieces a stream arrives.
+//! Names are bounded text. They, passwords and answers are found alike in whatever pieces a stream
+//! arrives.
 #![no_main]
 
+use protocols::exchange::{Awaited, ExchangeReader, Role};
 use protocols::names::{Finding, NAME_BYTES_MAX, NameReader};
 use protocols::protocol::Protocol;
 
@@ -15,6 +17,14 @@ fn read(protocol: Protocol, stream: &[u8], piece_bytes: usize) -> Vec<String> {
             }
             all.push(format!("{finding:?}"));
         });
+    }
+    if let Some(mut reader) = ExchangeReader::new(protocol, Role::Either) {
+        let mut awaited = Awaited::Nothing;
+        for piece in stream.chunks(piece_bytes) {
+            reader.read(piece, &mut awaited, &mut |event| {
+                all.push(format!("{event:?}"));
+            });
+        }
     }
     all
 }

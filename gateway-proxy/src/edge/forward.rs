@@ -216,7 +216,11 @@ impl ForwardToCore {
                 filter.ok_or_else(|| self.report_refusal(connection, RejectReason::Denied))?;
             connection.local.filter_with(filter);
         }
-        let peer = LocalPeer::Device(connection.source.ip(), self.route.listen);
+        let peer = LocalPeer::Device {
+            ip: connection.source.ip(),
+            listen: self.route.listen,
+            is_cluster_route: self.route.version.is_some(),
+        };
         let tls = connection.local.tls_version();
         Ok(FlowRecord::new(&info, open, peer, tls))
     }

@@ -271,7 +271,7 @@ struct CountingTap {
     tap: Box<dyn Tap>,
     counters: Arc<FlowCounters>,
     direction: Direction,
-    /// Until the first bytes were copied for the reporter, if there is one.
+    /// For as long as the reporter, if there is one, can use the bytes.
     sampler: Option<Sampler>,
     /// Until the first bytes.
     unlogged: Option<Arc<RegistryEntry>>,
@@ -298,7 +298,7 @@ impl Tap for CountingTap {
         counter.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         self.tap.record(bytes);
         self.sampler
-            .take_if(|sampler| !sampler.copy(&self.counters, self.direction, bytes));
+            .take_if(|sampler| !sampler.read(&self.counters, self.direction, bytes));
     }
 
     fn accepted(&mut self) {

@@ -1,7 +1,7 @@
 //! What is known of one conversation: its local connection, names, kinds of message, mechanisms
 //! of passwords, and traffic.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::time::Instant;
 
@@ -10,6 +10,7 @@ use collector_api::v1::{self, record::Event};
 use common::address::HostPort;
 use protocols::names::{Name, NameKind, PasswordMechanism};
 
+use super::answers::Answers;
 use super::events::{Events, bounded_text, fact};
 use super::latest::Latest;
 use super::limits::{MESSAGE_KINDS_MAX, UNUSED_TIME};
@@ -32,7 +33,11 @@ pub(super) struct Conversation {
     pub(super) traffic: Traffic,
     /// When a flow was last opened or carried bytes.
     pub(super) active_at: Instant,
+    pub(super) answers: Answers,
 }
+
+/// What the next report has of each conversation that was active: when, and its answers.
+pub(super) type Active = HashMap<ConversationKey, (Instant, Answers)>;
 
 /// The connection between this gateway and the device or the server.
 #[derive(Hash, PartialEq)]
@@ -66,6 +71,7 @@ impl Conversation {
             has_news: false,
             traffic: Traffic::default(),
             active_at: now,
+            answers: Answers::default(),
         }
     }
 
@@ -79,7 +85,7 @@ impl Conversation {
     ) {
         let (server, listen) = match peer {
             LocalPeer::Server(service) => (Some(service.upstream.clone()), None),
-            LocalPeer::Device(_, listen) => (None, Some(*listen)),
+            LocalPeer::Device { listen, .. } => (None, Some(*listen)),
             LocalPeer::ListeningDevice(_) | LocalPeer::ConnectingServer(_) => (None, None),
         };
         let link = Link {
@@ -151,6 +157,16 @@ impl Conversation {
         self.link.touch(at);
         if has_names {
             self.device_names.touch(at);
+        }
+    }
+
+    /// Puts its present state into the next report.
+    pub(super) fn mark_active(&self, active: &mut Active) {
+        let state = (self.active_at, self.answers);
+        if let Some(known) = active.get_mut(&self.key) {
+            *known = state;
+        } else {
+            active.insert(self.key.clone(), state);
         }
     }
 

@@ -12,14 +12,17 @@ use std::time::Instant;
 
 use archive::tap::Direction;
 use collector_api::v1::{self, record::Event};
+use protocols::exchange::Rejection;
 use protocols::names::{Finding, NameReader, PasswordMechanism};
 use protocols::protocol::Protocol;
 
-use super::conversation::{Conversation, Traffic};
+use super::answers::Progress;
+use super::conversation::{Active, Conversation, Traffic};
 use super::devices::Devices;
 use super::events::Events;
 use super::limits::{CONVERSATIONS_MAX, COUNTERS_PER_RECORD_MAX, HELD_BYTES_MAX};
-use super::observation::{ConversationKey, FlowCounters, LocalPeer, ObservedFlow};
+use super::observation::{ConversationKey, FlowCounters, Incident, LocalPeer, ObservedFlow};
+use super::tallies::Tallies;
 
 /// See the module.
 #[derive(Default)]
@@ -31,6 +34,8 @@ pub(super) struct Flows {
     unlinked: Vec<u64>,
     /// The conversations with news since the last tick.
     changed: Vec<Shared>,
+    /// The conversations with a provisional rejection.
+    provisional: Vec<Shared>,
     /// Of all readers.
     held_bytes: usize,
 }
@@ -47,6 +52,10 @@ struct LiveFlow {
     counters: Arc<FlowCounters>,
     /// What its conversation has of it.
     counted: Traffic,
+    /// The same of its answers, and of the positive ones.
+    counted_answers: [u32; 2],
+    /// Since the last sweep: the last one, and how many.
+    rejections: Option<(Rejection, u64)>,
     has_names: bool,
     /// They are in use for as long as it is active.
     passwords: BTreeSet<PasswordMechanism>,
@@ -87,7 +96,15 @@ impl Flows {
             }
         };
         let counted = flow.bytes_before.map(|bytes| Traffic { flows: 1, bytes });
+        if let LocalPeer::Device {
+            is_cluster_route, ..
+        } = flow.peer
+        {
+            conversation.borrow_mut().answers.is_cluster_route = is_cluster_route;
+        }
         let live = LiveFlow {
+            counted_answers: counted.map_or([0; 2], |_| answers_of(&flow.counters)),
+            rejections: None,
             conversation,
             peer: flow.peer,
             tls,
@@ -134,6 +151,26 @@ impl Flows {
         self.held_bytes += flow.held_bytes();
     }
 
+    /// A message of this kind has passed.
+    pub(super) fn add_kind(&mut self, number: u64, kind: &str) {
+        if let Some(flow) = self.live.get(&number)
+            && flow.conversation.borrow_mut().add_kind(kind)
+        {
+            self.changed.push(Rc::clone(&flow.conversation));
+        }
+    }
+
+    /// A negative answer has passed.
+    pub(super) fn add_rejection(&mut self, number: u64, rejection: Rejection) {
+        if let Some(flow) = self.live.get_mut(&number) {
+            let (last, count) = flow.rejections.get_or_insert((rejection, 0));
+            *count += 1;
+            if !rejection.is_provisional() {
+                *last = rejection;
+            }
+        }
+    }
+
     /// Logs what is new of the flows that have reached their servers.
     pub(super) fn log_news(&mut self, events: &mut Events) {
         let is_unlinked = |number: &u64| self.live.get(number).is_some_and(|it| !it.link(events));
@@ -148,7 +185,8 @@ impl Flows {
     pub(super) fn sweep(
         &mut self,
         last_sweep: Instant,
-        active: &mut HashMap<ConversationKey, Instant>,
+        active: &mut Active,
+        tallies: &mut Tallies,
         events: &mut Events,
     ) {
         let now = events.now;
@@ -158,21 +196,33 @@ impl Flows {
             let is_first = flow.counted.flows == 0;
             // The earliest moment that it can have been: a later one could follow a refusal.
             let at = flow.since.max(last_sweep).min(now);
-            let is_active = flow.count(at);
+            let progress = flow.count(at);
             if is_first && has_ended {
                 flow.link(events);
             }
-            if is_active && flow.peer.is_device() {
-                let conversation = flow.conversation.borrow();
-                match active.get_mut(&conversation.key) {
-                    Some(known) => *known = conversation.active_at,
-                    None => drop(active.insert(conversation.key.clone(), conversation.active_at)),
+            if let Some(progress) = progress.filter(|_| flow.peer.is_device()) {
+                let mut conversation = flow.conversation.borrow_mut();
+                let was_provisional = conversation.answers.is_provisional();
+                if let Some(rejections) = conversation.answers.add(progress, at) {
+                    tally(tallies, &conversation, rejections, events);
                 }
+                if conversation.answers.is_provisional() && !was_provisional {
+                    self.provisional.push(Rc::clone(&flow.conversation));
+                }
+                conversation.mark_active(active);
             }
             if has_ended {
                 self.held_bytes -= flow.held_bytes();
             }
             !has_ended
+        });
+        self.provisional.retain(|shared| {
+            let mut conversation = shared.borrow_mut();
+            if let Some(rejections) = conversation.answers.settle(now) {
+                tally(tallies, &conversation, rejections, events);
+                conversation.mark_active(active);
+            }
+            conversation.answers.is_provisional()
         });
     }
 
@@ -252,14 +302,17 @@ impl LiveFlow {
         is_accepted
     }
 
-    /// Adds its new traffic to its conversation. Returns whether there was any.
-    fn count(&mut self, at: Instant) -> bool {
+    /// Adds its new traffic to its conversation. Returns what is new, if anything is.
+    fn count(&mut self, at: Instant) -> Option<Progress> {
         let total = Traffic {
             flows: 1,
             bytes: self.counters.bytes(),
         };
-        if total == self.counted || !self.counters.is_accepted.load(Ordering::Relaxed) {
-            return false;
+        let answers = answers_of(&self.counters);
+        let is_same =
+            total == self.counted && answers == self.counted_answers && self.rejections.is_none();
+        if is_same || !self.counters.is_accepted.load(Ordering::Relaxed) {
+            return None;
         }
         let more = Traffic {
             flows: total.flows - self.counted.flows,
@@ -271,7 +324,14 @@ impl LiveFlow {
         for mechanism in &self.passwords {
             conversation.add_password(*mechanism, at);
         }
-        true
+        let before = std::mem::replace(&mut self.counted_answers, answers);
+        Some(Progress {
+            has_bytes: more.bytes.map(|bytes| bytes > 0),
+            was_answered: answers[0] != before[0],
+            was_accepted: answers[1] != before[1],
+            is_waiting: self.counters.awaited().is_due(),
+            rejections: self.rejections.take(),
+        })
     }
 
     fn held_bytes(&self) -> usize {
@@ -281,4 +341,18 @@ impl LiveFlow {
         });
         held.sum()
     }
+}
+
+fn answers_of(counters: &FlowCounters) -> [u32; 2] {
+    [&counters.answers, &counters.acceptances].map(|count| count.load(Ordering::Acquire))
+}
+
+fn tally(
+    tallies: &mut Tallies,
+    conversation: &Conversation,
+    (rejection, count): (Rejection, u64),
+    events: &mut Events,
+) {
+    let incident = Incident::Rejected(conversation.key.clone(), rejection);
+    events.dropped += u64::from(!tallies.add(incident, conversation.active_at, count));
 }

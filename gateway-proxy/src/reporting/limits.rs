@@ -34,6 +34,15 @@ pub(super) const CONVERSATIONS_MAX: usize = 200_000;
 /// Kinds of message of one conversation.
 pub(super) const MESSAGE_KINDS_MAX: usize = 64;
 
+/// The latest pauses of a conversation, whose median is its usual one.
+pub(super) const PAUSES_MAX: usize = 9;
+
+/// A request for credentials or for a repetition is a rejection without an acceptance in this time.
+pub(super) const PROVISIONAL_TIME: Duration = Duration::from_secs(4);
+
+/// A server that rejects now and then counts as rejecting for so long at most after the last time.
+pub(super) const REJECTION_HOLD_MAX: Duration = Duration::from_secs(600);
+
 /// Conversations in one record of counters.
 pub(super) const COUNTERS_PER_RECORD_MAX: usize = 1_000;
 
@@ -64,6 +73,9 @@ pub(super) const TALLY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// See [`TALLY_INTERVAL`].
 pub(super) const TALLY_INTERVAL_MAX: Duration = Duration::from_secs(300);
+
+/// The longest time between two records of a refusal that had stopped and has come back.
+pub(super) const TALLY_RESUMED_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Different refusals of one device; further ones are counted without source and detail.
 pub(super) const TALLIES_PER_DEVICE_MAX: usize = 32;

@@ -1,6 +1,6 @@
 //! Reports what the gateway observes to a collector (ADR 0054). Nothing here can stop, slow or fail
-//! a flow or a start: the data threads only push to a bounded queue, and what does not fit anywhere
-//! is counted and reported as lost.
+//! a flow or a start: the data threads count answers and push to a bounded queue, and what does not
+//! fit anywhere is counted and reported as lost.
 //!
 //! ```text
 //! data threads                observer's thread                         sender's thread
@@ -9,9 +9,11 @@
 //! refusal, cut, gap ──┘        └▶ tallies ───────────────┘        ▲ acknowledged ◀──────┘
 //! ```
 
+mod answers;
 mod conversation;
 mod devices;
 mod events;
+mod exchange;
 mod flows;
 mod latest;
 mod limits;

@@ -2,13 +2,14 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Instant;
 
 use archive::tap::Direction;
 use collector_api::v1;
 use common::ids::{DeviceId, ServiceName};
 use common::networks::AllowedSources;
+use protocols::exchange::{Awaited, Rejection};
 use protocols::protocol::Protocol;
 
 use crate::config::Service;
@@ -19,6 +20,10 @@ pub(super) enum Observation {
     Flow(Box<ObservedFlow>),
     /// The next of the first bytes of a direction.
     Sample(Arc<FlowCounters>, Direction, Vec<u8>),
+    /// A kind of message that is new to its flow.
+    Kind(Arc<FlowCounters>, Box<str>),
+    /// A negative answer.
+    Rejection(Arc<FlowCounters>, Rejection),
     /// Something that is counted: when, and how much.
     Incident(Box<Incident>, Instant, u64),
     /// A certificate is used.
@@ -37,6 +42,12 @@ pub(crate) struct FlowCounters {
     pub(crate) to_service: AtomicU64,
     /// Bytes forwarded to the device.
     pub(crate) to_device: AtomicU64,
+    /// Answers of any kind. Only changes matter, so it may wrap.
+    pub(crate) answers: AtomicU32,
+    /// The same of positive answers.
+    pub(crate) acceptances: AtomicU32,
+    /// An [`Awaited`]. One task writes it, for both directions.
+    pub(crate) awaited: AtomicU8,
 }
 
 impl FlowCounters {
@@ -46,6 +57,11 @@ impl FlowCounters {
             Direction::ToService => &self.to_service,
             Direction::ToDevice => &self.to_device,
         }
+    }
+
+    /// Which answer the flow waits for.
+    pub(super) fn awaited(&self) -> Awaited {
+        Awaited::ALL[usize::from(self.awaited.load(Ordering::Relaxed))]
     }
 
     /// Bytes from the device, and to it.
@@ -93,7 +109,11 @@ impl ConversationKey {
 #[derive(Clone, Debug)]
 pub(crate) enum LocalPeer {
     /// At an edge: the device has connected from this address to this listener.
-    Device(IpAddr, std::net::SocketAddr),
+    Device {
+        ip: IpAddr,
+        listen: SocketAddr,
+        is_cluster_route: bool,
+    },
     /// At an edge: the gateway has connected to the device.
     ListeningDevice(Option<IpAddr>),
     /// At a core: the gateway has connected to this service's server.
@@ -110,12 +130,12 @@ impl LocalPeer {
 
     /// Whether this gateway is the flow's edge.
     pub(crate) fn is_device(&self) -> bool {
-        matches!(self, Self::Device(..) | Self::ListeningDevice(_))
+        matches!(self, Self::Device { .. } | Self::ListeningDevice(_))
     }
 
     pub(super) fn ip(&self) -> Option<IpAddr> {
         match self {
-            Self::Device(ip, _) => Some(*ip),
+            Self::Device { ip, .. } => Some(*ip),
             Self::ListeningDevice(ip) | Self::ConnectingServer(ip) => *ip,
             Self::Server(_) => None,
         }
@@ -126,6 +146,8 @@ impl LocalPeer {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Incident {
     Refused(Refusal),
+    /// By the server.
+    Rejected(ConversationKey, Rejection),
     /// With a reason of [`collector_api::refusal`].
     Cut(DeviceId, &'static str),
     /// With its cause; counted in bytes.

@@ -128,6 +128,10 @@ impl<'a> Observer<'a> {
             Observation::Sample(flow, direction, bytes) => {
                 self.flows.read(flow.number, direction, &bytes, events);
             }
+            Observation::Kind(flow, kind) => self.flows.add_kind(flow.number, &kind),
+            Observation::Rejection(flow, rejection) => {
+                self.flows.add_rejection(flow.number, rejection)
+            }
             Observation::Incident(incident, at, amount) => {
                 events.dropped += u64::from(!self.tallies.add(*incident, at, amount));
             }
@@ -153,7 +157,9 @@ impl<'a> Observer<'a> {
             // Of two values, the collector takes the later record's for the current one.
             events.records[begin..].sort_by_key(|record| record.time_ms);
             self.tallies.scan(interval_max, now);
-            self.shared.active().retain(|_, at| now < *at + UNUSED_TIME);
+            self.shared
+                .active()
+                .retain(|_, (at, _)| now < *at + UNUSED_TIME);
         }
         if let dropped @ 1.. = std::mem::take(&mut events.dropped) {
             self.tallies.add(Incident::Lost("queue-full"), now, dropped);
@@ -200,8 +206,12 @@ impl<'a> Observer<'a> {
         let is_due = is_last || is_late || hour_ms != self.hour_ms;
         if is_due || now >= self.swept_at + SWEEP_INTERVAL {
             let last_sweep = std::mem::replace(&mut self.swept_at, now);
-            self.flows
-                .sweep(last_sweep, &mut self.shared.active(), events);
+            self.flows.sweep(
+                last_sweep,
+                &mut self.shared.active(),
+                &mut self.tallies,
+                events,
+            );
         }
         if is_due && self.options.is_edge {
             self.flows.log_counters(hour_ms, events);

@@ -75,10 +75,11 @@ impl Queue {
     /// Returns whether the observation was taken. One that is not is counted as lost.
     pub(super) fn push(&self, observation: Observation) -> bool {
         let limit = match observation {
-            Observation::Sample(..) => QUEUE_SAMPLE_BYTES_MAX,
-            Observation::Flow(_) | Observation::Incident(..) | Observation::Certificate(..) => {
-                QUEUE_BYTES_MAX
-            }
+            Observation::Sample(..) | Observation::Kind(..) => QUEUE_SAMPLE_BYTES_MAX,
+            Observation::Flow(_)
+            | Observation::Rejection(..)
+            | Observation::Incident(..)
+            | Observation::Certificate(..) => QUEUE_BYTES_MAX,
         };
         let size = size(&observation);
         let before = self.bytes.fetch_add(size, Ordering::Relaxed);
@@ -136,6 +137,7 @@ fn size(observation: &Observation) -> usize {
     match observation {
         Observation::Sample(_, _, bytes) => 96 + bytes.len(),
         Observation::Certificate(_, der) => 192 + der.len(),
+        Observation::Kind(..) | Observation::Rejection(..) => 96,
         Observation::Flow(_) => 256,
         Observation::Incident(..) => 512,
     }

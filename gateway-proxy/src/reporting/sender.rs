@@ -6,6 +6,7 @@ use std::time::Instant;
 use collector_api::{CollectorClient, v1};
 use tokio::time::{sleep, timeout};
 
+use super::answers::Answers;
 use super::limits::{
     REPORT_ACTIVITY_MAX, REPORT_INTERVAL, REPORT_RETRY_INTERVAL, REPORT_WARNING_DELAY,
     STOP_SEND_TIMEOUT,
@@ -109,8 +110,8 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
     if let Err(error) = report(request).await {
         shared.spool().release_adopted();
         let mut newer = shared.active();
-        for (conversation, at) in active {
-            newer.entry(conversation).or_insert(at);
+        for (conversation, state) in active {
+            newer.entry(conversation).or_insert(state);
         }
         return Err(error);
     }
@@ -119,9 +120,10 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, String> 
     Ok(if is_empty { 0 } else { backlog })
 }
 
-fn activity((conversation, at): &(ConversationKey, Instant)) -> v1::Activity {
+fn activity((conversation, (at, answers)): &(ConversationKey, (Instant, Answers))) -> v1::Activity {
     v1::Activity {
         conversation: Some(conversation.to_wire()),
         age_ms: at.elapsed().as_millis() as u64,
+        answers: Some(answers.to_wire(sys::clock::monotonic())),
     }
 }

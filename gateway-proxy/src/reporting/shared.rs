@@ -1,14 +1,12 @@
 //! What the observer's and the sender's threads share.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
 
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use super::observation::ConversationKey;
+use super::conversation::Active;
 use super::spool::Spool;
 use super::state::ReportingState;
 
@@ -17,7 +15,7 @@ pub(super) struct Shared {
     /// Locked during disk I/O, and so by these two threads alone.
     spool: Mutex<Spool>,
     /// When each conversation was active that no answered report has named since.
-    active: Mutex<HashMap<ConversationKey, Instant>>,
+    active: Mutex<Active>,
     pub(super) state: Arc<ReportingState>,
     /// When the collector last lost records of this gateway, by its answers; 0 for never.
     pub(super) store_lost_ms: AtomicU64,
@@ -46,7 +44,7 @@ impl Shared {
         self.spool.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn active(&self) -> MutexGuard<'_, HashMap<ConversationKey, Instant>> {
+    pub(super) fn active(&self) -> MutexGuard<'_, Active> {
         self.active.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! Counts refusals, cut flows, gaps and losses of the same kind. The first of a kind is logged at
+//! Counts refusals, rejections, cut flows, gaps and losses. The first of a kind is logged at
 //! once, later ones together and at growing intervals. A scan fills a table of its own, so that it
 //! can neither fill the log nor hide the refusals of devices.
 
@@ -12,7 +12,7 @@ use common::ids::DeviceId;
 use super::events::{Events, bounded_text};
 use super::limits::{
     PERMITTED_NETWORKS_MAX, TALLIES_MAX, TALLIES_PER_DEVICE_MAX, TALLY_INTERVAL,
-    UNKNOWN_SOURCES_MAX,
+    TALLY_INTERVAL_MAX, TALLY_RESUMED_INTERVAL, UNKNOWN_SOURCES_MAX,
 };
 use super::neighbours::Neighbours;
 use super::observation::{Incident, Refusal};
@@ -31,6 +31,9 @@ struct Tally {
     /// What is not logged yet, and since when.
     unlogged: Option<(u64, Instant)>,
     last_at: Instant,
+    /// The time between the last two.
+    gap: Duration,
+    logged_at: Instant,
     /// No record is made before.
     next_at: Instant,
     interval: Duration,
@@ -64,11 +67,20 @@ impl Tallies {
         let tally = self.all.entry(incident).or_insert(Tally {
             unlogged: None,
             last_at: at,
+            gap: Duration::ZERO,
+            logged_at: at,
             next_at: at,
             interval: TALLY_INTERVAL,
         });
         let (sum, _) = tally.unlogged.get_or_insert((0, at));
         *sum = sum.saturating_add(amount);
+        // The device may have got through in the pause, which has ended the former refusal.
+        let gap = at.saturating_duration_since(tally.last_at);
+        let has_resumed = gap > tally.gap.max(TALLY_INTERVAL) * 3 / 2;
+        if has_resumed && tally.interval <= TALLY_INTERVAL_MAX {
+            tally.next_at = tally.next_at.min(tally.logged_at + TALLY_RESUMED_INTERVAL);
+        }
+        tally.gap = gap;
         tally.last_at = tally.last_at.max(at);
         self.due_at = Some(
             self.due_at
@@ -95,6 +107,7 @@ impl Tallies {
                 let first_ms = events.wall_ms(first_at);
                 let (device, event) = describe(incident, amount, first_ms, (neighbours, now));
                 events.push(device, tally.last_at, event);
+                tally.logged_at = now;
                 tally.next_at = now + tally.interval.min(interval_max);
                 tally.interval = (2 * tally.interval).min(interval_max);
             }
@@ -151,6 +164,14 @@ fn describe<'a>(
                 source_mac: text(mac),
             };
             (refusal.device.as_ref(), Event::Refused(refused))
+        }
+        Incident::Rejected(conversation, rejection) => {
+            let rejected = v1::Rejected {
+                conversation: Some(conversation.to_wire()),
+                rejection: rejection.to_string(),
+                count,
+            };
+            (Some(&conversation.device), Event::Rejected(rejected))
         }
         Incident::Cut(device, reason) => {
             let reason = (*reason).to_owned();
@@ -231,6 +252,17 @@ mod tests {
         }
         assert_eq!(records.iter().map(|it| it.count).sum::<u64>(), 3_600);
         assert!(records.len() < 25, "{}", records.len());
+    }
+
+    #[test]
+    fn a_refusal_that_comes_back_after_a_pause_is_logged_soon() {
+        let (mut tallies, start) = (Tallies::default(), sys::clock::monotonic());
+        let logged = (0..260).chain(265..290).filter(|second| {
+            let now = start + Duration::from_secs(*second);
+            tallies.add(refusal("DENIED", 1), now, 1);
+            !log(&mut tallies, now, false).is_empty()
+        });
+        assert!(logged.collect::<Vec<_>>().ends_with(&[127, 255, 275]));
     }
 
     #[test]

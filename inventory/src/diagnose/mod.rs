@@ -1,90 +1,76 @@
 //! Why a device does not get through, and what to do.
 
+mod answers;
+mod diagnosis;
 mod reasons;
 mod refusal;
 
 use collector_api::v1;
 use kms_client::model::ContainLevel;
-use serde::Serialize;
 
-use crate::limits::ARCHIVE_GAP_RECENT_MS;
+use self::answers::Exchange;
+pub use self::diagnosis::{Cause, Diagnosis};
+use crate::gateway_row::GatewayRow;
+use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
 use crate::phrases::{self, age};
-use crate::row::{Row, State};
-use crate::snapshot::Snapshot;
+use crate::row::{Protection, Row, State};
 
-/// One line why, and one what to do. Both may have text that a device chose.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Diagnosis {
-    /// For programs.
-    pub cause: Cause,
-    /// With the cause `refused`: the gateway's reason. Otherwise empty.
-    pub reason: String,
-    /// Why it does not get through, or that it does.
-    pub why: String,
-    /// What to do.
-    pub advice: String,
+/// What a diagnosis needs besides the row.
+pub(crate) struct Diagnoser<'a> {
+    /// By id.
+    pub(crate) gateways: &'a [GatewayRow],
+    /// Whether the collector answers.
+    pub(crate) is_observed: bool,
+    /// Whether the cluster's routes could not be read.
+    pub(crate) lacks_routes: bool,
+    pub(crate) now_ms: u64,
 }
 
-/// Why a device does not get through.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Cause {
-    /// It does get through.
-    None,
-    /// The host is not enrolled.
-    NotEnrolled,
-    /// It is revoked or retired.
-    Revoked,
-    /// It is restricted or isolated.
-    Contained,
-    /// A gateway cannot apply its route.
-    RouteFailed,
-    /// A gateway has not applied its route yet.
-    RoutePending,
-    /// Its gateway has no contact with the cluster, or does not report.
-    GatewayNotReporting,
-    /// A gateway refuses it.
-    Refused,
-    /// It is absent as planned.
-    Absent,
-    /// It has no route.
-    NoRoute,
-    /// The collector was not read.
-    NotObserved,
-    /// It has never connected.
-    NeverSeen,
-    /// It has always sent, and does not.
-    Silent,
-    /// It gets through, and is not archived.
-    NotArchived,
-}
-
-impl Diagnosis {
-    fn new(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
-        Self {
-            cause,
-            reason: String::new(),
-            why: why.into(),
-            advice: advice.into(),
-        }
-    }
-}
-
-impl Snapshot {
-    /// Diagnoses a row. `events` may be empty. With the device's events it counts all its recent
-    /// refusals, and with refusals that name no device it finds those at the device's listeners.
-    #[must_use]
-    pub fn diagnose(&self, row: &Row, events: &[v1::Event]) -> Diagnosis {
+impl Diagnoser<'_> {
+    pub(crate) fn diagnose(&self, row: &Row, events: &[v1::Event]) -> Diagnosis {
         let now_ms = self.now_ms;
+        let (removed, exchanges): (Vec<_>, Vec<_>) = self
+            .exchanges(row)
+            .partition(|exchange| !self.lacks_routes && exchange.has_lost_route());
         let found = not_in_service(row, now_ms)
             .or_else(|| contained(row, now_ms))
             .or_else(|| route_failed(row))
             .or_else(|| self.gateway_away(row))
             .or_else(|| route_pending(row))
+            .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
             .or_else(|| refusal::own(row, events, now_ms))
-            .or_else(|| absent(row, now_ms))
-            .or_else(|| refusal::at_listener(row, events, now_ms));
-        found.unwrap_or_else(|| self.by_traffic(row))
+            .or_else(|| absent(row, now_ms));
+        found.unwrap_or_else(|| {
+            let diagnosis = with_exposure(self.by_traffic(row, &exchanges), row);
+            let is_pausing = exchanges.iter().any(Exchange::is_in_usual_pause);
+            refusal::at_listener(row, events, now_ms, diagnosis, is_pausing)
+        })
+    }
+
+    /// The current conversations, the latest first.
+    fn exchanges<'a>(&self, row: &'a Row) -> impl Iterator<Item = Exchange<'a>> + use<'a> {
+        let last_ms = row
+            .observed
+            .as_ref()
+            .map_or(0, |observed| observed.last_seen_ms);
+        let peers = row.peers.iter();
+        let current = peers.filter(move |peer| peer.last_seen_ms + PEER_CURRENT_MS >= last_ms);
+        let now_ms = self.now_ms;
+        current.filter_map(move |peer| {
+            Some(Exchange {
+                row,
+                peer,
+                conversation: peer.conversation.as_ref()?,
+                now_ms,
+            })
+        })
+    }
+
+    fn gateway(&self, id: &str) -> Option<&GatewayRow> {
+        let index = self
+            .gateways
+            .binary_search_by_key(&id, |row| &row.gateway.id);
+        index.ok().map(|index| &self.gateways[index])
     }
 
     fn gateway_away(&self, row: &Row) -> Option<Diagnosis> {
@@ -96,15 +82,18 @@ impl Snapshot {
             let since = phrases::clock(self.now_ms.saturating_sub(lasts_ms), self.now_ms);
             let why =
                 format!("its gateway {id} has had no contact with the cluster since {since}.");
-            return Some(Diagnosis::new(cause, why, check));
+            return Some(Diagnosis::bad(cause, why, check));
         }
         match &gateway.reporter {
-            Some(reporter) if !reporter.reporting => {
+            Some(reporter)
+                if !reporter.reporting
+                    || reporter.last_report_ms + REPORT_AGE_MAX_MS < self.now_ms =>
+            {
                 let since = phrases::clock(reporter.last_report_ms, self.now_ms);
                 let why = format!("not known: its gateway {id} has not reported since {since}.");
-                Some(Diagnosis::new(cause, why, check))
+                Some(Diagnosis::unknown(cause, why, check))
             }
-            None if self.is_observed => Some(Diagnosis::new(
+            None if self.is_observed => Some(Diagnosis::unknown(
                 cause,
                 format!("not known: its gateway {id} has never reported to the collector."),
                 format!("Set `address` under [collector] in the gateway.toml of {id}."),
@@ -114,28 +103,27 @@ impl Snapshot {
     }
 
     /// The diagnosis of a device that nothing is known to stop.
-    fn by_traffic(&self, row: &Row) -> Diagnosis {
+    fn by_traffic(&self, row: &Row, exchanges: &[Exchange<'_>]) -> Diagnosis {
         let (id, gateway) = (&row.id, &row.gateway);
-        let last = row.peers.iter().find(|peer| peer.conversation.is_some());
         let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
         if !self.is_observed {
             let routes = match row.routes.is_empty() {
                 true => "the cluster shows no route of it",
                 false => "its routes are in force",
             };
-            return Diagnosis::new(
+            return Diagnosis::unknown(
                 Cause::NotObserved,
                 format!("not known: {routes}, and no collector says what its gateway has seen."),
                 "Look at the gateway's log, or at its open connections (ward gateway flows).",
             );
         }
-        if last_ms == 0 {
+        let Some(diagnosis) = self.by_answers(exchanges) else {
             return never_seen(row);
-        }
+        };
         let ago = age(last_ms, self.now_ms);
-        if row.state == State::Silent {
+        if row.state == State::Silent && !diagnosis.status.is_bad() {
             let since = phrases::clock(last_ms, self.now_ms);
-            return Diagnosis::new(
+            return Diagnosis::bad(
                 Cause::Silent,
                 format!(
                     "silent since {since} ({ago}), longer than ever before; {gateway} has refused nothing."
@@ -145,15 +133,53 @@ impl Snapshot {
                 ),
             );
         }
-        let peer = last.map_or(String::new(), |peer| format!(" to {}", peer.name));
-        let why = format!("gets through: it last talked{peer} {ago} ago, at {gateway}.");
-        let unarchived = self.archive_fault(row, &why);
-        unarchived.unwrap_or_else(|| Diagnosis::new(Cause::None, why, "Nothing to do."))
+        if diagnosis.status.is_good() || diagnosis.cause == Cause::Unconfirmed {
+            return self.archive_fault(row, &diagnosis).unwrap_or(diagnosis);
+        }
+        diagnosis
     }
 
-    /// For a device that gets through. The cluster knows only that a core fails to archive some
+    /// One conversation that fails is the device's diagnosis. One that gets through is not evidence
+    /// for the others, which are named.
+    fn by_answers(&self, exchanges: &[Exchange<'_>]) -> Option<Diagnosis> {
+        let mut all: Vec<_> = exchanges
+            .iter()
+            .map(|exchange| (exchange.diagnose(), exchange))
+            .collect();
+        all.sort_by_key(|(diagnosis, _)| (!diagnosis.status.is_bad(), !diagnosis.status.is_good()));
+        let mut all = all.into_iter();
+        let (mut first, exchange) = all.next()?;
+        let core = &exchange.conversation.core;
+        let is_core_away = self
+            .gateway(core)
+            .is_some_and(|row| row.gateway.without_lease_ms.is_some());
+        if is_core_away && !first.status.is_good() {
+            let note = format!("Its core gateway {core} has no contact with the cluster.");
+            first = first.with_note(&note, &format!("First check that {core} runs."));
+        }
+        let others = all.filter(|(diagnosis, _)| !diagnosis.status.is_good());
+        let others: Vec<_> = others
+            .map(|(_, Exchange { peer, .. })| {
+                format!(
+                    "{} (last traffic {} ago)",
+                    peer.name,
+                    age(peer.last_seen_ms, self.now_ms)
+                )
+            })
+            .collect();
+        if others.is_empty() {
+            return Some(first);
+        }
+        let note = format!("Not confirmed: {}.", phrases::first_of(&others, 3));
+        Some(first.with_note(
+            &note,
+            "If it should be sending to those, check at their servers.",
+        ))
+    }
+
+    /// For a device with traffic. The cluster knows only that a core fails to archive some
     /// devices; a recent gap shows that this is one of them.
-    fn archive_fault(&self, row: &Row, why: &str) -> Option<Diagnosis> {
+    fn archive_fault(&self, row: &Row, diagnosis: &Diagnosis) -> Option<Diagnosis> {
         let (id, observed) = (&row.id, row.observed.as_ref()?);
         let conversations = row.peers.iter().filter_map(|it| it.conversation.as_ref());
         let is_its_core = |id: &str| {
@@ -166,21 +192,60 @@ impl Snapshot {
             let is_of_archive = |it: &&String| it.starts_with("ARCHIVE_") || *it == NO_DATA_KEY;
             Some((&core.id, core.faults.iter().find(is_of_archive)?))
         })?;
-        let (cause, whom) = match observed
+        let since_gap_ms = observed
             .last_seen_ms
-            .saturating_sub(observed.last_archive_gap_ms)
-            < ARCHIVE_GAP_RECENT_MS
-        {
-            true => (Cause::NotArchived, "it"),
-            false => (Cause::None, "some devices"),
-        };
+            .saturating_sub(observed.last_archive_gap_ms);
         let mut advice = format!("Check what {core} says (ward gateway status, on its host)");
         if fault == NO_DATA_KEY {
             advice += &format!(", and that the key is enabled (ward key describe device/{id})");
         }
-        let why = format!("{why} But {core} does not archive {whom} ({fault}).");
-        Some(Diagnosis::new(cause, why, advice + "."))
+        advice += ".";
+        if since_gap_ms < ARCHIVE_GAP_RECENT_MS {
+            let why = format!(
+                "{} But {core} does not archive it ({fault}).",
+                diagnosis.why
+            );
+            return Some(Diagnosis::bad(Cause::NotArchived, why, advice));
+        }
+        let note = format!("But {core} does not archive some devices ({fault}).");
+        Some(diagnosis.clone().with_note(&note, &advice))
     }
+}
+
+/// Names a route whose data is readable on the network.
+fn with_exposure(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+    let mut routed = row.peers.iter().filter(|peer| peer.conversation.is_some());
+    let Some(peer) = routed.find(|peer| peer.protection == row.protection) else {
+        return diagnosis;
+    };
+    let service = &peer.name;
+    if peer.protection == Protection::Plaintext {
+        let note = format!("Its last connection to {service} went past the tunnel in plain text.");
+        return diagnosis.with_note(&note, "Bring a core gateway back (ward cluster status).");
+    }
+    if peer.protection == Protection::PastWard {
+        let note = format!(
+            "It speaks FTP to {service}: its files use data connections, which this route does \
+             not protect or archive."
+        );
+        let advice = format!(
+            "Route the server's passive ports as {service}-data-PORT (docs/devices.md, FTP)."
+        );
+        return diagnosis.with_note(&note, &advice);
+    }
+    diagnosis
+}
+
+fn route_removed(row: &Row, removed: &[Exchange<'_>]) -> Option<Diagnosis> {
+    let service = &removed.first().filter(|_| row.routes.is_empty())?.peer.name;
+    Some(Diagnosis::bad(
+        Cause::NoRoute,
+        format!("it has no route in the cluster any more; its last one led to {service}."),
+        format!(
+            "Add one (ward route add {} --service {service} --listen IP:PORT --from IP).",
+            row.id
+        ),
+    ))
 }
 
 fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
@@ -196,10 +261,10 @@ fn not_in_service(row: &Row, now_ms: u64) -> Option<Diagnosis> {
             "If it is yours, give it a route (ward route add ID --from {address} --service \
              SERVICE --listen IP:PORT)."
         );
-        return Some(Diagnosis::new(Cause::NotEnrolled, why.trim_end(), advice));
+        return Some(Diagnosis::bad(Cause::NotEnrolled, why.trim_end(), advice));
     };
     let (state, since) = (row.state.label(), phrases::clock(order.ordered_ms, now_ms));
-    Some(Diagnosis::new(
+    Some(Diagnosis::bad(
         Cause::Revoked,
         format!("{state} since {since}: no gateway carries its traffic."),
         format!(
@@ -222,7 +287,7 @@ fn contained(row: &Row, now_ms: u64) -> Option<Diagnosis> {
         true => format!("it may reach only {}", order.services.join(", ")),
         false => "gateways refuse the connections that reach them under its id".to_owned(),
     };
-    Some(Diagnosis::new(
+    Some(Diagnosis::bad(
         Cause::Contained,
         format!("contained since {since} by {by}{case}: {effect}."),
         format!(
@@ -237,7 +302,7 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let (gateway, message) = route.errors.first()?;
     let at = if gateway.is_empty() { "" } else { " at " };
     let (service, message) = (&route.service, message.trim_end_matches('.'));
-    Some(Diagnosis::new(
+    Some(Diagnosis::bad(
         Cause::RouteFailed,
         format!("its route to {service} is not in force{at}{gateway}: {message}."),
         "Change the route (ward route edit --help), or the gateway's settings.",
@@ -252,7 +317,7 @@ fn route_pending(row: &Row) -> Option<Diagnosis> {
     };
     let route = row.routes.iter().find(is_waiting)?;
     let (service, gateways) = (&route.service, route.pending.join(", "));
-    Some(Diagnosis::new(
+    Some(Diagnosis::unknown(
         Cause::RoutePending,
         format!("its route to {service} is not applied yet by {gateways}."),
         "If that lasts more than a few seconds, check the gateways (ward cluster status).",
@@ -264,7 +329,7 @@ fn absent(row: &Row, now_ms: u64) -> Option<Diagnosis> {
     let absence = absences.find(|it| it.period_ms.contains(&now_ms))?;
     let until = phrases::clock(absence.period_ms.end, now_ms);
     let colon = if absence.reason.is_empty() { "" } else { ": " };
-    Some(Diagnosis::new(
+    Some(Diagnosis::unknown(
         Cause::Absent,
         format!("absent as planned until {until}{colon}{}.", absence.reason),
         format!(
@@ -277,23 +342,26 @@ fn absent(row: &Row, now_ms: u64) -> Option<Diagnosis> {
 fn never_seen(row: &Row) -> Diagnosis {
     let id = &row.id;
     let Some(route) = row.routes.first() else {
-        return Diagnosis::new(
+        return Diagnosis::bad(
             Cause::NoRoute,
             "it has no route in the cluster, and no gateway has seen it.",
             format!("Add one (ward route add {id} --service SERVICE --listen IP:PORT --from IP)."),
         );
     };
     let (listen, edge) = (&route.listen, &route.edge);
-    let why = match row.peers.first() {
+    let why = match row.peers.iter().find(|peer| peer.conversation.is_none()) {
         Some(peer) => format!(
             "never seen at {edge}: it connects to {}, past Ward.",
             peer.name
         ),
+        None if !row.peers.is_empty() => {
+            format!("not known: no connection has reached its new route at {listen}.")
+        }
         None => format!("never seen: no connection has reached {listen} at {edge}."),
     };
     let advice =
         format!("Set {listen} as the device's server, and check the network between them.");
-    Diagnosis::new(Cause::NeverSeen, why, advice)
+    Diagnosis::unknown(Cause::NeverSeen, why, advice)
 }
 
 /// The fault of a core gateway that gets no data key for some devices.

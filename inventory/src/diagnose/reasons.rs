@@ -64,7 +64,7 @@ pub(super) const REASONS: &[(&str, &str, &str)] = &[
     (
         refusal::CORE_UNREACHABLE,
         "its edge gateway reaches no core gateway",
-        "Check that the core gateways run (ward cluster status), and the network to them.",
+        "Check that the core gateways run (ward cluster status), the network, and the clocks.",
     ),
     (
         refusal::TUNNEL_TLS,

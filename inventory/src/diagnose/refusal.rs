@@ -6,8 +6,8 @@ use collector_api::{refusal, v1};
 use common::networks::parse_network;
 use common::route::FROM_ANY;
 
+use super::diagnosis::{Cause, Diagnosis};
 use super::reasons::{REASONS, UNKNOWN};
-use super::{Cause, Diagnosis};
 use crate::field::Field;
 use crate::limits::{DAY_MS, SAME_REFUSAL_MS};
 use crate::phrases;
@@ -48,37 +48,71 @@ fn rules_since_ms(row: &Row, refused: &v1::Refused, now_ms: u64) -> u64 {
     changed_ms.max(now_ms.saturating_sub(DAY_MS))
 }
 
-/// The diagnosis of a device that has not talked since one of its listeners, which it shares with
-/// other devices, refused an address that no route permits.
-pub(super) fn at_listener(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
-    let is_active = row.last_seen_ms > 0 && row.silent_since_ms() == 0;
-    let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
-    let unattributed = events.iter().filter(|it| it.device_id.is_empty());
-    let candidates = unattributed
-        .filter(|it| it.time_ms > last_ms)
-        .filter_map(|event| {
-            let refused = event.refused.as_ref()?;
-            let mut routes = row.routes.iter();
-            let route =
-                routes.find(|it| it.listen == refused.listen && it.edge == event.gateway)?;
-            let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
-            let is_its =
-                |mac: &&str| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac);
-            let are_known = !refused.source_mac.is_empty() && macs != [""; 2];
-            let is_its = macs.iter().any(is_its);
-            (is_its || !are_known).then_some((is_its, event, refused, route))
-        });
-    let candidates = candidates.filter(|(is_its, _, refused, _)| {
-        refused.reason == refusal::SOURCE_NOT_PERMITTED && (*is_its || !is_active || last_ms == 0)
+/// Names an address that no route permits, and that one of the device's listeners has refused since
+/// the device last talked there. It replaces `known` unless the device `is_pausing` as usual.
+pub(super) fn at_listener(
+    row: &Row,
+    events: &[v1::Event],
+    now_ms: u64,
+    known: Diagnosis,
+    is_pausing: bool,
+) -> Diagnosis {
+    let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
+    let candidates = events.iter().filter_map(|event| {
+        let refused = event.refused.as_ref()?;
+        let is_unknown =
+            event.device_id.is_empty() && refused.reason == refusal::SOURCE_NOT_PERMITTED;
+        let is_its = macs
+            .iter()
+            .any(|mac| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac));
+        let is_later = event.time_ms > last_at_listener_ms(row, &event.gateway, &refused.listen)?;
+        (is_unknown && is_later).then_some((is_its, event, refused))
     });
-    let (is_its, event, refused, route) = candidates.max_by_key(|it| (it.0, it.1.time_ms))?;
-    let lead = lead(row, event, events, now_ms)?;
-    let (why, advice) = wrong_source(row, Some(route), refused);
-    let why = match is_its {
-        true => format!("{lead}: {why}."),
-        false => format!("probably {lead}: {why}. Other devices use that listener too."),
+    let Some((is_its, event, refused)) =
+        candidates.max_by_key(|(is_its, event, _)| (*is_its, event.time_ms))
+    else {
+        return known;
     };
-    Some(diagnosis(refused, why, advice))
+    let (why, advice) = wrong_source(row, route_of(row, refused), refused);
+    let lead = lead(row, event, events, now_ms).unwrap_or_default();
+    if is_its {
+        return diagnosis(refused, format!("{lead}: {why}."), advice);
+    }
+    let has_other_mac = !refused.source_mac.is_empty() && macs != [""; 2];
+    if has_other_mac || is_pausing || matches!(known.cause, Cause::Rejected | Cause::Unanswered) {
+        let other = if has_other_mac {
+            ", which has another MAC address"
+        } else {
+            ""
+        };
+        let note = format!(
+            "Since it last sent, its listener has refused the unknown address {}{other}.",
+            refused.source
+        );
+        return known.with_note(
+            &note,
+            "Check whose address that is (ward device list --unknown).",
+        );
+    }
+    let why = format!("probably {lead}: {why}. Other devices use that listener too.");
+    diagnosis(refused, why, advice)
+}
+
+/// When the device last talked at this listener, or 0; `None` if it is none of its listeners.
+fn last_at_listener_ms(row: &Row, edge: &str, listen: &str) -> Option<u64> {
+    let route = row
+        .routes
+        .iter()
+        .find(|route| route.listen == listen && route.edge == edge);
+    let peers = row.peers.iter().filter(|peer| {
+        let used = peer.conversation.as_ref();
+        route.is_some_and(|route| route.service == peer.name)
+            || used.is_some_and(|used| used.listen == listen && used.edge == edge)
+    });
+    peers
+        .map(|peer| peer.last_seen_ms)
+        .max()
+        .or(route.map(|_| 0))
 }
 
 /// The core's report of a refusal that the edge has passed on: only the core knows the details.
@@ -98,7 +132,7 @@ fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<
 fn diagnosis(refused: &v1::Refused, why: String, advice: String) -> Diagnosis {
     Diagnosis {
         reason: refused.reason.clone(),
-        ..Diagnosis::new(Cause::Refused, why, advice)
+        ..Diagnosis::bad(Cause::Refused, why, advice)
     }
 }
 

@@ -74,7 +74,7 @@ fn properties(row: &Row) -> Vec<Value> {
         ("ward:kind", &row.kind),
         ("ward:location", &row.place),
         ("ward:criticality", &row.criticality),
-        ("ward:state", row.state.label()),
+        ("ward:state", row.exported_state().label()),
         ("ward:protected", row.protected),
         ("ward:observed:vendor", observed(Field::Vendor)),
         ("ward:observed:model", observed(Field::Model)),

@@ -56,7 +56,7 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
     [
         &*row.what,
         row.what_source.as_str(),
-        row.state.label(),
+        row.exported_state().label(),
         &class.name,
         &class.criticality,
         row.fingerprint(),

@@ -61,9 +61,17 @@ fn warnings(rows: &[&Row]) -> Vec<String> {
 
 fn status(state: State) -> &'static str {
     match state {
-        State::Active | State::New | State::Enrolled | State::Unknown => "active",
+        // NetBox's `active` means installed, not reachable.
+        State::Active
+        | State::New
+        | State::Idle
+        | State::Unconfirmed
+        | State::Enrolled
+        | State::Unknown => "active",
         State::NeverSeen => "planned",
-        State::Refused | State::Silent | State::Contained | State::Absent => "offline",
+        State::Refused | State::Failing | State::Silent | State::Contained | State::Absent => {
+            "offline"
+        }
         State::Revoked | State::Retired => "decommissioning",
     }
 }

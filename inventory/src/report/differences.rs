@@ -114,7 +114,9 @@ impl Period {
                 Some(format!("refused, {seen}"))
             }
             State::Contained if is_unseen => Some(format!("contained, {seen}")),
-            State::Active | State::New => is_unseen.then_some(seen),
+            State::Active | State::New | State::Failing | State::Idle | State::Unconfirmed => {
+                is_unseen.then_some(seen)
+            }
             State::Refused
             | State::Contained
             | State::Absent

@@ -1,10 +1,10 @@
 //! One line why, and one what to do.
 
 use collector_api::{refusal as reasons, v1};
-use inventory::{Cause, Diagnosis, Observed};
+use inventory::{Cause, Diagnosis, Observed, Protection, State};
 use kms_client::model::{ContainLevel, DeviceState};
 
-use crate::site::{NOW_MS, Site, refusal};
+use crate::site::{NOW_MS, Site, conversation, refusal};
 
 /// `ct-2`, with a route and traffic.
 fn site() -> Site {
@@ -88,7 +88,7 @@ fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
 fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
     let events = [1, 2].map(|id| refusal(id, "ct-2", reasons::MESSAGE_REFUSED));
     let mut site = site();
-    site.observed.devices[0].conversations[0].last_seen_ms = NOW_MS;
+    site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS);
     let why = diagnose(&site, &events).why;
     assert!(
         why.starts_with("refused 2 times") && why.contains("message"),
@@ -103,6 +103,13 @@ fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
     let events = [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)];
     let mut site = site();
     assert_eq!(diagnose(&site, &events).cause, Cause::None);
+    assert!(
+        diagnose(&site, &events)
+            .why
+            .contains("unknown address 10.3.0.88")
+    );
+    site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS - 9_000);
+    assert!(diagnose(&site, &events).why.starts_with("probably refused"));
     site.observed.devices.clear();
     let why = diagnose(&site, &events).why;
     assert!(
@@ -123,7 +130,7 @@ fn every_other_cause_is_named() {
             "{diagnosis:?}"
         );
     };
-    check(&|_| {}, Cause::None, "to lab 4 s ago");
+    check(&|_| {}, Cause::None, "lab answered positively 4 s ago");
     check(
         &|it| it.observed.devices.clear(),
         Cause::NeverSeen,
@@ -177,4 +184,91 @@ fn a_device_that_gets_through_without_a_data_key_is_not_archived() {
         assert_eq!(found.cause, cause);
         assert!(found.advice.contains(advice), "{found:?}");
     }
+}
+
+/// Its conversation ended `age_s` ago, and has these changes.
+#[track_caller]
+fn check_answers(age_s: u64, change: fn(&mut v1::Answers), state: State, text: &str) {
+    let (mut site, mut lab) = (site(), conversation("lab", 1, NOW_MS - age_s * 1_000));
+    change(lab.answers.as_mut().unwrap());
+    site.observed.devices[0].conversations = vec![lab];
+    let found = diagnose(&site, &[]);
+    assert!(found.why.contains(text), "{found:?}");
+    assert_eq!(site.row("ct-2").state, state);
+    assert_eq!(
+        [found.status.is_good(), found.cause == Cause::None],
+        [state == State::Active; 2]
+    );
+}
+
+#[test]
+fn only_a_recent_positive_answer_is_good() {
+    check_answers(30, |_| {}, State::Active, "positively 30 s ago");
+    check_answers(31, |_| {}, State::Idle, "for 31 s; its usual pause was 1 s");
+    check_answers(
+        170,
+        |it| it.usual_pause_ms = 60_000,
+        State::Active,
+        "2 min ago",
+    );
+    check_answers(
+        3_601,
+        |it| it.usual_pause_ms = 86_400_000,
+        State::Idle,
+        "for 60 min",
+    );
+    check_answers(
+        1,
+        |it| it.accepted_ms = 0,
+        State::Unconfirmed,
+        "nothing came back",
+    );
+    check_answers(
+        1,
+        |it| it.accepted_ms += 60_000,
+        State::Unconfirmed,
+        "not confirmed",
+    );
+    check_answers(
+        21,
+        |it| it.waiting_since_ms = it.sent_ms,
+        State::Failing,
+        "no answer",
+    );
+    check_answers(1, |it| it.rejecting = true, State::Failing, "rejects some");
+    check_answers(
+        1,
+        |it| (it.rejections, it.rejected_ms) = (7, NOW_MS - 9_000),
+        State::Active,
+        "7 rejections",
+    );
+}
+
+#[test]
+fn one_conversation_is_no_evidence_for_another_or_for_a_changed_route() {
+    let (mut site, mut pacs) = (site(), conversation("pacs", 1, NOW_MS - 90_000));
+    site.observed.devices[0].conversations.push(pacs.clone());
+    assert!(diagnose(&site, &[]).why.contains("Not confirmed: pacs"));
+    site.declared.routes[0].1.changed_ms = NOW_MS - 1_000;
+    assert!(diagnose(&site, &[]).why.contains("was changed at"));
+    site.declared.routes[0].1.changed_ms = 0;
+    pacs.answers.as_mut().unwrap().rejecting = true;
+    site.observed.devices[0].conversations[1] = pacs;
+    assert_eq!(diagnose(&site, &[]).cause, Cause::Rejected);
+}
+
+#[test]
+fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
+    let mut site = site();
+    site.observed.devices[0].conversations[0].message_kinds = vec!["FTP".into()];
+    assert_eq!(site.row("ct-2").protection, Protection::PastWard);
+    assert!(diagnose(&site, &[]).advice.contains("lab-data-PORT"));
+    site.observed.devices[0]
+        .conversations
+        .push(conversation("lab-data-50000", 1, NOW_MS));
+    assert_eq!(site.row("ct-2").protection, Protection::AllButLastMetre);
+    let mut plain = conversation("lab", 1, NOW_MS);
+    plain.id.as_mut().unwrap().protocol = "tls".into();
+    site.observed.devices[0].conversations = vec![plain];
+    assert_eq!(site.row("ct-2").protection, Protection::AllButLastMetre);
 }

@@ -159,6 +159,12 @@ pub(crate) fn conversation(
         device_tls: "none".into(),
         server_tls: "none".into(),
         message_kinds: vec!["ORU^R01".into()],
+        answers: Some(v1::Answers {
+            sent_ms: last_seen_ms,
+            accepted_ms: last_seen_ms,
+            usual_pause_ms: 1_000,
+            ..v1::Answers::default()
+        }),
         ..v1::Conversation::default()
     }
 }

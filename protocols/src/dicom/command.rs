@@ -13,6 +13,7 @@ const HEAD_BYTES: usize = 8;
 /// The command field is one of these.
 const COMMAND_FIELD: u16 = 0x0100;
 const DATA_SET_TYPE: u16 = 0x0800;
+const STATUS: u16 = 0x0900;
 const AFFECTED_SOP_CLASS: u16 = 0x0002;
 const REQUESTED_SOP_CLASS: u16 = 0x0003;
 /// No data set follows.
@@ -39,6 +40,8 @@ pub(crate) struct Command {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CommandInfo {
     field: Option<u16>,
+    /// Of a response.
+    pub(crate) status: Option<u16>,
     /// The SOP class that it is about.
     pub(crate) class: Option<String>,
     /// Its elements are not in order, or name two SOP classes: others could read it differently.
@@ -102,6 +105,7 @@ impl Command {
         let number = || Some(u16::from_le_bytes(self.value.as_slice().try_into().ok()?));
         match self.element {
             Some(COMMAND_FIELD) => self.info.field = number(),
+            Some(STATUS) => self.info.status = number(),
             Some(DATA_SET_TYPE) => self.data_set = number(),
             Some(AFFECTED_SOP_CLASS | REQUESTED_SOP_CLASS) => {
                 self.info.class = uid(&self.value).map(str::to_owned);

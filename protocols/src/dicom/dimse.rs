@@ -133,6 +133,12 @@ impl DimseMessage {
     }
 }
 
+/// Whether a status says that the request was performed, with a warning (PS3.7, annex C).
+#[must_use]
+pub fn is_warning(status: u16) -> bool {
+    matches!(status, 0x0001 | 0x0107 | 0x0116 | 0xb000..=0xbfff)
+}
+
 const AFFECTED_SOP_CLASS: u16 = 0x0002;
 const MESSAGE_ID: u16 = 0x0110;
 const RESPONDED_MESSAGE_ID: u16 = 0x0120;

@@ -61,6 +61,7 @@ pub(super) fn pdu(kind: u8, body: &[u8]) -> Vec<u8> {
 /// The PDU types (PS3.8, 9.3.1).
 pub(crate) const A_ASSOCIATE_RQ: u8 = 1;
 pub(crate) const A_ASSOCIATE_AC: u8 = 2;
+pub(crate) const A_ASSOCIATE_RJ: u8 = 3;
 pub(crate) const P_DATA: u8 = 4;
 pub(crate) const A_RELEASE_RQ: u8 = 5;
 pub(crate) const A_RELEASE_RP: u8 = 6;
@@ -71,7 +72,7 @@ pub(super) fn name_of(kind: u8) -> Option<&'static str> {
     Some(match kind {
         A_ASSOCIATE_RQ => "A-ASSOCIATE-RQ",
         A_ASSOCIATE_AC => "A-ASSOCIATE-AC",
-        3 => "A-ASSOCIATE-RJ",
+        A_ASSOCIATE_RJ => "A-ASSOCIATE-RJ",
         P_DATA => "P-DATA-TF",
         A_RELEASE_RQ => "A-RELEASE-RQ",
         A_RELEASE_RP => "A-RELEASE-RP",

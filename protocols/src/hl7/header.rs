@@ -282,7 +282,7 @@ pub(crate) fn event(text: &[u8]) -> Option<&str> {
 }
 
 /// An acknowledgement code (table 0008).
-pub(super) fn code(text: &[u8]) -> Option<&'static str> {
+pub(crate) fn code(text: &[u8]) -> Option<&'static str> {
     let codes = ["AA", "AE", "AR", "CA", "CE", "CR"];
     codes.into_iter().find(|code| code.as_bytes() == text)
 }

@@ -13,6 +13,7 @@
 mod chunked;
 pub(crate) mod filter;
 pub(crate) mod head;
+mod head_finder;
 mod pending;
 
 use std::cell::RefCell;
@@ -24,6 +25,7 @@ pub(crate) use chunked::Chunked;
 use envelope::context::reserved;
 use head::Head;
 pub(crate) use head::{Body, FIELDS_MAX, body};
+pub(crate) use head_finder::HeadFinder;
 use memchr::memchr;
 pub(crate) use pending::PendingResponses;
 

@@ -1,4 +1,4 @@
-//! Whether the client of a `tcp` route logs in to FTP with a password (RFC 959, 4.1.1).
+//! Whether the client of a `tcp` route logs in to FTP, and with a password (RFC 959, 4.1.1).
 //!
 //! The route may carry anything, so reading ends at the first line that is no command of a login.
 
@@ -24,6 +24,12 @@ impl Grammar for Ftp {
         let mut parts = bytes[..end].trim_ascii_end().splitn(2, |it| *it == b' ');
         let (command, argument) = (parts.next().unwrap_or_default(), parts.next());
         let had_user = std::mem::take(&mut self.has_user);
+        // Also with a protected login: the data connections are others.
+        if is_one_of(command, &["USER"])
+            || is_one_of(bytes[..end].trim_ascii_end(), &["AUTH TLS", "AUTH SSL"])
+        {
+            found(Finding::MessageKind("FTP"));
+        }
         if is_one_of(command, &["USER"]) {
             self.has_user = argument.is_some_and(|user| !is_one_of(user, &ANONYMOUS));
         } else if is_one_of(command, &["PASS"]) {

@@ -166,7 +166,7 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending, warnings }
         "span",
         {},
         h("b", {}, sentence(why)),
-        !isFine && h("span", { class: "advice" }, withCode(advice)),
+        advice !== "Nothing to do." && h("span", { class: "advice" }, withCode(advice)),
       ),
     ),
     waiting &&
@@ -274,6 +274,8 @@ function conversation(peer, { row, history, now_ms: nowMs }) {
     it?.id.reverse && "the server connects",
     peer.refused && "refused",
     `last ${ago(peer.last_seen_ms, nowMs)}`,
+    it?.answers?.accepted_ms && `accepted ${ago(it.answers.accepted_ms, nowMs)}`,
+    it?.answers?.rejections && `${it.answers.rejections} rejected (${it.answers.rejection})`,
   ];
   return h(
     "article",
@@ -308,7 +310,7 @@ function path(id, peer, it) {
   const hop = (/** @type {string} */ security, /** @type {string} */ label) =>
     h("span", { class: `hop ${security}` }, label);
   const last = (/** @type {string} */ tls) => {
-    if (tls.startsWith("TLS") || peer.protocol === "tls")
+    if (tls.startsWith("TLS") || peer.protection === "all_the_way")
       return hop("encrypted", tls.replace(/^(none)?$/, "TLS"));
     return hop("last_metre", tls ? "not encrypted" : "not known");
   };

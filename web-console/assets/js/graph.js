@@ -105,7 +105,7 @@ function drawNode(node) {
 function statesOf(node) {
   if (node.has_fault) return [["Fault", "alert", "bad"]];
   if (node.kind !== "device" && node.kind !== "area") return [];
-  const states = /** @type {const} */ (["refused", "silent", "contained", "new"]);
+  const states = /** @type {const} */ (["refused", "failing", "silent", "contained", "new"]);
   const found = states.filter((state) => node.counts[state] > 0);
   return found.slice(0, node.kind === "device" ? 1 : 2).map((state) => {
     const [label, shape, tone] = STATES[state];

@@ -27,10 +27,13 @@ const ICONS = {
 /** @type {Record<State, Label>} */
 export const STATES = {
   refused: ["Refused", "cross", "bad"],
+  failing: ["Failing", "alert", "bad"],
   silent: ["Silent", "pause", "warn"],
   contained: ["Contained", "stop", "bad"],
   unknown: ["Not enrolled", "question", "warn"],
   never_seen: ["Never seen", "dash", "plain"],
+  idle: ["Idle", "pause", "plain"],
+  unconfirmed: ["Unconfirmed", "question", "plain"],
   new: ["New", "plus", "info"],
   absent: ["Planned absence", "dash", "plain"],
   active: ["Active", "check", "good"],
@@ -46,7 +49,7 @@ export const PROTECTIONS = {
   past_ward: ["No, goes past Ward", "open", "bad"],
   plaintext: ["No, in plain text", "open", "bad"],
   not_enrolled: ["No, not enrolled", "open", "bad"],
-  not_known: ["No traffic seen", "dash", "plain"],
+  not_known: ["Not known", "dash", "plain"],
 };
 
 /** @type {Record<string, Label>} */
@@ -54,6 +57,9 @@ export const ATTENTION = {
   gateway: ["Gateway", "alert", "bad"],
   collector: ["Collector", "alert", "warn"],
   refused: STATES.refused,
+  failing: STATES.failing,
+  idle: STATES.idle,
+  unconfirmed: STATES.unconfirmed,
   silent: STATES.silent,
   plaintext: ["In plain text", "open", "bad"],
   same_hardware: ["Same hardware number", "alert", "bad"],
@@ -132,9 +138,10 @@ export function criticality(row) {
  * @param {DiagnosedRow} row
  */
 export function reason(row) {
-  const isObvious = ["none", "not_observed", "not_enrolled", "never_seen", "no_route"].includes(
-    row.diagnosis.cause,
-  );
+  const { cause } = row.diagnosis;
+  const isObvious =
+    ["none", "not_observed", "not_enrolled", "never_seen", "idle", "unconfirmed"].includes(cause) ||
+    (cause === "no_route" && row.state === "never_seen");
   return isObvious ? "" : sentence(row.diagnosis.why);
 }
 

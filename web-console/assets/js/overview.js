@@ -21,6 +21,7 @@ import { noDevices } from "./lists.js";
 /** The totals that are shown, in this order, with what each means. */
 const TOTALS = /** @type {const} */ ([
   ["refused", "cannot connect"],
+  ["failing", "do not get through"],
   ["silent", "stopped sending"],
   ["new", "in the last 7 days"],
   ["contained", "cut off by an order"],
@@ -32,7 +33,7 @@ const DRAWN_AREAS_MAX = 12;
 
 /** Beyond so many rows, only those of the kinds below are explained, so that they fit a screen. */
 const EXPLAINED_ROWS_MAX = 6;
-const ALWAYS_EXPLAINED = ["refused", "silent", "new"];
+const ALWAYS_EXPLAINED = ["refused", "failing", "silent", "new"];
 
 /** @returns {Page<OverviewData>} */
 export function overviewPage() {
@@ -197,11 +198,15 @@ function explanation(kind, row, nowMs) {
     case "silent":
       if (row.diagnosis.cause !== "silent") return sentence(row.diagnosis.why);
       return `Sent regularly until ${ago(row.last_seen_ms, nowMs)}, and nothing since.`;
+    case "idle":
+      if (row.diagnosis.cause !== "idle") return sentence(row.diagnosis.why);
+      return `Last seen ${ago(row.last_seen_ms, nowMs)}.`;
     case "unknown":
       return `Last seen ${ago(row.last_seen_ms, nowMs)}${row.talks_to && `; ${row.talks_to}`}.`;
     case "plaintext":
       return "Its traffic goes past the tunnel unencrypted, by an order.";
     case "past_ward":
+      if (pastWard[0]?.conversation) return `Sends files to ${pastWard[0].name} by FTP.`;
       return `Also talks to ${pastWard.map((peer) => peer.name).join(", ")}.`;
     case "same_hardware":
       return `States the same number as ${row.observed?.same_hardware_as.slice(0, 3).join(", ")}.`;

@@ -3,6 +3,9 @@
 
 type State =
   | "refused"
+  | "failing"
+  | "idle"
+  | "unconfirmed"
   | "silent"
   | "contained"
   | "unknown"
@@ -123,6 +126,7 @@ interface Peer {
     message_kinds: string[];
     flows_24h: number;
     bytes_24h: number;
+    answers: { accepted_ms: number; rejections: number; rejection: string } | null;
   } | null;
 }
 
@@ -131,7 +135,10 @@ interface ConversationId {
   protocol: string;
   reverse: boolean;
 }
-type Counts = Record<"devices" | "refused" | "silent" | "contained" | "new" | "unknown", number>;
+type Counts = Record<
+  "devices" | "refused" | "failing" | "silent" | "contained" | "new" | "unknown",
+  number
+>;
 
 interface Attention {
   kind: string;

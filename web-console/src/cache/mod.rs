@@ -170,7 +170,11 @@ impl Cache {
         let mut pause = OBSERVED_PAUSE_MIN;
         loop {
             sleep(pause).await;
-            self.until_used().await;
+            if timeout(Duration::ZERO, self.until_used()).await.is_err() {
+                // The next page may come hours later.
+                self.update(Current::mark_outdated).await;
+                self.until_used().await;
+            }
             let (start, before) = (boottime(), Arc::clone(&self.current.borrow().snapshot));
             self.read_observed().await;
             if schedule::suggests_change(&before, &self.current.borrow().snapshot) {
@@ -298,6 +302,14 @@ impl Current {
         if has_answered || self.observed.now_ms.is_none() {
             self.observed = Arc::new(observed);
             self.observed_at = boottime();
+        } else {
+            self.mark_outdated();
+        }
+    }
+
+    fn mark_outdated(&mut self) {
+        if !self.observed.is_outdated {
+            Arc::make_mut(&mut self.observed).is_outdated = true;
         }
     }
 }

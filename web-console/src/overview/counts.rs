@@ -8,6 +8,7 @@ use serde::Serialize;
 pub(super) struct Counts {
     pub(super) devices: usize,
     pub(super) refused: usize,
+    pub(super) failing: usize,
     pub(super) silent: usize,
     contained: usize,
     new: usize,
@@ -18,6 +19,7 @@ impl Counts {
     pub(super) fn add(&mut self, row: &Row) {
         self.devices += usize::from(row.is_in_service());
         self.refused += usize::from(row.state == State::Refused);
+        self.failing += usize::from(row.state == State::Failing);
         self.silent += usize::from(row.state == State::Silent);
         self.contained += usize::from(row.state == State::Contained);
         self.new += usize::from(row.is_new && row.is_in_service());

@@ -142,7 +142,7 @@ impl Graph {
         let mut keys: Vec<_> = weights.into_iter().collect();
         keys.sort_by_cached_key(|(key, it)| {
             let urgent = if key.0 == Kind::Area {
-                it.refused + it.silent
+                it.refused + it.failing + it.silent
             } else {
                 0
             };
@@ -237,7 +237,7 @@ fn peer_hops<'a>(source: Key<'a>, gateway: &'a str, peer: &'a Peer) -> Vec<Hop<'
         let outside = hop(from, (Kind::Outside, ""), Security::Unprotected);
         return Vec::from_iter((!peer.refused).then_some(outside));
     };
-    let last = |tls: &str| match tls.starts_with("TLS") || peer.protocol == "tls" {
+    let last = |tls: &str| match tls.starts_with("TLS") || peer.protection == Protection::EndToEnd {
         true => Security::Encrypted,
         false => Security::LastMetre,
     };

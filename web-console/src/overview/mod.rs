@@ -102,7 +102,7 @@ impl AttentionItem {
 
 impl DiagnosedRow {
     pub(crate) fn of(snapshot: &Snapshot, refusals: &[Event], row: &Row) -> Self {
-        let has_problem = matches!(row.state, State::Refused | State::Silent);
+        let has_problem = matches!(row.state, State::Refused | State::Silent | State::Idle);
         let is_relevant = |it: &&Event| it.device_id == row.id || it.device_id.is_empty();
         let events = refusals.iter().take_while(|_| has_problem);
         let events: Vec<_> = events.filter(is_relevant).cloned().collect();

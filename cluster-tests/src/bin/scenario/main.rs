@@ -7,6 +7,7 @@ mod cluster;
 mod contain;
 mod fail_modes;
 mod hospital;
+mod outages;
 mod recovery;
 mod reporting;
 mod routes;
@@ -177,6 +178,11 @@ enum Scenario {
     Hospital(hospital::Arguments),
     /// SIGKILL of rsyslog while the collector sends to it: missing records, duplicates, rate.
     Siem(siem::Arguments),
+    /// Cuts a device off by one fault after the other: how soon is the cause named?
+    Outages {
+        /// Only these, such as answer-ar.
+        faults: Vec<String>,
+    },
     #[command(flatten)]
     Routes(routes::Routes),
     #[command(flatten)]
@@ -248,6 +254,7 @@ fn main() {
         }
         Scenario::Endings { rounds } => stack::endings(&ward, dir.path(), rounds),
         Scenario::Hospital(arguments) => hospital::run(&ward, dir.path(), arguments),
+        Scenario::Outages { faults } => outages::run(&ward, dir.path(), &faults),
         Scenario::Siem(arguments) => siem::run(&ward, dir.path(), &arguments),
         Scenario::Routes(scenario) => routes::run(&ward, dir.path(), scenario),
         Scenario::Reporting(scenario) => reporting::run(&ward, dir.path(), scenario),

@@ -103,6 +103,10 @@ pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mu
             device.services().map(|service| Activity {
                 conversation: device.conversation(service),
                 age_ms: fastrand::u64(..2_000),
+                answers: Some(v1::AnswerAges {
+                    accepted_age_ms: Some(0),
+                    ..v1::AnswerAges::default()
+                }),
             })
         });
         // What fails is repeated in the next round.

@@ -77,6 +77,7 @@ async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
 
     site.crash().await;
     let activity = v1::Activity {
+        answers: None,
         conversation: conversation("stopped", "lab"),
         age_ms: 0,
     };

@@ -12,6 +12,7 @@ mod not_enrolled;
 mod past_ward;
 mod plaintext;
 mod refused_identity;
+mod rejected;
 mod risky_port;
 mod scan_vulnerability;
 mod silent;
@@ -38,6 +39,7 @@ pub(super) const RULES: &[Rule] = &[
     past_ward::RULE,
     plaintext::RULE,
     refused_identity::RULE,
+    rejected::RULE,
     risky_port::RULE,
     scan_vulnerability::RULE,
     silent::RULE,

@@ -65,6 +65,12 @@ fn event_class(record: &Record, event: &v1::Event, summary: &Summary) -> Class {
             endpoints(event, &event.subject, summary),
         ),
         event::FLOWS_CUT => (NETWORK_ACTIVITY, 3, endpoints(event, "", summary)),
+        event::REJECTED => {
+            let mut attributes = endpoints(event, &event.subject, summary);
+            attributes["status_id"] = FAILURE.into();
+            attributes["status_code"] = json!(event.after);
+            (NETWORK_ACTIVITY, 4, attributes)
+        }
         event::REFUSED => {
             let refused = event.refused.as_ref();
             let mut attributes = endpoints(event, refused.map_or("", |it| &it.service), summary);

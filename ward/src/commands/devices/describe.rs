@@ -157,6 +157,8 @@ fn conversations(detail: &Detail) -> String {
                 counted(through.flows_24h, "flow")
             )
         });
+        let rejections = through.answers.filter(|answers| answers.rejections > 0);
+        let rejections = rejections.map(|answers| answers.rejections.to_string());
         let path = [through.edge, through.core, through.server];
         let path: Vec<_> = path.into_iter().filter(|it| !it.is_empty()).collect();
         [
@@ -171,6 +173,7 @@ fn conversations(detail: &Detail) -> String {
             phrases::age(peer.last_seen_ms, detail.now_ms),
             volume.unwrap_or_default(),
             peer.protection.label().to_owned(),
+            rejections.unwrap_or_default(),
         ]
     };
     let heading = [
@@ -181,6 +184,7 @@ fn conversations(detail: &Detail) -> String {
         "LAST",
         "24 HOURS",
         "PROTECTED",
+        "REJECTED",
     ];
     table(heading, detail.row.peers.iter().map(cells))
 }

@@ -35,6 +35,9 @@ pub(super) struct Filter {
     /// Only those whose connections are refused.
     #[arg(long, group = "observed_state")]
     refused: bool,
+    /// Only those that a server rejects or does not answer, or whose route or gateway fails.
+    #[arg(long, group = "observed_state")]
+    failing: bool,
     /// Only those that no gateway has carried a connection of.
     #[arg(long, group = "observed_state")]
     never_seen: bool,
@@ -89,6 +92,7 @@ impl Filter {
         let states = [
             (self.silent, State::Silent),
             (self.refused, State::Refused),
+            (self.failing, State::Failing),
             (self.never_seen, State::NeverSeen),
             (self.unknown, State::Unknown),
         ];

@@ -10,6 +10,8 @@ use crate::text::time;
 #[derive(Serialize)]
 pub(super) struct ObservedView {
     state: State,
+    /// Whether there is evidence for it.
+    gets_through: bool,
     what: String,
     what_source: Source,
     fingerprint: String,
@@ -59,6 +61,16 @@ struct ThroughView {
     server_tls: String,
     flows_24h: u64,
     bytes_24h: u64,
+    answers: Option<AnswersView>,
+}
+
+#[derive(Serialize)]
+struct AnswersView {
+    last_accepted: Option<String>,
+    last_rejected: Option<String>,
+    rejection: String,
+    rejections: u64,
+    rejecting: bool,
 }
 
 #[derive(Serialize)]
@@ -100,7 +112,8 @@ impl ObservedView {
         let is_known = row.first_seen_ms > 0 || row.refusal.is_some() || !row.hosts.is_empty();
         let twins = row.observed.iter().flat_map(|it| &it.same_hardware_as);
         is_known.then(|| Self {
-            state: row.state,
+            state: row.exported_state(),
+            gets_through: matches!(row.state, State::Active | State::New),
             what: row.what.clone(),
             what_source: row.what_source,
             fingerprint: row.fingerprint().to_owned(),
@@ -167,6 +180,13 @@ fn conversation(peer: &Peer) -> ConversationView {
             server_tls: it.server_tls,
             flows_24h: it.flows_24h,
             bytes_24h: it.bytes_24h,
+            answers: it.answers.map(|answers| AnswersView {
+                last_accepted: known(answers.accepted_ms),
+                last_rejected: known(answers.rejected_ms),
+                rejection: answers.rejection,
+                rejections: answers.rejections,
+                rejecting: answers.rejecting,
+            }),
         }),
     }
 }

@@ -2,7 +2,7 @@
 //! proposes what the device and its server had agreed on.
 
 use protocols::dicom::association::{ABORT, Association, RELEASE_REQUEST};
-use protocols::dicom::dimse::DimseMessage;
+use protocols::dicom::dimse::{DimseMessage, is_warning};
 use tokio::time::timeout;
 
 use super::ReplayArguments;
@@ -66,7 +66,7 @@ impl<'a> DicomSender<'a> {
             // PS3.7, annex C.
             outcome = match status.map_err(unconfirmed)? {
                 0 => Outcome::Accepted("status 0000".to_owned()),
-                status @ (0x0001 | 0x0107 | 0x0116 | 0xb000..=0xbfff) => {
+                status if is_warning(status) => {
                     Outcome::Accepted(format!("status {status:04X}, a warning"))
                 }
                 status => return Ok(Outcome::Refused(format!("status {status:04X}"))),

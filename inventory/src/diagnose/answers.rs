@@ -1,0 +1,228 @@
+//! Whether one conversation gets through, by the answers of its server (ADR 0071).
+
+use std::time::Duration;
+
+use collector_api::v1;
+use common::status::{Status, rounded};
+
+use super::diagnosis::{Cause, Diagnosis};
+use crate::limits::{
+    ANSWER_WAIT, CHANGE_OVER_MS, DAY_MS, LATELY_MAX, LATELY_MIN, LATELY_WITHOUT_PAUSE,
+    REPORT_DELAY_MS,
+};
+use crate::phrases::{self, age, counted};
+use crate::row::{Peer, Row, RowRoute};
+
+/// One conversation of a device.
+pub(super) struct Exchange<'a> {
+    pub(super) row: &'a Row,
+    pub(super) peer: &'a Peer,
+    pub(super) conversation: &'a v1::Conversation,
+    pub(super) now_ms: u64,
+}
+
+impl Exchange<'_> {
+    pub(super) fn diagnose(&self) -> Diagnosis {
+        let known = self.conversation.answers.as_ref().and_then(|answers| {
+            self.rejected(answers)
+                .or_else(|| self.unanswered(answers))
+                .or_else(|| self.accepted(answers))
+        });
+        known
+            .or_else(|| self.idle())
+            .unwrap_or_else(|| self.unconfirmed())
+    }
+
+    /// Whether it came by a route of the cluster that no longer exists.
+    pub(super) fn has_lost_route(&self) -> bool {
+        let answers = self.conversation.answers.as_ref();
+        answers.is_some_and(|answers| answers.cluster_route) && self.route().is_none()
+    }
+
+    /// Whether the device is known to pause for as long as it has now.
+    pub(super) fn is_in_usual_pause(&self) -> bool {
+        let pause = self.elapsed(self.peer.last_seen_ms).zip(self.usual_pause());
+        pause.is_some_and(|(pause, usual)| {
+            pause <= 2 * usual + Duration::from_millis(REPORT_DELAY_MS)
+        })
+    }
+
+    fn rejected(&self, answers: &v1::Answers) -> Option<Diagnosis> {
+        if !answers.rejecting {
+            return None;
+        }
+        let what = if answers.accepted_ms >= answers.rejected_ms {
+            "some of the messages"
+        } else {
+            "the messages"
+        };
+        let why = format!(
+            "{} rejects {what}: {}.",
+            self.receiver(),
+            self.rejections(answers)
+        );
+        let advice = "Ward has delivered them. Read the reason in the receiver's log, and correct \
+                      its settings or the sender's.";
+        Some(Diagnosis::bad(Cause::Rejected, why, advice))
+    }
+
+    /// Without a former answer it may be a device that reads none.
+    fn unanswered(&self, answers: &v1::Answers) -> Option<Diagnosis> {
+        let waited = self.elapsed(answers.waiting_since_ms)?;
+        if waited < ANSWER_WAIT || answers.accepted_ms == 0 {
+            return None;
+        }
+        let why = format!(
+            "no answer of {} has come back for {}; the last positive one came {} ago.",
+            self.receiver(),
+            rounded(waited),
+            age(answers.accepted_ms, self.now_ms),
+        );
+        let advice = format!(
+            "Check that the server's program works, and that it speaks {} at that address.",
+            self.peer.protocol
+        );
+        Some(Diagnosis::bad(Cause::Unanswered, why, advice))
+    }
+
+    fn accepted(&self, answers: &v1::Answers) -> Option<Diagnosis> {
+        if self.changed_ms() > answers.accepted_ms {
+            return None;
+        }
+        let seen = format!("{} answered positively", self.receiver());
+        let Status::Good(evidence) =
+            Status::observed(seen, self.elapsed(answers.accepted_ms), self.lately())
+        else {
+            return None;
+        };
+        let diagnosis = Diagnosis::gets_through(evidence, &self.row.gateway);
+        if self.now_ms.saturating_sub(answers.rejected_ms) >= DAY_MS {
+            return Some(diagnosis);
+        }
+        let note = format!("Before that: {}.", self.rejections(answers));
+        Some(diagnosis.with_note(&note, "Check that those messages were sent again."))
+    }
+
+    fn idle(&self) -> Option<Diagnosis> {
+        let (service, last_ms) = (&self.peer.name, self.peer.last_seen_ms);
+        let is_recent = self
+            .elapsed(last_ms)
+            .is_some_and(|pause| pause <= self.lately());
+        let changed_ms = self.changed_ms();
+        if is_recent && changed_ms <= last_ms {
+            return None;
+        }
+        let (ago, gateway) = (age(last_ms, self.now_ms), &self.row.gateway);
+        let mut why =
+            format!("not known: nothing of it for {service} has reached {gateway} for {ago}");
+        if let Some(pause) = self.usual_pause() {
+            why += &format!("; its usual pause was {}", rounded(pause));
+        }
+        if changed_ms + CHANGE_OVER_MS > last_ms {
+            let time = phrases::clock(changed_ms, self.now_ms);
+            why += &format!(". Its route or service was changed at {time}");
+        }
+        let target = match (self.route(), &*self.conversation.listen) {
+            (Some(route), _) => format!("it connects to {}", route.listen),
+            (None, "") => format!("{gateway} still has its route"),
+            (None, listen) => format!("{gateway} still has its route at {listen}"),
+        };
+        let advice =
+            format!("If it should be sending, check its power and its network, and that {target}.");
+        Some(Diagnosis::unknown(Cause::Idle, why + ".", advice))
+    }
+
+    /// Says what was seen, and no more.
+    fn unconfirmed(&self) -> Diagnosis {
+        let Peer { name, protocol, .. } = self.peer;
+        let ago = |time_ms| age(time_ms, self.now_ms);
+        let Some(answers) = &self.conversation.answers else {
+            let gateway = &self.row.gateway;
+            let why = format!(
+                "not confirmed: it talked to {name} {} ago, and {gateway} has reported no answers.",
+                ago(self.peer.last_seen_ms)
+            );
+            let advice = format!("If that lasts more than a few seconds, upgrade {gateway}.");
+            return Diagnosis::unknown(Cause::Unconfirmed, why, advice);
+        };
+        let sent = match answers.sent_ms {
+            0 => format!("it connected to {name} and sent nothing"),
+            sent_ms => format!("it sent bytes to {name} {} ago", ago(sent_ms)),
+        };
+        let received = match answers.received_ms {
+            0 => "nothing came back".to_owned(),
+            received_ms => format!("bytes last came back {} ago", ago(received_ms)),
+        };
+        let missing = match (&**protocol, answers.accepted_ms) {
+            ("tcp" | "tls", _) => format!("Ward cannot read the answers on a {protocol} route"),
+            (_, 0) => format!("No positive {protocol} answer was seen"),
+            (_, accepted_ms) => format!(
+                "The last positive {protocol} answer came {} ago",
+                ago(accepted_ms)
+            ),
+        };
+        let why = format!("not confirmed: {sent}, and {received}. {missing}.");
+        Diagnosis::unknown(
+            Cause::Unconfirmed,
+            why,
+            "Check at the server that the data arrives.",
+        )
+    }
+
+    /// Such as `3 rejections, the last 4 s ago (HTTP 503)`.
+    fn rejections(&self, answers: &v1::Answers) -> String {
+        let count = counted(answers.rejections.max(1) as usize, "rejection");
+        let ago = age(answers.rejected_ms, self.now_ms);
+        format!(
+            "{count} reported, the last {ago} ago ({})",
+            answers.rejection
+        )
+    }
+
+    fn receiver(&self) -> String {
+        let service = &self.peer.name;
+        if self.conversation.id.as_ref().is_some_and(|id| id.reverse) {
+            return format!("the receiver on the connection from {service}");
+        }
+        match &*self.conversation.server {
+            "" => format!("the server of {service}"),
+            server => format!("the server of {service} ({server})"),
+        }
+    }
+
+    fn route(&self) -> Option<&RowRoute> {
+        let mut routes = self.row.routes.iter();
+        routes.find(|route| route.service == self.peer.name && route.protocol == self.peer.protocol)
+    }
+
+    /// What came before the last change of the route or its service is no evidence for them.
+    fn changed_ms(&self) -> u64 {
+        let changes = self
+            .route()
+            .into_iter()
+            .flat_map(|route| [route.changed_ms, route.service_changed_ms]);
+        changes
+            .filter(|changed_ms| *changed_ms <= self.now_ms)
+            .max()
+            .unwrap_or(0)
+    }
+
+    fn usual_pause(&self) -> Option<Duration> {
+        let pause_ms = self.conversation.answers.as_ref()?.usual_pause_ms;
+        (pause_ms > 0).then(|| Duration::from_millis(pause_ms).max(Duration::from_secs(1)))
+    }
+
+    /// For how long traffic and answers are evidence.
+    fn lately(&self) -> Duration {
+        let pause = self.usual_pause();
+        pause.map_or(LATELY_WITHOUT_PAUSE, |pause| {
+            (3 * pause).clamp(LATELY_MIN, LATELY_MAX)
+        })
+    }
+
+    /// `None` for never, and for a time from before the collector's clock was set back.
+    fn elapsed(&self, time_ms: u64) -> Option<Duration> {
+        let is_known = (1..=self.now_ms + REPORT_DELAY_MS).contains(&time_ms);
+        is_known.then(|| Duration::from_millis(self.now_ms.saturating_sub(time_ms)))
+    }
+}

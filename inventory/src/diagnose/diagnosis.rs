@@ -1,0 +1,110 @@
+//! The answer to "does it get through?".
+
+use common::status::{Evidence, Status, rounded};
+use serde::Serialize;
+
+/// One line why, and one what to do. Both may have text that a device chose.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Diagnosis {
+    /// For programs.
+    pub cause: Cause,
+    /// With the cause `refused`: the gateway's reason. Otherwise empty.
+    pub reason: String,
+    /// Why it does not get through, or that it does.
+    pub why: String,
+    /// What to do.
+    pub advice: String,
+    /// Good only with a recent positive answer of a server.
+    pub status: Status,
+}
+
+/// Why a device does not get through.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// It does get through.
+    None,
+    /// The host is not enrolled.
+    NotEnrolled,
+    /// It is revoked or retired.
+    Revoked,
+    /// It is restricted or isolated.
+    Contained,
+    /// A gateway cannot apply its route.
+    RouteFailed,
+    /// A gateway has not applied its route yet.
+    RoutePending,
+    /// Its gateway has no contact with the cluster, or does not report.
+    GatewayNotReporting,
+    /// A gateway refuses it.
+    Refused,
+    /// It is absent as planned.
+    Absent,
+    /// It has no route.
+    NoRoute,
+    /// The collector was not read.
+    NotObserved,
+    /// It has never connected.
+    NeverSeen,
+    /// It has always sent, and does not.
+    Silent,
+    /// It gets through, and is not archived.
+    NotArchived,
+    /// Its server rejects what it sends.
+    Rejected,
+    /// Its server has answered before, and does not.
+    Unanswered,
+    /// It has no recent traffic.
+    Idle,
+    /// It has recent traffic, and no positive answer was seen.
+    Unconfirmed,
+}
+
+impl Diagnosis {
+    /// The only diagnosis with [`Cause::None`].
+    pub(super) fn gets_through(evidence: Evidence, gateway: &str) -> Self {
+        let (seen, ago) = (evidence.seen(), rounded(evidence.age()));
+        let why = format!("gets through: {seen} {ago} ago, through {gateway}.");
+        Self::new(
+            Cause::None,
+            why,
+            NOTHING_TO_DO.to_owned(),
+            Status::Good(evidence),
+        )
+    }
+
+    pub(super) fn bad(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
+        let (why, advice) = (why.into(), advice.into());
+        let status = Status::bad(&why, &advice);
+        Self::new(cause, why, advice, status)
+    }
+
+    pub(super) fn unknown(cause: Cause, why: impl Into<String>, advice: impl Into<String>) -> Self {
+        let why = why.into();
+        let status = Status::unknown(&why);
+        Self::new(cause, why, advice.into(), status)
+    }
+
+    /// Adds something that the reader should know as well.
+    pub(super) fn with_note(mut self, note: &str, advice: &str) -> Self {
+        self.why = format!("{} {note}", self.why);
+        if self.advice == NOTHING_TO_DO {
+            advice.clone_into(&mut self.advice);
+        } else if !self.advice.contains(advice) {
+            self.advice = format!("{} {advice}", self.advice);
+        }
+        self
+    }
+
+    fn new(cause: Cause, why: String, advice: String, status: Status) -> Self {
+        Self {
+            cause,
+            reason: String::new(),
+            why,
+            advice,
+            status,
+        }
+    }
+}
+
+const NOTHING_TO_DO: &str = "Nothing to do.";

@@ -1,0 +1,49 @@
+//! The method of each request, and the status of each response (RFC 9112).
+
+use super::event::{Awaited, Exchange, Grammar};
+use super::rejection::Rejection;
+use crate::cursor::Step;
+use crate::http::head::Head;
+use crate::http::{Body, HeadFinder};
+
+#[derive(Default)]
+pub(super) struct Http {
+    messages: HeadFinder,
+}
+
+impl Grammar for Http {
+    fn step(&mut self, bytes: &[u8], exchange: &mut Exchange<'_>) -> Step {
+        self.messages.step(bytes, |head| match Head::parse(head)? {
+            Head::Request { method, body } => {
+                if let Some(name) = method.name() {
+                    exchange.kind(name);
+                }
+                let is_head = method.name() == Some("HEAD");
+                exchange.request(if is_head {
+                    Awaited::Head
+                } else {
+                    Awaited::Answer
+                });
+                body
+            }
+            Head::Response { status, body } => response(status, body, exchange),
+        })
+    }
+}
+
+/// Returns the body that really follows.
+fn response(status: u16, body: Option<Body>, exchange: &mut Exchange<'_>) -> Option<Body> {
+    let is_empty = *exchange.awaited == Awaited::Head || matches!(status, ..200 | 204 | 304);
+    match status {
+        101 | 200..300 | 304 => exchange.accept(),
+        400.. => exchange.reject(Rejection::Http(status)),
+        300.. => exchange.answer_without_result(),
+        _ => {}
+    }
+    match status {
+        // Another protocol follows.
+        101 => None,
+        _ if is_empty => Some(Body::Length(0)),
+        _ => body,
+    }
+}
