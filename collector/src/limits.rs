@@ -40,7 +40,7 @@ pub(crate) const PERMISSION_TTL: Duration = Duration::from_secs(10);
 pub(crate) const DENIAL_TTL: Duration = Duration::from_secs(1);
 pub(crate) const REVIEW_TIMEOUT: Duration = Duration::from_secs(4);
 /// Without an answer of the cluster for so long, no caller is permitted any more.
-pub(crate) const CLUSTER_SILENCE_MAX: Duration = PERMISSION_TTL;
+pub(crate) const CLUSTER_ANSWER_AGE_MAX: Duration = PERMISSION_TTL;
 pub(crate) const DECISIONS_MAX: usize = 16_384;
 /// The least time between two readings of all devices.
 pub(crate) const DIRECTORY_PAUSE_MIN: Duration = Duration::from_millis(200);

@@ -8,8 +8,8 @@ use common::status::Status;
 use kms_client::model::{ContainLevel, Device, DeviceState, EntryStatus, Route};
 
 use crate::declared::Declared;
-use crate::field::{Field, criticality_rank};
 use crate::diagnose::{Cause, Diagnoser};
+use crate::field::{Field, criticality_rank};
 use crate::gateway_row::GatewayRow;
 use crate::limits::{NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;

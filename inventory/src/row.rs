@@ -346,12 +346,12 @@ impl Row {
 
     /// Whether its kind has all these words: `Pump, infusion` is a `pump`, `Injector` is no `CT`.
     pub(crate) fn is_of_kind(&self, kind: &str) -> bool {
-        let [own, wanted] = [&*self.kind, kind].map(|text| {
-            let words = text.split(|letter: char| !letter.is_alphanumeric());
-            let words = words.filter(|word| !word.is_empty());
-            words.map(str::to_lowercase).collect::<Vec<_>>()
+        let [own, requested] = [&*self.kind, kind].map(|text| {
+            let terms = text.split(|letter: char| !letter.is_alphanumeric());
+            let terms = terms.filter(|term| !term.is_empty());
+            terms.map(str::to_lowercase).collect::<Vec<_>>()
         });
-        own.is_empty() == wanted.is_empty() && wanted.iter().all(|word| own.contains(word))
+        own.is_empty() == requested.is_empty() && requested.iter().all(|term| own.contains(term))
     }
 
     /// 0 for the most critical devices, 4 for those without a criticality.

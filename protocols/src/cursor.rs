@@ -47,6 +47,11 @@ impl Cursor {
         self.held.extend_from_slice(&bytes[used..]);
     }
 
+    /// How many bytes wait for the rest of a header.
+    pub(crate) fn held_bytes(&self) -> usize {
+        self.held.len()
+    }
+
     /// Returns how many of the bytes are not needed any more.
     fn parse(&mut self, bytes: &[u8], step: &mut impl FnMut(&[u8]) -> Step) -> usize {
         let mut used = 0;

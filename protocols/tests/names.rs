@@ -3,13 +3,23 @@
 use proptest::prelude::*;
 use protocols::dicom::data_set::Encoding;
 use protocols::dicom::dimse::DimseMessage;
+use protocols::exchange::{Awaited, ExchangeEvent, ExchangeReader, Role};
 use protocols::names::{Finding, NAME_BYTES_MAX, NameReader, SAMPLE_BYTES_MAX};
 use protocols::protocol::Protocol;
 
 /// Each name, kind, version and mechanism of a password as a line.
+/// The kinds of message come last.
 fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> Vec<String> {
     let (mut reader, mut lines) = (NameReader::new(protocol), Vec::new());
+    let (mut exchange, mut kinds) = (ExchangeReader::new(protocol, Role::Client), Vec::new());
     for piece in pieces {
+        if let Some(exchange) = &mut exchange {
+            exchange.read(piece, &mut Awaited::Nothing, &mut |event| {
+                if let ExchangeEvent::Kind(kind) = event {
+                    kinds.push(kind.to_owned());
+                }
+            });
+        }
         reader.read(piece, &mut |finding| match finding {
             Finding::Names(names) => {
                 for (kind, name) in names {
@@ -18,11 +28,12 @@ fn read<'a>(protocol: Protocol, pieces: impl IntoIterator<Item = &'a [u8]>) -> V
                     lines.push(format!("{kind:?}={name}"));
                 }
             }
-            Finding::MessageKind(text) | Finding::TlsVersion(text) => lines.push(text.to_owned()),
+            Finding::Ftp => lines.push("FTP".to_owned()),
+            Finding::TlsVersion(text) => lines.push(text.to_owned()),
             Finding::Password(mechanism) => lines.push(format!("{mechanism:?}")),
         });
     }
-    lines
+    [lines, kinds].concat()
 }
 
 #[track_caller]
@@ -34,6 +45,10 @@ fn check(protocol: Protocol, stream: impl AsRef<[u8]>, expected: &[&str]) {
         let (first, second) = stream.split_at(at);
         assert_eq!(read(protocol, [first, second]), expected, "split at {at}");
     }
+}
+
+fn monitor_twice() -> Vec<&'static str> {
+    [MONITOR[..2].repeat(2), MONITOR[2..].repeat(2)].concat()
 }
 
 fn hl7(application: &str, rest: &str) -> String {
@@ -71,7 +86,7 @@ fn hl7_text_that_poses_as_a_header_is_not_read() {
     let header = "MSH|^~\\&|DOE|JOHN|||||ADT^A01|1|P|2.5\rSFT|DOE|1|JOHN";
     for before in ["", "\r", "\n", "\x0b", "\r\x0b", "\x1c", "\x1c\x0b"] {
         let message = hl7("MON", &format!("PID|1\rOBX|1|TX|||{before}{header}\r"));
-        check(Protocol::Hl7, message.repeat(2), &MONITOR.repeat(2));
+        check(Protocol::Hl7, message.repeat(2), &monitor_twice());
     }
     check(Protocol::Hl7, hl7("MON", "PID|1\rSFT|DOE|1\r"), &MONITOR);
     check(Protocol::Hl7, hl7("MON", "SFT DOE|JOHN|1\r"), &MONITOR);
@@ -102,7 +117,7 @@ fn heartbeats_hide_no_names() {
     let longer = ["PING\r\n", "\x0b\x1c\r", "\x0b\x1c", "\x02\x02\x03"].map(Vec::from);
     for heartbeat in bytes.chain(longer) {
         let stream = [heartbeat, hl7("MON", "").into()].concat();
-        check(Protocol::Hl7, stream.repeat(2), &MONITOR.repeat(2));
+        check(Protocol::Hl7, stream.repeat(2), &monitor_twice());
     }
     for before in ["\0", "\r\n", "\x02\x021", "\x05\0\x021", "x\x05\x021"] {
         let stream = format!("{before}H|\\^&|||XN\r");
@@ -121,9 +136,13 @@ fn a_hardware_number_may_come_first_in_msh_3() {
 }
 
 #[test]
-fn nothing_is_read_behind_the_sample() {
+fn only_kinds_are_read_behind_the_sample() {
     let long = hl7("MON", &"x".repeat(SAMPLE_BYTES_MAX));
-    check(Protocol::Hl7, long + &hl7("LATE", ""), &MONITOR);
+    check(
+        Protocol::Hl7,
+        long + &hl7("LATE", ""),
+        &monitor_twice()[2..],
+    );
 }
 
 fn item(kind: u8, value: &[u8]) -> Vec<u8> {
@@ -249,12 +268,16 @@ fn request(field: u8, data_set: &[u8], fragment_bytes: usize) -> Vec<u8> {
     association(1).into_iter().chain(pdus).collect()
 }
 
-/// Checks what follows the names of the association and the kind of message.
+/// Checks what is between the names of the association and the kind of message.
 #[track_caller]
 fn check_equipment(stream: &[u8], expected: &[&str]) {
     let all = read(Protocol::Dicom, [stream]);
-    let first: Vec<_> = all[..5].iter().map(String::as_str).collect();
-    check(Protocol::Dicom, stream, &[&first, expected].concat());
+    let all: Vec<_> = all.iter().map(String::as_str).collect();
+    check(
+        Protocol::Dicom,
+        stream,
+        &[&all[..4], expected, &all[all.len() - 1..]].concat(),
+    );
 }
 
 const EQUIPMENT: [&str; 4] = [
@@ -280,14 +303,14 @@ fn equipment_is_read_at_the_top_level_of_a_stored_data_set() {
 #[test]
 fn what_could_be_of_a_patient_is_no_equipment() {
     let model = |vr, value: &[u8]| element(Encoding::Explicit, 0x0008_1090, vr, value);
-    let patient = element(Encoding::Explicit, 0x0010_0010, "PN", b"DOE^JOHN");
+    let name = element(Encoding::Explicit, 0x0010_0010, "PN", b"DOE^JOHN");
     check_equipment(&request(1, &model("LO", b"CT"), 100), &["DicomModel=CT"]);
     for data_set in [
-        model("LO", &[b"CT", &patient[..]].concat()),
+        model("LO", &[b"CT", &name[..]].concat()),
         model("PN", b"DOE^JOHN"),
         model("LO", &[b'A'; NAME_BYTES_MAX + 2]),
         model("LO", b"Unknown "),
-        [patient, model("LO", b"CT")].concat(),
+        [name, model("LO", b"CT")].concat(),
     ] {
         check_equipment(&request(1, &data_set, 100), &[]);
     }

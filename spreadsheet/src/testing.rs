@@ -48,7 +48,7 @@ fn layouts(plain: &Table) -> [(&'static str, Table); 8] {
         changed
     };
     let (header, rows) = plain.split_at(1);
-    let capitals = vec![header[0].iter().map(|name| name.to_uppercase()).collect()];
+    let capitals = [header[0].iter().map(|name| name.to_uppercase()).collect()];
     let mut noted =
         each(&|row| row.push("Seen:\nbattery, cable, cuff; 19\" screen, alarm, mount".into()));
     noted[0] = [&header[0][..], &["Inspection".to_owned()]].concat();

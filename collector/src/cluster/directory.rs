@@ -16,7 +16,7 @@ use kms_client::model::{self, DeviceChange, WatchEventKind};
 use tokio::time::{sleep, sleep_until};
 
 use super::view::{Absences, ClusterView, Enrolled};
-use crate::limits::{CLUSTER_SILENCE_MAX, DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
+use crate::limits::{CLUSTER_ANSWER_AGE_MAX, DIRECTORY_PAUSE_MIN, DIRECTORY_RETRY_MAX, ROUTES_TTL};
 
 /// The latest view of the cluster.
 pub(crate) struct Directory {
@@ -44,7 +44,7 @@ impl Latest {
             return Status::unknown("the collector has not read the cluster's devices yet");
         }
         let age = self.answered.map(|at| now.saturating_duration_since(at));
-        let status = Status::observed("it answered", age, CLUSTER_SILENCE_MAX);
+        let status = Status::observed("it answered", age, CLUSTER_ANSWER_AGE_MAX);
         if status.is_good() {
             return status;
         }
@@ -220,8 +220,8 @@ mod tests {
         };
         assert!(!latest.status(at).is_good());
         latest.view = Some(ClusterView::default());
-        assert!(latest.status(at + CLUSTER_SILENCE_MAX).is_good());
-        assert!(latest.status(at + CLUSTER_SILENCE_MAX * 2).is_bad());
+        assert!(latest.status(at + CLUSTER_ANSWER_AGE_MAX).is_good());
+        assert!(latest.status(at + CLUSTER_ANSWER_AGE_MAX * 2).is_bad());
         latest.problem = Some("denied".to_owned());
         assert!(latest.status(at).is_bad());
     }

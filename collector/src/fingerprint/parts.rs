@@ -50,14 +50,14 @@ pub(super) fn astm_model(sender: &str, detail: &str) -> Option<String> {
         [model, ..] if is_model(model) => 1,
         _ => return None,
     };
-    let words = components[..count]
+    let terms = components[..count]
         .iter()
         .flat_map(|part| part.split_whitespace());
-    let words = words.filter(|word| !(word.contains('.') && is_version(word)));
+    let terms = terms.filter(|term| !(term.contains('.') && is_version(term)));
     Some(
         [sender]
             .into_iter()
-            .chain(words)
+            .chain(terms)
             .collect::<Vec<_>>()
             .join(" "),
     )
@@ -113,12 +113,12 @@ fn is_version(text: &str) -> bool {
 }
 
 /// What follows one of these words, if it begins with a digit.
-fn number_after<'a>(text: &'a str, words: &[&str]) -> Option<&'a str> {
-    let (word, number) = text.split_at(text.find(|letter: char| letter.is_ascii_digit())?);
-    let word = word.trim_end_matches(SEPARATORS);
-    words
+fn number_after<'a>(text: &'a str, terms: &[&str]) -> Option<&'a str> {
+    let (term, number) = text.split_at(text.find(|letter: char| letter.is_ascii_digit())?);
+    let term = term.trim_end_matches(SEPARATORS);
+    terms
         .iter()
-        .any(|known| known.eq_ignore_ascii_case(word))
+        .any(|known| known.eq_ignore_ascii_case(term))
         .then_some(number)
 }
 

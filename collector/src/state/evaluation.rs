@@ -243,6 +243,7 @@ impl Collector {
         let status = self.status();
         let observations = self.observations();
         let observed = Observed {
+            is_outdated: false,
             now_ms: Some(now_ms),
             devices: Summaries::new(&observations, &view, &self.vendors, now_ms)
                 .list()

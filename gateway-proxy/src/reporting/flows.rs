@@ -278,7 +278,7 @@ impl LiveFlow {
                 conversation.set_device_names(names, events);
             }
             Finding::Names(names) => has_news |= conversation.set_server_names(names, events.now),
-            Finding::MessageKind(kind) => has_news |= conversation.add_kind(kind),
+            Finding::Ftp => has_news |= conversation.add_kind("FTP"),
             Finding::TlsVersion(version) => self.tls = Some(version),
             Finding::Password(mechanism) => {
                 self.passwords.insert(mechanism);

@@ -6,6 +6,7 @@ mod reasons;
 mod refusal;
 
 use collector_api::v1;
+use common::route::{NO_FIREWALL_RULES, RULES_NOT_LOADED};
 use kms_client::model::ContainLevel;
 
 use self::answers::Exchange;
@@ -42,6 +43,7 @@ impl Diagnoser<'_> {
             .or_else(|| absent(row, now_ms));
         found.unwrap_or_else(|| {
             let diagnosis = with_exposure(self.by_traffic(row, &exchanges), row);
+            let diagnosis = self.with_edge_fault(diagnosis, row);
             let is_pausing = exchanges.iter().any(Exchange::is_in_usual_pause);
             refusal::at_listener(row, events, now_ms, diagnosis, is_pausing)
         })
@@ -71,6 +73,25 @@ impl Diagnoser<'_> {
             .gateways
             .binary_search_by_key(&id, |row| &row.gateway.id);
         index.ok().map(|index| &self.gateways[index])
+    }
+
+    /// The cluster knows that an edge fails some devices, not which.
+    fn with_edge_fault(&self, diagnosis: Diagnosis, row: &Row) -> Diagnosis {
+        let id = &row.gateway;
+        let faults = self
+            .gateway(id)
+            .map_or(&[][..], |edge| &edge.gateway.faults);
+        if faults.is_empty() || diagnosis.status.is_good() {
+            return diagnosis;
+        }
+        let mut note = format!("Its gateway {id} reports {}", faults.join(", "));
+        if faults.iter().any(|fault| fault == NO_FIREWALL_RULES) {
+            note += ": devices with a transparent route may pass unencrypted";
+        }
+        diagnosis.with_note(
+            &(note + "."),
+            &format!("Check what {id} says (ward gateway status, on its host)."),
+        )
     }
 
     fn gateway_away(&self, row: &Row) -> Option<Diagnosis> {
@@ -302,10 +323,15 @@ fn route_failed(row: &Row) -> Option<Diagnosis> {
     let (gateway, message) = route.errors.first()?;
     let at = if gateway.is_empty() { "" } else { " at " };
     let (service, message) = (&route.service, message.trim_end_matches('.'));
+    let advice = if message.starts_with(RULES_NOT_LOADED) {
+        "On the gateway's host: systemctl enable --now ward-gateway-rules-follow."
+    } else {
+        "Change the route (ward route edit --help), or the gateway's settings."
+    };
     Some(Diagnosis::bad(
         Cause::RouteFailed,
         format!("its route to {service} is not in force{at}{gateway}: {message}."),
-        "Change the route (ward route edit --help), or the gateway's settings.",
+        advice,
     ))
 }
 

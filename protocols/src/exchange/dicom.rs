@@ -14,6 +14,7 @@ use crate::dicom::headers::{
 
 #[derive(Default)]
 pub(super) struct Dicom {
+    is_associated: bool,
     /// Bytes of the current P-DATA-TF that are still to come.
     data_left: u32,
     /// The command set whose fragments are coming.
@@ -42,7 +43,8 @@ impl Dicom {
         exchange: &mut Exchange<'_>,
     ) -> Option<Step> {
         let PduHeader { kind, length } = PduHeader::parse(header)?;
-        if kind == P_DATA {
+        self.is_associated |= matches!(kind, A_ASSOCIATE_RQ | A_ASSOCIATE_AC);
+        if kind == P_DATA && self.is_associated {
             self.data_left = length;
             return Some(Step::pass(HEADER_BYTES));
         }
@@ -50,6 +52,7 @@ impl Dicom {
         match (kind, bytes.get(..whole)) {
             (A_ASSOCIATE_RQ, _) => exchange.request(Awaited::Answer),
             (A_ASSOCIATE_AC, _) if whole > HELD_BYTES_MAX => exchange.answer_without_result(),
+            (P_DATA, _) => return None,
             (_, None) => return Some(Step::Short),
             (A_ASSOCIATE_AC, Some(pdu)) if accepts_no_context(pdu) => {
                 exchange.reject(Rejection::DicomContexts);

@@ -1,9 +1,9 @@
-//! MSH-9 and MSA-1 (HL7 v2, chapter 2). Only the first segments of a frame are read, unless it is an
-//! acknowledgement or a batch.
+//! MSH-9 and MSA-1 (HL7 v2, chapter 2). Only the first segments of a frame are read, unless it is
+//! an acknowledgement or a batch.
 
 use std::borrow::Cow;
 
-use memchr::{memchr, memchr3};
+use memchr::{memchr, memchr2, memchr3};
 
 use super::event::{Awaited, Exchange, Grammar};
 use super::rejection::Rejection;
@@ -12,7 +12,7 @@ use crate::charset::Scheme;
 use crate::cursor::Step;
 use crate::hl7::declaration::Declaration;
 use crate::hl7::header::{code, event, short, split};
-use crate::hl7::{EB, SB, is_blank};
+use crate::hl7::{CR, EB, SB, is_blank};
 
 #[derive(Default)]
 pub(super) struct Hl7 {
@@ -21,30 +21,37 @@ pub(super) struct Hl7 {
     reads_all_segments: bool,
     /// This frame must be answered once it has ended.
     requests_answer: bool,
+    /// What precedes this frame may be the text of a message, and so may its header.
+    may_be_text: bool,
 }
 
 #[derive(Clone, Copy, Default)]
 enum Position {
     #[default]
     BetweenFrames,
+    /// Between frames, behind a field separator.
+    StrayField,
     FrameStart,
     SegmentStart,
     InSegment,
     RestOfFrame,
+    BehindFrame,
 }
 
 impl Grammar for Hl7 {
     fn step(&mut self, bytes: &[u8], exchange: &mut Exchange<'_>) -> Step {
         match (self.position, bytes[0]) {
-            (Position::BetweenFrames, _) => match memchr(SB, bytes) {
-                Some(start) => self.then(Position::FrameStart, start + 1),
-                None => Step::pass(bytes.len()),
-            },
+            (Position::BetweenFrames | Position::StrayField, _) => self.between_frames(bytes),
+            (Position::BehindFrame, next) => {
+                self.may_be_text = !matches!(next, CR | b'\n' | 0);
+                self.then(Position::BetweenFrames, 0)
+            }
+            (Position::FrameStart, EB) => self.then(Position::BetweenFrames, 1),
             (_, EB) => {
                 if std::mem::take(self).requests_answer {
                     exchange.request(Awaited::Answer);
                 }
-                Step::Pass(1)
+                self.then(Position::BehindFrame, 1)
             }
             (Position::FrameStart, ACK) => {
                 exchange.accept();
@@ -73,6 +80,26 @@ impl Hl7 {
     fn then(&mut self, next: Position, used: usize) -> Step {
         self.position = next;
         Step::pass(used)
+    }
+
+    fn between_frames(&mut self, bytes: &[u8]) -> Step {
+        let found = if self.may_be_text {
+            memchr2(SB, EB, bytes)
+        } else if matches!(self.position, Position::StrayField) {
+            memchr2(SB, CR, bytes)
+        } else {
+            memchr2(SB, b'|', bytes)
+        };
+        let Some(at) = found else {
+            return Step::pass(bytes.len());
+        };
+        self.may_be_text |= bytes[at] == CR;
+        let next = match bytes[at] {
+            SB => Position::FrameStart,
+            EB => Position::BehindFrame,
+            _ => Position::StrayField,
+        };
+        self.then(next, at + 1)
     }
 
     fn segment(&mut self, bytes: &[u8], exchange: &mut Exchange<'_>) -> Step {
@@ -116,6 +143,9 @@ impl Hl7 {
             (b"NE" | b"ER", b"" | b"NE" | b"ER") | (b"", b"NE" | b"ER")
         );
         self.requests_answer |= !is_waived;
+        if self.may_be_text {
+            return;
+        }
         let Some(trigger) = event(trigger) else {
             return exchange.kind(code);
         };
@@ -149,6 +179,6 @@ fn single_bytes(segment: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// So much of a segment is read.
-const SEGMENT_BYTES_MAX: usize = 2 * 1024;
+const SEGMENT_BYTES_MAX: usize = 16 * 1024;
 /// Changes the character set in ISO 2022.
 const ESCAPE: u8 = 0x1b;

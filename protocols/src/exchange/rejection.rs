@@ -25,8 +25,8 @@ pub enum Rejection {
 }
 
 impl Rejection {
-    /// Whether it is a normal step when an acceptance follows at once: a request for credentials, or
-    /// for the repetition of a frame.
+    /// Whether it is a normal step when an acceptance follows at once: a request for credentials,
+    /// or for the repetition of a frame.
     #[must_use]
     pub fn is_provisional(self) -> bool {
         matches!(self, Self::Http(401 | 407) | Self::Astm)

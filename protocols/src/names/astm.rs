@@ -3,8 +3,9 @@
 
 use memchr::memchr;
 
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step, report, text};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, report, text};
 use crate::astm::{ENQ, ETB, ETX, STX};
+use crate::cursor::Step;
 
 /// Where in the stream the next byte is.
 #[derive(Clone, Copy, Default)]

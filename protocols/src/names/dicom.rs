@@ -1,10 +1,11 @@
 //! The titles and the implementation in an A-ASSOCIATE (PS3.8, 9.3.2; PS3.7, D.3.3.2), whether
-//! it has a passcode, the command field of each request, and the equipment of each C-STORE.
+//! it has a passcode, and the equipment of each C-STORE.
 
 use std::borrow::Cow;
 
 use super::equipment::Equipment;
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step, report, text};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, report, text};
+use crate::cursor::Step;
 use crate::dicom::headers::{
     A_ASSOCIATE_AC, A_ASSOCIATE_RQ, FragmentHeader, HEADER_BYTES, P_DATA, PduHeader,
 };
@@ -110,9 +111,6 @@ impl Dicom {
         if fragment.is_command && fragment.is_last {
             self.end(found);
             let (info, has_data_set) = std::mem::take(&mut self.command).end()?;
-            if let Some(kind) = info.name().and_then(|name| name.strip_suffix("-RQ")) {
-                found(Finding::MessageKind(kind));
-            }
             self.stored = (has_data_set && info.name() == Some("C-STORE-RQ")).then(|| Stored {
                 context: fragment.context,
                 equipment: Equipment::default(),

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use crate::cursor::Step;
 use crate::text::readable;
 
 /// Something that a peer has sent about itself.
@@ -9,8 +10,8 @@ use crate::text::readable;
 pub enum Finding<'a> {
     /// The names in one header, or the equipment attributes of one data set; at least one.
     Names(&'a [Name<'a>]),
-    /// A kind of message that is no acknowledgement, such as `ORU^R01`, `C-STORE` or `POST`.
-    MessageKind(&'a str),
+    /// The login of an FTP client on a `tcp` route.
+    Ftp,
     /// What a server of TLS has chosen, such as `TLS 1.2`; `none` if it speaks something else.
     TlsVersion(&'static str),
     /// A password that is not empty. Nothing of it or of its user is passed on (ADR 0060).
@@ -107,23 +108,6 @@ pub(super) trait Grammar {
 
     /// The sample has ended: passes on what waited for more bytes.
     fn end(&mut self, _found: &mut dyn FnMut(Finding<'_>)) {}
-}
-
-/// What a grammar makes of the next bytes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
-    /// More have to come.
-    Short,
-    /// The next step begins so many bytes further, whether all of them have come or not.
-    Pass(u64),
-    /// Nothing more can be found.
-    End,
-}
-
-impl Step {
-    pub(super) fn pass(count: usize) -> Self {
-        Self::Pass(count as u64)
-    }
 }
 
 /// The text of a name, if it is one. What is not printable ASCII is written as [`readable`] does.

@@ -4,7 +4,8 @@
 
 use memchr::memchr;
 
-use super::finding::{Finding, Grammar, PasswordMechanism, Step};
+use super::finding::{Finding, Grammar, PasswordMechanism};
+use crate::cursor::Step;
 
 /// The first lines of a client.
 #[derive(Default)]
@@ -28,7 +29,7 @@ impl Grammar for Ftp {
         if is_one_of(command, &["USER"])
             || is_one_of(bytes[..end].trim_ascii_end(), &["AUTH TLS", "AUTH SSL"])
         {
-            found(Finding::MessageKind("FTP"));
+            found(Finding::Ftp);
         }
         if is_one_of(command, &["USER"]) {
             self.has_user = argument.is_some_and(|user| !is_one_of(user, &ANONYMOUS));

@@ -8,9 +8,10 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memchr3};
 
-use super::finding::{Finding, Grammar, NameKind, Step, report, text};
+use super::finding::{Finding, Grammar, NameKind, report, text};
+use crate::cursor::Step;
 use crate::hl7::declaration::Declaration;
-use crate::hl7::header::{event, short, split};
+use crate::hl7::header::{short, split};
 use crate::hl7::{CR, EB, SB, is_blank};
 
 /// Where in the stream the next byte is.
@@ -102,8 +103,7 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
         return None;
     }
     let components = |field| split::<3>(field, charset.scheme(), Some(encoding[0]), 0);
-    let [code, trigger, _] = components(msh[9]);
-    let code = short(code)?;
+    short(components(msh[9])[0])?;
     let sft: [_; 4] = match sft.get(3) == Some(&separator) {
         true => split(sft, charset.scheme(), Some(separator), 0),
         false => [&[]; 4],
@@ -124,11 +124,6 @@ fn describe(msh: &[u8], sft: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> Optio
         (NameKind::Hl7SoftwareProduct, text(sft[3])),
     ];
     report(names, found);
-    match event(trigger) {
-        _ if code == "ACK" => {}
-        Some(trigger) => found(Finding::MessageKind(&[code, "^", trigger].concat())),
-        None => found(Finding::MessageKind(code)),
-    }
     Some(())
 }
 

@@ -1,14 +1,14 @@
-//! Finds the names that a peer gives itself, the kinds of its messages, and whether it sends a
+//! Finds the names that a peer gives itself, and whether it sends a
 //! password, in the first bytes of one direction of a flow. Called by a gateway's observer, after
 //! the bytes were forwarded.
 //!
 //! | Protocol | What is read | What is skipped |
 //! |---|---|---|
 //! | HL7 | MSH, and an SFT right behind it | everything up to the end of the frame |
-//! | DICOM | titles, implementation, command fields, equipment attributes | all other attributes |
+//! | DICOM | titles, implementation, equipment attributes | all other attributes |
 //! | ASTM | the sender in the header record of a session | everything up to the next session |
-//! | MQTT | the version in CONNECT; packet types | topics, client ids, payloads |
-//! | HTTP | methods; schemes of credentials; names in queries and forms | paths, other bodies |
+//! | MQTT | the version in CONNECT | topics, client ids, payloads |
+//! | HTTP | schemes of credentials; names in queries and forms | paths, other bodies |
 //! | TCP | the commands of an FTP client up to its login | everything else |
 //! | TLS | the version in the server's hello | everything else |
 
@@ -23,9 +23,10 @@ mod http_passwords;
 mod mqtt;
 mod tls;
 
+use finding::Grammar;
 pub use finding::{Finding, NAME_BYTES_MAX, Name, NameKind, PasswordMechanism};
-use finding::{Grammar, Step};
 
+use crate::cursor::Cursor;
 use crate::protocol::Protocol;
 
 /// So much of each direction is read at most.
@@ -38,10 +39,7 @@ const TCP_SAMPLE_BYTES_MAX: usize = 1024;
 pub struct NameReader {
     /// Absent once nothing more can be found.
     grammar: Option<Box<dyn Grammar>>,
-    /// The beginning of what the grammar reads next.
-    held: Vec<u8>,
-    /// So many of the next bytes are not read.
-    skip: u64,
+    cursor: Cursor,
     /// Of [`SAMPLE_BYTES_MAX`].
     left: usize,
 }
@@ -74,8 +72,7 @@ impl NameReader {
         };
         Self {
             grammar: Some(grammar),
-            held: Vec::new(),
-            skip: 0,
+            cursor: Cursor::default(),
             left: SAMPLE_BYTES_MAX,
         }
     }
@@ -84,44 +81,19 @@ impl NameReader {
     pub fn read(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) {
         let bytes = &bytes[..bytes.len().min(self.left)];
         self.left -= bytes.len();
-        let mut held = std::mem::take(&mut self.held);
-        if held.is_empty() {
-            let used = self.parse(bytes, found);
-            held = bytes[used..].to_vec();
-        } else {
-            held.extend_from_slice(bytes);
-            let used = self.parse(&held, found);
-            if used > 0 {
-                held = held[used..].to_vec();
-            }
-        }
-        if self.left > 0 {
-            self.held = held;
-        } else if let Some(mut grammar) = self.grammar.take() {
+        let Some(grammar) = &mut self.grammar else {
+            return;
+        };
+        self.cursor.feed(bytes, |bytes| grammar.step(bytes, found));
+        if self.left == 0 {
             grammar.end(found);
+            (self.grammar, self.cursor) = (None, Cursor::default());
         }
     }
 
     /// How many bytes wait for the rest of a header.
     #[must_use]
     pub fn held_bytes(&self) -> usize {
-        self.held.len()
-    }
-
-    /// Returns how many of the bytes are not needed any more.
-    fn parse(&mut self, bytes: &[u8], found: &mut dyn FnMut(Finding<'_>)) -> usize {
-        let mut used = 0;
-        loop {
-            let skipped = self.skip.min((bytes.len() - used) as u64);
-            (used, self.skip) = (used + skipped as usize, self.skip - skipped);
-            let Some(grammar) = self.grammar.as_mut().filter(|_| used < bytes.len()) else {
-                return bytes.len();
-            };
-            match grammar.step(&bytes[used..], found) {
-                Step::Short => return used,
-                Step::Pass(count) => self.skip = count,
-                Step::End => self.grammar = None,
-            }
-        }
+        self.cursor.held_bytes()
     }
 }

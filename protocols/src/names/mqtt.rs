@@ -1,13 +1,12 @@
-//! The version in a CONNECT and whether it has a password, and whether messages are published or
-//! subscribed to.
+//! The version in a CONNECT, and whether it has a password.
 
-use super::finding::{Finding, Grammar, NameKind, PasswordMechanism, Step};
+use super::finding::{Finding, Grammar, NameKind, PasswordMechanism};
+use crate::cursor::Step;
 use crate::mqtt::{name_of, remaining_length};
 
 /// The packets of one direction.
 #[derive(Default)]
 pub(super) struct Mqtt {
-    is_connected: bool,
     /// The next two bytes are the last of a CONNECT with the password flag.
     is_at_password_end: bool,
 }
@@ -17,9 +16,9 @@ impl Grammar for Mqtt {
         if self.is_at_password_end {
             return self.password_end(bytes, found);
         }
-        let Some(name) = name_of(bytes[0]) else {
+        if name_of(bytes[0]) != Some("CONNECT") {
             return Step::End;
-        };
+        }
         let mut ends = 2..=bytes.len().min(HEADER_BYTES_MAX);
         let header = ends.find_map(|end| Some((end, remaining_length(&bytes[1..end])?)));
         let Some((header_bytes, length)) = header else {
@@ -28,25 +27,18 @@ impl Grammar for Mqtt {
                 false => Step::End,
             };
         };
-        match (name, self.is_connected) {
-            ("CONNECT", false) => {
-                let Some(hello) = bytes[header_bytes..].first_chunk() else {
-                    return Step::Short;
-                };
-                let Some((version, flags)) = version_and_flags(hello) else {
-                    return Step::End;
-                };
-                found(Finding::Names(&[(NameKind::MqttVersion, version.into())]));
-                self.is_at_password_end = flags & PASSWORD_FLAG != 0;
-            }
-            ("CONNACK" | "AUTH", false) => {}
-            (_, false) => return Step::End,
-            ("PUBLISH" | "SUBSCRIBE", true) => found(Finding::MessageKind(name)),
-            (_, true) => {}
+        let Some(hello) = bytes[header_bytes..].first_chunk() else {
+            return Step::Short;
+        };
+        let Some((version, flags)) = version_and_flags(hello) else {
+            return Step::End;
+        };
+        found(Finding::Names(&[(NameKind::MqttVersion, version.into())]));
+        if flags & PASSWORD_FLAG == 0 {
+            return Step::End;
         }
-        self.is_connected = true;
-        let unread = if self.is_at_password_end { 2 } else { 0 };
-        Step::Pass(header_bytes as u64 + u64::from(length) - unread)
+        self.is_at_password_end = true;
+        Step::Pass(header_bytes as u64 + u64::from(length) - 2)
     }
 }
 
@@ -59,8 +51,7 @@ impl Mqtt {
             Some([0, 0]) => {}
             Some([_, _]) => found(Finding::Password(PasswordMechanism::Mqtt)),
         }
-        self.is_at_password_end = false;
-        Step::Pass(2)
+        Step::End
     }
 }
 

@@ -1,6 +1,7 @@
 //! The version in a server's hello (RFC 8446 §4.1.3 and §4.2.1), for TLS that passes unchanged.
 
-use super::finding::{Finding, Grammar, Step};
+use super::finding::{Finding, Grammar};
+use crate::cursor::Step;
 
 /// The first record of a server.
 pub(super) struct Tls;

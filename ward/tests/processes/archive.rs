@@ -232,11 +232,7 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
     assert_eq!(stack.reason(&export), "ALREADY_INITIALISED");
     let stats = stack.json(&["--archive-dir", out, "archive", "stats"]);
     assert_eq!(counted(&stats), both[..1]);
-    let emptied = tempfile::tempdir().unwrap();
-    std::fs::write(emptied.path().join("lock"), "").unwrap();
-    let emptied = emptied.path().to_str().unwrap();
-    let nothing = stack.ward(&["--archive-dir", emptied, "archive", "verify"]);
-    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was verified"));
+    assert_an_empty_archive_is_not_verified(&stack);
     let verified = stack.json(&["--archive-dir", out, "archive", "verify"]);
     assert_eq!(
         (&verified["sound"], &verified["objects"]),
@@ -334,3 +330,11 @@ fn without_an_archive_nothing_is_kept() {
 }
 
 const CANARY: &str = "CANARY^PATIENT^XAVERIA";
+
+fn assert_an_empty_archive_is_not_verified(stack: &Stack) {
+    let emptied = tempfile::tempdir().unwrap();
+    std::fs::write(emptied.path().join("lock"), "").unwrap();
+    let emptied = emptied.path().to_str().unwrap();
+    let nothing = stack.ward(&["--archive-dir", emptied, "archive", "verify"]);
+    assert!(String::from_utf8_lossy(&nothing.stderr).contains("nothing was verified"));
+}

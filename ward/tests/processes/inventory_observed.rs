@@ -121,11 +121,11 @@ fn four_programs_have_four_fingerprints_and_naming_one_names_its_siblings() {
     assert_eq!(json!(needs_confirmation), json!([true, false]));
     json_of(&stack, &format!("class delete {of_dcmtk}"));
     assert_eq!(named(), [""; 0]);
-    assert_images_tell_models_apart(&stack, scanner);
+    assert_images_separate_models(&stack, scanner);
 }
 
 #[cfg(feature = "demo")]
-fn assert_images_tell_models_apart(stack: &Stack, scanner: impl Fn(&str) -> SocketAddr) {
+fn assert_images_separate_models(stack: &Stack, scanner: impl Fn(&str) -> SocketAddr) {
     let [dump, image] = ["image.txt", "image.dcm"].map(|name| stack.dir().join(name));
     let store = |listen: SocketAddr, model: &str| {
         let elements = format!(

@@ -19,8 +19,8 @@ use crate::process::wait;
 pub struct Outcome {
     /// The fault.
     pub name: &'static str,
-    /// When the monitor was cut off, nothing called it well, and the cause was named; `None` if that
-    /// took more than a minute.
+    /// When the monitor was cut off, nothing called it well, and the cause was named; `None` if
+    /// that took more than a minute.
     pub noticed_after: Option<Duration>,
     /// The last diagnosis.
     pub diagnosis: String,

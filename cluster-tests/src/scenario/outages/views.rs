@@ -81,7 +81,9 @@ impl Views {
                 item["ids"][0] == "mon-1"
                     && !["new", "unnamed"].iter().any(|kind| item["kind"] == *kind)
             });
-        let table = page("devices?selection=%7B%22query%22:%7B%22search%22:%22mon-1%22%7D,%22limit%22:9%7D");
+        let table = page(
+            "devices?selection=%7B%22query%22:%7B%22search%22:%22mon-1%22%7D,%22limit%22:9%7D",
+        );
         let opinions = vec![
             ("diagnose", diagnosis.contains("gets through")),
             ("describe", described.contains("gets through")),

@@ -16,6 +16,14 @@ pub(super) fn plaintext(case: &Case<'_>, row: &Row) -> Status {
     })
 }
 
+pub(super) fn rejected(case: &Case<'_>, row: &Row) -> Status {
+    by_conversation(case, row, "was answered positively", |_, latest| {
+        let answers = latest.answers.as_ref();
+        answers
+            .is_some_and(|answers| !answers.rejecting && answers.accepted_ms > answers.rejected_ms)
+    })
+}
+
 pub(super) fn weak_tls(case: &Case<'_>, row: &Row) -> Status {
     by_conversation(case, row, "used TLS 1.2 or 1.3", |_, latest| {
         let sides = [&*latest.device_tls, &*latest.server_tls];

@@ -28,6 +28,7 @@ pub(super) fn of_device(rule: &str, case: &Case<'_>, row: &Row) -> Status {
         "duplicate-name" => gateways::duplicate_name(case, row),
         "past-ward" => hosts::past_ward(case, row),
         "plaintext" => gateways::plaintext(case, row),
+        "rejected" => gateways::rejected(case, row),
         "risky-port" => hosts::risky_port(case),
         "scan-vulnerability" => hosts::scan_vulnerability(case),
         "silent" => gateways::silent(case, row),

@@ -80,14 +80,19 @@ mod tests {
     #[test]
     fn a_lost_address_concerns_the_routes_that_listen_on_it() {
         let [one, both, other] = ["one", "both", "other"].map(|id| id.parse::<DeviceId>().unwrap());
-        let [gone, there] = [2, 1].map(|host| SocketAddr::from(([127, 0, 0, host], 2575)));
+        let [removed, there] = [2, 1].map(|host| SocketAddr::from(([127, 0, 0, host], 2575)));
         let mut addresses = ListenAddresses::default();
-        for (device, address) in [(&one, gone), (&both, gone), (&both, there), (&other, there)] {
+        for (device, address) in [
+            (&one, removed),
+            (&both, removed),
+            (&both, there),
+            (&other, there),
+        ] {
             addresses.add(device, Some(address));
         }
         assert!(addresses.lost().is_empty());
         assert_eq!(
-            addresses.lost_where(|address| address.ip() == gone.ip()),
+            addresses.lost_where(|address| address.ip() == removed.ip()),
             HashMap::from([(one, Extent::All), (both, Extent::Some)])
         );
     }

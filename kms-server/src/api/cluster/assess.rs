@@ -16,7 +16,7 @@ pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
     if condition.is_some_and(|condition| !condition.ready && condition.faults.is_empty()) {
         return Status::unknown("it starts or stops");
     }
-    let [age, lease] = [health.heard_ms, health.lease_ms].map(Duration::from_millis);
+    let [age, lease] = [health.received_ms, health.lease_ms].map(Duration::from_millis);
     Status::observed("it renewed its lease", Some(age), lease)
 }
 
@@ -87,14 +87,14 @@ mod tests {
 
     #[test]
     fn a_gateway_is_good_only_with_a_lease_and_without_a_fault() {
-        let check = |heard_ms, ready, faults| {
+        let check = |received_ms, ready, faults| {
             let condition = Some(GatewayCondition {
                 ready,
                 faults: vec![GatewayFault::default(); faults],
                 ..GatewayCondition::default()
             });
             let health = GatewayHealth {
-                heard_ms,
+                received_ms,
                 lease_ms: 10_000,
                 condition,
             };
