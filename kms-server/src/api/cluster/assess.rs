@@ -16,7 +16,7 @@ pub(crate) fn gateway_runs(health: Option<&GatewayHealth>) -> Status {
     if condition.is_some_and(|condition| !condition.ready && condition.faults.is_empty()) {
         return Status::unknown("it starts or stops");
     }
-    let [age, lease] = [health.received_ms, health.lease_ms].map(Duration::from_millis);
+    let [age, lease] = [health.heard_ms, health.lease_ms].map(Duration::from_millis);
     Status::observed("it renewed its lease", Some(age), lease)
 }
 
@@ -94,7 +94,7 @@ mod tests {
                 ..GatewayCondition::default()
             });
             let health = GatewayHealth {
-                received_ms,
+                heard_ms: received_ms,
                 lease_ms: 10_000,
                 condition,
             };
