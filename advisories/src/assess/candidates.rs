@@ -134,7 +134,9 @@ impl<'a> Candidate<'a> {
             .filter(|mention| mention.source == Source::Title);
         let is_named = titles
             .filter_map(|title| compare(&title.name, model, &[]))
-            .any(|fit| fit.level == Level::Exact && fit.is_specific);
+            .any(|fit| {
+                fit.level == Level::Exact && (fit.is_specific || fit.terms.count_ones() >= 3)
+            });
         if !is_named || !has_one_product(&content.entries) {
             return Vec::new();
         }
@@ -257,7 +259,13 @@ fn is_ambiguous<'a>(
         all.iter()
             .filter(|(other, _)| other.level <= Level::Possible && !other.is_outdone_by(best))
     };
-    let is_unanimous = equals().all(|(_, outcome)| outcome.strength.is_inside());
+    // A product may have an entry for each of its versions.
+    let product = |one: &Candidate<'a>| (&one.entry.subject.name, &one.entry.subject.remarks);
+    let covered: HashSet<_> = equals()
+        .filter(|(_, outcome)| outcome.strength.is_inside())
+        .map(|(other, _)| product(other))
+        .collect();
+    let is_unanimous = equals().all(|(other, _)| covered.contains(&product(other)));
     if best.level == Level::Shortened
         && equals().any(|(other, _)| other.entry.subject.name != best.entry.subject.name)
     {

@@ -147,6 +147,16 @@ fn is_settled(
                 .any(|name| name.terms.iter().any(Term::is_number))
         })
     };
+    let is_other_kind = |other: &Compared<'_>| other.fit.level == Level::Sibling(Difference::Kind);
+    // "Update Orbis Client and Orbis Server" names more than the entry "Orbis Server".
+    let mut terms = device.model.terms.iter().enumerate();
+    if fit.keys == device.model.keys(|_| true)
+        && terms.any(|(at, term)| term.role == Role::Kind && fit.terms >> at & 1 == 1)
+        && !entries.is_empty()
+        && entries.iter().all(is_other_kind)
+    {
+        return false;
+    }
     // The title's name for the only product is as good as the entry's.
     if source == Source::Title
         && fit.level <= Level::Covered
@@ -154,6 +164,7 @@ fn is_settled(
         && has_one_product(&content.entries)
         && !are_numbered()
         && !is_other_unit(device, entries)
+        && !entries.iter().any(is_other_kind)
     {
         return false;
     }
@@ -184,10 +195,10 @@ fn is_settled(
 /// An entry that names no kind of unit may be the firmware of the whole line.
 fn is_other_unit(device: &Device, entries: &[Compared<'_>]) -> bool {
     let names = entries.iter().flat_map(|other| &other.entry.subject.names);
+    let lists_units = |other: &Compared<'_>| other.entry.subject.name.matches('/').count() >= 2;
+    let mut terms = names.flat_map(|name| &name.terms);
     device.model.keys(Term::is_number) != 0
-        && names
-            .flat_map(|name| &name.terms)
-            .any(|term| term.role == Role::Kind)
+        && (terms.any(|term| term.role == Role::Kind) || entries.iter().any(lists_units))
 }
 
 impl fmt::Display for NoResemblance {

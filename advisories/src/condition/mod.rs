@@ -22,7 +22,7 @@ pub(crate) enum Condition {
     Shipped(Period),
     /// Serial numbers, both ends included.
     Serial(u64, u64),
-    /// What follows "only when" or "only if". No field of a device states it.
+    /// What follows "when" or "only if". No field of a device states it.
     Unread(String),
 }
 
@@ -70,10 +70,14 @@ impl Condition {
                 }
             });
         }
-        found.extend(option_text(text).and_then(Self::option));
+        found.extend(
+            option_text(text)
+                .or_else(|| component(text))
+                .and_then(Self::option),
+        );
         if found.is_empty() {
             let spaced = text.replace('_', " ");
-            let rest = ["only when ", "only if "]
+            let rest = [" when ", "(when ", "only if ", "(if "]
                 .iter()
                 .find_map(|cue| split_once(&spaced, cue));
             found.extend(rest.map(|(_, rest)| Self::Unread(rest.trim_end_matches(')').to_owned())));
@@ -176,8 +180,18 @@ fn option_text(text: &str) -> Option<&str> {
             .find(is_numbered);
         let option = &option[..end.unwrap_or(option.len())];
         let is_system = system::edition(&fold(after)).is_some() || option.starts_with("IIS");
-        (!is_system && !is_among(verb, "shipped bundled sold")).then_some(option)
+        let is_built_in = option.starts_with("embedded ");
+        (!is_system && !is_built_in && !is_among(verb, "shipped bundled sold")).then_some(option)
     })
+}
+
+/// The name in "12.0 running Tessel" and "cameras using the Tessel interface".
+fn component(text: &str) -> Option<&str> {
+    let running = split_once(text, " running ")
+        .filter(|(before, _)| before.contains(':') && before.ends_with(char::is_numeric));
+    let (_, after) = running.or_else(|| split_once(text, " using the "))?;
+    let name = after.split(':').next()?;
+    (name.starts_with(char::is_uppercase) && !name.contains(char::is_numeric)).then_some(name)
 }
 
 fn serial_number(folded: &str) -> Option<u64> {

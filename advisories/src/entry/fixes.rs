@@ -149,7 +149,7 @@ fn versions_in(sentence: &str, is_remaining: bool) -> Vec<Version> {
         let Token::Version(version) = token else {
             return None;
         };
-        let is_named = is_among(other(at.wrapping_sub(1)), "version versions");
+        let is_named = is_among(other(at.wrapping_sub(1)), "version versions fw");
         let is_prefixed = version.to_string().starts_with(['V', 'v']);
         let introduction = other(at.wrapping_sub(if is_named { 2 } else { 1 }));
         let is_affected = is_among(other(at + 1), "and or")

@@ -45,6 +45,10 @@ const NO_MODELS: &str = "unknown unspecified latest various multiple some certai
 impl Listing {
     /// The name without its versions, and the versions.
     pub(super) fn name_and_versions(&self, title: &[Term]) -> (String, Versions) {
+        if self.is_named_by_version() {
+            let versions = Versions::parse(&self.text.replace(": ", " "));
+            return (name_in_title(title), versions);
+        }
         let name = if is_among(&self.name, VERSION_KEYWORDS) {
             name_in_title(title)
         } else {
@@ -89,13 +93,42 @@ impl Listing {
                 (name, of_field.with(|range| range.is_approximate = true))
             }
             // "All versions" with a range in the field: a limit in the text was not understood.
-            Versions::All if matches!(&of_field, Versions::Some(_)) && !has_date() => {
+            Versions::All
+                if matches!(&of_field, Versions::Some(_))
+                    && !has_date()
+                    && !prose.contains("versions including") =>
+            {
                 (name, of_field.with(|range| range.is_approximate = true))
             }
             versions @ (Versions::All | Versions::Some(_)) => {
                 with_versions_of_name(format!("{name} {rest_of_name}"), versions)
             }
         }
+    }
+
+    /// Whether it has only versions, and so is about the product of the title.
+    pub(super) fn is_nameless(&self) -> bool {
+        self.is_named_by_version() || is_among(&self.name, VERSION_KEYWORDS)
+    }
+
+    /// "V3.4: build 20 and prior"
+    fn is_named_by_version(&self) -> bool {
+        let (label, version) = self.name.split_once(' ').unwrap_or(("version", &self.name));
+        let number = version.trim_start_matches(['V', 'v']);
+        (is_among(label, VERSION_KEYWORDS) || is_among(label, "firmware software"))
+            && number
+                .chars()
+                .all(|letter| letter.is_ascii_digit() || letter == '.')
+            && is_dotted(version)
+    }
+
+    /// The model that only the text names: "Orbis Series - QX5 module: 1.0".
+    pub(super) fn member(&self) -> Option<&str> {
+        let rest = self.text.strip_prefix(&self.name)?.strip_prefix(" - ")?;
+        let (member, _) = rest.split_once(':')?;
+        let first = tokens(member).next()?;
+        let is_code = has_digit(first) && split(first).first()?.has_letters(2);
+        (is_code && !member.contains('.')).then_some(member)
     }
 
     /// Whether it has dates or serial numbers in place of versions.
@@ -146,6 +179,7 @@ impl Listing {
         let is_versions = field.contains(['<', '>', '*'])
             || field.starts_with("vers:")
             || self.names_units()
+            || self.is_named_by_version()
             || tokens(field)
                 .next()
                 .is_some_and(|token| is_among(token, VERSION_KEYWORDS))
@@ -169,6 +203,7 @@ impl Listing {
         let after_name = split_once(&self.text, &self.name.to_ascii_lowercase());
         let rest = match after_name {
             Some((_, rest)) if rest.trim_start().starts_with(':') => rest.split_once(':')?.1,
+            Some(("", rest)) if self.field.contains('<') && is_part_number(rest) => return None,
             Some(("", rest)) if !rest.contains(':') => rest,
             Some(_) | None => self.text.split_once(':')?.1,
         };
@@ -197,8 +232,16 @@ impl Listing {
             rest = after;
         }
         let is_symbolic = rest.starts_with(['<', '>', '=', '*']) || rest.starts_with("all/");
-        (!is_symbolic && !rest.is_empty() && !rest.contains("vers:")).then_some(rest)
+        let has_lost_sign = rest.starts_with(['<', '>']) && Version::parse(&self.field).is_some();
+        ((has_lost_sign || !is_symbolic) && !rest.is_empty() && !rest.contains("vers:"))
+            .then_some(rest)
     }
+}
+
+/// One code in parentheses: `(7QB9501-0AA01)`.
+fn is_part_number(text: &str) -> bool {
+    let text = text.trim();
+    text.starts_with('(') && text.ends_with(')') && !text.contains([' ', '.', '<', '>'])
 }
 
 /// The product of an entry that has only versions.

@@ -47,6 +47,9 @@ impl Subject {
             Some(models) => names_of_models(&name, models, &vendor),
             None => names_of(&name, &listing.family, &vendor),
         };
+        if let Some(member) = listing.member().filter(|_| models.is_none()) {
+            names.extend(expand(member, &name, &vendor));
+        }
         let identifiers = listing.identifiers.iter();
         names.extend(identifiers.map(|it| Name::new(it, &name, &vendor, Form::Alias)));
         names.retain(|name| name.terms.iter().any(Term::is_key));
@@ -60,9 +63,10 @@ impl Subject {
             conditions = Condition::find(&listing.field);
         }
         conditions.extend(listing.requires.as_deref().and_then(Condition::option));
-        let is_class = models.is_none()
-            && !matches!(&versions, Versions::Some(range) if range.is_approximate)
-            && is_class(&name, &names);
+        let is_class = (listing.is_nameless() && names.iter().all(|name| name.form != Form::Full))
+            || (models.is_none()
+                && !matches!(&versions, Versions::Some(range) if range.is_approximate)
+                && is_class(&name, &names));
         let (short, remarks) = split_parentheses(&name);
         Self {
             text,
@@ -133,6 +137,10 @@ fn names_of(name: &str, context: &str, vendor: &Vendor) -> Vec<Name> {
     // The last word of a name that was cut is incomplete.
     let cut = name.rsplit_once(' ').filter(|_| name.ends_with('…'));
     let name = cut.map_or(name, |(complete, _)| complete);
+    let name = name
+        .trim_end()
+        .trim_end_matches(" running firmware")
+        .trim_end_matches(" running software");
     if let Some((host, system)) = split_once(name, " running ")
         .filter(|(host, system)| has_digit(host) && !host.contains('(') && !has_digit(system))
     {

@@ -214,6 +214,12 @@ fn text_before_last(terms: &[Term]) -> &str {
 /// One letter is wrong, missing or swapped after the first three of a long term, or a plural.
 fn is_misspelt(one: &str, other: &str) -> bool {
     let is_plural = one.strip_suffix('s') == Some(other) || other.strip_suffix('s') == Some(one);
+    let adds_es = |long: &str, short: &str| {
+        short.ends_with(['h', 'x']) && long.strip_suffix("es") == Some(short)
+    };
+    if adds_es(one, other) || adds_es(other, one) {
+        return true;
+    }
     (one.len().max(other.len()) >= 6 || is_plural)
         && one.len().abs_diff(other.len()) <= 1
         && one.as_bytes().get(..3) == other.as_bytes().get(..3)

@@ -132,7 +132,16 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
         // After a model number, only a suffix contradicts a suffix, and a number a number.
         return match (named.is_number(), typed.is_number()) {
             (true, true) => {
-                named.text.len() == typed.text.len() && named.is_attached == typed.is_attached
+                let are_other_codes = [named, typed]
+                    .iter()
+                    .all(|term| term.is_attached && term.is_long_number())
+                    && are_alike(named, typed)
+                    && named.pattern.is_none()
+                    && !named.text.ends_with("00")
+                    && !typed.text.contains(&named.text)
+                    && !named.text.contains(&typed.text);
+                (named.text.len() == typed.text.len() || are_other_codes)
+                    && named.is_attached == typed.is_attached
             }
             (false, false) => named.is_joined && typed.is_joined,
             (true, false) | (false, true) => false,

@@ -1,10 +1,11 @@
 //! The model of a device as terms, with what its other fields and its product line add.
 
 use super::align::mask;
+use super::pattern::Pattern;
 use super::terms::{Term, append_optional, family_stem, split_name, stems};
 use super::vendor::Vendor;
 use super::vocabulary::{Role, implied_by};
-use crate::text::has_digit;
+use crate::text::{has_digit, is_among};
 
 /// A shorter name is within a model by chance.
 const SPELT_CHARS_MIN: usize = 4;
@@ -29,6 +30,7 @@ impl Model {
     pub(crate) fn new(model: &str, version: &str, vendor_field: &str, vendor: &Vendor) -> Self {
         let mut terms = split_name(model);
         vendor.mark_in(&mut terms);
+        mark_series(&mut terms);
         let implied_start = terms.len();
         let implied: Vec<_> = terms.iter().filter_map(|it| implied_by(&it.text)).collect();
         append_optional(&mut terms, &implied.join(" "));
@@ -104,5 +106,21 @@ impl Model {
             .clone()
             .all(|own| !own.is_distinctive() && is_in_name(own))
             && pieces.count() >= 2
+    }
+}
+
+/// A device of the "520 series" may be a 525.
+fn mark_series(terms: &mut [Term]) {
+    for at in 1..terms.len() {
+        // "Series B" is a revision of the hardware.
+        let is_series = is_among(&terms[at].text, "series family")
+            && terms.get(at + 1).is_none_or(|next| next.text.len() > 1);
+        let number = &mut terms[at - 1];
+        if is_series && number.is_long_number() && number.text.ends_with('0') {
+            let (fixed, width) = (number.text.trim_end_matches('0'), number.text.len());
+            number
+                .pattern
+                .get_or_insert(Pattern::Placeholders(format!("{fixed:x<width$}").into()));
+        }
     }
 }

@@ -111,6 +111,16 @@ impl Vendor {
             || other.keys.iter().any(|key| self.resembles(key))
             || self.is_within(other)
             || other.is_within(self)
+            || self.abbreviates(other)
+            || other.abbreviates(self)
+    }
+
+    /// Whether it is the initials of the other, of which fewer than three say too little.
+    fn abbreviates(&self, other: &Self) -> bool {
+        let initials = other.tokens.iter().filter_map(|token| token.bytes().next());
+        self.keys
+            .last()
+            .is_some_and(|key| key.len() >= 3 && initials.take(key.len()).eq(key.bytes()))
     }
 
     /// Whether the other has this name after its city or owner, or joined to its legal form.

@@ -117,7 +117,7 @@ fn split_at_colons(piece: &str) -> impl Iterator<Item = &str> {
     piece.split(move |letter| letter == ':' && !has_epoch)
 }
 
-/// `15.2(5)E` is `15.2.5E`.
+/// `15.2(5)E` is `15.2.5E`, and `2.1 (80)` is `2.1 build 80`.
 pub(super) fn without_inner_parentheses(text: &str) -> String {
     let is_digit = |letter: char| letter.is_ascii_digit();
     let mut pieces = text.split('(');
@@ -131,10 +131,36 @@ pub(super) fn without_inner_parentheses(text: &str) -> String {
             {
                 joined.extend([".", number, rest])
             }
+            Some((level, rest))
+                if is_patch_level(level)
+                    && ends_with_version(&joined)
+                    && !rest.starts_with(char::is_alphanumeric) =>
+            {
+                let label = if level.starts_with(is_digit) {
+                    " build "
+                } else {
+                    " "
+                };
+                joined.extend([label, level, rest]);
+            }
             Some(_) | None => joined.extend(["(", piece]),
         }
     }
     joined
+}
+
+/// `80`, `SP2` and `Hotfix 3`, but no year.
+fn is_patch_level(remark: &str) -> bool {
+    let name = remark.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    name.len() < remark.len()
+        && (name.is_empty() || is_numbered(name.trim_end()))
+        && !matches!(remark.parse(), Ok(1990..2050_u16))
+}
+
+fn ends_with_version(text: &str) -> bool {
+    let last = text.trim_end().rsplit([' ', '<', '>', '=', '(']).next();
+    last.and_then(Version::parse)
+        .is_some_and(|version| version.depth() > 1)
 }
 
 /// An underscore between digits is a dot; elsewhere it stands for a space.
@@ -197,6 +223,8 @@ fn addition(pieces: &[String], version: &Version) -> Option<(String, usize)> {
             Some((letter.clone(), 2))
         }
         [joined, ..] if is_short_addition(joined, version) => Some((joined.clone(), 1)),
+        // The second version of `MP1.1 MP2.0`.
+        [next, ..] if next.contains('.') && version.to_string().get(..2) == next.get(..2) => None,
         [joined, ..] if is_addition(joined) && has_digit(joined) => Some((joined.clone(), 1)),
         [last, ..]
             if is_among(

@@ -156,6 +156,12 @@ impl Versions {
             return Self::Unreadable;
         }
         let is_version = |token: &Token| token.other().is_empty();
+        let start = tokens.iter().take(4).map(Token::other);
+        if start.eq(["all", "versions", "including", ""])
+            && ![EARLIER, LATER, CONNECTIVES].into_iter().any(has)
+        {
+            return Self::All;
+        }
         // The name of the software may stand before its version: "prior to ROS V5.0".
         let is_label = |at: usize| {
             at > 0

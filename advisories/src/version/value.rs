@@ -107,6 +107,13 @@ impl Version {
         {
             return Some(own.cmp(&build));
         }
+        // `4.1.62` may be a build before `4.1 (80)`, or a later release.
+        if let Some(build @ ..BUILD_MIN) = tail::build(&other.tail)
+            && let Some([own] | [0, own]) = self.numbers.strip_prefix(other.numbers.as_slice())
+            && (1..=build).contains(own)
+        {
+            return None;
+        }
         let series = [self, other].into_iter().filter(|it| it.is_series);
         let shortest = series.map(|it| it.numbers.len()).min();
         let count = shortest.unwrap_or(self.numbers.len().max(other.numbers.len()));
@@ -292,7 +299,7 @@ impl Version {
             (Label(own), Label(named)) => own == named,
             // People leave a label out. One that only the device has may name another component.
             (Prefix::None, Prefix::None | Label(_)) => true,
-            (Label(own), Prefix::None) => own == "r",
+            (Label(own), Prefix::None) => is_among(own, "r sv"),
             (Revision(_) | Track(_), Prefix::None | Label(_))
             | (Prefix::None | Label(_), Revision(_) | Track(_)) => false,
         };

@@ -105,6 +105,7 @@ fn vendors_that_were_renamed_bought_or_misspelt() {
         Hillrom                            | Hill-Rom; Welch Allyn; Baxter; Mortara | | Stryker
         General Electric (GE)              | GE MEDICAL SYSTEMS; Datex-Ohmeda       | | Getinge
         Quintara                           | Hangzhou Quintara; QuintaraGmbH        | | Quint
+        Quintara Vale Controls             | QVC                                    | | QV
         Norvane Oy and Quintara GmbH       | Quintara; Nrovane; _; unknown          | | Tessaly
     ";
     check_table(table, |listed, typed| {
@@ -333,6 +334,8 @@ fn the_title_names_a_product_and_clears_none() {
     let table = "
         Norvane Dormia: Microserve        | Dormia @ 1.0 | Dormia @ 3.0    |
         Norvane Dormia: Version           | Dormia @ 1.0 |                 | Dormia @ 3.0
+        Norvane Video Recorder: V1.0      |              | QB48 @ 1.0      |
+        Norvane Orbis: Orbis QDS/QDX/QAS  |              | Orbis @ 1.0     | Orbis KE55 @ 1.0
         Orbis, Tessel: Orbis Tessel & QB4 |              | Orbis Neo @ 1.0 |
     ";
     check_table(table, |input, case| {
@@ -342,5 +345,44 @@ fn the_title_names_a_product_and_clears_none() {
         let mut file = advisory(VENDOR, &entries, "");
         file["document"]["title"] = json!(title);
         answer(&catalog(&[&file]), model, version)
+    });
+}
+
+#[test]
+fn series_part_numbers_and_descriptions() {
+    check(
+        "
+        Orbis 525          | | Orbis 520 series | Orbis 520; Orbis 750 series
+        640-770            | | 640-7701         | 640-7202
+        Orbis 525 with embedded Ethernet | Orbis 525    | |
+        Orbis Switches running firmware  | Orbis Switch | |
+    ",
+    );
+}
+
+#[test]
+fn the_text_of_an_entry_may_add_a_model_or_a_part_number() {
+    let table = "
+        Orbis (7QB9501-0AA01)              | Orbis @ 1.0  | | Orbis @ 2.0
+        Orbis - QX5 module: before 2.0     | QX5-32 @ 1.0 | | QX5-32 @ 2.0
+    ";
+    check_table(table, |text, case| {
+        let (model, version) = case.split_once(" @ ").unwrap();
+        let mut file = advisory(VENDOR, &[("Orbis", "<2.0")], "");
+        let entry = "/product_tree/branches/0/branches/0/branches/0/product/name";
+        *file.pointer_mut(entry).unwrap() = json!(text);
+        answer(&catalog(&[&file]), model, version)
+    });
+}
+
+#[test]
+fn a_client_is_a_question_if_the_remediation_names_it() {
+    let table = "
+        Update Orbis Client and Orbis Server. | | Orbis Client |
+        Update Orbis Server.                  | |              | Orbis Client
+    ";
+    check_table(table, |remediation, model| {
+        let file = advisory(VENDOR, &[("Orbis Server", "*")], remediation);
+        answer(&catalog(&[&file]), model, "")
     });
 }

@@ -261,3 +261,30 @@ fn a_version_without_the_patch_level_is_not_the_fix() {
     ",
     );
 }
+
+#[test]
+fn a_patch_level_in_parentheses_is_part_of_the_version() {
+    check(
+        "
+        < V2.2a (80) ~ Update to V2.2a (80). | 2.2a (62); 2.2a | | 2.2a (80); 2.3a
+        before 4.1 (Hotfix 3)  | 4.1; 4.1 HF2 |     | 4.1 (HF3)
+        before 4.1 (build 300) | 4.1 (299)    | 4.1 | 4.1.300
+        before 4.1 (2019)      | 4.0          |     | 4.1
+        before 4.1 (80)        | 4.1 (62)     | 4.1.62 | 4.2
+    ",
+    );
+}
+
+#[test]
+fn signs_labels_and_conditions_in_the_text_count() {
+    check(
+        "
+        < 3.2.75 # 3.2.75                  | 3.2.9; SV3.1 |     | 3.2.102
+        All versions including 1.5 # 1.5   | 1.4; _       |     |
+        MP1.1, MP2.0, and MP3.0            | 2.0          | 2.5 |
+        FW 01 ~ Update to FW 02.           | FW01         |     | FW02
+        2.0 and later when pairing is on   |              | 2.1 | 1.0
+        version 2.0 running Tessel         | 2.0 (Tessel) | 2.0 |
+    ",
+    );
+}
