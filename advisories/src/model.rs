@@ -271,4 +271,6 @@ pub struct Assessment {
     pub vulnerabilities: Vec<usize>,
     /// What the advisory advises for this product, the most useful first.
     pub remediations: Vec<Remediation>,
+    /// The version of the device, if it is affected. A fix must be later.
+    pub(crate) affected_version: Option<crate::version::Version>,
 }

@@ -131,14 +131,19 @@ fn by_entries(
         .iter()
         .filter_map(|at| by_vulnerability[*at]);
     let entries = deciding.map(|it| outcomes[it.by].0);
-    Some(Assessment {
+    let version = device.version.versions.first();
+    let found = Assessment {
+        affected_version: version
+            .filter(|_| worst.verdict == Verdict::Affected)
+            .cloned(),
         remediations: match worst.verdict {
             Verdict::NotAffected => Vec::new(),
             Verdict::Affected | Verdict::Ask => remediations(advisory, entries, &vulnerabilities),
         },
         vulnerabilities,
         ..answer.assessment(advisory, Some(entry))
-    })
+    };
+    Some(found.without_downgrades())
 }
 
 /// The verdict on one vulnerability, and the position of the outcome that decided.

@@ -149,6 +149,8 @@ fn range(package: &Value) -> Range {
             None => range.is_approximate = true,
         }
     }
+    // Listed versions need not be all that a range of commits has.
+    range.is_approximate |= range.intervals.is_empty() && !items(&package["ranges"]).is_empty();
     range
 }
 

@@ -12,10 +12,11 @@ use self::advice::Part;
 pub(crate) use self::claim::corrected_kind;
 use self::claim::{Claim, Clause, clauses, has, terms, versions};
 use self::scope::{Names, Scope};
-use crate::entry::{Entry, Status};
+use crate::entry::{Entry, Fixes, Status, statements};
 use crate::limits::COMPARED_MAX;
-use crate::model::{Advisory, Assessment, RemediationKind, Verdict};
+use crate::model::{Advisory, Assessment, Remediation, RemediationKind, Verdict};
 use crate::text::sentences;
+use crate::version::{Version, Versions};
 
 /// What an advisory offers for one product.
 #[derive(Debug, Clone, Default)]
@@ -47,9 +48,17 @@ impl Assessment {
         };
         let name = &deciding.subject.name;
         let positions = self.remediation_positions(name);
-        let evidence = evidence(advisory, &positions, &Names::new(name, &content.entries));
-        let is_fixed_version =
-            |entry: &&Entry| entry.status == Status::Fixed && entry.subject.name == *name;
+        let mut evidence = evidence(advisory, &positions, &Names::new(name, &content.entries));
+        evidence.retain(|found| {
+            !found.clause.claim.is_fix()
+                || !self.is_outdated(&content.remediations[found.remediation].0)
+        });
+        let is_fixed_version = |entry: &&Entry| {
+            entry.status == Status::Fixed
+                && entry.subject.name == *name
+                && !matches!(&*entry.versions, Versions::Some(range)
+                    if self.has_all(range.versions()))
+        };
         let fixed = content.entries.iter().filter(is_fixed_version);
         let fixed: HashSet<_> = fixed.flat_map(|entry| &entry.vulnerabilities).collect();
         let fixable = self.vulnerabilities.iter().filter(|at| {
@@ -77,6 +86,42 @@ impl Assessment {
         }
     }
 
+    pub(crate) fn without_downgrades(mut self) -> Self {
+        let mut remediations = std::mem::take(&mut self.remediations);
+        remediations.retain(|remediation| !self.is_downgrade(remediation));
+        Self {
+            remediations,
+            ..self
+        }
+    }
+
+    /// Whether an outdated fix is all that it advises.
+    fn is_downgrade(&self, remediation: &Remediation) -> bool {
+        remediation.kind == RemediationKind::VendorFix
+            && sentences(&remediation.details).len() == 1
+            && self.is_outdated(remediation)
+    }
+
+    /// Whether it offers only versions that are not later. A patch has numbers of its own.
+    fn is_outdated(&self, remediation: &Remediation) -> bool {
+        let mut fixes = Fixes::default();
+        for statement in statements(&remediation.details, true, 0) {
+            fixes.add(&statement);
+        }
+        self.has_all(fixes.fixed.iter())
+            && !has(&terms(&remediation.details), "patch patches hotfix")
+    }
+
+    /// Whether there are fixes, and the device is affected although it has reached them all.
+    fn has_all<'a>(&self, fixes: impl Iterator<Item = &'a Version>) -> bool {
+        let mut fixes = fixes.peekable();
+        let own = self
+            .affected_version
+            .as_ref()
+            .filter(|own| !own.is_series());
+        fixes.peek().is_some() && own.is_some_and(|own| fixes.all(|fix| own.reaches(fix)))
+    }
+
     /// Those of the deciding entry, and of the entries that decided other vulnerabilities.
     fn remediation_positions(&self, name: &str) -> Vec<usize> {
         let content = &self.advisory.content;
@@ -91,6 +136,7 @@ impl Assessment {
                 let (remediation, vulnerabilities) = &content.remediations[*at];
                 (entry.subject.text == self.entry || self.remediations.contains(remediation))
                     && vulnerabilities.iter().any(|at| concerned.contains(at))
+                    && !self.is_downgrade(remediation)
             }));
         }
         positions.into_iter().take(COMPARED_MAX).collect()

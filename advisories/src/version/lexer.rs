@@ -58,9 +58,13 @@ fn pieces(text: &str) -> Vec<String> {
         spaced = spaced.replace(sign, &format!(" {sign}"));
     }
     let spaced = with_dots(&spaced.replace("n/a", "unknown").replace('|', "| "));
-    let is_gap = |letter: char| letter.is_whitespace() || ",;_/()[]\"".contains(letter);
+    let is_gap = |letter: char| letter.is_whitespace() || ",;_()[]\"".contains(letter);
     let mut pieces = Vec::new();
-    for piece in spaced.split(is_gap).flat_map(split_at_colons) {
+    for piece in spaced
+        .split(is_gap)
+        .flat_map(split_at_slashes)
+        .flat_map(split_at_colons)
+    {
         let operand = piece.trim_start_matches(['<', '>', '=', '!']);
         pieces.push(&piece[..piece.len() - operand.len()]);
         let operand = operand.trim_end_matches('.');
@@ -108,6 +112,18 @@ fn is_interval(low: &str, high: &str) -> bool {
         high.reaches(&low)
             && (high.depth() >= low.depth() || high.is_series() || high.shared_depth(&low) > 0)
     })
+}
+
+/// The slashes of a date such as `01/2025` stay.
+fn split_at_slashes(piece: &str) -> impl Iterator<Item = &str> {
+    let operand = piece.trim_matches(['<', '>', '=', '!', '.']);
+    let is_date = operand.rsplit_once('/').is_some_and(|(start, year)| {
+        matches!(year.parse(), Ok(1990..2100_u16))
+            && start
+                .split('/')
+                .all(|part| matches!(part.parse(), Ok(1..=31_u8)))
+    });
+    piece.split(move |letter| letter == '/' && !is_date)
 }
 
 /// The colon of an epoch stays.

@@ -46,8 +46,10 @@ impl Range {
             best = best.into_iter().chain(found).max_by_key(|it| it.0);
         }
         // The same numbers with a tail of unknown order are no other scheme.
-        let is_unordered =
-            |named: &&Version| version.has_numbers_of(named) && version.compare(named).is_none();
+        let is_unordered = |named: &&Version| {
+            (version.has_numbers_of(named) || version.may_renumber(named))
+                && version.compare(named).is_none()
+        };
         if best.is_none_or(|(position, _)| position < Position::Unclear)
             && let Some(named) = self.versions().find(is_unordered)
         {

@@ -274,6 +274,17 @@ impl Range {
 
     /// Ends the interval that is open, or adds one without a start.
     fn close(&mut self, high: Bound) {
+        // Bounds with nothing between them are a mistake of the publisher.
+        if let Some(Interval {
+            low: Some(low),
+            high: None,
+        }) = self.intervals.last()
+        {
+            let is_exclusive = [low.inclusion, high.inclusion].contains(&Inclusion::Excluded);
+            let order = low.version.compare(&high.version);
+            self.is_approximate |=
+                order == Some(Ordering::Greater) || (is_exclusive && low.version.is(&high.version));
+        }
         let fits = |open: &Interval| {
             let low = open.low.as_ref();
             open.high.is_none() && low.is_some_and(|low| high.version.reaches(&low.version))

@@ -22,6 +22,23 @@ pub(super) fn is_numbered(token: &str) -> bool {
     is_among(token, UPDATES) || is_among(token, "alpha beta rc")
 }
 
+/// Whether it names an update or a prerelease.
+pub(super) fn is_known(token: &str) -> bool {
+    is_among(token, UPDATES) || is_among(token, PRERELEASES)
+}
+
+/// The number of the service pack or release with which a tail begins: the 18 of `R18.5`.
+pub(super) fn level(tail: &[Part]) -> Option<u64> {
+    match tail {
+        [Part::Letters(name), Part::Number(number), ..]
+            if prerelease(name).is_none() && !is_among(name, "a b c m build") =>
+        {
+            Some(*number)
+        }
+        _ => None,
+    }
+}
+
 /// `None` if the text, which is in lower case, has other signs than versions have.
 pub(super) fn parts(mut rest: &str) -> Option<Vec<Part>> {
     let mut parts = Vec::new();

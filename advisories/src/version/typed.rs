@@ -2,7 +2,7 @@
 
 use super::lexer::{Token, lex, without_inner_parentheses};
 use super::range::{head, is_grammar};
-use super::tail::is_numbered;
+use super::tail::{is_known, is_numbered};
 use super::value::Version;
 use crate::text::{is_among, split_parentheses, tokens};
 
@@ -17,6 +17,8 @@ pub(crate) struct Typed {
 
 const INTRODUCTIONS: &str = "v ver vers version rev revision rel release sw software fw firmware \
                              frn ros level";
+/// Remarks that leave the version as it is.
+const NEUTRAL: &str = "- lts ga final stable x64 x86 sn";
 const VERSIONS_MAX: usize = 8;
 
 impl Typed {
@@ -51,7 +53,11 @@ impl Typed {
         let labels = leading.filter(|token| !is_among(token, INTRODUCTIONS));
         Self {
             versions: versions(tokens).take(count).cloned().collect(),
-            qualifiers: labels.chain(relations).map(str::to_owned).collect(),
+            qualifiers: labels
+                .chain(relations)
+                .map(str::to_owned)
+                .chain(remarks(&text))
+                .collect(),
         }
     }
 
@@ -62,6 +68,27 @@ impl Typed {
             .iter()
             .all(|token| !is_grammar(token) && !is_numbered(token) && is_in_entry(token))
     }
+}
+
+/// What is not understood, as in `3.2 (planned)` or `3.2-failed`: 3.2 may not be installed.
+fn remarks(text: &str) -> Vec<String> {
+    let is_prose = |token: &&str| {
+        token.chars().all(char::is_alphabetic)
+            && (token.len() > 3 || (token.len() > 1 && token.contains(char::is_lowercase)))
+            && !is_known(token)
+            && !is_among(token, "service pack security cumulative xx xxx")
+    };
+    let lexed = lex(text);
+    let numbered = text.trim_start_matches(|letter: char| !letter.is_ascii_digit());
+    let all = lexed
+        .iter()
+        .map(Token::other)
+        .chain(tokens(numbered).filter(is_prose));
+    all.filter(|token| {
+        !token.is_empty() && !is_among(token, INTRODUCTIONS) && !is_among(token, NEUTRAL)
+    })
+    .map(str::to_owned)
+    .collect()
 }
 
 fn versions(tokens: &[Token]) -> impl Iterator<Item = &Version> {

@@ -44,6 +44,15 @@ const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 impl Version {
     /// Reads one token; `None` if it is no version.
     pub(crate) fn parse(written: &str) -> Option<Self> {
+        if let Some((month, year)) = written.split_once('/')
+            && let (Ok(month @ 1..=12_u8), Ok(year @ 1990..2100_u16)) =
+                (month.parse(), year.parse())
+        {
+            return Some(Self {
+                text: written.to_owned(),
+                ..Self::parse(&format!("{year}.{month}"))?
+            });
+        }
         // The `v` of `vD25` is no part of a label, as that of `VD25` is.
         let bare = written
             .strip_prefix('v')
@@ -98,7 +107,7 @@ impl Version {
         if by_prefix.is_ne() {
             return Some(by_prefix);
         }
-        if self.is_other_scheme(other) {
+        if self.is_other_scheme(other) || self.may_renumber(other) {
             return None;
         }
         if let Some(build) = tail::build(&other.tail)
@@ -124,6 +133,13 @@ impl Version {
             None if shortest.is_some() => Some(Ordering::Equal),
             None => tail::compare(&self.tail, &other.tail),
         }
+    }
+
+    /// Whether its further numbers may stand for the tail of `other`: `8.1.1` and `8.1 SP2`.
+    pub(super) fn may_renumber(&self, other: &Self) -> bool {
+        self.shared_depth(other) >= other.depth()
+            && !self.has_numbers_of(other)
+            && tail::level(&other.tail).is_some_and(|level| self.number(other.depth()) <= level)
     }
 
     /// Whether both are the same version.
@@ -308,6 +324,9 @@ impl Version {
 
     /// A year, a serial number or a code such as `22D28` is not a later version than `4.2`.
     fn is_other_scheme(&self, other: &Self) -> bool {
+        if other.text.contains('/') {
+            return !(1990..2100).contains(&self.number(0));
+        }
         let is_code =
             |it: &Self| it.numbers.len() == 1 && it.tail.len() > 1 && !it.text.contains(' ');
         let is_dotted = other.numbers.len() > 1 || other.is_series;

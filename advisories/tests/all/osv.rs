@@ -33,7 +33,7 @@ fn ranges_and_listed_versions() {
         org.example:dicom-core | 1.0                              |   |
         dicom                  |                                  |   | 1.0
         dicom-core-tools       |                                  |   | 1.0
-        hl7lib                 | 1.0; 1.1                         |   | 0.9; 1.2
+        hl7lib                 | 1.0; 1.1                         | 0.9; 1.2 |
         fhirkit                |                                  | 1.0 |
         astmkit                | 1.0                              | 2.0 |
     ";
@@ -85,5 +85,18 @@ fn base_scores_are_computed_from_vectors() {
             score,
             "{vector}"
         );
+    }
+}
+
+#[test]
+fn a_fix_before_the_version_of_the_device_is_none() {
+    let mut file = example();
+    file["affected"][0]["ranges"][0]["events"] =
+        json!([{"introduced": "0"}, {"fixed": "1.4"}, {"introduced": "2.0"}]);
+    for (version, count) in [("1.3", 1), ("2.1", 0)] {
+        let found = answer(&catalog(&[&file]), "dicom-core", version);
+        assert_eq!(found.remediations.len(), count);
+        assert_eq!(found.remedy().fixable.len(), count);
+        assert_eq!(found.remedy().advice.matches("1.4").count(), count);
     }
 }

@@ -288,3 +288,21 @@ fn signs_labels_and_conditions_in_the_text_count() {
     ",
     );
 }
+
+#[test]
+fn what_is_not_understood_clears_nothing() {
+    check(
+        "
+        <3.2 ~ Update to 3.2. | 3.1 old | 3.2 failed; 3.2 (planned); 3.2 not installed | 3.2 LTS
+        <3.2                  |         | (geplant) 3.2; 3.3-pending; 3.2 予定; 3.2 ab 2027 |
+        vers:generic/>=9.1.5|<9.1.5 |   | 9.1.4    |
+        <9.1R18.5             | 9.1R18.4 | 9.1.18.4 | 9.2
+        <V8.1 SP2 Update 3    | 8.1 SP1 | 8.1.1    | 8.2
+    ",
+    );
+}
+
+#[test]
+fn months_are_ordered_by_year_first() {
+    check("<=01/2025 | 01/2025; 12/2024 | 3.0 | 04/2025; 01/2026");
+}
