@@ -10,6 +10,7 @@ pub mod conversions;
 mod delimited;
 mod layout;
 mod limits;
+mod markup;
 mod row;
 mod sheet;
 #[cfg(any(test, feature = "testing"))]

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::io::{self, Cursor, Read};
+use std::io::{Cursor, Read};
 
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx};
 
 use crate::cell;
 use crate::limits::UNPACKED_BYTES_MAX;
+use crate::markup::Markup;
 use crate::row::Row;
 
 /// One sheet, without its empty rows.
@@ -26,6 +27,7 @@ struct Grid {
     rows: BTreeMap<u32, Row>,
     /// Of all sheets so far: a small file can repeat a long text, or have cells far to the right.
     bytes: usize,
+    markup: Markup,
 }
 
 /// Whether it is a ZIP file, or a compound file such as .xls.
@@ -35,11 +37,17 @@ pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
 
 /// Reads all sheets.
 pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
-    check_size(bytes)?;
+    let markup = unpack(bytes)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut listed = workbook.sheets_metadata().to_vec();
     listed.retain(|sheet| sheet.typ == SheetType::WorkSheet);
-    let (mut grid, mut sheets) = (Grid::default(), Vec::new());
+    let (mut grid, mut sheets) = (
+        Grid {
+            markup,
+            ..Grid::default()
+        },
+        Vec::new(),
+    );
     for sheet in listed {
         grid.read_values(&mut workbook, &sheet.name)?;
         grid.mark_uncomputed(&mut workbook, &sheet.name)?;
@@ -55,17 +63,22 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Worksheet>, String> {
 }
 
 /// Unpacks every part, since the stated sizes may be wrong. That also verifies their checksums.
-fn check_size(bytes: &[u8]) -> Result<(), String> {
+fn unpack(bytes: &[u8]) -> Result<Markup, String> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let mut left = UNPACKED_BYTES_MAX;
+    let (mut left, mut markup) = (UNPACKED_BYTES_MAX, Markup::default());
     for index in 0..archive.len() {
         let part = archive.by_index(index).map_err(unreadable)?;
-        left -= io::copy(&mut part.take(left), &mut io::sink()).map_err(unreadable)?;
+        let mut content = Vec::new();
+        left -= part
+            .take(left)
+            .read_to_end(&mut content)
+            .map_err(unreadable)? as u64;
         if left == 0 {
             return Err(TOO_LARGE.to_owned());
         }
+        markup.read(&content);
     }
-    Ok(())
+    Ok(markup)
 }
 
 impl Grid {
@@ -84,28 +97,36 @@ impl Grid {
             }
             let (index, column) = cell.get_position();
             let font = style.and_then(|style| style.font.as_ref());
-            *struck_out.entry(index).or_insert(true) &= font.is_some_and(|font| font.strikethrough);
+            let is_struck = font.is_some_and(|font| font.strikethrough);
+            *struck_out.entry(index).or_insert(true) &= is_struck;
+            let struck = (is_struck || self.markup.is_struck(&text)).then(|| cell::quoted(&text));
             let row = self.set((index, column), text)?;
+            if let Some(text) = struck {
+                row.refuse(format!(
+                    "{text} has struck-through text: remove that text, or the format"
+                ));
+            }
             if matches!(cell.get_value(), DataRef::Float(number) if number.fract() != 0.0) {
                 row.decimal_columns.push(column as usize);
             }
         }
         for (index, row) in &mut self.rows {
             if struck_out.get(index) == Some(&true) {
-                row.refuse("it is struck through: remove the row, or that format");
+                row.problem = Some("it is struck through: remove the row, or that format".into());
             }
         }
         Ok(())
     }
 
-    /// A program that writes a formula stores no result. That is not an empty cell.
+    /// A program that writes a formula stores no result, or 0. That is not an empty cell.
     fn mark_uncomputed(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Result<(), String> {
         let mut cells = workbook.worksheet_cells_reader(name).map_err(unreadable)?;
         while let Some(cell) = cells
             .next_cell_with_formula_metadata()
             .map_err(unreadable)?
         {
-            if cell.formula.is_some() && cell.value == DataRef::Empty {
+            let is_default = self.markup.is_uncalculated && text(&cell.value, "") == "0";
+            if cell.formula.is_some() && (cell.value == DataRef::Empty || is_default) {
                 self.set(cell.pos, "#UNCOMPUTED!".to_owned())?;
             }
         }
@@ -181,7 +202,7 @@ fn number(value: f64, format: &str) -> String {
         .all(|digit| digit == '0')
         && (prefix.is_empty() || prefix.starts_with(['"', '\\']) && !prefix.contains('#'));
     if !is_simple || value < 0.0 {
-        return plain;
+        return grouped(&plain, format).unwrap_or(plain);
     }
     let (whole, decimals) = plain.split_once('.').unwrap_or((&plain, ""));
     let leading = zeros.get(whole.len()..).unwrap_or_default();
@@ -191,6 +212,35 @@ fn number(value: f64, format: &str) -> String {
         prefix.replace(['"', '\\'], "")
     );
     text.trim_end_matches('.').to_owned()
+}
+
+/// A whole number in a format such as `000-0000` or `00"/"000`.
+fn grouped(plain: &str, format: &str) -> Option<String> {
+    // The text before the first digit, and after each.
+    let (mut literals, mut letters) = (vec![String::new()], format.chars());
+    while let Some(letter) = letters.next() {
+        let literal = literals.last_mut()?;
+        match letter {
+            '0' => literals.push(String::new()),
+            '"' => literal.extend(letters.by_ref().take_while(|next| *next != '"')),
+            '\\' => literal.extend(letters.next()),
+            '-' | ' ' | '(' | ')' => literal.push(letter),
+            _ => return None,
+        }
+    }
+    let width = literals.len() - 1;
+    // After a single digit, the text is a unit.
+    if width < 2 || !cell::is_digits(plain) {
+        return None;
+    }
+    let padded = format!("{plain:0>width$}");
+    let (excess, digits) = padded.split_at(padded.len() - width);
+    let mut shown = literals.remove(0) + excess;
+    for (digit, literal) in digits.chars().zip(&literals) {
+        shown.push(digit);
+        shown.push_str(literal);
+    }
+    Some(shown.trim().to_owned())
 }
 
 fn unreadable(error: impl Display) -> String {
@@ -217,6 +267,8 @@ mod tests {
             (2.1, "0.00", "2.10"),
             (2.15, "0.0", "2.15"),
             (0.1 + 0.2, "", "0.3"),
+            (1_234_567.0, "000-0000", "123-4567"),
+            (815.0, "00\\-000\"A\"", "00-815A"),
             (815.0, "000000", "000815"),
             (7.0, "\"MT-\"000", "MT-007"),
             (123_456_789_012.0, "0.00E+00", "123456789012"),
