@@ -52,7 +52,7 @@ fn scan(day: u64, options: &str, tested: &str, open: &[u16], script: Option<&str
     format!(
         r#"<nmaprun start="{}" args="nmap {options} 10.7.0.9">
         <scaninfo type="syn" protocol="tcp" services="{tested}"/><host><status state="up"/>
-        <address addr="10.7.0.9"/><ports>{ports}</ports>
+        <address addr="10.7.0.9"/><ports><extraports state="closed"/>{ports}</ports>
         <hostscript>{}</hostscript></host></nmaprun>"#,
         day * DAY_MS / 1000,
         script.unwrap_or_default()
@@ -65,6 +65,8 @@ fn a_port_is_closed_only_by_a_later_scan_of_it_and_an_older_one_does_not_open_it
     assert_eq!(site.import(&first), site.import(&first));
     let both = ["tcp/23", "tcp/104"];
     assert_eq!(site.results(&scan(2, "", "80,104", &[104], None)), both);
+    let timed_out = scan(2, "", "1-1000", &[], None).replace(r#"<extraports state="closed"/>"#, "");
+    assert_eq!(site.results(&timed_out), both);
     assert_eq!(site.results(&scan(3, "", "21-23", &[], None)), ["tcp/104"]);
     assert_eq!(site.results(&first), ["tcp/104"]);
     assert_eq!(site.results(&scan(4, "", "23", &[23], None)), both);
@@ -75,6 +77,13 @@ fn a_vulnerability_ends_when_its_script_runs_again_or_its_port_is_closed() {
     let vulnerable = scan(1, "--script vuln", "445", &[445], Some("State: VULNERABLE"));
     for (options, tested, open, output, remains) in [
         ("", "445", &[445][..], None, true),
+        (
+            "--script vuln --script-timeout 5s",
+            "445",
+            &[445],
+            None,
+            true,
+        ),
         ("--script banner", "445", &[445], None, true),
         ("--script vuln", "80", &[], None, true),
         ("--script vuln", "445", &[445], Some("ERROR: failed"), true),

@@ -26,6 +26,8 @@ struct Host {
     /// The `<port>` that is being read.
     port: Option<(Transport, u16)>,
     has_port_state: bool,
+    /// Before 7.92, nmap writes a host that has timed out as one without the state of any port.
+    has_port_results: bool,
     open_ports: Vec<Port>,
     alerts: Vec<Alert>,
     scan: Scan,
@@ -38,6 +40,8 @@ struct Host {
 struct Run {
     start: String,
     options: Arc<ScanOptions>,
+    /// Then a script that has printed nothing may have been stopped.
+    has_script_timeout: bool,
 }
 
 /// Whether the text begins with a run, or with what precedes one.
@@ -118,6 +122,7 @@ impl Run {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.name().as_ref() {
                     b"nmaprun" => {
                         run.start = text(&tag, "start");
+                        run.has_script_timeout = text(&tag, "args").contains("-script-timeout");
                         options.scripts = nmap_scripts::selection(&text(&tag, "args"));
                     }
                     b"scaninfo" => add_ports(options, &tag),
@@ -185,6 +190,7 @@ impl Host {
             }
             b"state" => self.read_port_state(&text("state")),
             b"extraports" => {
+                self.has_port_results = true;
                 self.has_answered |= text("state") == "closed";
                 self.scan.has_unanswered_udp |= text("state") == "open|filtered";
             }
@@ -213,6 +219,7 @@ impl Host {
             _ => return,
         }
         self.has_port_state = true;
+        self.has_port_results = true;
     }
 
     fn add_open_port(&mut self) {
@@ -268,7 +275,7 @@ impl Host {
         }
     }
 
-    fn into_row(self, run: &Run, sink: &mut Sink<'_>) -> Row {
+    fn into_row(mut self, run: &Run, sink: &mut Sink<'_>) -> Row {
         if !self.has_answered {
             return Err(Omission::Skipped("the host did not answer"));
         }
@@ -285,6 +292,10 @@ impl Host {
             let warning =
                 format!("only the first {HOST_PORTS_MAX} open ports of a host are stored");
             sink.summary.account.warn(warning);
+        }
+        self.is_incomplete |= !self.has_port_results && !run.options.ports.is_empty();
+        if run.has_script_timeout {
+            Arc::make_mut(&mut self.scan.options).scripts.clear();
         }
         Ok(vec![Sighting {
             mac: self.mac,
