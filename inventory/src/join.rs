@@ -40,8 +40,8 @@ impl Join<'_> {
         let conversations = observed
             .as_mut()
             .map(|it| std::mem::take(&mut it.conversations));
-        let mut peers = peers(conversations.unwrap_or_default());
         let routes: Vec<_> = parts.routes.iter().map(|it| self.route(it)).collect();
+        let mut peers = peers(conversations.unwrap_or_default(), &routes);
         let past_ward = parts.hosts.iter().flat_map(|host| &host.peers);
         let past_ward = past_ward.filter(|it| !it.refused && it.last_seen_ms >= since_ms);
         let past_ward = past_ward.filter(|it| routes.iter().all(|path| path.listen != it.address));
@@ -236,10 +236,10 @@ fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
     (!is_released && !is_other_host).then_some(event)
 }
 
-fn peers(conversations: Vec<v1::Conversation>) -> Vec<Peer> {
+fn peers(conversations: Vec<v1::Conversation>, routes: &[RowRoute]) -> Vec<Peer> {
     let protections: Vec<_> = conversations
         .iter()
-        .map(|one| crate::protection::of(one, &conversations))
+        .map(|one| crate::protection::of(one, &conversations, routes))
         .collect();
     conversations
         .into_iter()

@@ -32,6 +32,9 @@ pub(crate) const REPORT_AGE_MAX_MS: u64 = 20_000;
 /// Traffic that ends so soon after a change of its route may have been ended by it.
 pub(crate) const CHANGE_OVER_MS: u64 = 5_000;
 
+/// An FTP client whose data ports were last used longer before its last command uses others.
+pub(crate) const FTP_DATA_MS: u64 = 15 * 60 * 1_000;
+
 /// A certificate needs attention so long before it expires.
 pub const CERTIFICATE_WARNING_MS: u64 = 30 * DAY_MS;
 

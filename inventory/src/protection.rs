@@ -2,11 +2,15 @@
 
 use collector_api::{password, v1};
 
-use crate::limits::DAY_MS;
-use crate::row::Protection;
+use crate::limits::FTP_DATA_MS;
+use crate::row::{Protection, RowRoute};
 
 /// `all` are the conversations of the same device.
-pub(crate) fn of(conversation: &v1::Conversation, all: &[v1::Conversation]) -> Protection {
+pub(crate) fn of(
+    conversation: &v1::Conversation,
+    all: &[v1::Conversation],
+    routes: &[RowRoute],
+) -> Protection {
     let has_tls = |version: &str| version.starts_with("TLS") || version.starts_with("SSL");
     // A route of the protocol `tls` forwards whatever the device sends, also plain text.
     let is_passed_through = conversation
@@ -18,7 +22,7 @@ pub(crate) fn of(conversation: &v1::Conversation, all: &[v1::Conversation]) -> P
         Protection::EndToEnd
     } else if conversation.plaintext_fallback {
         Protection::Plaintext
-    } else if is_ftp(conversation) && !has_data_routes(conversation, all) {
+    } else if is_ftp(conversation) && !has_data_routes(conversation, all, routes) {
         Protection::PastWard
     } else if device_has_tls && has_tls(&conversation.server_tls) {
         Protection::EndToEnd
@@ -36,11 +40,22 @@ fn is_ftp(conversation: &v1::Conversation) -> bool {
             .any(|used| used.mechanism == password::FTP)
 }
 
-/// Whether the services that are named as its data ports had traffic within a day of its own.
-fn has_data_routes(control: &v1::Conversation, all: &[v1::Conversation]) -> bool {
+/// Whether the services that are named as its data ports are routed, and had traffic with it.
+fn has_data_routes(
+    control: &v1::Conversation,
+    all: &[v1::Conversation],
+    routes: &[RowRoute],
+) -> bool {
     let prefix = format!("{}-data", service(control));
     all.iter().any(|other| {
-        service(other).starts_with(&prefix) && other.last_seen_ms + DAY_MS >= control.last_seen_ms
+        let is_removed = other
+            .answers
+            .as_ref()
+            .is_some_and(|answers| answers.cluster_route)
+            && routes.iter().all(|route| route.service != service(other));
+        !is_removed
+            && service(other).starts_with(&prefix)
+            && other.last_seen_ms + FTP_DATA_MS >= control.last_seen_ms
     })
 }
 

@@ -1,6 +1,6 @@
 //! Kinds of message and answers, for the whole time of a flow and in whatever pieces they arrive.
 
-use protocols::exchange::{Awaited, ExchangeEvent, ExchangeReader, Role};
+use protocols::exchange::{Awaited, ExchangeEvent, ExchangeReader, Purpose, Role};
 use protocols::protocol::Protocol;
 
 /// `turns` are what the client and the server send alternately.
@@ -13,9 +13,10 @@ fn check(protocol: Protocol, turns: &[&[u8]], expected: &str) {
         let mut found = |event: ExchangeEvent<'_>| {
             lines.push(match event {
                 ExchangeEvent::Kind(kind) => kind.to_owned(),
-                ExchangeEvent::Accepted => "accepted".to_owned(),
-                ExchangeEvent::Answered => "answered".to_owned(),
-                ExchangeEvent::Rejected(rejection) => rejection.to_string(),
+                ExchangeEvent::Accepted(Purpose::Probe) => "probed".to_owned(),
+                ExchangeEvent::Accepted(Purpose::Delivery) => "accepted".to_owned(),
+                ExchangeEvent::Answered(_) => "answered".to_owned(),
+                ExchangeEvent::Rejected(_, rejection) => rejection.to_string(),
             });
         };
         for (number, turn) in turns.iter().enumerate() {
@@ -117,6 +118,7 @@ fn dicom_is_accepted_only_by_a_status() {
     let images = [command(1, 0), fragment(2, &[7; 70_000]), command(0x20, 0)].concat();
     for (response, expected) in [
         (command(0x8001, 0), "accepted"),
+        (command(0x8030, 0), "probed; waits"),
         (
             [command(0x8001, 0xb000), abort.clone()].concat(),
             "accepted",
@@ -150,12 +152,12 @@ fn mqtt_is_answered_only_with_a_quality_of_service() {
         check(
             Protocol::Mqtt,
             &turns,
-            &format!("accepted; PUBLISH{expected}"),
+            &format!("probed; PUBLISH{expected}"),
         );
     };
     let publish = b"\x32\x05\0\x01t\0\x99";
     connected(b"\x30\x03\0\x01t", b"", "");
-    connected(publish, b"", "; waits");
+    connected(publish, b"\xd0\0", "; answered; waits");
     connected(publish, b"\x40\x02\0\x99", "; accepted");
     connected(publish, b"\x40\x03\0\x99\x97", "; MQTT PUBACK 151");
 }
@@ -173,13 +175,23 @@ fn http_has_the_status_of_each_response_and_none_from_a_body() {
     check(
         Protocol::Http,
         &turns,
-        "HEAD; accepted; POST; HTTP 503; GET; answered",
+        "HEAD; probed; POST; HTTP 503; GET; answered",
     );
 }
 
 #[test]
-fn astm_is_accepted_by_the_answer_to_a_frame() {
+fn astm_is_accepted_only_as_a_whole_transfer() {
     let frame = b"\x021H|\\^&\r\x03E5\r\n";
     let turns: [&[u8]; 7] = [b"\x05", b"\x06", frame, b"\x15", frame, b"\x06", b"\x04"];
-    check(Protocol::Astm, &turns, "answered; ASTM NAK; accepted");
+    check(
+        Protocol::Astm,
+        &turns,
+        "answered; ASTM NAK; probed; accepted",
+    );
+    let turns: [&[u8]; 5] = [frame, b"\x06", frame, b"\x15", b"\x04"];
+    check(
+        Protocol::Astm,
+        &turns,
+        "probed; ASTM NAK; ASTM NAK, transfer abandoned",
+    );
 }

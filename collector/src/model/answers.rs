@@ -10,6 +10,8 @@ pub(crate) fn update(stored: &mut Answers, seen: AnswerAges, time_of: impl Fn(u6
         (&mut stored.sent_ms, seen.sent_age_ms),
         (&mut stored.received_ms, seen.received_age_ms),
         (&mut stored.accepted_ms, seen.accepted_age_ms),
+        (&mut stored.delivered_ms, seen.delivered_age_ms),
+        (&mut stored.opened_ms, seen.opened_age_ms),
         (&mut stored.rejected_ms, seen.rejected_age_ms),
     ] {
         *time_ms = age_ms.and_then(&time_of).unwrap_or(*time_ms);
@@ -18,7 +20,12 @@ pub(crate) fn update(stored: &mut Answers, seen: AnswerAges, time_of: impl Fn(u6
         stored.rejection = seen.rejection;
     }
     // An edge that has seen no answer since its start does not know that the rejections have ended.
-    if seen.accepted_age_ms.or(seen.rejected_age_ms).is_some() {
+    let needed_age_ms = if stored.delivered_ms == 0 {
+        seen.accepted_age_ms
+    } else {
+        seen.delivered_age_ms
+    };
+    if needed_age_ms.or(seen.rejected_age_ms).is_some() {
         stored.rejecting = seen.rejecting;
     }
     if seen.usual_pause_ms != 0 {

@@ -1,26 +1,22 @@
 //! The evidence whether one conversation gets through: when its server last accepted and rejected,
 //! since when a request waits, and how often the device sends (ADR 0071).
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use collector_api::v1;
 use protocols::exchange::Rejection;
 
-use super::limits::{PAUSES_MAX, PROVISIONAL_TIME, REJECTION_HOLD_MAX, SWEEP_INTERVAL};
+use super::limits::{PAUSES_MAX, SWEEP_INTERVAL};
+use super::results::{News, Results};
 
 /// See the module.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Answers {
     /// When bytes last came from the device, and went to it.
     bytes_at: [Option<Instant>; 2],
-    accepted_at: Option<Instant>,
-    answered_at: Option<Instant>,
-    rejected: Option<(Rejection, Instant)>,
-    /// So long after the last rejection an acceptance does not end it.
-    rejection_hold: Duration,
-    /// Rejections that count only if no acceptance follows: the last, since when, and how many.
-    provisional: Option<(Rejection, Instant, u64)>,
-    waiting_since: Option<Instant>,
+    opened_at: Option<Instant>,
+    probes: Results,
+    deliveries: Results,
     /// The latest pauses of the traffic in milliseconds, the newest first; 0 for none.
     pauses_ms: [u32; PAUSES_MAX],
     pause_began_at: Option<Instant>,
@@ -33,77 +29,39 @@ pub(super) struct Answers {
 pub(super) struct Progress {
     /// From the device, and to it.
     pub(super) has_bytes: [bool; 2],
-    pub(super) was_accepted: bool,
-    pub(super) was_answered: bool,
-    pub(super) is_waiting: bool,
-    /// The last one, and how many.
-    pub(super) rejections: Option<(Rejection, u64)>,
+    pub(super) was_opened: bool,
+    /// Of probes, and of deliveries.
+    pub(super) news: [News; 2],
 }
 
 impl Answers {
     /// Returns the rejections that count now.
-    pub(super) fn add(&mut self, progress: Progress, at: Instant) -> Option<(Rejection, u64)> {
-        let mark = |time: &mut Option<Instant>, has_happened: bool| {
-            *time = (*time).max(has_happened.then_some(at));
-        };
-        mark(&mut self.bytes_at[0], progress.has_bytes[0]);
-        mark(&mut self.bytes_at[1], progress.has_bytes[1]);
-        mark(&mut self.accepted_at, progress.was_accepted);
-        mark(&mut self.answered_at, progress.was_answered);
+    pub(super) fn add(&mut self, progress: Progress, at: Instant) -> [Option<(Rejection, u64)>; 2] {
+        for (time, has_bytes) in self.bytes_at.iter_mut().zip(progress.has_bytes) {
+            *time = (*time).max(has_bytes.then_some(at));
+        }
+        self.opened_at = self.opened_at.max(progress.was_opened.then_some(at));
         if progress.has_bytes.contains(&true) {
             self.end_pause(at);
         }
-        // A server that answers each handshake and then no message keeps the device waiting.
-        let is_settled = progress.was_accepted || (progress.was_answered && !progress.is_waiting);
-        if is_settled {
-            self.waiting_since = None;
-        }
-        if progress.is_waiting && self.answered_at <= Some(at) {
-            self.waiting_since.get_or_insert(at);
-        }
-        let (rejection, count) = progress.rejections?;
-        if rejection.is_provisional() {
-            self.provisional.get_or_insert((rejection, at, 0)).2 += count;
-            return None;
-        }
-        self.reject(rejection, at);
-        Some((rejection, count))
+        // A delivery shows all that a probe shows, but not the reverse.
+        let [mut probes, deliveries] = progress.news;
+        probes.was_accepted |= deliveries.was_accepted;
+        probes.was_answered |= deliveries.was_answered;
+        [
+            self.probes.add(probes, at),
+            self.deliveries.add(deliveries, at),
+        ]
     }
 
     /// Whether [`Self::settle`] has something to decide.
     pub(super) fn is_provisional(&self) -> bool {
-        self.provisional.is_some()
+        self.probes.is_provisional() || self.deliveries.is_provisional()
     }
 
     /// Returns the provisional rejections that no acceptance has followed in time.
-    pub(super) fn settle(&mut self, now: Instant) -> Option<(Rejection, u64)> {
-        let (rejection, at, count) = self
-            .provisional
-            .take_if(|(_, at, _)| now >= *at + PROVISIONAL_TIME)?;
-        // A sweep can read an acceptance before the queue has delivered what preceded it.
-        if self
-            .accepted_at
-            .is_some_and(|accepted_at| accepted_at + 2 * SWEEP_INTERVAL >= at)
-        {
-            return None;
-        }
-        self.reject(rejection, at);
-        Some((rejection, count))
-    }
-
-    /// A server that rejects some messages and accepts others is not mended by each acceptance.
-    fn reject(&mut self, rejection: Rejection, at: Instant) {
-        let before = self.rejected.map(|(_, before)| before);
-        let gap = before.map_or(Duration::MAX, |before| at.saturating_duration_since(before));
-        let is_mixed = self.accepted_at >= before && gap <= REJECTION_HOLD_MAX / 2;
-        let hold = if is_mixed {
-            2 * gap + SWEEP_INTERVAL
-        } else {
-            Duration::ZERO
-        };
-        // Some rejections in a row do not show that they are no longer mixed; many do.
-        self.rejection_hold = hold.max(self.rejection_hold.saturating_sub(gap) / 2);
-        self.rejected = Some((rejection, before.map_or(at, |before| before.max(at))));
+    pub(super) fn settle(&mut self, now: Instant) -> [Option<(Rejection, u64)>; 2] {
+        [self.probes.settle(now), self.deliveries.settle(now)]
     }
 
     fn end_pause(&mut self, at: Instant) {
@@ -125,16 +83,21 @@ impl Answers {
 
     pub(super) fn to_wire(self, now: Instant) -> v1::AnswerAges {
         let age_ms = |at: Instant| now.saturating_duration_since(at).as_millis() as u64;
-        let (rejection, rejected_at) = self.rejected.unzip();
+        let worse = std::cmp::max_by_key(self.probes, self.deliveries, |results| {
+            (results.is_rejecting(), results.rejected.map(|(_, at)| at))
+        });
+        let (rejection, rejected_at) = worse.rejected.unzip();
+        let waits = [self.probes.waiting_since, self.deliveries.waiting_since];
         v1::AnswerAges {
             sent_age_ms: self.bytes_at[0].map(age_ms),
             received_age_ms: self.bytes_at[1].map(age_ms),
-            accepted_age_ms: self.accepted_at.map(age_ms),
+            accepted_age_ms: self.probes.accepted_at.map(age_ms),
+            delivered_age_ms: self.deliveries.accepted_at.map(age_ms),
+            opened_age_ms: self.opened_at.map(age_ms),
             rejected_age_ms: rejected_at.map(age_ms),
-            waiting_age_ms: self.waiting_since.map(age_ms),
+            waiting_age_ms: waits.into_iter().flatten().min().map(age_ms),
             rejection: rejection.map(|code| code.to_string()).unwrap_or_default(),
-            rejecting: rejected_at
-                .is_some_and(|at| self.accepted_at <= Some(at + self.rejection_hold)),
+            rejecting: worse.is_rejecting(),
             usual_pause_ms: self.usual_pause_ms(),
             cluster_route: self.is_cluster_route,
         }
@@ -143,17 +106,18 @@ impl Answers {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     /// One letter a second: accepted, rejected, challenged for credentials, a handshake and then no
-    /// answer, waiting, or nothing. Returns also how many rejections have counted.
+    /// answer, waiting, an accepted probe, or nothing. Returns also the rejections that count.
     fn after(history: &str) -> (v1::AnswerAges, u64) {
         let (mut answers, mut now, mut counted) = (Answers::default(), sys::clock::monotonic(), 0);
         for letter in history.chars() {
             now += Duration::from_secs(1);
             let status = if letter == 'c' { 401 } else { 500 };
-            let progress = Progress {
-                has_bytes: [letter != ' '; 2],
+            let delivery = News {
                 was_accepted: letter == 'a',
                 was_answered: "arch".contains(letter),
                 is_waiting: "wh".contains(letter),
@@ -161,7 +125,17 @@ mod tests {
                     .contains(letter)
                     .then_some((Rejection::Http(status), 1)),
             };
-            let rejections = [answers.add(progress, now), answers.settle(now)];
+            let probe = News {
+                was_accepted: letter == 'p',
+                was_answered: letter == 'p',
+                ..News::default()
+            };
+            let progress = Progress {
+                has_bytes: [letter != ' '; 2],
+                was_opened: false,
+                news: [probe, delivery],
+            };
+            let rejections = [answers.add(progress, now), answers.settle(now)].concat();
             counted += rejections
                 .iter()
                 .flatten()
@@ -176,6 +150,7 @@ mod tests {
         for (history, is_rejecting, count) in [
             ("aaar     ", true, 1),
             ("aarrra", false, 3),
+            ("arppppp", true, 1),
             ("raaaraaa", true, 2),
             ("raaarraaa", true, 3),
             ("raraaaaaaa", false, 2),
@@ -193,7 +168,7 @@ mod tests {
 
     #[test]
     fn the_first_request_without_an_answer_is_the_one_that_waits() {
-        let waiting = ["awww", "ahhh", "awwa"].map(|history| after(history).0.waiting_age_ms);
+        let waiting = ["awpp", "ahhh", "awwa"].map(|history| after(history).0.waiting_age_ms);
         assert_eq!(waiting, [Some(2_000), Some(2_000), None]);
     }
 

@@ -31,27 +31,31 @@ impl ExchangeTap {
     /// answers of one flow, and not the flow.
     pub(super) fn read(&mut self, flow: &Arc<FlowCounters>, bytes: &[u8]) -> bool {
         let mut awaited = flow.awaited();
-        let mut answers = 0;
+        let mut was_answered = [false; 2];
         let mut found = |event: ExchangeEvent<'_>| {
-            match event {
+            let purpose = match event {
                 ExchangeEvent::Kind(kind) => return report_kind(&mut self.kinds, flow, kind),
-                ExchangeEvent::Accepted => {
-                    flow.acceptances.fetch_add(1, Ordering::Relaxed);
+                ExchangeEvent::Accepted(purpose) => {
+                    flow.acceptances[purpose as usize].fetch_add(1, Ordering::Relaxed);
+                    purpose
                 }
-                ExchangeEvent::Rejected(rejection) => {
+                ExchangeEvent::Rejected(purpose, rejection) => {
                     metrics::counter!("ward_messages_rejected_total").increment(1);
-                    push(Observation::Rejection(Arc::clone(flow), rejection));
+                    push(Observation::Rejection(Arc::clone(flow), purpose, rejection));
+                    purpose
                 }
-                ExchangeEvent::Answered => {}
-            }
-            answers += 1;
+                ExchangeEvent::Answered(purpose) => purpose,
+            };
+            was_answered[purpose as usize] = true;
         };
         let read = || self.reader.read(bytes, &mut awaited, &mut found);
         let is_intact = catch_unwind(AssertUnwindSafe(read)).is_ok();
         flow.awaited.store(awaited as u8, Ordering::Relaxed);
         // Last, so that a sweep which counts an answer no longer finds its request waiting.
-        if answers > 0 {
-            flow.answers.fetch_add(answers, Ordering::Release);
+        for (answers, was_answered) in flow.answers.iter().zip(was_answered) {
+            if was_answered {
+                answers.fetch_add(1, Ordering::Release);
+            }
         }
         is_intact
     }

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use archive::tap::Direction;
 use collector_api::v1::{self, record::Event};
-use protocols::exchange::Rejection;
+use protocols::exchange::{Purpose, Rejection};
 use protocols::names::{Finding, NameReader, PasswordMechanism};
 use protocols::protocol::Protocol;
 
@@ -22,6 +22,7 @@ use super::devices::Devices;
 use super::events::Events;
 use super::limits::{CONVERSATIONS_MAX, COUNTERS_PER_RECORD_MAX, HELD_BYTES_MAX};
 use super::observation::{ConversationKey, FlowCounters, Incident, LocalPeer, ObservedFlow};
+use super::results::News;
 use super::tallies::Tallies;
 
 /// See the module.
@@ -52,10 +53,10 @@ struct LiveFlow {
     counters: Arc<FlowCounters>,
     /// What its conversation has of it.
     counted: Traffic,
-    /// The same of its answers, and of the positive ones.
-    counted_answers: [u32; 2],
+    /// The same of its answers, and of the positive ones, by purpose.
+    counted_answers: [[u32; 2]; 2],
     /// Since the last sweep: the last one, and how many.
-    rejections: Option<(Rejection, u64)>,
+    rejections: [Option<(Rejection, u64)>; 2],
     has_names: bool,
     /// They are in use for as long as it is active.
     passwords: BTreeSet<PasswordMechanism>,
@@ -103,8 +104,8 @@ impl Flows {
             conversation.borrow_mut().answers.is_cluster_route = is_cluster_route;
         }
         let live = LiveFlow {
-            counted_answers: counted.map_or([0; 2], |_| answers_of(&flow.counters)),
-            rejections: None,
+            counted_answers: counted.map_or([[0; 2]; 2], |_| answers_of(&flow.counters)),
+            rejections: [None; 2],
             conversation,
             peer: flow.peer,
             tls,
@@ -161,9 +162,9 @@ impl Flows {
     }
 
     /// A negative answer has passed.
-    pub(super) fn add_rejection(&mut self, number: u64, rejection: Rejection) {
+    pub(super) fn add_rejection(&mut self, number: u64, purpose: Purpose, rejection: Rejection) {
         if let Some(flow) = self.live.get_mut(&number) {
-            let (last, count) = flow.rejections.get_or_insert((rejection, 0));
+            let (last, count) = flow.rejections[purpose as usize].get_or_insert((rejection, 0));
             *count += 1;
             if !rejection.is_provisional() {
                 *last = rejection;
@@ -203,7 +204,7 @@ impl Flows {
             if let Some(progress) = progress.filter(|_| flow.peer.is_device()) {
                 let mut conversation = flow.conversation.borrow_mut();
                 let was_provisional = conversation.answers.is_provisional();
-                if let Some(rejections) = conversation.answers.add(progress, at) {
+                for rejections in conversation.answers.add(progress, at).into_iter().flatten() {
                     tally(tallies, &conversation, rejections, events);
                 }
                 if conversation.answers.is_provisional() && !was_provisional {
@@ -218,7 +219,7 @@ impl Flows {
         });
         self.provisional.retain(|shared| {
             let mut conversation = shared.borrow_mut();
-            if let Some(rejections) = conversation.answers.settle(now) {
+            for rejections in conversation.answers.settle(now).into_iter().flatten() {
                 tally(tallies, &conversation, rejections, events);
                 conversation.mark_active(active);
             }
@@ -309,8 +310,9 @@ impl LiveFlow {
             bytes: self.counters.bytes(),
         };
         let answers = answers_of(&self.counters);
-        let is_same =
-            total == self.counted && answers == self.counted_answers && self.rejections.is_none();
+        let is_same = total == self.counted
+            && answers == self.counted_answers
+            && self.rejections == [None; 2];
         if is_same || !self.counters.is_accepted.load(Ordering::Relaxed) {
             return None;
         }
@@ -327,10 +329,16 @@ impl LiveFlow {
         let before = std::mem::replace(&mut self.counted_answers, answers);
         Some(Progress {
             has_bytes: more.bytes.map(|bytes| bytes > 0),
-            was_answered: answers[0] != before[0],
-            was_accepted: answers[1] != before[1],
-            is_waiting: self.counters.awaited().is_due(),
-            rejections: self.rejections.take(),
+            was_opened: more.flows > 0,
+            news: [Purpose::Probe, Purpose::Delivery].map(|purpose| {
+                let index = purpose as usize;
+                News {
+                    was_answered: answers[0][index] != before[0][index],
+                    was_accepted: answers[1][index] != before[1][index],
+                    is_waiting: self.counters.awaited().due() == Some(purpose),
+                    rejections: self.rejections[index].take(),
+                }
+            }),
         })
     }
 
@@ -343,8 +351,9 @@ impl LiveFlow {
     }
 }
 
-fn answers_of(counters: &FlowCounters) -> [u32; 2] {
-    [&counters.answers, &counters.acceptances].map(|count| count.load(Ordering::Acquire))
+fn answers_of(counters: &FlowCounters) -> [[u32; 2]; 2] {
+    [&counters.answers, &counters.acceptances]
+        .map(|counts| counts.each_ref().map(|count| count.load(Ordering::Acquire)))
 }
 
 fn tally(

@@ -23,6 +23,7 @@ mod observation;
 mod observer;
 mod passwords;
 mod queue;
+mod results;
 mod sample;
 mod sender;
 mod shared;

@@ -9,7 +9,7 @@ use archive::tap::Direction;
 use collector_api::v1;
 use common::ids::{DeviceId, ServiceName};
 use common::networks::AllowedSources;
-use protocols::exchange::{Awaited, Rejection};
+use protocols::exchange::{Awaited, Purpose, Rejection};
 use protocols::protocol::Protocol;
 
 use crate::config::Service;
@@ -23,7 +23,7 @@ pub(super) enum Observation {
     /// A kind of message that is new to its flow.
     Kind(Arc<FlowCounters>, Box<str>),
     /// A negative answer.
-    Rejection(Arc<FlowCounters>, Rejection),
+    Rejection(Arc<FlowCounters>, Purpose, Rejection),
     /// Something that is counted: when, and how much.
     Incident(Box<Incident>, Instant, u64),
     /// A certificate is used.
@@ -42,10 +42,10 @@ pub(crate) struct FlowCounters {
     pub(crate) to_service: AtomicU64,
     /// Bytes forwarded to the device.
     pub(crate) to_device: AtomicU64,
-    /// Answers of any kind. Only changes matter, so it may wrap.
-    pub(crate) answers: AtomicU32,
+    /// Answers of any kind, by [`Purpose`]. Only changes matter, so they may wrap.
+    pub(crate) answers: [AtomicU32; 2],
     /// The same of positive answers.
-    pub(crate) acceptances: AtomicU32,
+    pub(crate) acceptances: [AtomicU32; 2],
     /// An [`Awaited`]. One task writes it, for both directions.
     pub(crate) awaited: AtomicU8,
 }

@@ -129,8 +129,8 @@ impl<'a> Observer<'a> {
                 self.flows.read(flow.number, direction, &bytes, events);
             }
             Observation::Kind(flow, kind) => self.flows.add_kind(flow.number, &kind),
-            Observation::Rejection(flow, rejection) => {
-                self.flows.add_rejection(flow.number, rejection)
+            Observation::Rejection(flow, purpose, rejection) => {
+                self.flows.add_rejection(flow.number, purpose, rejection)
             }
             Observation::Incident(incident, at, amount) => {
                 events.dropped += u64::from(!self.tallies.add(*incident, at, amount));

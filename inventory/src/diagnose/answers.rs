@@ -51,13 +51,8 @@ impl Exchange<'_> {
         if !answers.rejecting {
             return None;
         }
-        let what = if answers.accepted_ms >= answers.rejected_ms {
-            "some of the messages"
-        } else {
-            "the messages"
-        };
         let why = format!(
-            "{} rejects {what}: {}.",
+            "{} rejects messages: {}.",
             self.receiver(),
             self.rejections(answers)
         );
@@ -73,7 +68,7 @@ impl Exchange<'_> {
             return None;
         }
         let why = format!(
-            "no answer of {} has come back for {}; the last positive one came {} ago.",
+            "a request has had no answer of {} for {}; its last positive answer came {} ago.",
             self.receiver(),
             rounded(waited),
             age(answers.accepted_ms, self.now_ms),
@@ -95,7 +90,22 @@ impl Exchange<'_> {
         else {
             return None;
         };
-        let diagnosis = Diagnosis::gets_through(evidence, &self.row.gateway);
+        let mut diagnosis = Diagnosis::gets_through(evidence, &self.row.gateway);
+        if self
+            .elapsed(answers.delivered_ms)
+            .is_none_or(|age| age > self.lately())
+        {
+            let note = "That was only a login, a connection test or a read.";
+            diagnosis = diagnosis.with_note(
+                note,
+                "If it has sent data, check at the server that it arrived.",
+            );
+        }
+        if self.changed_ms() > answers.opened_ms {
+            let note = "Its connection is older than the last change of its route or service, \
+                        which is not tried yet.";
+            diagnosis = diagnosis.with_note(note, "Let it connect again while somebody watches.");
+        }
         if self.now_ms.saturating_sub(answers.rejected_ms) >= DAY_MS {
             return Some(diagnosis);
         }

@@ -33,14 +33,26 @@ impl Diagnoser<'_> {
         let (removed, exchanges): (Vec<_>, Vec<_>) = self
             .exchanges(row)
             .partition(|exchange| !self.lacks_routes && exchange.has_lost_route());
+        // An order or an absence does not hide what becomes of the traffic that remains.
+        let with_failure = |diagnosis: Diagnosis| match self
+            .by_answers(&exchanges)
+            .filter(|traffic| traffic.status.is_bad())
+        {
+            Some(failure) => {
+                diagnosis.with_note(&format!("Also, {}", failure.why), &failure.advice)
+            }
+            None => diagnosis,
+        };
         let found = not_in_service(row, now_ms)
-            .or_else(|| contained(row, now_ms))
+            .or_else(|| {
+                contained(row, now_ms).map(|order| with_failure(self.with_absent_edge(order, row)))
+            })
             .or_else(|| route_failed(row))
             .or_else(|| self.gateway_away(row))
             .or_else(|| route_pending(row))
             .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
             .or_else(|| refusal::own(row, events, now_ms))
-            .or_else(|| absent(row, now_ms));
+            .or_else(|| absent(row, now_ms).map(with_failure));
         found.unwrap_or_else(|| {
             let diagnosis = with_exposure(self.by_traffic(row, &exchanges), row);
             let diagnosis = self.with_edge_fault(diagnosis, row);
@@ -73,6 +85,24 @@ impl Diagnoser<'_> {
             .gateways
             .binary_search_by_key(&id, |row| &row.gateway.id);
         index.ok().map(|index| &self.gateways[index])
+    }
+
+    fn with_absent_edge(&self, order: Diagnosis, row: &Row) -> Diagnosis {
+        let Some(absence) = self.gateway_away(row) else {
+            return order;
+        };
+        let note = format!(
+            "But {} may not know the order: {}",
+            row.gateway,
+            absence.why.trim_start_matches("not known: ")
+        );
+        order.with_note(
+            &note,
+            &format!(
+                "See whether it is complete (ward device describe {}).",
+                row.id
+            ),
+        )
     }
 
     /// The cluster knows that an edge fails some devices, not which.
@@ -176,7 +206,9 @@ impl Diagnoser<'_> {
             .is_some_and(|row| row.gateway.without_lease_ms.is_some());
         if is_core_away && !first.status.is_good() {
             let note = format!("Its core gateway {core} has no contact with the cluster.");
-            first = first.with_note(&note, &format!("First check that {core} runs."));
+            let advice =
+                std::mem::replace(&mut first.advice, format!("First check that {core} runs."));
+            first = first.with_note(&note, &advice);
         }
         let others = all.filter(|(diagnosis, _)| !diagnosis.status.is_good());
         let others: Vec<_> = others

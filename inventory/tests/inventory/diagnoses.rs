@@ -235,7 +235,13 @@ fn only_a_recent_positive_answer_is_good() {
         State::Failing,
         "no answer",
     );
-    check_answers(1, |it| it.rejecting = true, State::Failing, "rejects some");
+    check_answers(
+        1,
+        |it| it.rejecting = true,
+        State::Failing,
+        "rejects messages",
+    );
+    check_answers(1, |it| it.delivered_ms = 0, State::Active, "only a login");
     check_answers(
         1,
         |it| (it.rejections, it.rejected_ms) = (7, NOW_MS - 9_000),
@@ -251,10 +257,23 @@ fn one_conversation_is_no_evidence_for_another_or_for_a_changed_route() {
     assert!(diagnose(&site, &[]).why.contains("Not confirmed: pacs"));
     site.declared.routes[0].1.changed_ms = NOW_MS - 1_000;
     assert!(diagnose(&site, &[]).why.contains("was changed at"));
+    site.observed.devices[0].conversations[0]
+        .answers
+        .as_mut()
+        .unwrap()
+        .accepted_ms = NOW_MS;
+    assert!(diagnose(&site, &[]).why.contains("not tried yet"));
     site.declared.routes[0].1.changed_ms = 0;
     pacs.answers.as_mut().unwrap().rejecting = true;
     site.observed.devices[0].conversations[1] = pacs;
     assert_eq!(diagnose(&site, &[]).cause, Cause::Rejected);
+    site.declared.devices[0].containment.level = ContainLevel::Restrict;
+    site.observed.status.reporters[0].reporting = false;
+    let why = diagnose(&site, &[]).why;
+    assert!(
+        why.contains("rejects messages") && why.contains("may not know the order"),
+        "{why}"
+    );
 }
 
 #[test]
@@ -267,6 +286,13 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
         .conversations
         .push(conversation("lab-data-50000", 1, NOW_MS));
     assert_eq!(site.row("ct-2").protection, Protection::AllButLastMetre);
+    let data = site.observed.devices[0].conversations[1].answers.as_mut();
+    data.unwrap().cluster_route = true;
+    assert_eq!(
+        site.row("ct-2").protection,
+        Protection::PastWard,
+        "its route was removed"
+    );
     let mut plain = conversation("lab", 1, NOW_MS);
     plain.id.as_mut().unwrap().protocol = "tls".into();
     site.observed.devices[0].conversations = vec![plain];

@@ -162,6 +162,8 @@ pub(crate) fn conversation(
         answers: Some(v1::Answers {
             sent_ms: last_seen_ms,
             accepted_ms: last_seen_ms,
+            delivered_ms: last_seen_ms,
+            opened_ms: last_seen_ms,
             usual_pause_ms: 1_000,
             ..v1::Answers::default()
         }),

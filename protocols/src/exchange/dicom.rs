@@ -1,6 +1,7 @@
 //! The result of an association (PS3.8, 9.3), and the command and status of each message (PS3.7).
 //! An accepted association alone accepts nothing: each image can still be refused.
 
+use super::event::Purpose::{Delivery, Probe};
 use super::event::{Awaited, Exchange, Grammar};
 use super::rejection::Rejection;
 use crate::cursor::Step;
@@ -50,20 +51,20 @@ impl Dicom {
         }
         let whole = HEADER_BYTES + length as usize;
         match (kind, bytes.get(..whole)) {
-            (A_ASSOCIATE_RQ, _) => exchange.request(Awaited::Answer),
-            (A_ASSOCIATE_AC, _) if whole > HELD_BYTES_MAX => exchange.answer_without_result(),
+            (A_ASSOCIATE_RQ, _) => exchange.request(Awaited::Probe),
+            (A_ASSOCIATE_AC, _) if whole > HELD_BYTES_MAX => exchange.answer_without_result(Probe),
             (P_DATA, _) => return None,
             (_, None) => return Some(Step::Short),
             (A_ASSOCIATE_AC, Some(pdu)) if accepts_no_context(pdu) => {
-                exchange.reject(Rejection::DicomContexts);
+                exchange.reject(Delivery, Rejection::DicomContexts);
             }
-            (A_ASSOCIATE_AC, _) => exchange.answer_without_result(),
+            (A_ASSOCIATE_AC, _) => exchange.answer_without_result(Probe),
             (A_ASSOCIATE_RJ, Some([.., source, reason])) => {
-                exchange.reject(Rejection::DicomAssociation(*source, *reason));
+                exchange.reject(Probe, Rejection::DicomAssociation(*source, *reason));
             }
             // Servers also abort associations that are merely idle.
             (A_ABORT, _) if *exchange.awaited != Awaited::Nothing => {
-                exchange.reject(Rejection::DicomAbort);
+                exchange.reject(exchange.purpose(), Rejection::DicomAbort);
             }
             (A_ABORT | A_RELEASE_RQ | A_RELEASE_RP, _) => {}
             _ => return None,
@@ -110,16 +111,23 @@ fn describe(command: Command, exchange: &mut Exchange<'_>) -> Option<()> {
         exchange.kind(kind);
         if has_data_set {
             exchange.request(Awaited::RestOfRequest);
+        } else if kind == "C-ECHO" {
+            exchange.request(Awaited::Probe);
         } else if kind != "C-CANCEL" {
             exchange.request(Awaited::Answer);
         }
         return Some(());
     }
+    let purpose = if info.name() == Some("C-ECHO-RSP") {
+        Probe
+    } else {
+        Delivery
+    };
     match info.status? {
         // Cancelled, and pending.
-        0xfe00 | 0xff00 | 0xff01 => exchange.answer_without_result(),
-        status if status == 0 || is_warning(status) => exchange.accept(),
-        status => exchange.reject(Rejection::DicomStatus(status)),
+        0xfe00 | 0xff00 | 0xff01 => exchange.answer_without_result(purpose),
+        status if status == 0 || is_warning(status) => exchange.accept(purpose),
+        status => exchange.reject(purpose, Rejection::DicomStatus(status)),
     }
     Some(())
 }

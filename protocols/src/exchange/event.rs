@@ -9,11 +9,20 @@ pub enum ExchangeEvent<'a> {
     /// A kind of message that is no acknowledgement, such as `ORU^R01`, `C-STORE` or `POST`.
     Kind(&'a str),
     /// A positive answer.
-    Accepted,
+    Accepted(Purpose),
     /// A negative answer.
-    Rejected(Rejection),
+    Rejected(Purpose, Rejection),
     /// An answer that is neither, such as a redirection.
-    Answered,
+    Answered(Purpose),
+}
+
+/// What a request is for. A server that accepts probes may still refuse every delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// A login, a handshake, a connection test, or an HTTP request that only reads.
+    Probe,
+    /// Any other message.
+    Delivery,
 }
 
 /// What counts of the sender of one direction.
@@ -33,30 +42,43 @@ pub enum Awaited {
     /// None.
     #[default]
     Nothing,
-    /// The answer to a message.
+    /// The answer to a delivery.
     Answer,
-    /// The answer to ASTM's ENQ, which accepts no message yet.
-    Handshake,
+    /// The answer to a probe.
+    Probe,
     /// The answer to HTTP's HEAD, which has no body.
     Head,
     /// None yet: the data set of a DICOM request is still being sent.
     RestOfRequest,
+    /// The answer to an ASTM frame.
+    Frame,
+    /// None: the last ASTM frame was accepted.
+    NextFrame,
+    /// None: the last ASTM frame was refused.
+    Repetition,
 }
 
 impl Awaited {
     /// Each value at the index of its discriminant.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 8] = [
         Self::Nothing,
         Self::Answer,
-        Self::Handshake,
+        Self::Probe,
         Self::Head,
         Self::RestOfRequest,
+        Self::Frame,
+        Self::NextFrame,
+        Self::Repetition,
     ];
 
-    /// Whether it is the receiver's turn.
+    /// The purpose of the request, if it is the receiver's turn.
     #[must_use]
-    pub fn is_due(self) -> bool {
-        !matches!(self, Self::Nothing | Self::RestOfRequest)
+    pub fn due(self) -> Option<Purpose> {
+        match self {
+            Self::Answer => Some(Purpose::Delivery),
+            Self::Probe | Self::Head | Self::Frame => Some(Purpose::Probe),
+            Self::Nothing | Self::RestOfRequest | Self::NextFrame | Self::Repetition => None,
+        }
     }
 }
 
@@ -84,22 +106,30 @@ impl Exchange<'_> {
         }
     }
 
-    pub(super) fn accept(&mut self) {
-        self.answer(ExchangeEvent::Accepted);
+    /// The purpose of the request that the next answer belongs to.
+    pub(super) fn purpose(&self) -> Purpose {
+        self.awaited.due().unwrap_or(Purpose::Delivery)
     }
 
-    pub(super) fn reject(&mut self, rejection: Rejection) {
-        self.answer(ExchangeEvent::Rejected(rejection));
+    pub(super) fn accept(&mut self, purpose: Purpose) {
+        self.answer(purpose, ExchangeEvent::Accepted(purpose));
     }
 
-    pub(super) fn answer_without_result(&mut self) {
-        self.answer(ExchangeEvent::Answered);
+    pub(super) fn reject(&mut self, purpose: Purpose, rejection: Rejection) {
+        self.answer(purpose, ExchangeEvent::Rejected(purpose, rejection));
     }
 
-    fn answer(&mut self, answer: ExchangeEvent<'_>) {
-        if self.role != Role::Client {
-            *self.awaited = Awaited::Nothing;
-            (self.found)(answer);
+    pub(super) fn answer_without_result(&mut self, purpose: Purpose) {
+        self.answer(purpose, ExchangeEvent::Answered(purpose));
+    }
+
+    fn answer(&mut self, purpose: Purpose, answer: ExchangeEvent<'_>) {
+        if self.role == Role::Client {
+            return;
         }
+        if purpose == Purpose::Delivery || *self.awaited != Awaited::Answer {
+            *self.awaited = Awaited::Nothing;
+        }
+        (self.found)(answer);
     }
 }

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memchr2, memchr3};
 
+use super::event::Purpose::Delivery;
 use super::event::{Awaited, Exchange, Grammar};
 use super::rejection::Rejection;
 use crate::astm::{ACK, NAK};
@@ -54,11 +55,11 @@ impl Grammar for Hl7 {
                 self.then(Position::BehindFrame, 1)
             }
             (Position::FrameStart, ACK) => {
-                exchange.accept();
+                exchange.accept(Delivery);
                 self.then(Position::RestOfFrame, 1)
             }
             (Position::FrameStart, NAK) => {
-                exchange.reject(Rejection::Hl7("NAK"));
+                exchange.reject(Delivery, Rejection::Hl7("NAK"));
                 self.then(Position::RestOfFrame, 1)
             }
             (Position::FrameStart | Position::SegmentStart, first) => {
@@ -159,9 +160,9 @@ impl Hl7 {
         self.requests_answer = false;
         let [_, field] = split(msa, Scheme::Bytes, msa.get(3).copied(), 0);
         match code(field) {
-            Some("AA" | "CA") => exchange.accept(),
-            Some(code) => exchange.reject(Rejection::Hl7(code)),
-            None => exchange.answer_without_result(),
+            Some("AA" | "CA") => exchange.accept(Delivery),
+            Some(code) => exchange.reject(Delivery, Rejection::Hl7(code)),
+            None => exchange.answer_without_result(Delivery),
         }
     }
 }

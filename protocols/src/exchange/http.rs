@@ -18,11 +18,10 @@ impl Grammar for Http {
                 if let Some(name) = method.name() {
                     exchange.kind(name);
                 }
-                let is_head = method.name() == Some("HEAD");
-                exchange.request(if is_head {
-                    Awaited::Head
-                } else {
-                    Awaited::Answer
+                exchange.request(match method.name() {
+                    Some("HEAD") => Awaited::Head,
+                    Some("GET" | "OPTIONS") => Awaited::Probe,
+                    _ => Awaited::Answer,
                 });
                 body
             }
@@ -34,10 +33,11 @@ impl Grammar for Http {
 /// Returns the body that really follows.
 fn response(status: u16, body: Option<Body>, exchange: &mut Exchange<'_>) -> Option<Body> {
     let is_empty = *exchange.awaited == Awaited::Head || matches!(status, ..200 | 204 | 304);
+    let purpose = exchange.purpose();
     match status {
-        101 | 200..300 | 304 => exchange.accept(),
-        400.. => exchange.reject(Rejection::Http(status)),
-        300.. => exchange.answer_without_result(),
+        101 | 200..300 | 304 => exchange.accept(purpose),
+        400.. => exchange.reject(purpose, Rejection::Http(status)),
+        300.. => exchange.answer_without_result(purpose),
         _ => {}
     }
     match status {

@@ -8,7 +8,7 @@
 //! | DICOM | a status of success or warning | another status; the association; all contexts |
 //! | MQTT | CONNACK, PUBACK, PUBREC, SUBACK | those, and DISCONNECT, with an error |
 //! | HTTP | 101, 2xx, 304 | 4xx, 5xx |
-//! | ASTM | ACK of a frame | NAK |
+//! | ASTM | a transfer that ends after an ACK | one that ends after a NAK |
 
 mod astm;
 mod dicom;
@@ -18,7 +18,7 @@ mod http;
 mod mqtt;
 mod rejection;
 
-pub use event::{Awaited, ExchangeEvent, Role};
+pub use event::{Awaited, ExchangeEvent, Purpose, Role};
 use event::{Exchange, Grammar};
 pub use rejection::Rejection;
 

@@ -1,5 +1,6 @@
 //! The type of each packet, and the return or reason code of an answer (MQTT 3.1.1 and 5).
 
+use super::event::Purpose::{Delivery, Probe};
 use super::event::{Awaited, Exchange, Grammar};
 use super::rejection::Rejection;
 use crate::cursor::Step;
@@ -24,15 +25,15 @@ impl Grammar for Mqtt {
                 None if bytes.len() < HEADER_BYTES_MAX => return Step::Short,
                 None => return Step::End,
             };
+        if matches!(name, "PUBLISH" | "SUBSCRIBE") {
+            exchange.kind(name);
+        }
         match name {
-            "PUBLISH" | "SUBSCRIBE" => {
-                exchange.kind(name);
-                if bytes[0] & QOS_BITS != 0 {
-                    exchange.request(Awaited::Answer);
-                }
+            "PUBLISH" if bytes[0] & QOS_BITS != 0 => exchange.request(Awaited::Answer),
+            "CONNECT" | "PINGREQ" | "SUBSCRIBE" if *exchange.awaited == Awaited::Nothing => {
+                exchange.request(Awaited::Probe)
             }
-            "CONNECT" | "PINGREQ" => exchange.request(Awaited::Answer),
-            "PINGRESP" => exchange.answer_without_result(),
+            "PINGRESP" => exchange.answer_without_result(Probe),
             "CONNACK" | "PUBACK" | "PUBREC" | "SUBACK" | "DISCONNECT"
                 if length <= ANSWER_BYTES_MAX =>
             {
@@ -49,19 +50,26 @@ impl Grammar for Mqtt {
 }
 
 fn describe(name: &'static str, body: &[u8], exchange: &mut Exchange<'_>) {
+    let purpose = match name {
+        "PUBACK" | "PUBREC" => Delivery,
+        "DISCONNECT" => exchange.awaited.due().unwrap_or(Probe),
+        _ => Probe,
+    };
     match (name, body) {
         ("CONNACK", [0 | 1, code @ 1..=0xff, ..])
         | ("PUBACK" | "PUBREC", [_, _, code @ 0x80..=0xff, ..])
         | ("SUBACK", [_, _, .., code @ 0x80..=0xff])
-        | ("DISCONNECT", [code @ 0x80..=0xff, ..]) => exchange.reject(Rejection::Mqtt(name, *code)),
+        | ("DISCONNECT", [code @ 0x80..=0xff, ..]) => {
+            exchange.reject(purpose, Rejection::Mqtt(name, *code))
+        }
         ("CONNACK", [0 | 1, 0, ..]) | ("PUBACK" | "PUBREC" | "SUBACK", [_, _, ..]) => {
-            exchange.accept()
+            exchange.accept(purpose)
         }
         _ => {}
     }
 }
 
-/// The quality of service; a SUBSCRIBE has that of 1.
+/// The quality of service.
 const QOS_BITS: u8 = 0b0110;
 /// Type and flags, and a length of at most four bytes.
 const HEADER_BYTES_MAX: usize = 5;

@@ -22,6 +22,8 @@ pub enum Rejection {
     Http(u16),
     /// A NAK.
     Astm,
+    /// A transfer that its sender has ended after a NAK.
+    AstmTransfer,
 }
 
 impl Rejection {
@@ -52,6 +54,7 @@ impl Rejection {
             Self::Mqtt(_, 4 | 0x86) => Some("bad user name or password"),
             Self::Mqtt(_, 5 | 0x87) | Self::DicomStatus(0x0124) => Some("not authorized"),
             Self::Mqtt(_, 0x8e) => Some("another client has the same id"),
+            Self::AstmTransfer => Some("transfer abandoned"),
             Self::Hl7(_)
             | Self::DicomAssociation(..)
             | Self::DicomAbort
@@ -75,7 +78,7 @@ impl fmt::Display for Rejection {
             Self::DicomStatus(status) => write!(out, "DICOM status {status:04X}"),
             Self::Mqtt(packet, code) => write!(out, "MQTT {packet} {code}"),
             Self::Http(status) => write!(out, "HTTP {status}"),
-            Self::Astm => out.write_str("ASTM NAK"),
+            Self::Astm | Self::AstmTransfer => out.write_str("ASTM NAK"),
         }?;
         self.meaning()
             .map_or(Ok(()), |meaning| write!(out, ", {meaning}"))

@@ -105,6 +105,8 @@ pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mu
                 age_ms: fastrand::u64(..2_000),
                 answers: Some(v1::AnswerAges {
                     accepted_age_ms: Some(0),
+                    delivered_age_ms: Some(0),
+                    opened_age_ms: Some(0),
                     ..v1::AnswerAges::default()
                 }),
             })

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
 use common::flow_policy::plain_order_id;
-use inventory::{Field, Row, Snapshot, State, phrases};
+use common::route::NO_FIREWALL_RULES;
+use inventory::{Field, GatewayRow, Row, Snapshot, State, phrases};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, Device};
 use serde::Serialize;
@@ -77,7 +78,7 @@ pub(super) async fn run(
         rows,
         devices: declared.devices.iter().map(|it| (&*it.id, it)).collect(),
         plain,
-        now_ms: snapshot.now_ms,
+        snapshot: &snapshot,
         is_observed,
         is_for_news: arguments.filter.is_for_news(),
     };
@@ -114,7 +115,7 @@ struct DeviceList<'a> {
     devices: HashMap<&'a str, &'a Device>,
     /// The orders for plain text, where they are known.
     plain: Option<BTreeMap<String, u64>>,
-    now_ms: u64,
+    snapshot: &'a Snapshot,
     /// Whether the table has the columns of what was observed.
     is_observed: bool,
     is_for_news: bool,
@@ -185,7 +186,7 @@ impl DeviceList<'_> {
                 self.state(row),
                 shortened(&row.what),
                 row.seen_by.clone(),
-                phrases::age(row.last_seen_ms, self.now_ms),
+                phrases::age(row.last_seen_ms, self.snapshot.now_ms),
                 shortened(&row.talks_to),
                 row.protected.to_owned(),
                 row.place.clone(),
@@ -200,12 +201,28 @@ impl DeviceList<'_> {
 
     fn state(&self, row: &Row) -> String {
         let level = row.containment.as_ref().map(|order| order.level);
-        let state = match level.unwrap_or_default() {
+        let mut state = match level.unwrap_or_default() {
             ContainLevel::None | ContainLevel::Revoke => row.state.label().to_owned(),
             ContainLevel::Observe => format!("{}, observed", row.state.label()),
             ContainLevel::Restrict => "restricted".to_owned(),
             ContainLevel::Isolate => "isolated".to_owned(),
         };
+        let may_miss_order = |edge: &GatewayRow| {
+            edge.gateway.without_lease_ms.is_some()
+                || edge
+                    .gateway
+                    .faults
+                    .iter()
+                    .any(|fault| fault == NO_FIREWALL_RULES)
+        };
+        if row.state == State::Contained
+            && self
+                .snapshot
+                .gateway(&row.gateway)
+                .is_some_and(may_miss_order)
+        {
+            state += ", unconfirmed";
+        }
         match self.plain_until_ms(row) {
             Some(until_ms) => format!("{state}, plain until {}", local(until_ms)),
             None => state,
@@ -226,7 +243,8 @@ impl DeviceList<'_> {
             };
             let cells = [
                 row.id.clone(),
-                state_text(device).to_owned(),
+                // In this column `active` says that a device gets through.
+                state_text(device).replace("active", "enrolled"),
                 device.containment.level.to_string(),
                 match self.plain {
                     Some(_) => self.plain_until_ms(row).map(local).unwrap_or_default(),
