@@ -78,6 +78,12 @@ pub struct AnswerAges {
     /// Whether its latest flow came by a route of the cluster, not by one of the gateway's file.
     #[prost(bool, tag = "9")]
     pub cluster_route: bool,
+    /// A positive answer to more than a login, a connection test or an HTTP request that only reads.
+    #[prost(uint64, optional, tag = "10")]
+    pub delivered_age_ms: ::core::option::Option<u64>,
+    /// A flow was opened.
+    #[prost(uint64, optional, tag = "11")]
+    pub opened_age_ms: ::core::option::Option<u64>,
 }
 /// One entry of an event log. Its identity is the SHA-256 of its encoding: a gateway that was
 /// restored from a copy sends old records again, and other records under old numbers.
@@ -908,6 +914,12 @@ pub struct Answers {
     /// Negative answers since the conversation was first seen. Edges report them within 5 minutes.
     #[prost(uint64, tag = "10")]
     pub rejections: u64,
+    /// The last positive answer to more than a login, a connection test or a read.
+    #[prost(uint64, tag = "11")]
+    pub delivered_ms: u64,
+    /// When its latest flow was opened.
+    #[prost(uint64, tag = "12")]
+    pub opened_ms: u64,
 }
 /// That a conversation has passwords, never which.
 #[derive(serde::Serialize)]

@@ -11,7 +11,7 @@ use crate::declared::Declared;
 use crate::diagnose::{Cause, Diagnoser};
 use crate::field::{Field, criticality_rank};
 use crate::gateway_row::GatewayRow;
-use crate::limits::{NEW_MS, PEER_CURRENT_MS};
+use crate::limits::{CHANGE_OVER_MS, NEW_MS, PEER_CURRENT_MS};
 use crate::phrases;
 use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
 
@@ -233,7 +233,21 @@ fn current_refusal<'a>(row: &'a Row, device: &Device) -> Option<&'a v1::Event> {
             let is_same = refused.service.is_empty() || refused.service == peer.name;
             is_same && peer.last_seen_ms > event.time_ms
         });
-    (!is_released && !is_other_host).then_some(event)
+    (!is_released && !is_other_host && !is_of_former_route(row, &refused.service, event.time_ms))
+        .then_some(event)
+}
+
+/// Whether the route to a refused service has since been replaced or removed.
+fn is_of_former_route(row: &Row, service: &str, refused_ms: u64) -> bool {
+    if service.is_empty() || row.routes.iter().any(|route| route.service == service) {
+        return false;
+    }
+    let peers = row.peers.iter().filter(|peer| peer.name == service);
+    let mut answers = peers.filter_map(|peer| peer.conversation.as_ref()?.answers.as_ref());
+    let was_removed = answers.any(|answers| answers.cluster_route);
+    row.routes
+        .iter()
+        .any(|route| was_removed || route.changed_ms + CHANGE_OVER_MS > refused_ms)
 }
 
 fn peers(conversations: Vec<v1::Conversation>, routes: &[RowRoute]) -> Vec<Peer> {

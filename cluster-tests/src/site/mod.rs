@@ -36,6 +36,8 @@ pub struct Site {
     gateways: BTreeMap<String, Gateway>,
     /// The nodes, and the tool as their operator.
     pub cluster: Cluster,
+    /// Further options of the gateways that are started from now on.
+    pub gateway_options: &'static [&'static str],
     root: PathBuf,
     /// The gateways' clock, where the site has clocks of its own, and how far it is ahead.
     clock: Option<(Clock, Duration)>,
@@ -92,6 +94,7 @@ impl Site {
             gateways: BTreeMap::new(),
             cluster: Cluster::start(runtime, &plan)?,
             root: root.to_owned(),
+            gateway_options: &[],
             clock: None,
         })
     }
@@ -373,7 +376,11 @@ impl Site {
         let service = Service {
             name: name.to_owned(),
             program: tool.program.clone(),
-            arguments: ["gateway", "--config", &config].map(String::from).into(),
+            arguments: ["gateway", "--config", &config]
+                .iter()
+                .chain(self.gateway_options)
+                .map(ToString::to_string)
+                .collect(),
             environment,
             folder: self.root.clone(),
         };

@@ -298,3 +298,13 @@ fn ftp_is_protected_only_with_its_data_ports_and_a_tls_route_only_with_tls() {
     site.observed.devices[0].conversations = vec![plain];
     assert_eq!(site.row("ct-2").protection, Protection::AllButLastMetre);
 }
+
+#[test]
+fn a_refusal_ends_with_the_route_to_its_service() {
+    let (mut site, mut event) = (site(), refusal(1, "ct-2", reasons::UPSTREAM_REFUSED));
+    (event.time_ms, event.refused.as_mut().unwrap().service) = (NOW_MS - 9_000, "down".into());
+    site.observed.devices[0].last_refusal = Some(event);
+    assert_eq!(site.row("ct-2").state, State::Refused);
+    site.declared.routes[0].1.changed_ms = NOW_MS - 8_000;
+    assert_eq!(site.row("ct-2").state, State::Active);
+}

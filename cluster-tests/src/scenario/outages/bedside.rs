@@ -35,6 +35,8 @@ impl Bedside {
         let authority = Authority::new("hospital");
         write_files(dir, &authority);
         let (mut site, folder) = (Site::start(runtime, ward, dir), path_text(dir));
+        // As under `ward up`, routes of the cluster may use loopback.
+        site.gateway_options = &["--one-machine"];
         let collector = start_collector(&site, reports, &clocks["collector"]);
         let both =
             format!("[collector]\naddress = \"{reports}\"\n[bounds]\nports = [\"1024-65535\"]\n");
