@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use inventory::{Declared, Gateway, GatewayRow, Snapshot};
+use inventory::{Declared, Gateway, GatewayRow, Snapshot, State};
 use kms_client::model::EntryStatus;
 
 use crate::limits::{
@@ -65,7 +65,35 @@ pub(super) fn is_settled(declared: &Declared) -> bool {
 /// Whether the collector knows of something that the cluster's half may lack.
 pub(super) fn suggests_change(before: &Snapshot, after: &Snapshot) -> bool {
     let [was, is] = [before, after].map(|it| it.gateways.iter().map(GatewayRow::is_reporting));
-    after.unlisted > before.unlisted || !was.eq(is)
+    after.unlisted > before.unlisted
+        || !was.eq(is)
+        || refused(after) < refused(before)
+        || last_unrouted_ms(after) > last_unrouted_ms(before) + 1_000
+}
+
+/// A refusal mostly ends because a route was corrected.
+fn refused(snapshot: &Snapshot) -> usize {
+    snapshot
+        .rows
+        .iter()
+        .filter(|row| row.state == State::Refused)
+        .count()
+}
+
+/// When a flow was last opened by a route of the cluster that the snapshot lacks.
+fn last_unrouted_ms(snapshot: &Snapshot) -> u64 {
+    let rows = snapshot.rows.iter().filter(|_| !snapshot.lacks_routes);
+    let unrouted = rows.flat_map(|row| {
+        row.peers
+            .iter()
+            .filter(|peer| row.routes.iter().all(|route| route.service != peer.name))
+    });
+    let answers = unrouted.filter_map(|peer| peer.conversation.as_ref()?.answers.as_ref());
+    answers
+        .filter(|answers| answers.cluster_route)
+        .map(|answers| answers.opened_ms)
+        .max()
+        .unwrap_or(0)
 }
 
 #[cfg(test)]
