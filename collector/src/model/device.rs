@@ -96,6 +96,10 @@ impl Device {
     /// Replaces times that a clock which was ahead has written. They would hide all activity and
     /// every pause until their date.
     pub(crate) fn replace_future_times(&mut self, now_ms: u64) {
+        // A refusal that later traffic has ended would get the same time as that, and count again.
+        let last_seen_ms = self.last_seen_ms;
+        self.last_refusal
+            .take_if(|event| is_future(last_seen_ms, now_ms) && event.time_ms < last_seen_ms);
         let conversations = self.conversations.iter_mut().map(|it| &mut it.last_seen_ms);
         let facts = self.facts.iter_mut().map(|it| &mut it.last_seen_ms);
         let certificates = self.certificates.iter_mut().map(|it| &mut it.last_seen_ms);

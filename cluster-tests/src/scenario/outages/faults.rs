@@ -153,7 +153,11 @@ pub(super) const FAULTS: &[Fault] = &[
         &[SHORT_ALLOWANCE, Partition("core")],
         "no contact with the cluster",
     ),
-    fault("nodes-frozen", &[SHORT_ALLOWANCE, Pause("nodes")], "node"),
+    fault(
+        "nodes-frozen",
+        &[SHORT_ALLOWANCE, Pause("nodes")],
+        "is it running?",
+    ),
     fault(
         "clock-of-core",
         &[Clock("core", 72), Restart("edge")],
