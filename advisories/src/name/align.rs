@@ -65,6 +65,9 @@ pub(super) fn align(name: &[Term], model: &[Term], tolerance: Tolerance) -> Alig
     };
     for (in_name, named) in name.iter().enumerate() {
         for (in_model, typed) in model.iter().enumerate() {
+            if tolerance.is_loose && fills_placeholders(&name[..=in_name], &model[..=in_model]) {
+                shared.pair(in_name - 1..in_name + 1, in_model..in_model + 1);
+            }
             // Only a span stands for terms that begin otherwise.
             if named.first != typed.first && named.pattern.is_none() {
                 continue;
@@ -109,6 +112,20 @@ fn covers(named: &Term, typed: &Term) -> bool {
             .pattern
             .as_ref()
             .is_some_and(|pattern| pattern.covers(&typed.text))
+}
+
+/// Whether the name ends with what may be placeholders for the first digits of the model's last
+/// number, behind the same term: `QB-X60` and `QB-760`.
+fn fills_placeholders(name: &[Term], model: &[Term]) -> bool {
+    let ([.., line, letters, digits], [.., typed_line, typed]) = (name, model) else {
+        return false;
+    };
+    digits.is_joined
+        && typed.is_number()
+        && line.text == typed_line.text
+        && letters.text.bytes().all(|letter| b"xyn".contains(&letter))
+        && typed.text.len() > digits.text.len()
+        && typed.text.ends_with(&digits.text)
 }
 
 /// Compares the last terms, which are numbers.

@@ -33,10 +33,9 @@ impl Difference {
     pub(super) fn find(overlap: &Overlap<'_>) -> Option<Self> {
         if differs_in_kind(overlap) {
             Some(Self::Kind)
-        } else if overlap
-            .forks()
-            .any(|(named, typed)| is_order_code(overlap, named, typed))
-        {
+        } else if overlap.forks().any(|(named, typed)| {
+            is_order_code(overlap, named, typed) || may_be_placeholder(overlap, named, typed)
+        }) {
             None
         } else if differs_in_number(overlap) {
             Some(Self::Number)
@@ -49,6 +48,22 @@ impl Difference {
             differs_in_line(overlap).then_some(Self::Line)
         }
     }
+}
+
+/// Whether the name may have placeholders where the model has its first digits: `QB-X60` for a
+/// `QB-760`, and `QB-N` for a `QB-7`.
+fn may_be_placeholder(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
+    let mut after = overlap
+        .name
+        .terms
+        .iter()
+        .skip_while(|term| !std::ptr::eq(*term, named));
+    let digits = after.nth(1).filter(|next| next.is_joined);
+    named.text.bytes().all(|letter| b"xyn".contains(&letter))
+        && typed.is_number()
+        && digits.is_none_or(|digits| {
+            typed.text.ends_with(digits.text.as_str()) || digits.pattern.is_some()
+        })
 }
 
 /// Whether one has an order code where the other has a name or a short code. The text cannot show

@@ -197,6 +197,9 @@ fn patterns_and_families_cover_their_members() {
         QB-K31XXX             | QB-K31MF; QB-K3150  |                  | QB-K32MF
         QB-K804AXX            | QB-K804AMF          |                  | QB-K805AMF
         QB-4**                | QB-430              |                  | QB-530
+        QBW-X60               | QBW-X60             | QBW-760; QBW 1060 | QBW-752
+        Orbis N00             |                     | Orbis 300        | Orbis 352
+        QB-XX50               |                     | QB-1250          | QB-1270
         QB-4nn                | QB-430              |                  | QB-530
         Orbis 3xxx 4xxx and 58xx | Orbis 4008; Orbis 5824E-4 |         | Orbis 2208
         Orbis K-300 family    | Orbis K308-2; K310  | Orbis KR324      | Orbis K208
