@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use inventory::{Declared, Gateway, GatewayRow, Snapshot, State};
+use inventory::{Declared, Gateway, GatewayRow, Row, Snapshot, State};
 use kms_client::model::EntryStatus;
 
 use crate::limits::{
@@ -68,7 +68,8 @@ pub(super) fn suggests_change(before: &Snapshot, after: &Snapshot) -> bool {
     after.unlisted > before.unlisted
         || !was.eq(is)
         || refused(after) < refused(before)
-        || last_unrouted_ms(after) > last_unrouted_ms(before) + 1_000
+        || sending_after_refusal(after) > sending_after_refusal(before)
+        || last_unrouted_ms(after) > last_unrouted_ms(before) + JITTER_MS
 }
 
 /// A refusal mostly ends because a route was corrected.
@@ -78,6 +79,16 @@ fn refused(snapshot: &Snapshot) -> usize {
         .iter()
         .filter(|row| row.state == State::Refused)
         .count()
+}
+
+/// Those may have got a route to another service.
+fn sending_after_refusal(snapshot: &Snapshot) -> usize {
+    let has_sent = |row: &&Row| {
+        row.refusal
+            .as_ref()
+            .is_some_and(|refusal| refusal.time_ms < row.last_seen_ms)
+    };
+    snapshot.rows.iter().filter(has_sent).count()
 }
 
 /// When a flow was last opened by a route of the cluster that the snapshot lacks.
@@ -95,6 +106,9 @@ fn last_unrouted_ms(snapshot: &Snapshot) -> u64 {
         .max()
         .unwrap_or(0)
 }
+
+/// The same moment differs by less in two reports.
+const JITTER_MS: u64 = 200;
 
 #[cfg(test)]
 mod tests {
