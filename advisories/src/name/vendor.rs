@@ -128,12 +128,12 @@ impl Vendor {
         let Some(name) = self.keys.last() else {
             return false;
         };
-        let mut rests = other
+        let mut remainders = other
             .tokens
             .iter()
             .filter_map(|token| token.strip_prefix(name.as_str()));
         name.len() >= 4
-            && rests.any(|rest| rest.is_empty() || NOISE_SET.contains(rest))
+            && remainders.any(|rest| rest.is_empty() || NOISE_SET.contains(rest))
             && !is_common(name)
     }
 
