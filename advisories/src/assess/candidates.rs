@@ -60,6 +60,14 @@ impl<'a> Compared<'a> {
             Relation::Other if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
                 Level::Possible
             }
+            // The whole code under another name: a maker and its brand.
+            Relation::Other
+                if fit.level <= Level::Shortened
+                    && fit.is_specific
+                    && fit.terms.count_ones() >= 3 =>
+            {
+                Level::Possible
+            }
             Relation::Unknown | Relation::Mentioned | Relation::Other => return None,
         };
         Some(Candidate {

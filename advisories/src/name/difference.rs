@@ -33,9 +33,11 @@ impl Difference {
     pub(super) fn find(overlap: &Overlap<'_>) -> Option<Self> {
         if differs_in_kind(overlap) {
             Some(Self::Kind)
-        } else if overlap.forks().any(|(named, typed)| {
-            is_order_code(overlap, named, typed) || may_be_placeholder(overlap, named, typed)
-        }) {
+        } else if may_be_in_span(overlap)
+            || overlap.forks().any(|(named, typed)| {
+                is_order_code(overlap, named, typed) || may_be_placeholder(overlap, named, typed)
+            })
+        {
             None
         } else if differs_in_number(overlap) {
             Some(Self::Number)
@@ -64,6 +66,21 @@ fn may_be_placeholder(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool
         && digits.is_none_or(|digits| {
             typed.text.ends_with(digits.text.as_str()) || digits.pattern.is_some()
         })
+}
+
+/// Whether two numbers of the name may be the ends of a span with one of the model: `700-1500`.
+fn may_be_in_span(overlap: &Overlap<'_>) -> bool {
+    let number = |term: &Term| term.text.parse::<u64>().ok();
+    let pairs = overlap.name.terms.windows(2).filter(|pair| {
+        !pair[0].is_attached && pair[1].is_attached && are_alike(&pair[0], &pair[1])
+    });
+    let mut spans = pairs.filter_map(|pair| Some(number(&pair[0])?..=number(&pair[1])?));
+    spans.any(|span| {
+        overlap
+            .extra()
+            .filter_map(number)
+            .any(|typed| span.contains(&typed))
+    })
 }
 
 /// Whether one has an order code where the other has a name or a short code. The text cannot show
@@ -143,7 +160,14 @@ fn are_alike(one: &Term, other: &Term) -> bool {
 }
 
 fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
-    if overlap.keys().any(Term::is_long_number) {
+    let follows_short_number = overlap
+        .name
+        .terms
+        .windows(2)
+        .any(|pair| pair[0].is_number() && std::ptr::eq(&pair[1], named))
+        && !overlap.missing().any(Term::is_number)
+        && !named.is_attached;
+    if follows_short_number || overlap.keys().any(Term::is_long_number) {
         // After a model number, only a suffix contradicts a suffix, and a number a number.
         return match (named.is_number(), typed.is_number()) {
             (true, true) => {

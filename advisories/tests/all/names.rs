@@ -200,6 +200,9 @@ fn patterns_and_families_cover_their_members() {
         QBW-X60               | QBW-X60             | QBW-760; QBW 1060 | QBW-752
         Orbis N00             |                     | Orbis 300        | Orbis 352
         QB-XX50               |                     | QB-1250          | QB-1270
+        Orbis 6 700-1500      |                     | Orbis 6 1000     | Orbis 6 400
+        QREA-01 revisions A B |                     | QREA-01 rev B    | QREA-50
+        Orbis 8 BM            |                     | Orbis 8 12/24RC  | Orbis 7
         QB-4nn                | QB-430              |                  | QB-530
         Orbis 3xxx 4xxx and 58xx | Orbis 4008; Orbis 5824E-4 |         | Orbis 2208
         Orbis K-300 family    | Orbis K308-2; K310  | Orbis KR324      | Orbis K208
