@@ -181,7 +181,9 @@ fn a_device_is_enrolled_once_with_its_key() {
     assert_eq!(made["vendor"], "Acme");
     assert_eq!(made["key"], "device/pump-7");
     assert_eq!(stack.reason(&enroll), "DEVICE_EXISTS");
-    assert_eq!(stack.json(&["device", "describe", "pump-7"]), made);
+    let mut described = made.clone();
+    (described["containment_history"], described["warnings"]) = (json!([]), json!([]));
+    assert_eq!(stack.json(&["device", "describe", "pump-7"]), described);
     assert_eq!(stack.json(&["device", "list"]), json!([made]));
     let key = stack.json(&["key", "describe", "device/pump-7"]);
     assert_eq!(key["key_id"], made["key_id"]);
