@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use collector_api::{refusal, v1};
+use common::dates::is_future;
 use common::networks::parse_network;
 use common::route::FROM_ANY;
 
@@ -66,7 +67,9 @@ pub(super) fn at_listener(
             .iter()
             .any(|mac| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac));
         let is_later = event.time_ms > last_at_listener_ms(row, &event.gateway, &refused.listen)?;
-        (is_unknown && is_later).then_some((is_its, event, refused))
+        // After a clock was set back, former refusals seem to be the latest.
+        (is_unknown && is_later && !is_future(event.time_ms, now_ms))
+            .then_some((is_its, event, refused))
     });
     let Some((is_its, event, refused)) =
         candidates.max_by_key(|(is_its, event, _)| (*is_its, event.time_ms))

@@ -110,6 +110,9 @@ fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
     );
     site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS - 9_000);
     assert!(diagnose(&site, &events).why.starts_with("probably refused"));
+    let mut misdated = events.clone();
+    misdated[0].time_ms += 3_600_000;
+    assert!(!diagnose(&site, &misdated).why.contains("10.3.0.88"));
     site.observed.devices.clear();
     let why = diagnose(&site, &events).why;
     assert!(
