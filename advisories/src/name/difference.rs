@@ -160,14 +160,7 @@ fn are_alike(one: &Term, other: &Term) -> bool {
 }
 
 fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
-    let follows_short_number = overlap
-        .name
-        .terms
-        .windows(2)
-        .any(|pair| pair[0].is_number() && std::ptr::eq(&pair[1], named))
-        && !overlap.missing().any(Term::is_number)
-        && !named.is_attached;
-    if follows_short_number || overlap.keys().any(Term::is_long_number) {
+    if follows_last_number(overlap, named) || overlap.keys().any(Term::is_long_number) {
         // After a model number, only a suffix contradicts a suffix, and a number a number.
         return match (named.is_number(), typed.is_number()) {
             (true, true) => {
@@ -230,6 +223,17 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
             are_attached || is_code() || !(named.is_long_number() || named.is_attached)
         }
     }
+}
+
+/// Whether a term of the name comes after all its numbers, which the model has too.
+fn follows_last_number(overlap: &Overlap<'_>, named: &Term) -> bool {
+    overlap
+        .name
+        .terms
+        .windows(2)
+        .any(|pair| pair[0].is_number() && std::ptr::eq(&pair[1], named))
+        && !overlap.missing().any(Term::is_number)
+        && !named.is_attached
 }
 
 /// In "Lumera Bilirubin Analyzer" the long word may describe a "Lumera RUO".
