@@ -1,6 +1,6 @@
 //! All that is known of one device.
 
-use collector_api::{CollectorClient, event, v1};
+use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
@@ -42,8 +42,6 @@ struct Answers {
     observed: Observed,
     described: v1::DescribeObservedDeviceResponse,
     events: Vec<v1::Event>,
-    /// The latest refusals that name no device.
-    unattributed: Vec<v1::Event>,
 }
 
 impl Detail {
@@ -83,6 +81,8 @@ impl Detail {
         crate::declared_mac::match_declared_macs(&mut answers.observed.hosts, &declared.devices);
         let is_its = |host: &v1::Host| host.device_id == id || id.get(1..) == Some(&host.address);
         answers.observed.hosts.retain(is_its);
+        // Refusals of others may have displaced its own from the latest ones.
+        answers.observed.refusals.extend_from_slice(&answers.events);
         let snapshot = Snapshot::join(&declared.only(id), &answers.observed);
         let is_known = |row: &&Row| row.is_enrolled() || !row.hosts.iter().any(is_certain);
         let Some(row) = snapshot.row(id).filter(is_known).cloned() else {
@@ -96,9 +96,8 @@ impl Detail {
             .certificates
             .retain(|it| it.last_seen_ms >= since_ms);
         answers.events.retain(|it| it.time_ms >= since_ms);
-        let refusals = [&answers.events[..], &answers.unattributed].concat();
         Ok(Self {
-            diagnosis: snapshot.diagnose(&row, &refusals),
+            diagnosis: snapshot.diagnose(&row),
             comparison: row.comparison(),
             row,
             facts: answers.described.facts,
@@ -124,31 +123,24 @@ impl Answers {
             }
             let device_id = id.to_owned();
             let request = v1::DescribeObservedDeviceRequest { device_id };
-            (answers.described, answers.events, answers.unattributed) = futures::try_join!(
+            (answers.described, answers.events) = futures::try_join!(
                 within(
                     collector,
                     COLLECTOR_WAIT,
                     collector.describe_observed_device(request)
                 ),
-                events(collector, id, &[]),
-                events(collector, "", &[event::REFUSED])
+                events(collector, id)
             )?;
-            answers.unattributed.retain(|it| it.device_id.is_empty());
             Ok(answers.described.device.take().into_iter().collect())
         };
-        answers.observed = Observed::read(collector, devices).await;
+        answers.observed = Observed::read_with_refusals(collector, devices).await;
         answers
     }
 }
 
-async fn events(
-    collector: &CollectorClient,
-    device_id: &str,
-    kinds: &[&str],
-) -> Result<Vec<v1::Event>, Error> {
+async fn events(collector: &CollectorClient, device_id: &str) -> Result<Vec<v1::Event>, Error> {
     let request = v1::ListEventsRequest {
         device_id: device_id.to_owned(),
-        kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
         limit: EVENTS_MAX,
         ..v1::ListEventsRequest::default()
     };

@@ -1,6 +1,7 @@
 //! One gateway of a snapshot.
 
 use collector_api::v1;
+use common::route::NO_FIREWALL_RULES;
 use serde::Serialize;
 
 use crate::declared::Gateway;
@@ -20,5 +21,11 @@ impl GatewayRow {
     #[must_use]
     pub fn is_reporting(&self) -> bool {
         self.reporter.as_ref().is_some_and(|it| it.reporting)
+    }
+
+    /// Whether it may not know a containment order, or devices may pass it.
+    pub(crate) fn may_miss_orders(&self) -> bool {
+        let mut faults = self.gateway.faults.iter();
+        self.gateway.without_lease_ms.is_some() || faults.any(|fault| fault == NO_FIREWALL_RULES)
     }
 }

@@ -18,10 +18,9 @@ use crate::row::{Peer, Protection, Revisions, Row, RowRoute, Source, State};
 /// What all rows are made from.
 pub(crate) struct Join<'a> {
     pub(crate) declared: &'a Declared,
-    pub(crate) gateways: &'a [GatewayRow],
+    pub(crate) diagnoser: Diagnoser<'a>,
     /// Whether the collector has answered.
     pub(crate) is_observed: bool,
-    pub(crate) is_outdated: bool,
     pub(crate) now_ms: u64,
 }
 
@@ -73,6 +72,9 @@ impl Join<'_> {
         row.gateway = gateway(&row, device);
         self.summarize(&mut row);
         row.state = self.state(&row, device);
+        let edge = self.diagnoser.gateway(&row.gateway);
+        row.is_order_unconfirmed =
+            row.state == State::Contained && edge.is_some_and(GatewayRow::may_miss_orders);
         finish(row)
     }
 
@@ -142,6 +144,7 @@ impl Join<'_> {
         (row.kind, row.kind_source) = kind(row);
         row.place = row.declared.get(Field::Location).to_owned();
         row.contact = row.declared.get(Field::Contact).to_owned();
+        row.observed_version = row.observed_value(Field::SoftwareVersion).to_owned();
         row.differences = row.find_differences();
     }
 
@@ -167,20 +170,19 @@ impl Join<'_> {
 
     /// Lists say what the diagnosis says.
     fn state_by_evidence(&self, row: &Row) -> State {
-        let diagnoser = Diagnoser {
-            gateways: self.gateways,
-            is_observed: self.is_observed && !self.is_outdated,
-            lacks_routes: self.declared.lacks_routes,
-            now_ms: self.now_ms,
-        };
-        let diagnosis = diagnoser.diagnose(row, &[]);
+        let diagnosis = self.diagnoser.diagnose(row);
+        let lacks_traffic = matches!(
+            diagnosis.cause,
+            Cause::Idle | Cause::NeverSeen | Cause::Refused
+        );
         match diagnosis.status {
             Status::Good(_) if row.is_new => State::New,
             Status::Good(_) => State::Active,
-            Status::Bad { .. } => State::Failing,
-            Status::Unknown { .. } if matches!(diagnosis.cause, Cause::Idle | Cause::NeverSeen) => {
-                State::Idle
+            Status::Bad { .. } if diagnosis.reason == refusal::SOURCE_NOT_PERMITTED => {
+                State::Refused
             }
+            Status::Bad { .. } => State::Failing,
+            Status::Unknown { .. } if lacks_traffic => State::Idle,
             Status::Unknown { .. } => State::Unconfirmed,
         }
     }

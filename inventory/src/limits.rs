@@ -49,6 +49,9 @@ pub const COLLECTOR_WAIT: Duration = Duration::from_secs(10);
 /// How long a list waits for the collector's status, which shows that it is there.
 pub const COLLECTOR_STATUS_WAIT: Duration = Duration::from_secs(2);
 
+/// How long it waits for the refusals, within [`COLLECTOR_WAIT`].
+pub(crate) const REFUSALS_WAIT: Duration = Duration::from_secs(5);
+
 /// A declared field, or a text of a class or an absence.
 pub const FIELD_BYTES_MAX: usize = 256;
 
@@ -57,6 +60,9 @@ pub const ABSENCES_MAX: usize = 64;
 
 /// Events that are read for one device.
 pub const EVENTS_MAX: u32 = 200;
+
+/// The latest refusals of all devices and addresses, from which rows are diagnosed.
+pub(crate) const REFUSALS_MAX: u32 = 1_000;
 
 /// Devices that one item of attention names.
 pub const ATTENTION_DEVICES_MAX: usize = 10;

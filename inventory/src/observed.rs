@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use collector_api::{CollectorClient, v1};
+use collector_api::{CollectorClient, event, v1};
 use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::model::CollectorEndpoint;
 
-use crate::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
+use crate::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT, REFUSALS_MAX, REFUSALS_WAIT};
 
 /// The collector's half of a snapshot. The default is that of a cluster without a collector.
 #[derive(Debug, Clone, Default)]
@@ -21,6 +21,8 @@ pub struct Observed {
     pub devices: Vec<v1::ObservedDevice>,
     /// What was seen outside of Ward's routes.
     pub hosts: Vec<v1::Host>,
+    /// The latest refusals of all devices and of unknown addresses.
+    pub refusals: Vec<v1::Event>,
     /// The collector's store, and the gateways that report.
     pub status: v1::GetCollectorStatusResponse,
     /// What could not be read; sentences for people.
@@ -45,7 +47,35 @@ impl Observed {
     pub async fn load(collector: &CollectorClient) -> Self {
         let devices = collector.list_observed_devices(v1::ListObservedDevicesRequest {});
         let devices = async { devices.await.map(|list| list.devices) };
-        Self::read(collector, devices).await
+        Self::read_with_refusals(collector, devices).await
+    }
+
+    /// As [`Observed::read`], for a caller that shows states or diagnoses.
+    pub(crate) async fn read_with_refusals(
+        collector: &CollectorClient,
+        devices: impl Future<Output = Result<Vec<v1::ObservedDevice>, Error>>,
+    ) -> Self {
+        let mut refusals = Ok(v1::ListEventsResponse::default());
+        let devices = Box::pin(devices);
+        let both = async {
+            let events = collector.list_events(v1::ListEventsRequest {
+                kinds: vec![event::REFUSED.to_owned()],
+                limit: REFUSALS_MAX,
+                ..v1::ListEventsRequest::default()
+            });
+            let answers = futures::join!(devices, within(collector, REFUSALS_WAIT, events));
+            refusals = answers.1;
+            answers.0
+        };
+        let mut observed = Self::read(collector, Box::pin(both)).await;
+        match refusals {
+            Ok(list) => observed.refusals = list.events,
+            Err(_) if observed.now_ms.is_none() => {}
+            Err(error) => observed
+                .notices
+                .push(format!("without the latest refusals: {error}")),
+        }
+        observed
     }
 
     /// Reads status and hosts while `devices` reads the devices.
@@ -75,6 +105,7 @@ impl Observed {
             is_outdated: false,
             devices,
             hosts,
+            refusals: Vec::new(),
             status,
             notices,
         }

@@ -1,5 +1,8 @@
 //! Phrases that lists, diagnoses and reports share.
 
+use std::time::Duration;
+
+use common::status::rounded;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -11,12 +14,7 @@ pub fn age(time_ms: u64, now_ms: u64) -> String {
     if time_ms == 0 {
         return "never".to_owned();
     }
-    match now_ms.saturating_sub(time_ms) / 1_000 {
-        seconds @ 0..120 => format!("{seconds} s"),
-        seconds @ 120..7_200 => format!("{} min", seconds / 60),
-        seconds @ 7_200..172_800 => format!("{} h", seconds / 3_600),
-        seconds => format!("{} days", seconds / 86_400),
-    }
+    rounded(Duration::from_millis(now_ms.saturating_sub(time_ms)))
 }
 
 /// A time in this machine's zone: `05:12` on the day of `now_ms`, otherwise with its date.

@@ -67,6 +67,8 @@ pub struct Row {
     pub identity_notes: Vec<String>,
     /// What gateways reported; its conversations are in `peers`.
     pub observed: Option<v1::ObservedDevice>,
+    /// Its observed software version; empty if that is not known.
+    pub observed_version: String,
     /// The fields whose observed value is not the declared one; see [`Row::comparison`].
     pub differences: Vec<Field>,
     /// The unknown host; for a device, the hosts that are certainly this device.
@@ -79,6 +81,8 @@ pub struct Row {
     pub absences: Vec<Absence>,
     /// The containment order in force; `None` for an unknown host.
     pub containment: Option<Containment>,
+    /// Whether it is contained, and its edge gateway may not enforce that.
+    pub is_order_unconfirmed: bool,
     /// When it was enrolled; 0 for an unknown host.
     pub enrolled_ms: u64,
     /// What was observed before this time may be of a former device with its id; 0 if none was.
@@ -123,7 +127,7 @@ pub enum Source {
 pub enum State {
     /// A gateway refuses its connections.
     Refused,
-    /// Its server rejects or does not answer it, or its route, gateway or archive fails.
+    /// Its messages are refused, rejected or not answered, or its route, gateway or archive fails.
     Failing,
     /// It has always sent, and does not.
     Silent,
@@ -274,6 +278,15 @@ impl Row {
         let seen =
             |value: fn(&v1::ObservedDevice) -> &str| self.observed.as_ref().map_or("", value);
         let of_images = |value: fn(&v1::Equipment) -> &str| self.equipment().map_or("", value);
+        // What its images disagree on is unknown, and the name of a toolkit does not replace it.
+        let has_conflict = self
+            .equipment()
+            .is_some_and(|found| !found.conflicts.is_empty());
+        let toolkit = if has_conflict {
+            ""
+        } else {
+            self.dicom_implementation()
+        };
         let candidates = match field {
             Field::Vendor => [
                 self.fact(fact::HL7_SOFTWARE_VENDOR),
@@ -284,13 +297,13 @@ impl Row {
             Field::Model => [
                 self.fact(fact::HL7_SOFTWARE_PRODUCT),
                 of_images(|found| &found.model),
-                self.stated_model(),
-                "",
+                self.product_name().unwrap_or_default(),
+                toolkit,
             ],
             Field::SoftwareVersion => [
                 self.stated_version(),
                 of_images(|found| &found.software_versions),
-                self.dicom_implementation(),
+                toolkit,
                 "",
             ],
             Field::Mac => [seen(|it| &it.mac), host(|it| &it.mac), "", ""],
@@ -316,6 +329,12 @@ impl Row {
     /// The model that it states of itself, not in its images; or empty.
     #[must_use]
     pub fn stated_model(&self) -> &str {
+        self.product_name()
+            .unwrap_or_else(|| self.dicom_implementation())
+    }
+
+    /// What it calls itself in HL7 or ASTM.
+    fn product_name(&self) -> Option<&str> {
         use collector_api::fact::{ASTM_MODEL, ASTM_SENDER, HL7_APPLICATION, HL7_SOFTWARE_PRODUCT};
         let names = [
             HL7_SOFTWARE_PRODUCT,
@@ -324,9 +343,7 @@ impl Row {
             ASTM_SENDER,
         ];
         let mut values = names.into_iter().map(|name| self.fact(name));
-        values
-            .find(|value| !value.is_empty())
-            .unwrap_or_else(|| self.dicom_implementation())
+        values.find(|value| !value.is_empty())
     }
 
     /// Vendor, model, software version, MAC address and an observed serial number, side by side.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use collector_api::{CollectorClient, v1};
+use collector_api::CollectorClient;
 use common::error::Error;
 use futures::channel::oneshot;
 use kms_client::Client;
@@ -13,6 +13,7 @@ use crate::diagnose::{Diagnoser, Diagnosis};
 use crate::gateway_row::GatewayRow;
 use crate::join::{Join, Parts};
 use crate::observed::{Observed, collector_client};
+use crate::refusals::Refusals;
 use crate::row::Row;
 
 /// Devices, unknown hosts and gateways. See also [`Snapshot::select`] and
@@ -39,6 +40,9 @@ pub struct Snapshot {
     /// As in [`Observed`].
     #[serde(skip)]
     pub is_outdated: bool,
+    /// Those of [`Observed`].
+    #[serde(skip)]
+    pub refusals: Refusals,
 }
 
 impl Snapshot {
@@ -67,13 +71,23 @@ impl Snapshot {
     /// Makes the rows. No I/O; either half may be older than the other.
     #[must_use]
     pub fn join(declared: &Declared, observed: &Observed) -> Self {
-        let gateways = gateways(declared, observed);
-        let join = Join {
-            gateways: &gateways,
-            is_outdated: observed.is_outdated,
-            declared,
+        let now_ms = observed.now_ms.unwrap_or_else(sys::clock::wall_ms);
+        let without_rows = Self {
+            now_ms,
             is_observed: observed.now_ms.is_some(),
-            now_ms: observed.now_ms.unwrap_or_else(sys::clock::wall_ms),
+            gateways: gateways(declared, observed),
+            lacks_routes: declared.lacks_routes,
+            is_outdated: observed.is_outdated,
+            refusals: Refusals::new(&observed.refusals, now_ms),
+            notices: [&declared.notices[..], &observed.notices].concat(),
+            warnings: observed.status.warnings.clone(),
+            ..Self::default()
+        };
+        let join = Join {
+            declared,
+            diagnoser: without_rows.diagnoser(),
+            is_observed: without_rows.is_observed,
+            now_ms,
         };
         let mut hosts = observed.hosts.clone();
         crate::declared_mac::match_declared_macs(&mut hosts, &declared.devices);
@@ -100,15 +114,9 @@ impl Snapshot {
         let devices = declared.devices.iter();
         let devices = devices.map(|device| join.device(device, &parts[&*device.id]));
         Self {
-            now_ms: join.now_ms,
-            is_observed: join.is_observed,
             rows: devices.chain(unknown).collect(),
-            gateways,
-            lacks_routes: declared.lacks_routes,
-            is_outdated: observed.is_outdated,
-            notices: [&declared.notices[..], &observed.notices].concat(),
-            warnings: observed.status.warnings.clone(),
             unlisted,
+            ..without_rows
         }
     }
 
@@ -121,17 +129,20 @@ impl Snapshot {
         self.notices.iter().chain(loss).cloned().collect()
     }
 
-    /// Diagnoses a row. `events` may be empty. With the device's events it counts all its recent
-    /// refusals, and with refusals that name no device it finds those at the device's listeners.
+    /// Diagnoses a row, from the same evidence as its state.
     #[must_use]
-    pub fn diagnose(&self, row: &Row, events: &[v1::Event]) -> Diagnosis {
-        let diagnoser = Diagnoser {
+    pub fn diagnose(&self, row: &Row) -> Diagnosis {
+        self.diagnoser().diagnose(row)
+    }
+
+    fn diagnoser(&self) -> Diagnoser<'_> {
+        Diagnoser {
+            refusals: &self.refusals,
             gateways: &self.gateways,
             is_observed: self.is_observed && !self.is_outdated,
             lacks_routes: self.lacks_routes,
             now_ms: self.now_ms,
-        };
-        diagnoser.diagnose(row, events)
+        }
     }
 
     /// The row with this id.

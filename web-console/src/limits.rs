@@ -124,9 +124,6 @@ pub(crate) const GRAPH_DEVICES_MAX: usize = 14;
 /// Nodes in one column of the overview; the smaller ones share the last.
 pub(crate) const GRAPH_NODES_MAX: usize = 12;
 
-/// The latest refusals of all devices, from which lists diagnose.
-pub(crate) const REFUSALS_MAX: u32 = 1000;
-
 /// Archive gaps that are shown of one device.
 pub(crate) const GAPS_MAX: u32 = 50;
 

@@ -243,14 +243,13 @@ impl Collector {
         let status = self.status();
         let observations = self.observations();
         let observed = Observed {
-            is_outdated: false,
             now_ms: Some(now_ms),
             devices: Summaries::new(&observations, &view, &self.vendors, now_ms)
                 .list()
                 .devices,
             hosts: discovery::list::list(&observations, &view, &self.vendors, now_ms),
             status,
-            notices: Vec::new(),
+            ..Observed::default()
         };
         let hosts = StoredHosts::of(&observations, &view, &declarations.declared.devices);
         drop(observations);

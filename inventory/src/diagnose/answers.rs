@@ -155,13 +155,13 @@ impl Exchange<'_> {
             let advice = format!("If that lasts more than a few seconds, upgrade {gateway}.");
             return Diagnosis::unknown(Cause::Unconfirmed, why, advice);
         };
-        let sent = match answers.sent_ms {
-            0 => format!("it connected to {name} and sent nothing"),
-            sent_ms => format!("it sent bytes to {name} {} ago", ago(sent_ms)),
-        };
-        let received = match answers.received_ms {
-            0 => "nothing came back".to_owned(),
-            received_ms => format!("bytes last came back {} ago", ago(received_ms)),
+        // One direction alone is no fault: FTP's data connections and many devices use only one.
+        let (sent, received) = (ago(answers.sent_ms), ago(answers.received_ms));
+        let seen = match (answers.sent_ms, answers.received_ms) {
+            (0, 0) => format!("it connected to {name} and sent nothing"),
+            (_, 0) => format!("it sent bytes to {name} {sent} ago (one-way traffic)"),
+            (0, _) => format!("it received bytes from {name} {received} ago (one-way traffic)"),
+            _ => format!("it sent bytes to {name} {sent} ago, and received some {received} ago"),
         };
         let missing = match (&**protocol, answers.accepted_ms) {
             ("tcp" | "tls", _) => format!("Ward cannot read the answers on a {protocol} route"),
@@ -171,7 +171,7 @@ impl Exchange<'_> {
                 ago(accepted_ms)
             ),
         };
-        let why = format!("not confirmed: {sent}, and {received}. {missing}.");
+        let why = format!("not confirmed: {seen}. {missing}.");
         Diagnosis::unknown(
             Cause::Unconfirmed,
             why,

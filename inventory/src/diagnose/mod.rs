@@ -4,22 +4,25 @@ mod answers;
 mod diagnosis;
 mod reasons;
 mod refusal;
+mod unknown_source;
 
-use collector_api::v1;
 use common::route::{NO_FIREWALL_RULES, RULES_NOT_LOADED};
 use kms_client::model::ContainLevel;
 
 use self::answers::Exchange;
 pub use self::diagnosis::{Cause, Diagnosis};
+use self::unknown_source::UnknownSource;
 use crate::gateway_row::GatewayRow;
 use crate::limits::{ARCHIVE_GAP_RECENT_MS, PEER_CURRENT_MS, REPORT_AGE_MAX_MS};
 use crate::phrases::{self, age};
+use crate::refusals::Refusals;
 use crate::row::{Protection, Row, State};
 
 /// What a diagnosis needs besides the row.
 pub(crate) struct Diagnoser<'a> {
     /// By id.
     pub(crate) gateways: &'a [GatewayRow],
+    pub(crate) refusals: &'a Refusals,
     /// Whether the collector answers.
     pub(crate) is_observed: bool,
     /// Whether the cluster's routes could not be read.
@@ -28,7 +31,7 @@ pub(crate) struct Diagnoser<'a> {
 }
 
 impl Diagnoser<'_> {
-    pub(crate) fn diagnose(&self, row: &Row, events: &[v1::Event]) -> Diagnosis {
+    pub(crate) fn diagnose(&self, row: &Row) -> Diagnosis {
         let now_ms = self.now_ms;
         let (removed, exchanges): (Vec<_>, Vec<_>) = self
             .exchanges(row)
@@ -51,13 +54,17 @@ impl Diagnoser<'_> {
             .or_else(|| self.gateway_away(row))
             .or_else(|| route_pending(row))
             .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
-            .or_else(|| refusal::own(row, events, now_ms))
+            .or_else(|| refusal::own(row, self.refusals.of_device(row), now_ms))
             .or_else(|| absent(row, now_ms).map(with_failure));
         found.unwrap_or_else(|| {
             let diagnosis = with_exposure(self.by_traffic(row, &exchanges), row);
             let diagnosis = self.with_edge_fault(diagnosis, row);
-            let is_pausing = exchanges.iter().any(Exchange::is_in_usual_pause);
-            refusal::at_listener(row, events, now_ms, diagnosis, is_pausing)
+            let Some(source) = UnknownSource::find(row, self.refusals) else {
+                return diagnosis;
+            };
+            // The long pause of a rare conversation does not explain the end of a later one.
+            let is_overdue = !exchanges.first().is_some_and(Exchange::is_in_usual_pause);
+            source.diagnose(row, diagnosis, is_overdue, now_ms)
         })
     }
 
@@ -80,7 +87,7 @@ impl Diagnoser<'_> {
         })
     }
 
-    fn gateway(&self, id: &str) -> Option<&GatewayRow> {
+    pub(crate) fn gateway(&self, id: &str) -> Option<&GatewayRow> {
         let index = self
             .gateways
             .binary_search_by_key(&id, |row| &row.gateway.id);

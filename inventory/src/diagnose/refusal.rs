@@ -3,24 +3,32 @@
 use std::net::IpAddr;
 
 use collector_api::{refusal, v1};
-use common::dates::is_future;
 use common::networks::parse_network;
 use common::route::FROM_ANY;
 
 use super::diagnosis::{Cause, Diagnosis};
 use super::reasons::{REASONS, UNKNOWN};
-use crate::field::Field;
 use crate::limits::{DAY_MS, SAME_REFUSAL_MS};
 use crate::phrases;
-use crate::row::{Row, RowRoute, is_same};
+use crate::row::{Row, RowRoute};
 
-/// The diagnosis of a device whose own connections are refused.
+/// The diagnosis of a device whose own connections are refused. `events` are its refusals.
 pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagnosis> {
     let event = row
         .refusal
         .as_ref()
         .or_else(|| refused_message(row, events, now_ms))?;
     let event = at_core(row, event, events).unwrap_or(event);
+    describe(row, event, events, now_ms)
+}
+
+/// Takes `event` as a refusal of the device, and counts the `events` that are like it.
+pub(super) fn describe(
+    row: &Row,
+    event: &v1::Event,
+    events: &[v1::Event],
+    now_ms: u64,
+) -> Option<Diagnosis> {
     let refused = event.refused.as_ref()?;
     let route = route_of(row, refused);
     let (why, advice) = match refused.reason == refusal::SOURCE_NOT_PERMITTED {
@@ -28,7 +36,10 @@ pub(super) fn own(row: &Row, events: &[v1::Event], now_ms: u64) -> Option<Diagno
         false => explain(row, route, refused),
     };
     let lead = lead(row, event, events, now_ms)?;
-    Some(diagnosis(refused, format!("{lead}: {why}."), advice))
+    Some(Diagnosis {
+        reason: refused.reason.clone(),
+        ..Diagnosis::bad(Cause::Refused, format!("{lead}: {why}."), advice)
+    })
 }
 
 /// The latest refusal of a message that still applies. Traffic after it shows nothing: the
@@ -37,7 +48,7 @@ fn refused_message<'a>(row: &Row, events: &'a [v1::Event], now_ms: u64) -> Optio
     let applies = |event: &&v1::Event| {
         event.refused.as_ref().is_some_and(|refused| {
             let is_recent = event.time_ms > rules_since_ms(row, refused, now_ms);
-            event.device_id == row.id && refused.reason == refusal::MESSAGE_REFUSED && is_recent
+            refused.reason == refusal::MESSAGE_REFUSED && is_recent
         })
     };
     events.iter().filter(applies).max_by_key(|event| event.id)
@@ -49,75 +60,6 @@ fn rules_since_ms(row: &Row, refused: &v1::Refused, now_ms: u64) -> u64 {
     changed_ms.max(now_ms.saturating_sub(DAY_MS))
 }
 
-/// Names an address that no route permits, and that one of the device's listeners has refused since
-/// the device last talked there. It replaces `known` unless the device `is_pausing` as usual.
-pub(super) fn at_listener(
-    row: &Row,
-    events: &[v1::Event],
-    now_ms: u64,
-    known: Diagnosis,
-    is_pausing: bool,
-) -> Diagnosis {
-    let macs = [row.declared.get(Field::Mac), row.observed_value(Field::Mac)];
-    let candidates = events.iter().filter_map(|event| {
-        let refused = event.refused.as_ref()?;
-        let is_unknown =
-            event.device_id.is_empty() && refused.reason == refusal::SOURCE_NOT_PERMITTED;
-        let is_its = macs
-            .iter()
-            .any(|mac| !mac.is_empty() && is_same(Field::Mac, mac, &refused.source_mac));
-        let is_later = event.time_ms > last_at_listener_ms(row, &event.gateway, &refused.listen)?;
-        // After a clock was set back, former refusals seem to be the latest.
-        (is_unknown && is_later && !is_future(event.time_ms, now_ms))
-            .then_some((is_its, event, refused))
-    });
-    let Some((is_its, event, refused)) =
-        candidates.max_by_key(|(is_its, event, _)| (*is_its, event.time_ms))
-    else {
-        return known;
-    };
-    let (why, advice) = wrong_source(row, route_of(row, refused), refused);
-    let lead = lead(row, event, events, now_ms).unwrap_or_default();
-    if is_its {
-        return diagnosis(refused, format!("{lead}: {why}."), advice);
-    }
-    let has_other_mac = !refused.source_mac.is_empty() && macs != [""; 2];
-    if has_other_mac || is_pausing || matches!(known.cause, Cause::Rejected | Cause::Unanswered) {
-        let other = if has_other_mac {
-            ", which has another MAC address"
-        } else {
-            ""
-        };
-        let note = format!(
-            "Since it last sent, its listener has refused the unknown address {}{other}.",
-            refused.source
-        );
-        return known.with_note(
-            &note,
-            "Check whose address that is (ward device list --unknown).",
-        );
-    }
-    let why = format!("probably {lead}: {why}. Other devices use that listener too.");
-    diagnosis(refused, why, advice)
-}
-
-/// When the device last talked at this listener, or 0; `None` if it is none of its listeners.
-fn last_at_listener_ms(row: &Row, edge: &str, listen: &str) -> Option<u64> {
-    let route = row
-        .routes
-        .iter()
-        .find(|route| route.listen == listen && route.edge == edge);
-    let peers = row.peers.iter().filter(|peer| {
-        let used = peer.conversation.as_ref();
-        route.is_some_and(|route| route.service == peer.name)
-            || used.is_some_and(|used| used.listen == listen && used.edge == edge)
-    });
-    peers
-        .map(|peer| peer.last_seen_ms)
-        .max()
-        .or(route.map(|_| 0))
-}
-
 /// The core's report of a refusal that the edge has passed on: only the core knows the details.
 fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<&'a v1::Event> {
     let refused = event.refused.as_ref()?;
@@ -127,16 +69,9 @@ fn at_core<'a>(row: &Row, event: &v1::Event, events: &'a [v1::Event]) -> Option<
             let is_source = it.reason == refusal::SERVICE_SOURCE_NOT_PERMITTED;
             it.service == refused.service && (it.reason == refused.reason || is_source)
         });
-        other.device_id == row.id && other.gateway != row.gateway && is_near && is_alike
+        other.gateway != row.gateway && is_near && is_alike
     };
     events.iter().filter(is_the_same).max_by_key(|it| it.id)
-}
-
-fn diagnosis(refused: &v1::Refused, why: String, advice: String) -> Diagnosis {
-    Diagnosis {
-        reason: refused.reason.clone(),
-        ..Diagnosis::bad(Cause::Refused, why, advice)
-    }
 }
 
 /// `refused 3 times since 05:12 at edge-1`: the refusals like `event` since the device last got

@@ -1,5 +1,6 @@
 //! Which class and kind a device has, also after its fingerprint has changed.
 
+use collector_api::fact;
 use collector_api::v1::FormerFingerprint;
 use inventory::{Class, Field, Query, export};
 
@@ -73,6 +74,22 @@ fn conflicting_images_neither_take_a_class_nor_give_one() {
         shown(&site),
         ["old", "life-support"],
         "only changed after it"
+    );
+}
+
+#[test]
+fn a_toolkit_does_not_replace_what_conflicting_images_leave_unknown() {
+    let mut site = site(0, 0);
+    let seen = &mut site.observed.devices[0];
+    seen.fingerprint_facts[0].name = fact::DICOM_IMPLEMENTATION_UID.into();
+    seen.software_version = "OFFIS_DCMTK_364".into();
+    assert_eq!(site.row("ct").observed_version, "OFFIS_DCMTK_364");
+    let equipment = site.observed.devices[0].equipment.get_or_insert_default();
+    equipment.conflicts.push(fact::DICOM_MODEL.into());
+    let row = site.row("ct");
+    assert_eq!(
+        [&*row.observed_version, row.observed_value(Field::Model)],
+        [""; 2]
     );
 }
 

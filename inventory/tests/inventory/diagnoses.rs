@@ -1,7 +1,8 @@
 //! One line why, and one what to do.
 
 use collector_api::{refusal as reasons, v1};
-use inventory::{Cause, Diagnosis, Observed, Protection, State};
+use inventory::limits::DAY_MS;
+use inventory::{Cause, Diagnosis, Observed, Protection, Snapshot, State};
 use kms_client::model::{ContainLevel, DeviceState};
 
 use crate::site::{NOW_MS, Site, conversation, refusal};
@@ -16,7 +17,21 @@ fn site() -> Site {
 }
 
 fn diagnose(site: &Site, events: &[v1::Event]) -> Diagnosis {
-    site.snapshot().diagnose(&site.row("ct-2"), events)
+    state_and_diagnosis(site, events).1
+}
+
+/// Checks that the list and the diagnosis agree.
+fn state_and_diagnosis(site: &Site, events: &[v1::Event]) -> (State, Diagnosis) {
+    let observed = Observed {
+        refusals: events.to_vec(),
+        ..site.observed.clone()
+    };
+    let snapshot = Snapshot::join(&site.declared, &observed);
+    let row = snapshot.row("ct-2").unwrap();
+    let found = snapshot.diagnose(row);
+    let is_well = matches!(row.state, State::Active | State::New);
+    assert_eq!(is_well, found.status.is_good(), "{found:?}");
+    (row.state, found)
 }
 
 /// The last of the events is the device's last refusal.
@@ -94,6 +109,12 @@ fn refused_messages_count_despite_later_traffic_until_the_route_changes() {
         why.starts_with("refused 2 times") && why.contains("message"),
         "{why}"
     );
+    let read_twice = [events.clone(), events.clone()].concat();
+    let (state, found) = state_and_diagnosis(&site, &read_twice);
+    assert_eq!((state, found.why), (State::Failing, why));
+    let mut misdated = events[0].clone();
+    misdated.time_ms += 3_600_000;
+    assert_eq!(diagnose(&site, &[misdated]).cause, Cause::None);
     site.declared.routes[0].1.changed_ms = NOW_MS;
     assert_eq!(diagnose(&site, &events).cause, Cause::None);
 }
@@ -119,6 +140,83 @@ fn a_refusal_at_a_shared_listener_is_only_probably_that_of_a_device() {
         why.starts_with("probably refused") && why.contains("10.3.0.88"),
         "{why}"
     );
+}
+
+#[test]
+fn an_unknown_address_is_a_failure_only_with_the_mac_address_of_the_device() {
+    let (own, other) = ("00:09:fb:00:00:01", "00:09:fb:00:00:02");
+    for (pause_s, macs, expected, text) in [
+        (4, &[""][..], State::Active, "unknown address 10.3.0.88."),
+        (9, &[""], State::Idle, "probably refused"),
+        (9, &[other], State::Active, "another MAC address"),
+        (9, &["", other], State::Idle, "probably refused"),
+        (4, &[own, other, ""], State::Refused, "comes from 10.3.0.88"),
+        (0, &[own], State::Active, "gets through"),
+    ] {
+        let (mut site, mut daily) = (site(), conversation("backup", 1, NOW_MS - 60_000));
+        daily.answers.as_mut().unwrap().usual_pause_ms = DAY_MS;
+        let device = &mut site.observed.devices[0];
+        device.mac = own.into();
+        device.conversations = vec![conversation("lab", 1, NOW_MS - pause_s * 1_000), daily];
+        let events = macs.iter().zip(1..).map(|(mac, id)| {
+            let mut event = refusal(id, "", reasons::SOURCE_NOT_PERMITTED);
+            event.refused.as_mut().unwrap().source_mac = (*mac).into();
+            event
+        });
+        let (state, found) = state_and_diagnosis(&site, &Vec::from_iter(events));
+        assert_eq!(state, expected, "{found:?}");
+        assert_eq!(found.status.is_bad(), state == State::Refused);
+        assert!(found.why.contains(text), "{found:?}");
+    }
+}
+
+#[test]
+fn a_scan_does_not_excuse_a_silent_device_and_is_only_named_after_a_day() {
+    let (mut site, mut scan) = (site(), [refusal(1, "", reasons::SOURCE_NOT_PERMITTED)]);
+    site.observed.devices[0].conversations[0] = conversation("lab", 1, NOW_MS - 2 * DAY_MS);
+    site.observed.devices[0].silent_since_ms = 1;
+    assert!(diagnose(&site, &scan).status.is_bad());
+    scan[0].time_ms -= DAY_MS;
+    let why = diagnose(&site, &scan).why;
+    assert!(
+        why.starts_with("silent") && why.contains("10.3.0.88"),
+        "{why}"
+    );
+}
+
+#[test]
+fn traffic_in_one_direction_is_not_described_as_a_fault() {
+    for (times_ms, seen) in [
+        ((NOW_MS, 0), "sent bytes to"),
+        ((0, NOW_MS), "received bytes from"),
+    ] {
+        let (mut site, mut data) = (site(), conversation("ecg-data", 1, NOW_MS));
+        data.id.as_mut().unwrap().protocol = "tcp".into();
+        let answers = data.answers.insert(v1::Answers::default());
+        (answers.sent_ms, answers.received_ms) = times_ms;
+        site.observed.devices[0].conversations = vec![data];
+        let expected = format!(
+            "not confirmed: it {seen} ecg-data 0 s ago (one-way traffic). Ward cannot read the \
+             answers on a tcp route."
+        );
+        assert_eq!(diagnose(&site, &[]).why, expected);
+    }
+}
+
+#[test]
+fn an_order_is_unconfirmed_while_the_edge_lacks_its_lease_or_firewall_rules() {
+    for (without_lease_ms, fault, expected) in [
+        (None, "NO_DATA_KEY", false),
+        (Some(1), "NO_DATA_KEY", true),
+        (None, "NO_FIREWALL_RULES", true),
+    ] {
+        let mut site = site();
+        let edge = &mut site.declared.gateways[0];
+        (edge.without_lease_ms, edge.faults) = (without_lease_ms, vec![fault.into()]);
+        assert!(!site.row("ct-2").is_order_unconfirmed);
+        site.declared.devices[0].containment.level = ContainLevel::Isolate;
+        assert_eq!(site.row("ct-2").is_order_unconfirmed, expected);
+    }
 }
 
 #[test]
@@ -224,7 +322,7 @@ fn only_a_recent_positive_answer_is_good() {
         1,
         |it| it.accepted_ms = 0,
         State::Unconfirmed,
-        "nothing came back",
+        "No positive hl7 answer",
     );
     check_answers(
         1,

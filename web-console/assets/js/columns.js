@@ -46,7 +46,7 @@ export const COLUMNS = {
   serial: declared("serial"),
   asset_number: declared("asset_number"),
   software_version: { ...declared("software_version"), title: "Version, declared" },
-  observed_version: { title: "Version, observed", cell: (row) => row.observed?.software_version },
+  observed_version: { title: "Version, observed", cell: (row) => row.observed_version },
   mac: { ...declared("mac"), title: "MAC, declared" },
   observed_mac: { title: "MAC, observed", cell: (row) => row.observed?.mac || row.hosts[0]?.mac },
 };

@@ -150,8 +150,8 @@ function heading({ row, buttons, now_ms: nowMs }) {
 }
 
 /** @param {DeviceData} data */
-function diagnosis({ row, diagnosis: { cause, why, advice }, pending, warnings }) {
-  const isFine = cause === "none";
+function diagnosis({ row, diagnosis: { status, why, advice }, pending, warnings }) {
+  const isFine = status.state === "good";
   const tone = isFine ? "good" : STATES[row.state][2] === "bad" ? "bad" : "warn";
   const twins = row.observed?.same_hardware_as ?? [];
   const waiting = pending?.map((it) => it.gateway).join(", ");
@@ -162,12 +162,7 @@ function diagnosis({ row, diagnosis: { cause, why, advice }, pending, warnings }
       "p",
       { class: `note ${tone}` },
       icon(isFine ? "check" : "alert"),
-      h(
-        "span",
-        {},
-        h("b", {}, sentence(why)),
-        advice !== "Nothing to do." && h("span", { class: "advice" }, withCode(advice)),
-      ),
+      h("span", {}, h("b", {}, sentence(why)), h("span", { class: "advice" }, withCode(advice))),
     ),
     waiting &&
       note(

@@ -123,6 +123,7 @@ export function marked([text, name, tone]) {
 
 /** @param {Row} row */
 export function stateBadge(row) {
+  if (row.is_order_unconfirmed) return badge(["Contained, unconfirmed", "alert", "bad"]);
   const label = STATES[row.state];
   return row.state === "active" ? marked(label) : badge(label);
 }

@@ -86,16 +86,17 @@ interface Row {
   observed: {
     fingerprint: string;
     mac: string;
-    software_version: string;
     same_hardware_as: string[];
     last_archive_gap_ms: number;
     certificate_ends_ms: number;
   } | null;
+  observed_version: string;
   differences: Field[];
   hosts: { mac: string; hostname: string; open_ports: string[]; sources: string[] }[];
   routes: { service: string; edge: string; listen: string; from: string[]; server: string }[];
   absences: { period_ms: { start: number; end: number }; reason: string }[];
   containment: { level: string; services: string[]; case_id: string; by: string } | null;
+  is_order_unconfirmed: boolean;
   enrolled_ms: number;
   revisions: { device: number; document: number; class: number };
 }
@@ -104,6 +105,7 @@ interface Diagnosis {
   cause: string;
   why: string;
   advice: string;
+  status: { state: "good" | "bad" | "unknown" };
 }
 interface DiagnosedRow extends Row {
   diagnosis: Diagnosis;

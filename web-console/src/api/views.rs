@@ -85,7 +85,7 @@ pub(super) async fn table(
     record_view(state, session, None).await?;
     let (current, selection) = (state.cache.get()?, Selection::of(request)?);
     let rows = selection.rows(&current);
-    let diagnosed = |row: &&Row| DiagnosedRow::of(&current.snapshot, &current.refusals, row);
+    let diagnosed = |row: &&Row| DiagnosedRow::of(&current.snapshot, row);
     let table = Table {
         total: current.snapshot.rows.len(),
         rows: Rows::of(&rows, selection.offset, selection.limit, diagnosed),
@@ -167,7 +167,7 @@ fn cached_detail(current: &Current, row: &Row) -> Detail {
         facts: Vec::new(),
         certificates: Vec::new(),
         events: Vec::new(),
-        diagnosis: current.snapshot.diagnose(row, &[]),
+        diagnosis: current.snapshot.diagnose(row),
         notices: Vec::new(),
     }
 }

@@ -12,10 +12,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use collector_api::{CollectorClient, event, v1};
+use collector_api::CollectorClient;
 use common::error::Error;
 use common::reason::Reason;
-use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT, DAY_MS};
+use inventory::limits::{COLLECTOR_STATUS_WAIT, COLLECTOR_WAIT};
 use inventory::{Declared, NO_COLLECTOR, Observed, Snapshot};
 use kms_client::Client;
 use kms_client::model::WatchEventKind;
@@ -29,7 +29,7 @@ use self::progress::Progress;
 use self::schedule::Schedule;
 use crate::limits::{
     CLUSTER_STATUS_PAUSE, OBSERVED_AGE_MAX, OBSERVED_PAUSE_FACTOR, OBSERVED_PAUSE_MAX,
-    OBSERVED_PAUSE_MIN, REFUSALS_MAX, UNUSED_AFTER,
+    OBSERVED_PAUSE_MIN, UNUSED_AFTER,
 };
 use crate::overview::Overview;
 
@@ -54,8 +54,6 @@ pub(crate) struct Cache {
 pub(crate) struct Current {
     pub(crate) declared: Arc<Declared>,
     pub(crate) observed: Arc<Observed>,
-    /// Those of the last day, for diagnoses.
-    pub(crate) refusals: Arc<[v1::Event]>,
     pub(crate) snapshot: Arc<Snapshot>,
     pub(crate) overview: Arc<Overview>,
     pub(crate) collector: Option<CollectorClient>,
@@ -214,21 +212,8 @@ impl Cache {
         let Some(collector) = self.current.borrow().collector.clone() else {
             return;
         };
-        let refusals = Box::pin(collector.list_events(v1::ListEventsRequest {
-            kinds: vec![event::REFUSED.to_owned()],
-            since_ms: wall_ms().saturating_sub(DAY_MS),
-            limit: REFUSALS_MAX,
-            ..v1::ListEventsRequest::default()
-        }));
-        let refusals = timeout(COLLECTOR_STATUS_WAIT, refusals);
-        let (observed, refusals) = tokio::join!(Box::pin(Observed::load(&collector)), refusals);
-        let change = |it: &mut Current| {
-            it.set_observed(observed);
-            if let Ok(Ok(list)) = refusals {
-                it.refusals = list.events.into();
-            }
-        };
-        self.update(change).await;
+        let observed = Box::pin(Observed::load(&collector)).await;
+        self.update(|current| current.set_observed(observed)).await;
     }
 
     async fn until_used(&self) {
@@ -242,7 +227,7 @@ impl Cache {
         change(&mut next);
         let join = move || {
             next.snapshot = Arc::new(Snapshot::join(&next.declared, &next.observed));
-            next.overview = Arc::new(Overview::of(&next.snapshot, &next.refusals));
+            next.overview = Arc::new(Overview::of(&next.snapshot));
             next
         };
         if let Ok(next) = tokio::task::spawn_blocking(join).await {

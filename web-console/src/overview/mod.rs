@@ -5,10 +5,7 @@ mod graph;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use collector_api::v1::Event;
-use inventory::{
-    Attention, AttentionKind, Diagnosis, Protection, Query, Row, Snapshot, Sort, State,
-};
+use inventory::{Attention, AttentionKind, Diagnosis, Protection, Query, Row, Snapshot, Sort};
 use serde::Serialize;
 
 pub(crate) use self::counts::area;
@@ -56,7 +53,7 @@ pub(crate) struct FilterValues {
 }
 
 impl Overview {
-    pub(crate) fn of(snapshot: &Snapshot, refusals: &[Event]) -> Self {
+    pub(crate) fn of(snapshot: &Snapshot) -> Self {
         let mut overview = Self {
             graph: Graph::of(snapshot),
             filter_values: FilterValues::of(snapshot),
@@ -73,15 +70,13 @@ impl Overview {
         let areas = areas.into_iter().take(FILTER_VALUES_MAX);
         overview.areas = areas.map(|(name, it)| (name.to_owned(), it)).collect();
         let items = snapshot.attention().into_iter();
-        overview.attention = items
-            .map(|it| AttentionItem::of(snapshot, refusals, it))
-            .collect();
+        overview.attention = items.map(|it| AttentionItem::of(snapshot, it)).collect();
         overview
     }
 }
 
 impl AttentionItem {
-    fn of(snapshot: &Snapshot, refusals: &[Event], attention: Attention) -> Self {
+    fn of(snapshot: &Snapshot, attention: Attention) -> Self {
         let rows = match attention.kind == AttentionKind::New {
             true => snapshot.select(&Query {
                 attention: Some(attention.kind),
@@ -92,23 +87,17 @@ impl AttentionItem {
         };
         let rows = rows.into_iter().take(ATTENTION_ROWS_MAX);
         Self {
-            rows: rows
-                .map(|row| DiagnosedRow::of(snapshot, refusals, row))
-                .collect(),
+            rows: rows.map(|row| DiagnosedRow::of(snapshot, row)).collect(),
             attention,
         }
     }
 }
 
 impl DiagnosedRow {
-    pub(crate) fn of(snapshot: &Snapshot, refusals: &[Event], row: &Row) -> Self {
-        let has_problem = matches!(row.state, State::Refused | State::Silent | State::Idle);
-        let is_relevant = |it: &&Event| it.device_id == row.id || it.device_id.is_empty();
-        let events = refusals.iter().take_while(|_| has_problem);
-        let events: Vec<_> = events.filter(is_relevant).cloned().collect();
+    pub(crate) fn of(snapshot: &Snapshot, row: &Row) -> Self {
         Self {
             row: row.clone(),
-            diagnosis: snapshot.diagnose(row, &events),
+            diagnosis: snapshot.diagnose(row),
         }
     }
 }

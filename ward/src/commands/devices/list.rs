@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use clap::{Args, ValueEnum};
 use common::flow_policy::plain_order_id;
-use common::route::NO_FIREWALL_RULES;
-use inventory::{Field, GatewayRow, Row, Snapshot, State, phrases};
+use inventory::{Field, Row, Snapshot, State, phrases};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, Device};
 use serde::Serialize;
@@ -207,20 +206,7 @@ impl DeviceList<'_> {
             ContainLevel::Restrict => "restricted".to_owned(),
             ContainLevel::Isolate => "isolated".to_owned(),
         };
-        let may_miss_order = |edge: &GatewayRow| {
-            edge.gateway.without_lease_ms.is_some()
-                || edge
-                    .gateway
-                    .faults
-                    .iter()
-                    .any(|fault| fault == NO_FIREWALL_RULES)
-        };
-        if row.state == State::Contained
-            && self
-                .snapshot
-                .gateway(&row.gateway)
-                .is_some_and(may_miss_order)
-        {
+        if row.is_order_unconfirmed {
             state += ", unconfirmed";
         }
         match self.plain_until_ms(row) {
@@ -243,8 +229,7 @@ impl DeviceList<'_> {
             };
             let cells = [
                 row.id.clone(),
-                // In this column `active` says that a device gets through.
-                state_text(device).replace("active", "enrolled"),
+                state_text(device).to_owned(),
                 device.containment.level.to_string(),
                 match self.plain {
                     Some(_) => self.plain_until_ms(row).map(local).unwrap_or_default(),
@@ -297,3 +282,32 @@ const DECLARED_COLUMNS: [&str; 10] = [
     "LOCATION",
     "KIND",
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_order_that_may_not_be_enforced_is_listed_as_unconfirmed() {
+        for (is_order_unconfirmed, state) in
+            [(false, " isolated "), (true, " isolated, unconfirmed ")]
+        {
+            let mut row = Row {
+                state: State::Contained,
+                is_order_unconfirmed,
+                ..Row::default()
+            };
+            row.containment.get_or_insert_default().level = ContainLevel::Isolate;
+            let list = DeviceList {
+                rows: vec![&row],
+                devices: HashMap::new(),
+                plain: None,
+                snapshot: &Snapshot::default(),
+                is_observed: true,
+                is_for_news: false,
+            };
+            let table = list.observed_table();
+            assert!(table.contains(state), "{table}");
+        }
+    }
+}

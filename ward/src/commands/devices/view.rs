@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use common::flow_policy::plain_order_id;
 use common::status::Status;
 use inventory::containment::action;
-use inventory::{Field, Fields, Row};
+use inventory::{Field, Fields, Row, State};
 use kms_client::model::{
-    Absence, ContainLevel, Containment, ContainmentReport, Device, Inventory, PendingGateway,
+    Absence, ContainLevel, Containment, ContainmentReport, Device, DeviceState, Inventory,
+    PendingGateway,
 };
 use serde::Serialize;
 use sys::talk::visible_value;
@@ -186,11 +187,14 @@ impl From<&Absence> for AbsenceView {
     }
 }
 
-/// The state for people, who tell a retired device from a revoked one.
+/// The recorded state for people, to whom `active` says that a device gets through.
 pub(super) fn state_text(device: &Device) -> &'static str {
-    match device.is_retired() {
-        true => "retired",
-        false => device.state.as_str(),
+    if device.is_retired() {
+        State::Retired.label()
+    } else if device.state == DeviceState::Active {
+        State::Enrolled.label()
+    } else {
+        device.state.as_str()
     }
 }
 
@@ -278,6 +282,7 @@ impl DeviceView {
     /// As [`DeviceView::with_row`], with more of what was observed.
     pub(super) fn with_observed(mut self, row: &Row, observed: Option<ObservedView>) -> Self {
         let absences = row.absences.iter().map(AbsenceView::from).collect();
+        self.state_text = row.state.label();
         self.activity = Some(ActivityView { absences, observed });
         self.with_document(&row.declared)
     }
@@ -375,5 +380,32 @@ impl ProgressView {
             rows.push(("waits for", format!("{}, {limit}", gateway.gateway_id)));
         }
         rows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn people_read_the_state_of_the_list_and_programs_the_recorded_one() {
+        let view = DeviceView::from(Device {
+            id: "mon-1".into(),
+            inventory: None,
+            state: DeviceState::Active,
+            key_id: envelope::id::KeyId::from_bytes([1; 16]),
+            gateway: None,
+            enrolled_ms: 1,
+            revision: 1,
+            containment: Containment::default(),
+            offline_allowance: std::time::Duration::ZERO,
+        });
+        assert!(view.rows().contains(&("state", "enrolled")));
+        let view = view.with_row(&Row {
+            state: State::Failing,
+            ..Row::default()
+        });
+        assert!(view.rows().contains(&("state", "failing")));
+        assert_eq!(serde_json::to_value(view).unwrap()["state"], "active");
     }
 }

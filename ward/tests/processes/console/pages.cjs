@@ -175,6 +175,7 @@ async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   await dialog.getByRole("button", { name: "Isolate mon-1" }).click();
   await waitFor("the end of the HL7 connection", () => monitor.destroyed);
   await page.getByText(/Contained since .* \(case INC_7\)/).waitFor();
+  await page.locator(".diagnosis .bad .advice", { hasText: "release it" }).waitFor();
   assert.equal(await level(), "isolate");
 
   await page.getByRole("button", { name: "Release" }).click();
@@ -185,6 +186,7 @@ async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   }
   const gets = () => send(listeners["mon-1"], "MINDRAY_N_SERIES").catch(() => false);
   await waitFor("the device to get through", gets);
+  await page.locator(".diagnosis .good .advice").waitFor();
 }
 
 async function pollsAreNotAudited({ page }) {

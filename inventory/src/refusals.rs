@@ -1,0 +1,73 @@
+//! The latest refusals of a snapshot, indexed so that a diagnosis reads only those of its device.
+
+use std::collections::HashMap;
+
+use collector_api::{refusal, v1};
+use common::dates::is_future;
+
+use crate::row::Row;
+
+/// The refusals from which all lists, pages and diagnoses of one snapshot are made.
+#[derive(Debug, Clone, Default)]
+pub struct Refusals {
+    /// The oldest first.
+    by_device: HashMap<String, Vec<v1::Event>>,
+    /// Those of unknown addresses, by gateway and listener.
+    by_listener: HashMap<String, HashMap<String, UnknownSources>>,
+}
+
+/// The addresses that one listener has refused because no route permits them.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct UnknownSources {
+    pub(crate) latest: v1::Event,
+    /// The key is empty for sources whose MAC address is not known.
+    pub(crate) latest_by_mac: HashMap<String, v1::Event>,
+    pub(crate) by_address: HashMap<String, Vec<v1::Event>>,
+}
+
+impl Refusals {
+    /// `events` may have any order, duplicates, and events of other kinds.
+    pub(crate) fn new(events: &[v1::Event], now_ms: u64) -> Self {
+        let mut events = Vec::from_iter(events);
+        // After a clock was set back, former refusals would seem to be the latest.
+        events.retain(|event| !is_future(event.time_ms, now_ms));
+        events.sort_by_key(|event| (event.time_ms, event.id));
+        events.dedup_by_key(|event| event.id);
+        let mut all = Self::default();
+        for event in events {
+            let Some(refused) = &event.refused else {
+                continue;
+            };
+            if !event.device_id.is_empty() {
+                let of_device = all.by_device.entry(event.device_id.clone());
+                of_device.or_default().push(event.clone());
+            } else if refused.reason == refusal::SOURCE_NOT_PERMITTED && !refused.source.is_empty()
+            {
+                let listeners = all.by_listener.entry(event.gateway.clone()).or_default();
+                let sources = listeners.entry(refused.listen.clone()).or_default();
+                sources.add(event, refused);
+            }
+        }
+        all
+    }
+
+    /// Without those of a former device with its id.
+    pub(crate) fn of_device(&self, row: &Row) -> &[v1::Event] {
+        let events = self.by_device.get(&row.id).map_or(&[][..], Vec::as_slice);
+        &events[events.partition_point(|event| event.time_ms < row.history_start_ms)..]
+    }
+
+    pub(crate) fn at_listener(&self, edge: &str, listen: &str) -> Option<&UnknownSources> {
+        self.by_listener.get(edge)?.get(listen)
+    }
+}
+
+impl UnknownSources {
+    fn add(&mut self, event: &v1::Event, refused: &v1::Refused) {
+        self.latest.clone_from(event);
+        let mac = refused.source_mac.clone();
+        self.latest_by_mac.insert(mac, event.clone());
+        let of_address = self.by_address.entry(refused.source.clone());
+        of_address.or_default().push(event.clone());
+    }
+}
