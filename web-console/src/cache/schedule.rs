@@ -112,6 +112,9 @@ const JITTER_MS: u64 = 200;
 
 #[cfg(test)]
 mod tests {
+    use collector_api::v1;
+    use inventory::{Peer, RowRoute};
+
     use super::*;
 
     /// The reads in an hour in which `wait` says how long each waits.
@@ -130,5 +133,74 @@ mod tests {
         assert_eq!(reads(|it, _| it.age_max(true)), 12);
         assert!(reads(|it, _| it.age_max(false)) < 20);
         assert!(reads(Schedule::pause_after_change) < 240);
+    }
+
+    /// A device that was refused at 2 000 ms, after a flow by a route that the snapshot lacks.
+    fn snapshot() -> Snapshot {
+        let answers = v1::Answers {
+            cluster_route: true,
+            opened_ms: 1_000,
+            ..v1::Answers::default()
+        };
+        let conversation = v1::Conversation {
+            answers: Some(answers),
+            ..v1::Conversation::default()
+        };
+        let row = Row {
+            state: State::Refused,
+            refusal: Some(v1::Event {
+                time_ms: 2_000,
+                ..v1::Event::default()
+            }),
+            peers: vec![Peer {
+                conversation: Some(conversation),
+                ..Peer::default()
+            }],
+            ..Row::default()
+        };
+        Snapshot {
+            rows: vec![row],
+            gateways: vec![GatewayRow::default()],
+            ..Snapshot::default()
+        }
+    }
+
+    fn answers(snapshot: &mut Snapshot) -> &mut v1::Answers {
+        let conversation = snapshot.rows[0].peers[0].conversation.as_mut();
+        conversation.unwrap().answers.as_mut().unwrap()
+    }
+
+    fn is_read_after(change: impl FnOnce(&mut Snapshot)) -> bool {
+        let mut after = snapshot();
+        change(&mut after);
+        assert!(!suggests_change(&after, &after), "one change, one read");
+        suggests_change(&snapshot(), &after)
+    }
+
+    #[test]
+    fn routes_are_read_again_when_observations_suggest_that_they_have_changed() {
+        assert!(is_read_after(|after| after.unlisted = 1));
+        assert!(is_read_after(|after| after.rows[0].state = State::Active));
+        assert!(is_read_after(|after| after.rows[0].last_seen_ms = 3_000));
+        assert!(is_read_after(|after| answers(after).opened_ms = 3_000));
+        assert!(is_read_after(|after| {
+            after.gateways[0].reporter.get_or_insert_default().reporting = true;
+        }));
+    }
+
+    #[test]
+    fn a_flow_that_needs_no_new_route_causes_no_read() {
+        assert!(!is_read_after(|after| answers(after).opened_ms += JITTER_MS));
+        let explanations: [fn(&mut Snapshot); 3] = [
+            |after| after.rows[0].routes.push(RowRoute::default()),
+            |after| after.lacks_routes = true,
+            |after| answers(after).cluster_route = false,
+        ];
+        for explain in explanations {
+            assert!(!is_read_after(|after| {
+                answers(after).opened_ms = 3_000;
+                explain(after);
+            }));
+        }
     }
 }

@@ -1,5 +1,7 @@
 //! Gateways whose clocks are wrong, or were.
 
+use collector_api::v1::Refused;
+
 use super::*;
 
 #[test]
@@ -59,4 +61,27 @@ fn times_of_a_collector_that_was_ahead_do_not_hide_later_ones() {
     assert_eq!(site.pump().last_seen_ms, START_MS);
     assert!(site.pump().active_hours.iter().eq([START_MS / HOUR_MS]));
     assert_eq!(site.observations.reporters["edge-1"].resumed_ms, START_MS);
+}
+
+#[test]
+fn a_clock_that_is_set_back_neither_renews_a_refusal_nor_ends_or_hides_one() {
+    let refused = |sequence, time_ms| Record {
+        device_id: "pump-1".to_owned(),
+        ..record(sequence, time_ms, Content::Refused(Refused::default()))
+    };
+    let refused_ms = |site: &Site| site.pump().last_refusal.as_ref().map(|event| event.time_ms);
+    let ahead_ms = START_MS + DAY_MS;
+    let ended = [refused(1, ahead_ms - 9_000), seen(2, ahead_ms, "")];
+    let open = [seen(1, ahead_ms - 9_000, ""), refused(2, ahead_ms)];
+    for (records, expected) in [(ended, None), (open, Some(START_MS))] {
+        let mut site = Site::new();
+        site.now_ms = ahead_ms;
+        site.report("edge-1", &records);
+        site.now_ms = START_MS;
+        site.report("edge-1", &[seen(3, START_MS, "")]);
+        assert_eq!(refused_ms(&site), expected);
+        site.now_ms += 1_000;
+        site.report("edge-1", &[refused(4, START_MS + 1_000)]);
+        assert_eq!(refused_ms(&site), Some(START_MS + 1_000));
+    }
 }
